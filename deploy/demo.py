@@ -40,10 +40,16 @@ def consume(bootstrap, name):
         sys.modules["kafka.vendor.six.moves"] = types.SimpleNamespace(range=range)
     from kafka import KafkaConsumer, OffsetAndMetadata, errors
 
-    consumer = KafkaConsumer("jobs", bootstrap_servers=bootstrap.split(","), group_id="crawlers",
-                             client_id=name, enable_auto_commit=False,
-                             session_timeout_ms=SESSION_MS, heartbeat_interval_ms=500)
-    rest = ("", -1)[:len(OffsetAndMetadata._fields) - 1]  # newer releases have a leader epoch
+    consumer = KafkaConsumer(
+        "jobs",
+        bootstrap_servers=bootstrap.split(","),
+        group_id="crawlers",
+        client_id=name,
+        enable_auto_commit=False,
+        session_timeout_ms=SESSION_MS,
+        heartbeat_interval_ms=500,
+    )
+    rest = ("", -1)[: len(OffsetAndMetadata._fields) - 1]  # newer releases have a leader epoch
     done = 0
     while True:
         consumer.poll(timeout_ms=200)
@@ -94,7 +100,8 @@ class Demo:
         self.stack, self.rosterctl = stack, str(pathlib.Path(binary).with_name("rosterctl"))
         Cluster.is_detached = True
         self.cluster = stack.enter_context(
-            Cluster(3, binary, base, admin_base=base + ADMIN, workers_base=base + WORKERS))
+            Cluster(3, binary, base, admin_base=base + ADMIN, workers_base=base + WORKERS)
+        )
         self.http = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
     def page(self):
@@ -102,43 +109,64 @@ class Demo:
 
     def ask(self, path, body=None):
         port = self.cluster.admin_ports[self.cluster.wait_leader()]
-        request = urllib.request.Request(f"http://127.0.0.1:{port}/v1/{path}",
-                                         body and json.dumps(body).encode(),
-                                         {"Content-Type": "application/json"})
+        request = urllib.request.Request(
+            f"http://127.0.0.1:{port}/v1/{path}",
+            body and json.dumps(body).encode(),
+            {"Content-Type": "application/json"},
+        )
         with self.http.open(request, timeout=10) as answer:
             return json.load(answer)
 
     def rows(self, group):
         """{shard: Row} of a stable group; otherwise it is empty."""
-        head, owned, saved, again = (self.ask(f"groups/{group}{part}")
-                                     for part in ("", "/owners", "/offsets", ""))
+        head, owned, saved, again = (
+            self.ask(f"groups/{group}{part}") for part in ("", "/owners", "/offsets", "")
+        )
         if head["state"] != "Stable" or head != again:
             return {}
-        names = {partition: member["instance_id"] or member["client_id"]
-                 for member in head["members"] for of in member["assignment"]
-                 for partition in of["partitions"]}
+        names = {
+            partition: member["instance_id"] or member["client_id"]
+            for member in head["members"]
+            for of in member["assignment"]
+            for partition in of["partitions"]
+        }
         epochs = {row["partition"]: row["owner_epoch"] for row in owned["owners"]}
-        return {f"{row['topic']}/{row.get('name', p)}":
-                Row(names[p], epochs.get(p, head["epoch"]), row["committed"] or 0)
-                for row in saved["offsets"] if (p := row["partition"]) in names}
+        return {
+            f"{row['topic']}/{row.get('name', p)}": Row(
+                names[p], epochs.get(p, head["epoch"]), row["committed"] or 0
+            )
+            for row in saved["offsets"]
+            if (p := row["partition"]) in names
+        }
 
     def shared(self, group, count, beyond=None):
         """Waits until [count] members own all shards, and have worked on them since [beyond]."""
+
         def find():
             rows = self.rows(group)
-            return len(rows) == len(SHARDS) and len(owners(rows)) == count and all(
-                rows[shard].offset >= row.offset + 5
-                for shard, row in (beyond or {}).items()) and rows
+            return (
+                len(rows) == len(SHARDS)
+                and len(owners(rows)) == count
+                and all(
+                    rows[shard].offset >= row.offset + 5 for shard, row in (beyond or {}).items()
+                )
+                and rows
+            )
 
-        return until(self.cluster, find, f"{count} members do not work on the shards of {group}.",
-                     0.1 if beyond else 0.005)
+        return until(
+            self.cluster,
+            find,
+            f"{count} members do not work on the shards of {group}.",
+            0.1 if beyond else 0.005,
+        )
 
     def working(self, group, count):
         return self.shared(group, count, self.shared(group, count))
 
     def start(self, command):
-        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                                   start_new_session=True)
+        process = subprocess.Popen(
+            command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True
+        )
         self.stack.callback(process.wait)
         self.stack.callback(process.terminate)
         return process
@@ -146,29 +174,60 @@ class Demo:
     def control(self, *arguments):
         """Prints and runs a command of rosterctl. Its output is shown only if it fails."""
         print(f"  $ rosterctl {shlex.join(arguments)}")
-        done = subprocess.run([self.rosterctl, "-b", addresses(self.cluster.admin_ports),
-                               "--timeout", str(WAIT_S), *arguments], stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        done = subprocess.run(
+            [
+                self.rosterctl,
+                "-b",
+                addresses(self.cluster.admin_ports),
+                "--timeout",
+                str(WAIT_S),
+                *arguments,
+            ],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
         if done.returncode != 0:
             raise SystemExit(done.stdout)
 
     def worker(self, name):
-        return [self.rosterctl, "work", "-b", addresses(self.cluster.workers_ports),
-                "--group", "crew", "--topic", "bots", "--name", name,
-                "--session-timeout-ms", str(SESSION_MS), "--", "sh", "-c", COUNT]
+        return [
+            self.rosterctl,
+            "work",
+            "-b",
+            addresses(self.cluster.workers_ports),
+            "--group",
+            "crew",
+            "--topic",
+            "bots",
+            "--name",
+            name,
+            "--session-timeout-ms",
+            str(SESSION_MS),
+            "--",
+            "sh",
+            "-c",
+            COUNT,
+        ]
 
     def kill_worker(self):
         """Returns the process of the surviving worker."""
-        until(self.cluster, lambda: self.ask("topics/bots/shards", {"create": SHARDS}),
-              "The cluster makes no shards.")
+        until(
+            self.cluster,
+            lambda: self.ask("topics/bots/shards", {"create": SHARDS}),
+            "The cluster makes no shards.",
+        )
         victim, survivor = (self.start(self.worker(f"worker-{i}")) for i in (1, 2))
         print("\nTwo workers share four shards, and save their offsets.")
         show(self.working("crew", 2))
         began = time.monotonic()
         victim.kill()
         self.shared("crew", 1)
-        print(f"kill -9 worker-1: after {(time.monotonic() - began) * 1000:.0f} ms worker-2 has"
-              " its shards, and resumes from their offsets.")
+        print(
+            f"kill -9 worker-1: after {(time.monotonic() - began) * 1000:.0f} ms worker-2 has"
+            " its shards, and resumes from their offsets."
+        )
         show(self.working("crew", 1))
         return survivor
 
@@ -196,15 +255,24 @@ class Demo:
         print("Kafka clients work, too. Two consumers (kafka-python) form a second group.")
         self.cluster.create_topic("jobs", len(SHARDS))
         for i in (1, 2):
-            self.start([sys.executable, __file__, "--consume", addresses(self.cluster.ports),
-                        f"consumer-{i}"])
+            self.start(
+                [
+                    sys.executable,
+                    __file__,
+                    "--consume",
+                    addresses(self.cluster.ports),
+                    f"consumer-{i}",
+                ]
+            )
         crawlers, crew = self.working("crawlers", 2), self.shared("crew", 1)
         show(crawlers, "GENERATION")
         leader, began = self.cluster.wait_leader(), time.monotonic()
         self.cluster.kill(leader)
         heir = self.cluster.wait_leader(other_than=leader)
-        print(f"kill -9 node {leader}, the leader: after {(time.monotonic() - began) * 1000:.0f} ms"
-              f" node {heir} leads.")
+        print(
+            f"kill -9 node {leader}, the leader: after {(time.monotonic() - began) * 1000:.0f} ms"
+            f" node {heir} leads."
+        )
         after = {**self.working("crew", 1), **self.working("crawlers", 2)}
         show(after, "EPOCH")
         for shard, row in {**crew, **crawlers}.items():
@@ -215,8 +283,10 @@ class Demo:
 
     def stay(self, dead):
         self.cluster.restart(dead)
-        print(f"\nWatch {self.page()}/#view=group&group=crew while you start and kill another"
-              f" worker:\n\n  {shlex.join(self.worker('mine'))}\n\nCtrl-C ends the cluster.")
+        print(
+            f"\nWatch {self.page()}/#view=group&group=crew while you start and kill another"
+            f" worker:\n\n  {shlex.join(self.worker('mine'))}\n\nCtrl-C ends the cluster."
+        )
         with contextlib.suppress(KeyboardInterrupt):
             signal.pause()
 

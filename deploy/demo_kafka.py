@@ -31,10 +31,13 @@ class Tutorial:
         kafka = stack.enter_context(brokers.Kafka(1, base + KAFKA))
         GatewayCluster.is_detached = True
         self.cluster = stack.enter_context(
-            GatewayCluster(kafka, 3, binary, base, {"gateway.log.ends.interval.ms": 500}))
+            GatewayCluster(kafka, 3, binary, base, {"gateway.log.ends.interval.ms": 500})
+        )
         self.profile = self.write_profile(pathlib.Path(binary).parent)
-        print(f"Three nodes run with gateway.bootstrap.servers={kafka.bootstrap()}."
-              f" Clients know only them:\n\n$ ROSTER={self.cluster.bootstrap()}")
+        print(
+            f"Three nodes run with gateway.bootstrap.servers={kafka.bootstrap()}."
+            f" Clients know only them:\n\n$ ROSTER={self.cluster.bootstrap()}"
+        )
 
     def write_profile(self, programs):
         """Returns a file that gives a shell Kafka's tools, rosterctl, and the nodes' addresses."""
@@ -46,18 +49,27 @@ class Tutorial:
             script.write_text(f'#!/bin/sh\nexec {command} "$@"\n')
             script.chmod(0o755)
         profile = self.cluster.directory / "profile"
-        profile.write_text(f"export PATH={shlex.quote(f'{folder}:{programs}')}:$PATH"
-                           f" ROSTER={self.cluster.bootstrap()}"
-                           f" ROSTER_BOOTSTRAP={addresses(self.cluster.admin_ports)}\n")
+        profile.write_text(
+            f"export PATH={shlex.quote(f'{folder}:{programs}')}:$PATH"
+            f" ROSTER={self.cluster.bootstrap()}"
+            f" ROSTER_BOOTSTRAP={addresses(self.cluster.admin_ports)}\n"
+        )
         return profile
 
     def output(self, command):
-        return subprocess.run(["sh", "-c", f". {self.profile}; {command}"], text=True,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, timeout=WAIT_S, check=False).stdout
+        return subprocess.run(
+            ["sh", "-c", f". {self.profile}; {command}"],
+            text=True,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            timeout=WAIT_S,
+            check=False,
+        ).stdout
 
     def do(self, command, wanted="", is_repeated=False):
         """Runs a command, whose output must match. One that only looks may be repeated."""
+
         def attempt():
             output = self.output(command)
             if re.search(wanted, output):
@@ -67,7 +79,7 @@ class Tutorial:
             return None
 
         print(f"\n$ {command}")
-        output, = until(self.cluster, attempt, "It does not print what it should.")
+        (output,) = until(self.cluster, attempt, "It does not print what it should.")
         for line in output.splitlines():
             if line.strip() and "KIP-848" not in line:  # the consumer advertises the new protocol
                 print(f"  {line.rstrip()}")
@@ -83,14 +95,18 @@ class Tutorial:
         self.cluster.kill(leader)
         print(f"\nkill -9 node {leader}, which has coordinated the group. Its offsets are safe:")
         self.do(f"{GROUP} --describe", r"greetings +0 +3 +5 +2\s")
-        self.do(f"{GROUP} --reset-offsets --topic greetings --to-earliest --execute",
-                r"greetings +0 +0\s")
+        self.do(
+            f"{GROUP} --reset-offsets --topic greetings --to-earliest --execute",
+            r"greetings +0 +0\s",
+        )
         self.do(f"{READ} --max-messages 5", "one\ntwo\nthree\nfour\nfive\n")
         self.cluster.restart(leader)
 
     def stay(self):
-        print(f"\nWatch http://127.0.0.1:{self.cluster.admin_ports[1]}, and go on in another shell"
-              f" after\n\n  . {self.profile}\n\nCtrl-C ends Kafka and the nodes.")
+        print(
+            f"\nWatch http://127.0.0.1:{self.cluster.admin_ports[1]}, and go on in another shell"
+            f" after\n\n  . {self.profile}\n\nCtrl-C ends Kafka and the nodes."
+        )
         with contextlib.suppress(KeyboardInterrupt):
             signal.pause()
 

@@ -75,7 +75,9 @@ OPERATIONS = {
     # invoke  {"group"}; ok {"state", "protocol", "members": [[id, instance|null, assignment]...]}
     "describe",
     # Callbacks of real clients: {"group", "member"|null, "gen"|null, "parts": [[topic, [p...]]...]}
-    "assigned", "revoked", "lost",
+    "assigned",
+    "revoked",
+    "lost",
     # A real client has processed the records of a feed up to an offset (exclusive), and will commit
     # it: {"group", "topic", "partition", "offset"}
     "processed",
@@ -114,8 +116,15 @@ class Writer:
         """Writes one event with the present time. [more]: node, client, error."""
         assert f in OPERATIONS, f
         with self._lock:
-            event = {"index": self._count, "time": time.monotonic_ns(), "process": process,
-                     "type": type_, "f": f, "value": value, **more}
+            event = {
+                "index": self._count,
+                "time": time.monotonic_ns(),
+                "process": process,
+                "type": type_,
+                "f": f,
+                "value": value,
+                **more,
+            }
             self._file.write(json.dumps(event, separators=(",", ":")) + "\n")
             self._file.flush()
             self._count += 1

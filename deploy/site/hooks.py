@@ -41,8 +41,11 @@ def on_config(config):
     config.nav = [{"Overview": "README.md"}, {"Contents": CONTENTS}]
     for section in read(CONTENTS).split("\n## ")[1:]:
         title, text = section.split("\n", 1)
-        pages = [path for path in linked_files(CONTENTS, text)
-                 if path.endswith(".md") and path != "README.md"]
+        pages = [
+            path
+            for path in linked_files(CONTENTS, text)
+            if path.endswith(".md") and path != "README.md"
+        ]
         config.nav.append({title: pages})
 
 
@@ -56,16 +59,20 @@ def on_files(files, config):
         if path.endswith(".md"):
             paths += sorted(set(linked_files(path, read(path))) - set(paths))
     theme = [file for file in files if not Path(file.abs_src_path).is_relative_to(config.docs_dir)]
-    return Files(theme + [File(path, str(ROOT), config.site_dir, config.use_directory_urls)
-                          for path in paths])
+    return Files(
+        theme
+        + [File(path, str(ROOT), config.site_dir, config.use_directory_urls) for path in paths]
+    )
 
 
 def on_page_markdown(markdown, page, **_):
     """Points a link to a folder at its README.md. If it has none, only the link's text stays."""
+
     def rewrite(link):
         text, target, anchor = link.groups("")
         folder = Path(page.file.abs_src_path).parent / target
         if (folder / "README.md").is_file():
             return f"[{text}]({target}/README.md{anchor})"
         return text if folder.is_dir() else link[0]
+
     return LINK.sub(rewrite, markdown)

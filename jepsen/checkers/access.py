@@ -21,8 +21,10 @@ from ops import FOREVER
 from verdict import MS, Violation
 
 Operation = collections.namedtuple(
-    "Operation", "what user begin end outcome node via password granted partition partitions",
-    defaults=(None,) * 6)
+    "Operation",
+    "what user begin end outcome node via password granted partition partitions",
+    defaults=(None,) * 6,
+)
 NO_ACCOUNT = Operation("change", "", -FOREVER, -FOREVER, True, granted=False)
 LEADER_WAIT = 990 * MS  # the second for which a login waits, less the rounding of a node's clock
 
@@ -35,10 +37,13 @@ def read(directory):
 
 def catch_ups(history):
     """Returns [(node, or None for all; a time whose state it must have before it decides)]."""
-    return ([(event["value"].get("node"), event["time"]) for event in history.observed
-             if event["value"].get("event") == "started"]
-            + [(None, event["time"]) for event in history.phases
-               if event["value"].get("phase") == "final"])
+    return [
+        (event["value"].get("node"), event["time"])
+        for event in history.observed
+        if event["value"].get("event") == "started"
+    ] + [
+        (None, event["time"]) for event in history.phases if event["value"].get("phase") == "final"
+    ]
 
 
 def states(changes, begin, end):
@@ -62,20 +67,32 @@ def fits(op, state):
 
 
 def violation(invariant, op, text):
-    return Violation(invariant, "C9", f"{op.user}: a {op.what} by {op.via} on {op.node} {text}", [],
-                     op.begin, op.end)
+    return Violation(
+        invariant,
+        "C9",
+        f"{op.user}: a {op.what} by {op.via} on {op.node} {text}",
+        [],
+        op.begin,
+        op.end,
+    )
 
 
 def check_decision(op, changes, caught_up):
     since = op.begin
     if may_be_stale(op):
-        since = max((time for node, time in caught_up
-                     if node in (op.node, None) and time < op.begin), default=0)
+        since = max(
+            (time for node, time in caught_up if node in (op.node, None) and time < op.begin),
+            default=0,
+        )
     possible = states(changes, since, op.end)
     if not any(fits(op, state) for state in possible):
         had = [(state.password, state.granted) for state in possible]
-        yield violation("I23", op, f"was {'accepted' if op.outcome else 'denied'} (password: "
-                        f"{op.password}), while its (password, ACLs) were one of {had}")
+        yield violation(
+            "I23",
+            op,
+            f"was {'accepted' if op.outcome else 'denied'} (password: "
+            f"{op.password}), while its (password, ACLs) were one of {had}",
+        )
 
 
 def check_effect(op, changes, is_stored):
@@ -102,6 +119,11 @@ def check(operations, caught_up):
 
 def count(operations):
     found = collections.Counter((op.what, op.outcome) for op in operations)
-    return {"account_changes": found["change", True],
-            **{f"{what}s_{word}": found[what, outcome] for what in ("login", "read", "write")
-               for word, outcome in (("accepted", True), ("denied", False))}}
+    return {
+        "account_changes": found["change", True],
+        **{
+            f"{what}s_{word}": found[what, outcome]
+            for what in ("login", "read", "write")
+            for word, outcome in (("accepted", True), ("denied", False))
+        },
+    }

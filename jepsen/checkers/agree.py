@@ -78,8 +78,10 @@ def compare(cases, operations, folder):
         if one != bool(result["illegal"]) or result["unknown"]:
             differ += 1
             print(f"they differ on {kind} {bug} seed {seed}: exact {one}, Porcupine {result}")
-    print(f"{'server':10}{'bug':12}{'histories':>10}{'exact':>8}{'Porcupine':>11}{'windows':>9}"
-          f"{'undecided':>11}")
+    print(
+        f"{'server':10}{'bug':12}{'histories':>10}{'exact':>8}{'Porcupine':>11}{'windows':>9}"
+        f"{'undecided':>11}"
+    )
     for (kind, bug), row in rows.items():
         print(
             f"{kind:10}{bug:12}{row['histories']:10}{row['exact']:8}{row['porcupine']:11}"

@@ -131,8 +131,9 @@ def check_cluster(result, history, path):
             result.invalid.append(f"Porcupine could not judge: {reason}")
 
 
-def evaluate(history, dumps=(), logs=None, clusters=None, earlier=(), fleet=None, records=None,
-             accounts=()):
+def evaluate(
+    history, dumps=(), logs=None, clusters=None, earlier=(), fleet=None, records=None, accounts=()
+):
     """Runs all checkers. [clusters]: read_clusters(); by default one, without Porcupine. [dumps]
     are of the last one. [earlier]: dumps.Log. [fleet]: owners.read(). [records]: delivery.read().
     [accounts]: access.read()."""
@@ -184,8 +185,7 @@ def durability(history, violations):
                 yield Violation(
                     "I10",
                     violation.checker,
-                    f"{fault.name} of "
-                    f"{', '.join(map(str, fault.targets))}, and: {violation.text}",
+                    f"{fault.name} of {', '.join(map(str, fault.targets))}, and: {violation.text}",
                     fault.events + violation.events,
                     violation.begin,
                     violation.end,
@@ -235,10 +235,19 @@ def check_directory(directory, with_porcupine=True):
     path = directory / "history.jsonl"
     history = History(form.read(path), options)
     dumps, logs = read_dumps(directory), read_logs(directory)
-    clusters = [(part, file if with_porcupine else None)
-                for part, file in read_clusters(path, history)]
-    result = evaluate(history, dumps, logs, clusters, read_earlier(directory),
-                      owners.read(directory), delivery.read(directory), access.read(directory))
+    clusters = [
+        (part, file if with_porcupine else None) for part, file in read_clusters(path, history)
+    ]
+    result = evaluate(
+        history,
+        dumps,
+        logs,
+        clusters,
+        read_earlier(directory),
+        owners.read(directory),
+        delivery.read(directory),
+        access.read(directory),
+    )
     (directory / "results.json").write_text(json.dumps(result.as_dict(), indent=1) + "\n")
     (directory / "report.html").write_text(report.render(history, result), encoding="utf-8")
     return result

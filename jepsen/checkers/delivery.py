@@ -50,8 +50,13 @@ def check(journal):
     groups = {line.group for line in journal["processed"] + journal["finished"]}
     if not journal["done"]:
         stuck = sorted(groups - {line.group for line in journal["finished"]})
-        yield Violation("I9", "C8", "after the last heal, not all records were read by "
-                        + (", ".join(stuck) or "the reader of the output") + "; see records/log")
+        yield Violation(
+            "I9",
+            "C8",
+            "after the last heal, not all records were read by "
+            + (", ".join(stuck) or "the reader of the output")
+            + "; see records/log",
+        )
         return
     yield from _input(journal)
     for group in sorted(groups):
@@ -74,18 +79,26 @@ def _offsets(journal):
         spans = collections.defaultdict(list, {0: [(0, 0)]})
         for line in commits[group, partition]:
             spans[line.offset].append((line.time, ended.get((line.number, partition), FOREVER)))
-        acknowledged = Sweep((end, (begin, offset)) for offset, some in spans.items()
-                             for begin, end in some)
+        acknowledged = Sweep(
+            (end, (begin, offset)) for offset, some in spans.items() for begin, end in some
+        )
         for line in fetches:
             text = f"{group} resumed partition {partition} at {line.offset}"
             since, latest = acknowledged.before(began[line.number, partition])
             ends = [end for begin, end in spans[line.offset] if begin < line.time]
             if not ends:
-                yield Violation("I21", "C8", f"{text}, which nobody had committed", [],
-                                line.time, line.time)
+                yield Violation(
+                    "I21", "C8", f"{text}, which nobody had committed", [], line.time, line.time
+                )
             elif max(ends) < since:
-                yield Violation("I21", "C8", f"{text}, after a commit of {latest} was acknowledged",
-                                [], since, line.time)
+                yield Violation(
+                    "I21",
+                    "C8",
+                    f"{text}, after a commit of {latest} was acknowledged",
+                    [],
+                    since,
+                    line.time,
+                )
 
 
 def _input(journal):
@@ -93,24 +106,36 @@ def _input(journal):
     copies = collections.Counter(line.number for line in journal["input"])
     for line in journal["produced"]:
         if copies[line.number] != 1:
-            yield Violation("I22" if copies[line.number] else "I20", "C8",
-                            f"the input has the acknowledged record {line.number} "
-                            f"{copies[line.number]} times", [], line.time, line.time)
+            yield Violation(
+                "I22" if copies[line.number] else "I20",
+                "C8",
+                f"the input has the acknowledged record {line.number} {copies[line.number]} times",
+                [],
+                line.time,
+                line.time,
+            )
 
 
 def _records(journal, group):
     def records(what, of):
-        return collections.Counter((line.partition, line.offset) for line in journal[what]
-                                   if line.group == of)
+        return collections.Counter(
+            (line.partition, line.offset) for line in journal[what] if line.group == of
+        )
 
     wanted = records("input", "-")
     problems = [("I20", "skipped", wanted - records("processed", group))]
     if "transactional" in group:
         output = records("output", group)
-        problems += [("I22", "did not copy", wanted - output),
-                     ("I22", "made surplus copies of", output - wanted)]
+        problems += [
+            ("I22", "did not copy", wanted - output),
+            ("I22", "made surplus copies of", output - wanted),
+        ]
     for invariant, verb, wrong in problems:
         if wrong:
             partition, offset = min(wrong)
-            yield Violation(invariant, "C8", f"{group} {verb} {len(wrong)} records, first offset "
-                            f"{offset} of partition {partition}")
+            yield Violation(
+                invariant,
+                "C8",
+                f"{group} {verb} {len(wrong)} records, first offset "
+                f"{offset} of partition {partition}",
+            )

@@ -70,7 +70,7 @@ def check(history, logs=None):
                 yield Violation("I12", "C6", f"{node} says: {line.strip()[:300]}")
             elif FATAL.search(line) and not any(p.search(line) for p in patterns):
                 yield Violation(
-                    "I12", "C6", f"{node} ended, and no fault explains it: " f"{line.strip()[:300]}"
+                    "I12", "C6", f"{node} ended, and no fault explains it: {line.strip()[:300]}"
                 )
     yield from _exits(history)
     yield from _resources(history)

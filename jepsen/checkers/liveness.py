@@ -117,9 +117,7 @@ class Liveness:
             op for op in self.history.by_f["commit"] if heal < op.call < heal + FIRST_COMMIT / 2
         ]
         done = [
-            op
-            for op in self.history.by_f["commit"]
-            if op.kind == "ok" and heal < op.ret <= until
+            op for op in self.history.by_f["commit"] if op.kind == "ok" and heal < op.ret <= until
         ]
         if asked and not done:
             yield Violation(

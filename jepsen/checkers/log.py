@@ -251,11 +251,7 @@ class LogCheck:
                     detail, invariant = "was acknowledged, but is not in the log", "I2"
                 elif len(places) > 1 and not op.may_repeat and value == self._metadata(op, key):
                     detail, invariant = f"stands in the log {len(places)} times", "I1"
-                elif (
-                    op.is_refusal(error)
-                    and places
-                    and value == self._metadata(op, key)
-                ):
+                elif op.is_refusal(error) and places and value == self._metadata(op, key):
                     detail = f"was refused with {op.error or error}, but accepted at {places[0][0]}"
                     invariant = "I3"
                 if detail:
@@ -330,8 +326,9 @@ class LogCheck:
         for topic, partition, offset, _, metadata, error in op.answer.get("parts") or []:
             listed.add((op.group, topic, partition))
             if error == 0:
-                yield (op.group, topic, partition), (
-                    NONE if offset < 0 else identity(offset, metadata)
+                yield (
+                    (op.group, topic, partition),
+                    (NONE if offset < 0 else identity(offset, metadata)),
                 )
         if op.value.get("parts") is None:
             for key in self.replay.timelines:
@@ -394,8 +391,7 @@ class LogCheck:
                     yield Violation(
                         "I5",
                         "C2",
-                        f"{op.group}: a join was told generation {key[1]}, which is "
-                        f"not in the log",
+                        f"{op.group}: a join was told generation {key[1]}, which is not in the log",
                         op.events(),
                         op.call,
                         op.ret,

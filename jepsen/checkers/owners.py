@@ -39,21 +39,30 @@ DAMAGE = re.compile(r"^.*(?:Sanitizer|runtime error:|broken_invariant|ERROR refu
 
 
 def parse(text):
-    return [Line(int(time), what, worker, shard, int(epoch), int(number))
-            for time, what, worker, shard, epoch, number in map(str.split, text.splitlines())]
+    return [
+        Line(int(time), what, worker, shard, int(epoch), int(number))
+        for time, what, worker, shard, epoch, number in map(str.split, text.splitlines())
+    ]
 
 
 def read(directory):
     """Returns {group: (the lines of its journal, its log)}."""
-    return {path.stem: (parse(path.read_text()), path.with_suffix(".log").read_text())
-            for path in sorted(directory.glob("fleet/*.journal"))}
+    return {
+        path.stem: (parse(path.read_text()), path.with_suffix(".log").read_text())
+        for path in sorted(directory.glob("fleet/*.journal"))
+    }
 
 
 def lease_violations(hoards, takes):
     for hoard, take in itertools.product(hoards, takes):
         if take.epoch > hoard.epoch and take.time < hoard.number:
-            yield "I14", (f"{take.worker} begins {(hoard.number - take.time) // 10**6} ms before "
-                          f"the lease to {hoard.worker} ends")
+            yield (
+                "I14",
+                (
+                    f"{take.worker} begins {(hoard.number - take.time) // 10**6} ms before "
+                    f"the lease to {hoard.worker} ends"
+                ),
+            )
 
 
 class Shard:
@@ -78,8 +87,13 @@ class Shard:
         self.takes.append(line)
         yield from lease_violations(self.hoards, [line])
         if line.epoch < before.epoch + (line.worker != before.worker):
-            yield "I15", (f"{line.worker} has the owner epoch {line.epoch} after {before.worker} "
-                          f"had {before.epoch}")
+            yield (
+                "I15",
+                (
+                    f"{line.worker} has the owner epoch {line.epoch} after {before.worker} "
+                    f"had {before.epoch}"
+                ),
+            )
         else:
             yield from self.name(line)
 
@@ -104,8 +118,11 @@ class Shard:
         if self.is_new:
             self.released = {e: offset for e, offset in self.released.items() if e >= line.epoch}
             self.is_new = False
-        least = max(self.stored, self.read,
-                    *(offset for epoch, offset in self.released.items() if epoch < line.epoch))
+        least = max(
+            self.stored,
+            self.read,
+            *(offset for epoch, offset in self.released.items() if epoch < line.epoch),
+        )
         if line.number < least:
             yield "I16", f"{line.worker} begins at {line.number}, though {least} was saved"
         if line.number > self.done:
@@ -202,15 +219,22 @@ def check(groups):
         for text in DAMAGE.findall(log):
             yield Violation("I12", "C7", f"{group}: a worker says: {text[:300]}")
         for line in work_while_drained(lines):
-            yield Violation("I26", "C7", f"{group}/{line.shard}: the drained {line.worker} works "
-                            "on it", [], line.time, line.time)
+            yield Violation(
+                "I26",
+                "C7",
+                f"{group}/{line.shard}: the drained {line.worker} works on it",
+                [],
+                line.time,
+                line.time,
+            )
         for line in lines:
             if line.what == "stuck":
                 yield Violation("I9", "C7", f"{group} does not get on", [], line.time, line.time)
             elif line.shard != "-":
                 for invariant, text in getattr(shards[line.shard], line.what)(line):
-                    yield Violation(invariant, "C7", f"{group}/{line.shard}: {text}", [], line.time,
-                                    line.time)
+                    yield Violation(
+                        invariant, "C7", f"{group}/{line.shard}: {text}", [], line.time, line.time
+                    )
 
 
 def takeovers(groups):
@@ -232,20 +256,25 @@ def takeovers(groups):
 
 def count(groups):
     lines = [(group, line) for group, (some, _) in groups.items() for line in some]
-    epochs = {(group, line.shard, line.epoch) for group, line in lines
-              if line.what in ("begin", "run")}
-    return {"strikes": sum(line.what in STRIKES for _, line in lines),
-            "handovers": len(epochs) - len({key[:2] for key in epochs}),
-            "dismissals": sum(log.count(" fenced group=") for _, log in groups.values()),
-            "offsets_read": sum(line.what == "saved" for _, line in lines),
-            "deletions": sum(line.what == "gone" for _, line in lines),
-            "twins": sum(line.what == "twin" for _, line in lines),
-            "hoarded": sum(line.what == "hoarded" for _, line in lines),
-            "pauses": sum(line.what == "paused" for _, line in lines),
-            "seeks": sum(line.what == "sought" for _, line in lines),
-            "drains": sum(line.what == "lasted" for _, line in lines),
-            "policy_failovers": sum(line.what in ("resume", "lasted") and line.number > 0
-                                    for _, line in lines),
-            "versions_seen": len({(group, line.number) for group, line in lines
-                                  if line.what == "seen"}),
-            "cron_runs": sum(line.what == "run" for _, line in lines)}
+    epochs = {
+        (group, line.shard, line.epoch) for group, line in lines if line.what in ("begin", "run")
+    }
+    return {
+        "strikes": sum(line.what in STRIKES for _, line in lines),
+        "handovers": len(epochs) - len({key[:2] for key in epochs}),
+        "dismissals": sum(log.count(" fenced group=") for _, log in groups.values()),
+        "offsets_read": sum(line.what == "saved" for _, line in lines),
+        "deletions": sum(line.what == "gone" for _, line in lines),
+        "twins": sum(line.what == "twin" for _, line in lines),
+        "hoarded": sum(line.what == "hoarded" for _, line in lines),
+        "pauses": sum(line.what == "paused" for _, line in lines),
+        "seeks": sum(line.what == "sought" for _, line in lines),
+        "drains": sum(line.what == "lasted" for _, line in lines),
+        "policy_failovers": sum(
+            line.what in ("resume", "lasted") and line.number > 0 for _, line in lines
+        ),
+        "versions_seen": len(
+            {(group, line.number) for group, line in lines if line.what == "seen"}
+        ),
+        "cron_runs": sum(line.what == "run" for _, line in lines),
+    }

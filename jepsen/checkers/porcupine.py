@@ -58,19 +58,27 @@ def _limit_memory():
 def run(paths, retention_ms=None, timeout_s=TIMEOUT_S, **limits):
     """Returns one dict per history, as described at verdict in ../porcupine/main.go. [limits]:
     length, width, operations, seed, as there."""
-    arguments = [str(build()), f"-timeout={timeout_s}s",
-                 *(f"-{name}={value}" for name, value in limits.items())]
+    arguments = [
+        str(build()),
+        f"-timeout={timeout_s}s",
+        *(f"-{name}={value}" for name, value in limits.items()),
+    ]
     if retention_ms is not None:
         arguments.append(f"-retention={retention_ms}ms")
-    said = _run(arguments + [str(p) for p in paths], timeout=RUN_S * len(paths),
-                preexec_fn=_limit_memory)
+    said = _run(
+        arguments + [str(p) for p in paths], timeout=RUN_S * len(paths), preexec_fn=_limit_memory
+    )
     return [json.loads(line) for line in said.splitlines()]
 
 
 def check(path, history, told):
     """Returns violations. Raises Unavailable. Adds what was checked to [told]."""
-    result = run([path], history.options.get("retention_ms"), operations=OPERATIONS_MAX,
-                 seed=history.options.get("seed") or 1)[0]
+    result = run(
+        [path],
+        history.options.get("retention_ms"),
+        operations=OPERATIONS_MAX,
+        seed=history.options.get("seed") or 1,
+    )[0]
     for key in TOLD:
         told[key] = (max if key == "widest" else sum)((told.get(key, 0), result[key]))
     for register in result["illegal"] or []:

@@ -45,8 +45,11 @@ def split(events):
 def _initial_commits(restore):
     commit = {**restore, "f": "commit", "node": restore["value"]["node"]}
     for group, parts in restore["value"]["offsets"].items():
-        yield {**commit, "type": "invoke",
-               "value": {"group": group, "gen": -1, "member": "", "parts": parts}}
+        yield {
+            **commit,
+            "type": "invoke",
+            "value": {"group": group, "gen": -1, "member": "", "parts": parts},
+        }
         yield {**commit, "type": "ok", "value": {"parts": [[*part[:2], 0] for part in parts]}}
 
 
@@ -73,8 +76,12 @@ def _members(history):
         wanted = members.difference(change["removed"]).union(change["added"])
         members = set(change["members"])
         if members != wanted:
-            yield _at(event, "I27", f"after {change['command']} the members are {sorted(members)} "
-                                    f"instead of {sorted(wanted)}")
+            yield _at(
+                event,
+                "I27",
+                f"after {change['command']} the members are {sorted(members)} "
+                f"instead of {sorted(wanted)}",
+            )
 
 
 def _fencing(history, times):
@@ -89,9 +96,14 @@ def _fencing(history, times):
             before, first = firsts.setdefault((op.group, what), (cluster, op))
             if before != cluster:
                 firsts[op.group, what] = cluster, op
-                yield Violation("I28", "C10", f"{op.group}: a {op.f} succeeded with {what}, which "
-                                "is from before a restore", first.events() + op.events(),
-                                op.call, op.ret)
+                yield Violation(
+                    "I28",
+                    "C10",
+                    f"{op.group}: a {op.f} succeeded with {what}, which is from before a restore",
+                    first.events() + op.events(),
+                    op.call,
+                    op.ret,
+                )
 
 
 def _invented(history, restore):
@@ -99,36 +111,56 @@ def _invented(history, restore):
     for group, parts in restore["value"]["offsets"].items():
         if group not in history.by_group:
             continue  # a group of workers, which C7 checks
-        sent = {tuple(part) for op in history.by_group[group]["commit"]
-                if op.kind != "fail" and op.call < restore["time"] for part in op.value["parts"]}
+        sent = {
+            tuple(part)
+            for op in history.by_group[group]["commit"]
+            if op.kind != "fail" and op.call < restore["time"]
+            for part in op.value["parts"]
+        }
         for part in parts:
             if tuple(part) not in sent:
-                yield _at(restore, "I28", f"{group}: {restore['value']['node']} has {part}, which "
-                                          "was refused or never committed")
+                yield _at(
+                    restore,
+                    "I28",
+                    f"{group}: {restore['value']['node']} has {part}, which "
+                    "was refused or never committed",
+                )
 
 
 def _survivors(history, restore):
     """A recovery has all that a survivor has applied."""
     file = restore["value"]
-    applied = max((event["value"]["index"] for event in events_of(history, "state")
-                   if event["value"]["node"] in file["survivors"]
-                   and event["time"] < restore["time"]), default=0)
+    applied = max(
+        (
+            event["value"]["index"]
+            for event in events_of(history, "state")
+            if event["value"]["node"] in file["survivors"] and event["time"] < restore["time"]
+        ),
+        default=0,
+    )
     if file["index"] < applied:
-        yield _at(restore, "I28", f"{file['node']} ends at index {file['index']}, but a survivor "
-                                  f"had applied {applied}")
+        yield _at(
+            restore,
+            "I28",
+            f"{file['node']} ends at index {file['index']}, but a survivor had applied {applied}",
+        )
 
 
 def count(history):
-    changes = [{**event["value"], "ended": event["time"]}
-               for event in events_of(history, "changed")]
+    changes = [
+        {**event["value"], "ended": event["time"]} for event in events_of(history, "changed")
+    ]
     backups, restores = events_of(history, "backup"), events_of(history, "restored")
     recoveries = sum(bool(event["value"]["survivors"]) for event in restores)
-    return {"node_changes": len(changes),
-            "node_changes_in_faults": sum(history.fault_time(one["began"], one["ended"]) > 0
-                                          for one in changes),
-            "leaders_removed": sum(one["leader"] in one["removed"] for one in changes),
-            "transfers": len(events_of(history, "transferred")),
-            "backups": len(backups),
-            "backups_in_faults": sum(history.in_fault(event["time"]) for event in backups),
-            "restores": len(restores) - recoveries,
-            "recoveries": recoveries}
+    return {
+        "node_changes": len(changes),
+        "node_changes_in_faults": sum(
+            history.fault_time(one["began"], one["ended"]) > 0 for one in changes
+        ),
+        "leaders_removed": sum(one["leader"] in one["removed"] for one in changes),
+        "transfers": len(events_of(history, "transferred")),
+        "backups": len(backups),
+        "backups_in_faults": sum(history.in_fault(event["time"]) for event in backups),
+        "restores": len(restores) - recoveries,
+        "recoveries": recoveries,
+    }

@@ -153,7 +153,7 @@ class Registers:
                 why = codes[0] if refused.error is None and codes else refused.error
                 detail, events = f"that commit was refused with {why}", refused.events()
         elif self._contents[key, value] != (offset, _epoch(epoch)):
-            detail = "it was committed with (offset, leader epoch) " f"{self._contents[key, value]}"
+            detail = f"it was committed with (offset, leader epoch) {self._contents[key, value]}"
             events = register.writes[value].op.events()
         if detail is None:
             register.reads.append(Access(op, value, False, True))

@@ -11,10 +11,21 @@ def snapshot(index):
 
 def entries(first, last, hashes="h"):
     for index in range(first, last + 1):
-        yield {"kind": "entry", "raft_index": index + 100, "raft_term": 1, "type": "command",
-               "replayed": True, "index": index, "hash": f"{hashes}{index}"}
-        yield {"kind": "proposal", "raft_index": index + 100, "index": index,
-               "records": [f"{hashes}{index}"]}
+        yield {
+            "kind": "entry",
+            "raft_index": index + 100,
+            "raft_term": 1,
+            "type": "command",
+            "replayed": True,
+            "index": index,
+            "hash": f"{hashes}{index}",
+        }
+        yield {
+            "kind": "proposal",
+            "raft_index": index + 100,
+            "index": index,
+            "records": [f"{hashes}{index}"],
+        }
 
 
 def dump(name, *lines):
@@ -27,8 +38,7 @@ class Earlier(unittest.TestCase):
 
     def log(self, *earlier):
         log = Log(self.dumps, 3, earlier)
-        self.assertEqual([index for index, _, _ in log.records()],
-                         list(range(log.first, 31)))
+        self.assertEqual([index for index, _, _ in log.records()], list(range(log.first, 31)))
         self.assertEqual({record[0] for _, _, record in log.records()}, {"h"})
         return log
 
@@ -37,8 +47,10 @@ class Earlier(unittest.TestCase):
 
     def test_back_to_the_first_entry(self):
         """Entries after the state that was looked for may not have been committed."""
-        log = self.log(dump("1", snapshot(9), *entries(10, 21), *entries(22, 23, "x")),
-                       dump("2", *entries(1, 9), *entries(10, 12, "x")))
+        log = self.log(
+            dump("1", snapshot(9), *entries(10, 21), *entries(22, 23, "x")),
+            dump("2", *entries(1, 9), *entries(10, 12, "x")),
+        )
         self.assertEqual(log.first, 1)
 
     def test_another_state(self):

@@ -16,67 +16,87 @@ class Owners(unittest.TestCase):
     def test_verdicts(self):
         released = "INFO released shard=t/0 owner_epoch=5 saved=2\n"
         for wanted, entries, log in (
-                ([], "begin b 0 6 1", ""),
-                ([], "begin a 0 5 2; begin b 0 6 1", ""),  # a restart proves nothing stored
-                ([], "saved - 0 0 2; begin b 0 6 2", released),
-                ([], "run a 1 5 70; run b 1 6 72", ""),
-                ([], "gone - 0 0 0; make - 0 0 0; begin b 0 6 0", released),
-                ([], "seen a 0 5 5; seen - 0 0 7; listed a 0 5 5; seen b 0 9 9", ""),
-                ([], "hoarded h 0 6 4; begin b 0 7 2", ""),  # it begins at the time 4
-                (["I14"], "hoarded h 0 6 5; begin b 0 7 2", ""),
-                (["I14"], "begin b 0 7 2; hoarded h 0 6 4", ""),
-                ([], "paused - 0 0 0; begin a 1 6 0; resume - 0 0 0; begin b 0 6 2", ""),
-                (["I25"], "paused - 0 0 0; did a 0 5 3", ""),
-                (["I25"], "paused - 0 0 0; begin b 0 6 2", ""),
-                ([], "seek - 0 0 1; sought - 0 0 1; begin b 0 6 1", released),
-                ([], "seek - 0 0 9; begin b 0 6 9", released),
-                ([], "seek - 0 0 9; begin b 0 6 2", released),
-                (["I16"], "seek - 0 0 1; sought - 0 0 1; begin b 0 6 2", released),
-                (["I16"], "seek - 0 0 9; sought - 0 0 9; begin b 0 6 2", released),
-                ([], "drained b - 0 0; did a 0 5 3; undrain b - 0 0; lasted b - 0 0", ""),
-                ([], "drained b - 0 0; begin b 0 6 2; undrain b - 0 0", ""),  # it has rejoined
-                (["I26"], "drained b - 0 0; begin b 0 6 2; undrain b - 0 0; lasted b - 0 0", ""),
-                (["I26"], "drained a - 0 0; did a 0 5 3; undrain a - 0 0; lasted a - 0 0", ""),
-                ([], "saved - 0 0 2; restored - 0 0 1; saved - 0 0 1; begin b 0 6 1", released),
-                ([], "run a 1 5 72; restored - 1 0 70000; run b 1 6 71", ""),
-                (["I14"], "hoarded h 0 6 9; restored - 0 0 1; begin b 0 7 1", ""),
-                ([], "seen b 0 6 6; restored - 0 0 1; seen b 0 6 6; seen a 0 5 8", ""),
-                (["I18"], "seen b 0 6 6; restored - 0 0 1; seen c 0 8 8; seen a 0 5 9", ""),
-                (["I18"], "seen b 0 6 6; restored - 0 0 1; seen a 0 5 5", ""),
-                (["I18"], "seen b 0 6 6; restored - 0 0 1; seen a 0 5 7; seen b 0 6 8; "
-                          "seen a 0 5 9", ""),
-                (["I15"], "restored - 0 0 1; begin b 0 5 1", ""),
-                (["I16"], "restored - 0 0 1; begin b 0 6 0", ""),
-                (["I17"], "run a 1 5 72; restored - 1 0 70000; run b 1 6 70", ""),
-                (["I9"], "stuck - - 0 0", ""),
-                (["I12"], "kill a - 0 0", "ERROR: AddressSanitizer"),
-                (["I14"], "conflict b 0 6 2", ""),
-                (["I15"], "begin b 0 5 2", ""),
-                (["I15"], "begin a 0 4 2", ""),
-                (["I16"], "begin b 0 6 3", ""),
-                (["I16"], "begin b 0 6 1", released),
-                (["I16"], "begin b 0 6 2; begin c 0 7 1", ""),
-                (["I16"], "saved - 0 0 2; begin b 0 6 1", ""),
-                (["I16"], "saved - 0 0 2; saved - 0 0 1", ""),
-                (["I17"], "run a 1 5 70; run b 1 6 70", ""),
-                (["I18"], "seen a 0 5 7; seen a 0 5 6", ""),
-                (["I18"], "seen b 0 6 6; seen - 0 0 7; seen a 0 5 8", ""),
-                (["I18"], "seen a 0 5 7; listed - 0 0 7", ""),
-                (["I18"], "listed b 0 5 7", ""),
-                (["I18"], "seen c 0 6 6; begin b 0 6 2", ""),
-                (["I19"], "gone - 0 0 0; did a 0 5 3", ""),
-                (["I19"], "gone - 0 0 0; begin b 0 6 0", ""),
-                (["I16"], "gone - 0 0 0; make - 0 0 0; begin b 0 6 2", "")):
-            found = [violation.invariant
-                     for violation in owners.check(group(BEFORE + entries, log))]
+            ([], "begin b 0 6 1", ""),
+            ([], "begin a 0 5 2; begin b 0 6 1", ""),  # a restart proves nothing stored
+            ([], "saved - 0 0 2; begin b 0 6 2", released),
+            ([], "run a 1 5 70; run b 1 6 72", ""),
+            ([], "gone - 0 0 0; make - 0 0 0; begin b 0 6 0", released),
+            ([], "seen a 0 5 5; seen - 0 0 7; listed a 0 5 5; seen b 0 9 9", ""),
+            ([], "hoarded h 0 6 4; begin b 0 7 2", ""),  # it begins at the time 4
+            (["I14"], "hoarded h 0 6 5; begin b 0 7 2", ""),
+            (["I14"], "begin b 0 7 2; hoarded h 0 6 4", ""),
+            ([], "paused - 0 0 0; begin a 1 6 0; resume - 0 0 0; begin b 0 6 2", ""),
+            (["I25"], "paused - 0 0 0; did a 0 5 3", ""),
+            (["I25"], "paused - 0 0 0; begin b 0 6 2", ""),
+            ([], "seek - 0 0 1; sought - 0 0 1; begin b 0 6 1", released),
+            ([], "seek - 0 0 9; begin b 0 6 9", released),
+            ([], "seek - 0 0 9; begin b 0 6 2", released),
+            (["I16"], "seek - 0 0 1; sought - 0 0 1; begin b 0 6 2", released),
+            (["I16"], "seek - 0 0 9; sought - 0 0 9; begin b 0 6 2", released),
+            ([], "drained b - 0 0; did a 0 5 3; undrain b - 0 0; lasted b - 0 0", ""),
+            ([], "drained b - 0 0; begin b 0 6 2; undrain b - 0 0", ""),  # it has rejoined
+            (["I26"], "drained b - 0 0; begin b 0 6 2; undrain b - 0 0; lasted b - 0 0", ""),
+            (["I26"], "drained a - 0 0; did a 0 5 3; undrain a - 0 0; lasted a - 0 0", ""),
+            ([], "saved - 0 0 2; restored - 0 0 1; saved - 0 0 1; begin b 0 6 1", released),
+            ([], "run a 1 5 72; restored - 1 0 70000; run b 1 6 71", ""),
+            (["I14"], "hoarded h 0 6 9; restored - 0 0 1; begin b 0 7 1", ""),
+            ([], "seen b 0 6 6; restored - 0 0 1; seen b 0 6 6; seen a 0 5 8", ""),
+            (["I18"], "seen b 0 6 6; restored - 0 0 1; seen c 0 8 8; seen a 0 5 9", ""),
+            (["I18"], "seen b 0 6 6; restored - 0 0 1; seen a 0 5 5", ""),
+            (
+                ["I18"],
+                "seen b 0 6 6; restored - 0 0 1; seen a 0 5 7; seen b 0 6 8; seen a 0 5 9",
+                "",
+            ),
+            (["I15"], "restored - 0 0 1; begin b 0 5 1", ""),
+            (["I16"], "restored - 0 0 1; begin b 0 6 0", ""),
+            (["I17"], "run a 1 5 72; restored - 1 0 70000; run b 1 6 70", ""),
+            (["I9"], "stuck - - 0 0", ""),
+            (["I12"], "kill a - 0 0", "ERROR: AddressSanitizer"),
+            (["I14"], "conflict b 0 6 2", ""),
+            (["I15"], "begin b 0 5 2", ""),
+            (["I15"], "begin a 0 4 2", ""),
+            (["I16"], "begin b 0 6 3", ""),
+            (["I16"], "begin b 0 6 1", released),
+            (["I16"], "begin b 0 6 2; begin c 0 7 1", ""),
+            (["I16"], "saved - 0 0 2; begin b 0 6 1", ""),
+            (["I16"], "saved - 0 0 2; saved - 0 0 1", ""),
+            (["I17"], "run a 1 5 70; run b 1 6 70", ""),
+            (["I18"], "seen a 0 5 7; seen a 0 5 6", ""),
+            (["I18"], "seen b 0 6 6; seen - 0 0 7; seen a 0 5 8", ""),
+            (["I18"], "seen a 0 5 7; listed - 0 0 7", ""),
+            (["I18"], "listed b 0 5 7", ""),
+            (["I18"], "seen c 0 6 6; begin b 0 6 2", ""),
+            (["I19"], "gone - 0 0 0; did a 0 5 3", ""),
+            (["I19"], "gone - 0 0 0; begin b 0 6 0", ""),
+            (["I16"], "gone - 0 0 0; make - 0 0 0; begin b 0 6 2", ""),
+        ):
+            found = [
+                violation.invariant for violation in owners.check(group(BEFORE + entries, log))
+            ]
             self.assertEqual(found, wanted, entries)
 
     def test_a_takeover_ends_with_the_last_shard(self):
-        groups = group(BEFORE + "begin a 1 5 0; kill a - 0 0; begin b 0 6 2; begin c 1 6 0; "
-                       "stop b - 0 0; spared b - 0 0; begin c 0 7 2")
+        groups = group(
+            BEFORE + "begin a 1 5 0; kill a - 0 0; begin b 0 6 2; begin c 1 6 0; "
+            "stop b - 0 0; spared b - 0 0; begin c 0 7 2"
+        )
         self.assertEqual(owners.takeovers(groups), {"kill": [2]})
-        self.assertEqual(owners.count(groups), {"strikes": 2, "handovers": 3, "cron_runs": 0,
-                                                "dismissals": 0, "offsets_read": 0,
-                                                "deletions": 0, "versions_seen": 0,
-                                                "twins": 0, "hoarded": 0, "pauses": 0, "seeks": 0,
-                                                "drains": 0, "policy_failovers": 0})
+        self.assertEqual(
+            owners.count(groups),
+            {
+                "strikes": 2,
+                "handovers": 3,
+                "cron_runs": 0,
+                "dismissals": 0,
+                "offsets_read": 0,
+                "deletions": 0,
+                "versions_seen": 0,
+                "twins": 0,
+                "hoarded": 0,
+                "pauses": 0,
+                "seeks": 0,
+                "drains": 0,
+                "policy_failovers": 0,
+            },
+        )

@@ -7,24 +7,44 @@ import notation
 import procedures
 from ops import History
 
-BEFORE = ("A 0-1 join m1 @1 | A 2-3 commit a | A 4-5 commit b | "
-          "A 6-7 commit c !22 | A 8-9 commit d ?")
+BEFORE = (
+    "A 0-1 join m1 @1 | A 2-3 commit a | A 4-5 commit b | A 6-7 commit c !22 | A 8-9 commit d ?"
+)
 
 
 def observed(time, event, node=None, **more):
-    return {"time": time, "process": "lab", "type": "info", "f": "observed",
-            "value": {"node": node, "event": event, **more}}
+    return {
+        "time": time,
+        "process": "lab",
+        "type": "info",
+        "f": "observed",
+        "value": {"node": node, "event": event, **more},
+    }
 
 
 def restored(letter, time=20, index=9, survivors=()):
     offset = 10 * (ord(letter) - ord("a") + 1)
-    return observed(time, "restored", "1.backup", index=index, survivors=survivors,
-                    offsets={"g": [["t", 0, offset, -1, letter]]})
+    return observed(
+        time,
+        "restored",
+        "1.backup",
+        index=index,
+        survivors=survivors,
+        offsets={"g": [["t", 0, offset, -1, letter]]},
+    )
 
 
 def changed(time, members, removed=(), added=()):
-    return observed(time, "changed", command="cluster", began=(time - 1) * notation.MS, leader=1,
-                    removed=removed, added=added, members=members)
+    return observed(
+        time,
+        "changed",
+        command="cluster",
+        began=(time - 1) * notation.MS,
+        leader=1,
+        removed=removed,
+        added=added,
+        members=members,
+    )
 
 
 def evaluate(lines, *raw):
@@ -54,8 +74,11 @@ class Procedures(unittest.TestCase):
         self.expect("I1 I2", "B 30-31 commit e @-1 | B 32-33 fetch a", restored("a"))
 
     def test_a_restore_fences_members_and_generations(self):
-        self.expect("", "A 10-11 heartbeat m1 @1 | A 30-31 heartbeat m1 @1 !25 | "
-                        "A 32-33 join m2 @9", restored("a"))
+        self.expect(
+            "",
+            "A 10-11 heartbeat m1 @1 | A 30-31 heartbeat m1 @1 !25 | A 32-33 join m2 @9",
+            restored("a"),
+        )
         self.expect("I28", "A 30-31 heartbeat m1 @1", restored("a"))
         self.expect("I28", "A 30-31 join m1 @9", restored("a"))
         self.expect("I28", "B 30-31 commit e @1 by=m2", restored("a"))
@@ -82,9 +105,24 @@ class Procedures(unittest.TestCase):
         self.expect("I27", "", observed(10, "procedure_failed", message="timed out"))
 
     def test_counts(self):
-        result = evaluate("N 11-15 nemesis kill n1", changed(10, [2, 3], [1]),
-                          changed(14, [2, 3, 4], added=[4]), restored("a"),
-                          observed(12, "transferred"), observed(16, "backup", index=1, hash="ff"))
-        self.assertEqual(procedures.count(result.history), {
-            "node_changes": 2, "node_changes_in_faults": 1, "leaders_removed": 1, "transfers": 1,
-            "backups": 1, "backups_in_faults": 0, "restores": 1, "recoveries": 0})
+        result = evaluate(
+            "N 11-15 nemesis kill n1",
+            changed(10, [2, 3], [1]),
+            changed(14, [2, 3, 4], added=[4]),
+            restored("a"),
+            observed(12, "transferred"),
+            observed(16, "backup", index=1, hash="ff"),
+        )
+        self.assertEqual(
+            procedures.count(result.history),
+            {
+                "node_changes": 2,
+                "node_changes_in_faults": 1,
+                "leaders_removed": 1,
+                "transfers": 1,
+                "backups": 1,
+                "backups_in_faults": 0,
+                "restores": 1,
+                "recoveries": 0,
+            },
+        )

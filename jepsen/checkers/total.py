@@ -79,8 +79,10 @@ def report(runs):
         yield f"the machine's load: median {statistics.median(loads):.1f}, worst {max(loads):.1f}"
     shares = [result["log"]["share"] for _, result in runs if "share" in result.get("log", {})]
     if shares:
-        yield (f"acknowledged commits that the nodes' logs cover: {statistics.mean(shares):.1%}, "
-               f"least {min(shares):.1%}")
+        yield (
+            f"acknowledged commits that the nodes' logs cover: {statistics.mean(shares):.1%}, "
+            f"least {min(shares):.1%}"
+        )
     for directory, result in runs:
         for violation in result["violations"][:3]:
             yield f"{directory}: {violation['invariant']} {violation['text']}"

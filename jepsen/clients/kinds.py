@@ -16,6 +16,7 @@ ROOT = HERE.parent.parent
 def _installer():
     """tests/compatibility/clients/clients.py, which has the same name as this package"""
     import importlib.util
+
     path = ROOT / "tests/compatibility/clients" / "clients.py"
     spec = importlib.util.spec_from_file_location("client_installer", path)
     module = importlib.util.module_from_spec(spec)
@@ -37,26 +38,40 @@ class Kind:
 
 
 def _go(name):
-    needs = installer.Client("jepsen-go", [], [], ["go"], [
-        (HERE / "go", ["go", "build", "-o", f"{CACHE}/jepsen-go/", "./franz-go", "./sarama"])],
-        source=str(HERE / "go"))
+    needs = installer.Client(
+        "jepsen-go",
+        [],
+        [],
+        ["go"],
+        [(HERE / "go", ["go", "build", "-o", f"{CACHE}/jepsen-go/", "./franz-go", "./sarama"])],
+        source=str(HERE / "go"),
+    )
     return Kind(name, [f"{CACHE}/jepsen-go/{name}"], needs)
 
 
 def _java():
     output = CACHE / "jepsen-java"
-    goals = ["mvn", "--batch-mode", "--quiet", f"-Doutput={output}", "package",
-             "dependency:copy-dependencies", f"-DoutputDirectory={output / 'lib'}"]
-    needs = installer.Client("jepsen-java", [], [], ["java", "mvn"], [(HERE / "java", goals)],
-                             source=str(HERE / "java"))
+    goals = [
+        "mvn",
+        "--batch-mode",
+        "--quiet",
+        f"-Doutput={output}",
+        "package",
+        "dependency:copy-dependencies",
+        f"-DoutputDirectory={output / 'lib'}",
+    ]
+    needs = installer.Client(
+        "jepsen-java", [], [], ["java", "mvn"], [(HERE / "java", goals)], source=str(HERE / "java")
+    )
     command = [*installer.JVM, "-cp", f"{output}/jepsen-client-java-1.jar:{output}/lib/*", "Driver"]
     return Kind("java", command, needs, is_shared=True)
 
 
 def _librdkafka():
     needs = next(c for c in installer.CURRENT if c.name == "confluent-kafka")
-    return Kind("librdkafka", [f"{CACHE}/confluent-kafka/bin/python",
-                               f"{HERE}/librdkafka/worker.py"], needs)
+    return Kind(
+        "librdkafka", [f"{CACHE}/confluent-kafka/bin/python", f"{HERE}/librdkafka/worker.py"], needs
+    )
 
 
 KINDS = {kind.name: kind for kind in (_librdkafka(), _go("franz-go"), _go("sarama"), _java())}

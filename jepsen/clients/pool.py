@@ -69,8 +69,9 @@ class ClientPool:
         kind = slot.kind.name
         names = [f"{kind}-{next(self.numbers[kind])}" for _ in slot.groups]
         groups = dict(zip(names, slot.groups))
-        consumers = [f"{name}:{group}:{'range' if group == MIXED else ''}"
-                     for name, group in groups.items()]
+        consumers = [
+            f"{name}:{group}:{'range' if group == MIXED else ''}" for name, group in groups.items()
+        ]
         session_ms = self.settings.session_ms
         options = {
             "bootstrap": ",".join(f"{host}:{port}" for host, port in self.nodes.values()),
@@ -78,14 +79,21 @@ class ClientPool:
             "group": slot.groups[0],
             "topics": TOPICS,
             "assignor": "range" if slot.groups[0] == MIXED else "",
-            "session_ms": session_ms, "rebalance_ms": session_ms,
+            "session_ms": session_ms,
+            "rebalance_ms": session_ms,
             "heartbeat_ms": session_ms // 4,
             "pace_ms": PACE_MS,
             "seed": self.rng.randrange(1 << 30),
         }
         argv = slot.kind.command + [f"{name}={value}" for name, value in options.items()]
-        slot.program = Program(self.recorder, kind, names, groups, self.command(slot.place, argv),
-                               self.out / f"{names[0]}.log").start()
+        slot.program = Program(
+            self.recorder,
+            kind,
+            names,
+            groups,
+            self.command(slot.place, argv),
+            self.out / f"{names[0]}.log",
+        ).start()
         self.programs.append(slot.program)
 
     def _keep(self):
@@ -108,8 +116,7 @@ class ClientPool:
 
     def _program(self, name):
         with self.lock:
-            return next((slot.program for slot in self.slots
-                         if slot.program.name == name), None)
+            return next((slot.program for slot in self.slots if slot.program.name == name), None)
 
     def _tell(self, name, what):
         program = self._program(name)

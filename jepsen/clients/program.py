@@ -21,8 +21,12 @@ class Program:
     """[names]: the consumers that it runs."""
 
     def __init__(self, recorder, kind, names, groups, argv, log):
-        self.recorder, self.kind, self.names, self.groups = recorder, kind, list(
-            names), dict(groups)
+        self.recorder, self.kind, self.names, self.groups = (
+            recorder,
+            kind,
+            list(names),
+            dict(groups),
+        )
         self.name = self.names[0]
         self.argv, self.log_path = argv, log
         self.process = self.reader = None
@@ -36,8 +40,13 @@ class Program:
 
     def start(self):
         with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(self.argv, stdin=subprocess.PIPE, stderr=log,
-                                            stdout=subprocess.PIPE, start_new_session=True)
+            self.process = subprocess.Popen(
+                self.argv,
+                stdin=subprocess.PIPE,
+                stderr=log,
+                stdout=subprocess.PIPE,
+                start_new_session=True,
+            )
         for name in self.names:
             self._life("start", name)
         self.reader = threading.Thread(target=self._listen, daemon=True)
@@ -48,9 +57,13 @@ class Program:
         return self.process.poll() is None
 
     def _life(self, what, name):
-        self.recorder.write(name, "ok", "life", {"what": what, "members": [self._ids[name]],
-                                                 "name": name, "group": self.groups[name]},
-                            client=self.kind)
+        self.recorder.write(
+            name,
+            "ok",
+            "life",
+            {"what": what, "members": [self._ids[name]], "name": name, "group": self.groups[name]},
+            client=self.kind,
+        )
 
     # What it says
 
@@ -99,9 +112,18 @@ class Program:
 
     def _callback(self, f, who, report):
         self._ids[who] = report["member"] or self._ids[who]
-        self.recorder.write(who, "ok", f, {"group": self.groups[who], "member": report["member"],
-                                           "gen": report["gen"], "parts": report["parts"]},
-                            client=self.kind)
+        self.recorder.write(
+            who,
+            "ok",
+            f,
+            {
+                "group": self.groups[who],
+                "member": report["member"],
+                "gen": report["gen"],
+                "parts": report["parts"],
+            },
+            client=self.kind,
+        )
 
     def _on_assigned(self, who, report):
         self._callback("assigned", who, report)
@@ -114,9 +136,18 @@ class Program:
 
     def _on_processed(self, who, report):
         for topic, partition, offset in report["rows"]:
-            self.recorder.write(who, "ok", "processed",
-                                {"group": self.groups[who], "topic": topic, "partition": partition,
-                                 "offset": offset}, client=self.kind)
+            self.recorder.write(
+                who,
+                "ok",
+                "processed",
+                {
+                    "group": self.groups[who],
+                    "topic": topic,
+                    "partition": partition,
+                    "offset": offset,
+                },
+                client=self.kind,
+            )
 
     def _on_invoke(self, who, report):
         value = {"group": self.groups[who], "parts": report["parts"]}

@@ -41,20 +41,36 @@ class ProgramTest(unittest.TestCase):
         return [e for e in self.book.events if e["f"] in fs]
 
     def test_a_commit(self):
-        self.ended(self.run_program(
-            COMMIT + 'assert wait() == "ack 1"\nsay("done", op=1, error=None, parts=[["t",0,0]])'))
+        self.ended(
+            self.run_program(
+                COMMIT
+                + 'assert wait() == "ack 1"\nsay("done", op=1, error=None, parts=[["t",0,0]])'
+            )
+        )
         invoke, ok = self.events("commit")
-        self.assertEqual(invoke["value"], {"group": "g", "gen": 3, "member": "m", "instance": None,
-                                           "parts": [["t", 0, 5, -1, "a-1/1"]]})
+        self.assertEqual(
+            invoke["value"],
+            {
+                "group": "g",
+                "gen": 3,
+                "member": "m",
+                "instance": None,
+                "parts": [["t", 0, 5, -1, "a-1/1"]],
+            },
+        )
         self.assertEqual((ok["type"], ok["value"]), ("ok", {"parts": [["t", 0, 0]]}))
 
     def test_the_ack_follows_the_event(self):
         """What the program does after an ack comes after the event in the history."""
-        self.ended(self.run_program(
-            'say("revoked", parts=[["t",[0]]], member="m", gen=3, ack=1)\nwait()\n'
-            'say("processed", rows=[["t",0,1]], ack=2)\nwait()'))
-        self.assertEqual([e["f"] for e in self.events("revoked", "processed")],
-                         ["revoked", "processed"])
+        self.ended(
+            self.run_program(
+                'say("revoked", parts=[["t",[0]]], member="m", gen=3, ack=1)\nwait()\n'
+                'say("processed", rows=[["t",0,1]], ack=2)\nwait()'
+            )
+        )
+        self.assertEqual(
+            [e["f"] for e in self.events("revoked", "processed")], ["revoked", "processed"]
+        )
 
     def test_killed_in_the_middle(self):
         program = self.run_program(COMMIT + "wait(); wait()")
@@ -62,8 +78,10 @@ class ProgramTest(unittest.TestCase):
             time.sleep(0.01)
         program.kill()
         self.ended(program)
-        self.assertEqual([(e["type"], e.get("error")) for e in self.events("commit")],
-                         [("invoke", None), ("info", "closed")])
+        self.assertEqual(
+            [(e["type"], e.get("error")) for e in self.events("commit")],
+            [("invoke", None), ("info", "closed")],
+        )
         self.assertEqual([e["value"]["what"] for e in self.events("life")], ["start", "kill"])
 
     def test_a_pause_is_told(self):
@@ -72,8 +90,9 @@ class ProgramTest(unittest.TestCase):
         program.pause()
         program.resume()
         program.kill()
-        self.assertEqual([e["value"]["what"] for e in self.events("life")],
-                         ["start", "pause", "resume", "kill"])
+        self.assertEqual(
+            [e["value"]["what"] for e in self.events("life")], ["start", "pause", "resume", "kill"]
+        )
 
     def test_close(self):
         program = self.run_program('assert wait() == "close a-1"\nsay("closed")')
@@ -88,7 +107,8 @@ class ProgramTest(unittest.TestCase):
 
     def test_noise_is_no_event(self):
         program = self.run_program(
-            'print("hello"); print("{}"); print("[]"); print(1, flush=True)\n' + COMMIT + "wait()")
+            'print("hello"); print("{}"); print("[]"); print(1, flush=True)\n' + COMMIT + "wait()"
+        )
         while not self.events("commit"):
             time.sleep(0.01)
         self.ended(program)

@@ -40,8 +40,11 @@ class Crashes(unittest.TestCase):
 
     def start_writer(self, how):
         """Returns the program when it is at work, and the numbers that it has acknowledged."""
-        writer = subprocess.Popen([str(PROGRAMS.disk_writer), how, str(self.mount)],
-                                  stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        writer = subprocess.Popen(
+            [str(PROGRAMS.disk_writer), how, str(self.mount)],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+        )
         return writer, [int(writer.stdout.readline()) for _ in range(6)]
 
     def crash_writer(self, how, milliseconds, torn=None):
@@ -67,8 +70,9 @@ class Crashes(unittest.TestCase):
         path = self.mount / "log"
         data = path.read_bytes() if path.exists() else b""
         number = 0
-        while data[number * RECORD_BYTES:(number + 1) * RECORD_BYTES] == \
-                struct.pack("<I", number + 1) * (RECORD_BYTES // 4):
+        while data[number * RECORD_BYTES : (number + 1) * RECORD_BYTES] == struct.pack(
+            "<I", number + 1
+        ) * (RECORD_BYTES // 4):
             number += 1
         return number
 
@@ -107,7 +111,7 @@ class Crashes(unittest.TestCase):
         self.disk.torn(seed)
         data = (self.mount / "f").read_bytes()
         (self.mount / "f").unlink()
-        self.assertTrue(all(len(set(data[at:at + 512])) <= 1 for at in range(0, len(data), 512)))
+        self.assertTrue(all(len(set(data[at : at + 512])) <= 1 for at in range(0, len(data), 512)))
         return bytes(data[at] for at in range(0, len(data), 512))
 
     def test_the_power_is_cut_under_a_program(self):
@@ -174,8 +178,10 @@ class Crashes(unittest.TestCase):
         os.unlink(self.mount / "gone")
         os.rename(self.mount / "old", self.mount / "target")
         self.disk.crash()
-        self.assertEqual({path.name: path.read_bytes() for path in self.mount.iterdir()},
-                         {"gone": b"1", "old": b"2", "target": b"3"})
+        self.assertEqual(
+            {path.name: path.read_bytes() for path in self.mount.iterdir()},
+            {"gone": b"1", "old": b"2", "target": b"3"},
+        )
 
     def test_directories(self):
         (self.mount / "kept").mkdir()
@@ -286,9 +292,21 @@ class Crashes(unittest.TestCase):
         self.assertEqual([path.read_bytes() for path in kept], [b"b", b"c"])
 
     def test_wrong_commands(self):
-        for line in ("", "crush", "fail", "fail write", "fail walk 1", "fail write x", "torn",
-                     "space -1", "space 1 soft", "delay x", "lose 2", "keep",
-                     "keep 2"):
+        for line in (
+            "",
+            "crush",
+            "fail",
+            "fail write",
+            "fail walk 1",
+            "fail write x",
+            "torn",
+            "space -1",
+            "space 1 soft",
+            "delay x",
+            "lose 2",
+            "keep",
+            "keep 2",
+        ):
             with self.subTest(line=line), self.assertRaises(control.Refused):
                 control.ask(self.disk.socket, line)
 

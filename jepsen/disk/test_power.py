@@ -35,9 +35,18 @@ class PowerLoss(unittest.TestCase):
         for seed in range(OUTAGES + 1):
             with open(self.log, "ab") as log:
                 node = subprocess.Popen(
-                    [*prefix, PROGRAMS.rosterd, "--config=/dev/null", "--node.id=1",
-                     "--cluster.id=power", f"--data.dir={self.disk.mount}/data", "--admin.listen=",
-                     f"--listeners=PLAINTEXT://127.0.0.1:{PORT}"], stderr=log)
+                    [
+                        *prefix,
+                        PROGRAMS.rosterd,
+                        "--config=/dev/null",
+                        "--node.id=1",
+                        "--cluster.id=power",
+                        f"--data.dir={self.disk.mount}/data",
+                        "--admin.listen=",
+                        f"--listeners=PLAINTEXT://127.0.0.1:{PORT}",
+                    ],
+                    stderr=log,
+                )
             self.addCleanup(node.kill)
             with self.connect(node) as client:
                 error, offsets = client.fetch("g")
@@ -63,7 +72,8 @@ class PowerLoss(unittest.TestCase):
     def commit_until_outage(self, client, offset, seed):
         def commit(n):
             return not groups.error_of(
-                client.commit("g", {("jobs", p): n * p**4 for p in range(SHARDS)}))
+                client.commit("g", {("jobs", p): n * p**4 for p in range(SHARDS)})
+            )
 
         offset += 1
         self.assertTrue(commit(offset))

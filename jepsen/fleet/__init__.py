@@ -34,8 +34,10 @@ class Group:
         self.fleet, self.lab, self.name, self.kind = fleet, fleet.lab, name, kind
         self.places, self.rng = places, random.Random(f"{fleet.seed}/{name}")
         self.topic = name if kind == "named" else TOPIC
-        self.shards = {"shards": [str(n) for n in range(SHARDS)],
-                       "named": [f"bot-{n}" for n in range(SHARDS)]}.get(kind, ["leader"])
+        self.shards = {
+            "shards": [str(n) for n in range(SHARDS)],
+            "named": [f"bot-{n}" for n in range(SHARDS)],
+        }.get(kind, ["leader"])
         self.journal = fleet.out / f"{name}.journal"
         self.journal.touch()
         self.names = (f"w{number}" for number in itertools.count(1))
@@ -51,14 +53,29 @@ class Group:
         name = next(self.names)
         member_name = member_name or name
         shared = ["--group", self.name, "--topic", self.topic]
-        work = {"shards": shared, "named": shared,
-                "single": ["--single", self.name],
-                "cron": ["--single", self.name, "--cron", "* * * * * *", "--missed", "all"]}
-        argv = [self.lab.programs.rosterctl, "work", *self.lab.worker_options(self.rng),
-                *work[self.kind], "--name", member_name, "--address", name,
-                f"--session-timeout-ms={SESSION_S * 1000}", "--stop-timeout=400",
-                "--", self.lab.programs.shard_command, self.journal, name,
-                self.rng.choice(("polite", "polite", "stubborn"))]
+        work = {
+            "shards": shared,
+            "named": shared,
+            "single": ["--single", self.name],
+            "cron": ["--single", self.name, "--cron", "* * * * * *", "--missed", "all"],
+        }
+        argv = [
+            self.lab.programs.rosterctl,
+            "work",
+            *self.lab.worker_options(self.rng),
+            *work[self.kind],
+            "--name",
+            member_name,
+            "--address",
+            name,
+            f"--session-timeout-ms={SESSION_S * 1000}",
+            "--stop-timeout=400",
+            "--",
+            self.lab.programs.shard_command,
+            self.journal,
+            name,
+            self.rng.choice(("polite", "polite", "stubborn")),
+        ]
         with open(self.journal.with_suffix(".log"), "ab") as log:
             process = subprocess.Popen(self.lab.client_command(place, argv), stdout=log, stderr=log)
         self.workers[name] = Worker(process, place, member_name)
@@ -203,22 +220,29 @@ class Fleet:
     """[kinds]: of the groups. [strikes]: names of Group's methods, of which [count] happen at most,
     each after a pause of up to [rest_s]. [is_watched]: groups with several shards have a Router."""
 
-    def __init__(self, lab, seed, out, kinds, strikes, count=float("inf"), rest_s=4.0,
-                 is_watched=False):
+    def __init__(
+        self, lab, seed, out, kinds, strikes, count=float("inf"), rest_s=4.0, is_watched=False
+    ):
         self.lab, self.seed, self.out = lab, seed, out / "fleet"
         self.strikes, self.left, self.rest_s, self.lock = strikes, count, rest_s, threading.Lock()
         self.out.mkdir()
         lab.create_topic(TOPIC, SHARDS)
         places = itertools.cycle(lab.client_places)
-        self.groups = [Group(self, f"w10-{kind}-{i}", kind, list(itertools.islice(places, WORKERS)))
-                       for i, kind in enumerate(kinds)]
+        self.groups = [
+            Group(self, f"w10-{kind}-{i}", kind, list(itertools.islice(places, WORKERS)))
+            for i, kind in enumerate(kinds)
+        ]
         pool = concurrent.futures.ThreadPoolExecutor(3 * len(kinds) + 1)
         self.lives = [pool.submit(group.live) for group in self.groups]
         self.readers = [pool.submit(self.read)]
-        self.readers += [pool.submit(self.watch, Router(group)) for group in self.groups
-                         if is_watched and len(group.shards) > 1]
-        self.readers += [pool.submit(self.watch, group.operator) for group in self.groups
-                         if "pause" in strikes]
+        self.readers += [
+            pool.submit(self.watch, Router(group))
+            for group in self.groups
+            if is_watched and len(group.shards) > 1
+        ]
+        self.readers += [
+            pool.submit(self.watch, group.operator) for group in self.groups if "pause" in strikes
+        ]
 
     def draw(self, rng):
         with self.lock:
@@ -242,6 +266,7 @@ class Fleet:
 
     def read(self):
         """Writes down the offsets that the cluster has stored, repeatedly."""
+
         def fetch(client):
             for group in self.groups:
                 if group.kind == "named":

@@ -25,11 +25,17 @@ class Operator:
         self.late_reasons = set()  # of finished pauses that may take effect again
 
     def call(self, path, body=None):
-        return self.lab.http(self.rng.choice(list(self.lab.nodes)), ADMIN_PORT,
-                             "POST" if body else "GET", f"groups/{self.group.name}{path}", body)
+        return self.lab.http(
+            self.rng.choice(list(self.lab.nodes)),
+            ADMIN_PORT,
+            "POST" if body else "GET",
+            f"groups/{self.group.name}{path}",
+            body,
+        )
 
     def change(self, path, body, *final):
         """Repeats the request until it gets one of the [final] statuses, which it returns."""
+
         def attempt():
             status, _ = self.call(path, body)
             self.is_in_doubt |= status in UNKNOWN
@@ -81,7 +87,8 @@ class Operator:
         offset = self.rng.randrange(1000)
         self.group.note("seek", shard=shard, number=offset)
         status, _ = self.call(
-            "/offsets", {"offsets": [{"topic": self.group.topic, "name": shard, "offset": offset}]})
+            "/offsets", {"offsets": [{"topic": self.group.topic, "name": shard, "offset": offset}]}
+        )
         if status in UNKNOWN or status == 202:
             self.pausable.remove(shard)
         elif status < 300:
@@ -99,14 +106,21 @@ class Operator:
 
     def member_of(self, worker):
         """Its member id, or None. A fenced member has no name."""
-        return next((member["member_id"] for member in self.read("")["members"]
-                     if member["address"] == worker and member["instance_id"]), None)
+        return next(
+            (
+                member["member_id"]
+                for member in self.read("")["members"]
+                if member["address"] == worker and member["instance_id"]
+            ),
+            None,
+        )
 
     def has_lasted(self, worker, member):
         """A drain ends with its member. After its session, a worker rejoins with the same id."""
         expiry = f"member_expired group={self.group.name} member={member}"
-        return (self.member_of(worker) == member
-                and not any(self.lab.says(i, expiry) for i in self.lab.ids))
+        return self.member_of(worker) == member and not any(
+            self.lab.says(i, expiry) for i in self.lab.ids
+        )
 
     def drain(self, worker):
         group, member = self.group, self.member_of(worker)

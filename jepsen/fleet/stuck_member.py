@@ -15,8 +15,13 @@ class StuckMember:
     def __init__(self, group, session_ms):
         self.group, self.name = group, next(group.names)
         self.path = f"groups/{group.name}/members/{uuid.uuid4()}"
-        self.about = {"topics": [group.topic], "address": self.name, "session_ms": session_ms,
-                      "release_ms": RELEASE_MS, "wait_ms": 0}
+        self.about = {
+            "topics": [group.topic],
+            "address": self.name,
+            "session_ms": session_ms,
+            "release_ms": RELEASE_MS,
+            "wait_ms": 0,
+        }
         self.version, self.assignment = 0, {}
         self.leases = {}  # (shard, owner epoch) -> its end in nanoseconds
 

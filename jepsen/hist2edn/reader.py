@@ -24,7 +24,7 @@ def tokens(text):
     while at < len(text):
         found = TOKEN.match(text, at)
         if found is None:
-            raise Malformed(f"byte {at}: {text[at:at + 20]!r}")
+            raise Malformed(f"byte {at}: {text[at : at + 20]!r}")
         at = found.end()
         if found[1]:
             yield found[1]

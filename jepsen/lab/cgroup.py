@@ -10,8 +10,10 @@ FREEZE_S = 5
 
 class Cgroup:
     def __init__(self, name):
-        self.paths = {controller: sandbox.CGROUPS / controller / sandbox.name() / name
-                      for controller in sandbox.CONTROLLERS}
+        self.paths = {
+            controller: sandbox.CGROUPS / controller / sandbox.name() / name
+            for controller in sandbox.CONTROLLERS
+        }
         for path in self.paths.values():
             path.mkdir(parents=True)
         (self.paths["cpu"] / "cpu.cfs_period_us").write_text(str(PERIOD_US), encoding="ascii")

@@ -33,8 +33,9 @@ class Disk:
         self.socket = directory / "socket"
         for path in (self.mount, self.store):
             path.mkdir(parents=True)
-        self.process = subprocess.Popen([str(binary), str(self.mount), str(self.store),
-                                         str(self.socket)])
+        self.process = subprocess.Popen(
+            [str(binary), str(self.mount), str(self.store), str(self.socket)]
+        )
         deadline = time.monotonic() + START_S
         while not os.path.ismount(self.mount):
             if self.process.poll() is not None or time.monotonic() > deadline:

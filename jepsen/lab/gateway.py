@@ -61,9 +61,14 @@ NODE_SETTINGS = {
 
 class Kafka(brokers.Kafka):
     def __init__(self, logs, keystore):
-        super().__init__(len(BROKERS), KAFKA_PORTS, sandbox.scratch() / "kafka",
-                         {**KAFKA_SETTINGS, "ssl.keystore.location": keystore},
-                         {PROTOCOL: PROTOCOL}, USERS)
+        super().__init__(
+            len(BROKERS),
+            KAFKA_PORTS,
+            sandbox.scratch() / "kafka",
+            {**KAFKA_SETTINGS, "ssl.keystore.location": keystore},
+            {PROTOCOL: PROTOCOL},
+            USERS,
+        )
         self.logs = logs
         logs.mkdir()
 
@@ -77,8 +82,11 @@ class Kafka(brokers.Kafka):
         return [*Net.inside(BROKERS[i]), *super().command(i)]
 
     def grant_rights(self):
-        rights = [acls.allow(user, acls.ALL, resource, "*") for user in USERS
-                  for resource in (acls.TOPIC, acls.GROUP, TRANSACTIONAL_ID)]
+        rights = [
+            acls.allow(user, acls.ALL, resource, "*")
+            for user in USERS
+            for resource in (acls.TOPIC, acls.GROUP, TRANSACTIONAL_ID)
+        ]
         with Connection(self.host_of(1), self.port(1), brokers.START_S) as connection:
             if any(errors := acls.create(connection, rights)):
                 raise brokers.KafkaError(f"Kafka refuses the ACLs: {errors}")
@@ -90,26 +98,42 @@ class GatewayLab(Lab):
     def __init__(self, n, programs, out, *more, settings, **named):
         self.authority = Authority(sandbox.scratch() / "keys")
         self.kafka = Kafka(out / "kafka", self.authority.node(hosts=self.other_places).pem)
-        super().__init__(n, programs, out, *more, **named, settings={
-            **NODE_SETTINGS, **settings,
-            "gateway.bootstrap.servers": self.kafka.bootstrap(PROTOCOL),
-            "gateway.ssl.truststore.location": self.authority.ca})
+        super().__init__(
+            n,
+            programs,
+            out,
+            *more,
+            **named,
+            settings={
+                **NODE_SETTINGS,
+                **settings,
+                "gateway.bootstrap.servers": self.kafka.bootstrap(PROTOCOL),
+                "gateway.ssl.truststore.location": self.authority.ca,
+            },
+        )
 
     def settings_of(self, i):
         def listeners(host):
             return f"{PROTOCOL}://{host}:{GATEWAY_PORT},PLAINTEXT://{host}:{CLIENT_PORT}"
 
         name = self.names[i]
-        return {**super().settings_of(i),
-                "listeners": listeners(address(name)), "advertised.listeners": listeners(name),
-                "ssl.keystore.location": self.authority.node(hosts=[name]).pem}
+        return {
+            **super().settings_of(i),
+            "listeners": listeners(address(name)),
+            "advertised.listeners": listeners(name),
+            "ssl.keystore.location": self.authority.node(hosts=[name]).pem,
+        }
 
     def client_settings(self):
         """What a Java client needs to use the gateway."""
-        return {"bootstrap.servers": ",".join(f"{name}:{GATEWAY_PORT}" for name in self.nodes),
-                "security.protocol": PROTOCOL, "sasl.mechanism": MECHANISM,
-                "sasl.jaas.config": f'{LOGIN_MODULE} username="app" password="{USERS["app"]}";',
-                "ssl.truststore.type": "PEM", "ssl.truststore.location": self.authority.ca}
+        return {
+            "bootstrap.servers": ",".join(f"{name}:{GATEWAY_PORT}" for name in self.nodes),
+            "security.protocol": PROTOCOL,
+            "sasl.mechanism": MECHANISM,
+            "sasl.jaas.config": f'{LOGIN_MODULE} username="app" password="{USERS["app"]}";',
+            "ssl.truststore.type": "PEM",
+            "ssl.truststore.location": self.authority.ca,
+        }
 
     def start(self, timeout_s=20.0):
         leader = super().start(timeout_s)
@@ -124,5 +148,9 @@ class GatewayLab(Lab):
 
     def keep_data(self):
         super().keep_data()
-        shutil.copytree(self.kafka.directory, self.kafka.logs, dirs_exist_ok=True,
-                        ignore=shutil.ignore_patterns("*index"))
+        shutil.copytree(
+            self.kafka.directory,
+            self.kafka.logs,
+            dirs_exist_ok=True,
+            ignore=shutil.ignore_patterns("*index"),
+        )

@@ -49,8 +49,10 @@ SETTINGS = {
     "disk.free.min.bytes": 16 << 20,
 }
 # A sanitizer must be loaded first, and libfaketime does no harm before it.
-SANITIZER = {"ASAN_OPTIONS": "verify_asan_link_order=0:abort_on_error=1",
-             "UBSAN_OPTIONS": "print_stacktrace=1"}
+SANITIZER = {
+    "ASAN_OPTIONS": "verify_asan_link_order=0:abort_on_error=1",
+    "UBSAN_OPTIONS": "print_stacktrace=1",
+}
 
 
 def begin_of(path):
@@ -106,18 +108,30 @@ class Lab(Cluster):
         self.ids_by_name = {name: i for i, name in self.names.items()}
         self.client_places = [f"c{i}" for i in range(1, clients + 1)]
         self.nodes = {name: (name, CLIENT_PORT) for name in self.names.values()}
-        self.net = Net(programs.chaosnet, [*self.nodes, *self.client_places, *self.other_places],
-                       self.scratch / "net", self.scratch / "hosts", seed)
-        self.disks = {i: Disk(programs.lossfs, self.scratch / name)
-                      for i, name in self.names.items()}
+        self.net = Net(
+            programs.chaosnet,
+            [*self.nodes, *self.client_places, *self.other_places],
+            self.scratch / "net",
+            self.scratch / "hosts",
+            seed,
+        )
+        self.disks = {
+            i: Disk(programs.lossfs, self.scratch / name) for i, name in self.names.items()
+        }
         for disk in self.disks.values():
             disk.keep()
         self.cgroups = {i: Cgroup(name) for i, name in self.names.items()}
-        self.clocks = {i: clock.Clock(self.scratch / f"{name}.clock")
-                       for i, name in self.names.items()}
-        super().__init__(n, programs.rosterd, base_port=0, directory=out,
-                         settings={**SETTINGS, **(settings or {})},
-                         advertised={i: self.nodes[name] for i, name in self.names.items()})
+        self.clocks = {
+            i: clock.Clock(self.scratch / f"{name}.clock") for i, name in self.names.items()
+        }
+        super().__init__(
+            n,
+            programs.rosterd,
+            base_port=0,
+            directory=out,
+            settings={**SETTINGS, **(settings or {})},
+            advertised={i: self.nodes[name] for i, name in self.names.items()},
+        )
         self.ports = {i: CLIENT_PORT for i in self.ids}
         self.watch = Watch(self)
 
@@ -192,13 +206,21 @@ class Lab(Cluster):
             variables = {**SANITIZER, **self.clocks[i].environment()}
             self.starts += 1
             fallback = [WITHOUT_AIO] if self.starts % 2 else []
-            command = [*Net.inside(self.names[i]), *self.cgroups[i].joining(), *fallback, "env",
-                       *(f"{key}={value}" for key, value in variables.items()),
-                       self.binary, "--config", str(self.config(i))]
+            command = [
+                *Net.inside(self.names[i]),
+                *self.cgroups[i].joining(),
+                *fallback,
+                "env",
+                *(f"{key}={value}" for key, value in variables.items()),
+                self.binary,
+                "--config",
+                str(self.config(i)),
+            ]
             self.watch.begin(i)
             with open(self.log(i), "ab") as log:
-                self.processes[i] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log,
-                                                     stderr=log)
+                self.processes[i] = subprocess.Popen(
+                    command, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+                )
             self.observe(self.names[i], "started", pid=self.processes[i].pid)
 
     def run(self, i):
@@ -230,8 +252,10 @@ class Lab(Cluster):
         disks work."""
         with self.lock:
             self.wanted.difference_update(some)
-        lost = {self.names[i]: self.disks[i].cut(None if rng is None else rng.getrandbits(32))
-                for i in some}
+        lost = {
+            self.names[i]: self.disks[i].cut(None if rng is None else rng.getrandbits(32))
+            for i in some
+        }
         for i in some:
             self.kill(i)
             self.disks[i].heal()
@@ -244,8 +268,13 @@ class Lab(Cluster):
             return
         self.ended[i] = process
         code = process.returncode
-        self.observe(self.names[i], "exited", status=code if code >= 0 else None,
-                     signal=-code if code < 0 else None, expected=i not in self.wanted)
+        self.observe(
+            self.names[i],
+            "exited",
+            status=code if code >= 0 else None,
+            signal=-code if code < 0 else None,
+            expected=i not in self.wanted,
+        )
 
     def supervise(self):
         """The watch calls this all the time. Starts processes that have ended by themselves."""
@@ -263,8 +292,11 @@ class Lab(Cluster):
         """Follows operating.md: all other nodes are up, the rest of the directory is removed,
         and the node is started. It has a vote again when it says so. Raises if this does not
         happen."""
-        self._wait(lambda: all(self._serves(j) for j in self.ids if j != i), REJOIN_S,
-                   "a node is to rejoin, and others are not up")
+        self._wait(
+            lambda: all(self._serves(j) for j in self.ids if j != i),
+            REJOIN_S,
+            "a node is to rejoin, and others are not up",
+        )
         self.kill(i)
         self.disks[i].heal()
         self.disks[i].remove("data")
@@ -277,8 +309,10 @@ class Lab(Cluster):
 
     def wait_back(self, i, timeout_s=REJOIN_S):
         """Waits until a node serves. If it refuses its directory, it rejoins."""
+
         def is_back():
             return i in self.damaged or self._serves(i)
+
         self._wait(is_back, timeout_s, f"node {i} does not come back")
         if i in self.damaged:
             self.rejoin(i)
@@ -287,13 +321,21 @@ class Lab(Cluster):
     def wait_whole(self):
         """Waits until all nodes follow one leader and have their votes, and the watch has seen that
         leader."""
+
         def is_rejoining(i):
             text = self.log(i).read_bytes()
-            return text.rfind(b"join_state=rejoining") > max(text.rfind(b"join_state=voter"),
-                                                           text.rfind(b"raftlog_rejoined"))
+            return text.rfind(b"join_state=rejoining") > max(
+                text.rfind(b"join_state=voter"), text.rfind(b"raftlog_rejoined")
+            )
 
-        self._wait(lambda: self.wait_agreed(self.ids) == self.watch.led_by
-                   and not any(map(is_rejoining, self.ids)), REJOIN_S, "the cluster is not whole")
+        self._wait(
+            lambda: (
+                self.wait_agreed(self.ids) == self.watch.led_by
+                and not any(map(is_rejoining, self.ids))
+            ),
+            REJOIN_S,
+            "the cluster is not whole",
+        )
 
     def wait_line(self, i, text, since, timeout_s=REJOIN_S):
         """Waits until the node's log has [text] after the byte [since]."""
@@ -321,9 +363,14 @@ class Lab(Cluster):
 
     def core(self):
         """The names of a healthy majority whose nodes are all connected, or [] (health.py)."""
-        return [self.names[i] for i in health.core(
-            self.ids, self.is_healthy,
-            lambda a, b: self.net.is_clear(self.names[a], self.names[b]))]
+        return [
+            self.names[i]
+            for i in health.core(
+                self.ids,
+                self.is_healthy,
+                lambda a, b: self.net.is_clear(self.names[a], self.names[b]),
+            )
+        ]
 
     def reaches_clients(self, names):
         """Whether every place of clients is connected with each of these nodes."""
@@ -386,31 +433,44 @@ class Lab(Cluster):
         of their logs. Returns the names of nodes whose directory could not be decoded."""
         target = self.out / "logdump"
         (target / "earlier").mkdir(parents=True, exist_ok=True)
-        failed = [name for i, name in self.names.items()
-                  if not self._decode(self.data(i), target / f"{name}.jsonl")]
+        failed = [
+            name
+            for i, name in self.names.items()
+            if not self._decode(self.data(i), target / f"{name}.jsonl")
+        ]
         if not failed:
             self._dump_earlier(target)
         return failed
 
     def _decode(self, data, path):
         with open(path, "wb") as lines, open(path.with_suffix(".err"), "wb") as errors:
-            return subprocess.run([str(self.programs.logdump), str(data), "--state"], stdout=lines,
-                                  stderr=errors, check=False,
-                                  env={**os.environ, "TMPDIR": str(self.scratch)}).returncode == 0
+            return (
+                subprocess.run(
+                    [str(self.programs.logdump), str(data), "--state"],
+                    stdout=lines,
+                    stderr=errors,
+                    check=False,
+                    env={**os.environ, "TMPDIR": str(self.scratch)},
+                ).returncode
+                == 0
+            )
 
     def _dump_earlier(self, target):
         """earlier/1.jsonl leads to the snapshot with which the longest of the nodes' dumps begins,
         2.jsonl to that of 1.jsonl, and so on. Ends when no piece leads on."""
         begins = [begin_of(target / f"{name}.jsonl") for name in self.names.values()]
         goal = None if None in begins else min(begins, key=lambda begin: begin["raft_index"])
-        pieces = [piece for i in self.ids
-                  for piece in archive.pieces(self.data(i), self.disks[i].kept)]
+        pieces = [
+            piece for i in self.ids for piece in archive.pieces(self.data(i), self.disks[i].kept)
+        ]
         number = 0
         while goal is not None:
             number += 1
             path = target / "earlier" / f"{number}.jsonl"
-            if not any(self._dump_piece(piece, path, goal) for piece in
-                       archive.before(pieces, goal["raft_index"])[:PIECES_TRIED_MAX]):
+            if not any(
+                self._dump_piece(piece, path, goal)
+                for piece in archive.before(pieces, goal["raft_index"])[:PIECES_TRIED_MAX]
+            ):
                 path.unlink(missing_ok=True)
                 return
             goal = begin_of(path)
@@ -425,8 +485,12 @@ class Lab(Cluster):
     def keep_data(self):
         """Copies the nodes' directories to the folder of their logs."""
         for i in self.ids:
-            shutil.copytree(self.data(i), self.node_dir(i) / "data", dirs_exist_ok=True,
-                            ignore=shutil.ignore_patterns("lock"))
+            shutil.copytree(
+                self.data(i),
+                self.node_dir(i) / "data",
+                dirs_exist_ok=True,
+                ignore=shutil.ignore_patterns("lock"),
+            )
 
     def close(self):
         for disk in self.disks.values():
@@ -436,4 +500,3 @@ class Lab(Cluster):
     def __exit__(self, *_):
         self.stop()
         self.close()
-

@@ -56,7 +56,10 @@ class ManagedLab(Lab):
         nodes = ",".join(random.sample(list(self.nodes), len(self.nodes)))
         return subprocess.Popen(
             [self.programs.rosterctl, "-b", nodes, f"--timeout={timeout_s}", *map(str, words)],
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
 
     def ctl(self, *words):
         """Returns rosterctl's exit status, and its output or, after a failure, its error."""
@@ -68,8 +71,12 @@ class ManagedLab(Lab):
         """Verifies a backup. Returns its index, its state hash, and {group: [[topic, partition,
         offset, leader epoch, metadata]...]}. Raises ClusterError if it is invalid."""
         status, text = self.ctl("backup", "verify", path)
-        dump = subprocess.run([self.programs.logdump, "--backup"], input=path.read_bytes(),
-                              capture_output=True, check=False)
+        dump = subprocess.run(
+            [self.programs.logdump, "--backup"],
+            input=path.read_bytes(),
+            capture_output=True,
+            check=False,
+        )
         if status or dump.returncode:
             raise ClusterError(f"{path.name} is invalid: {dump.stderr.decode().strip() or text}")
         *rows, end = map(json.loads, dump.stdout.splitlines())
@@ -77,6 +84,13 @@ class ManagedLab(Lab):
         for row in rows:
             if row["row"] == "offsets":
                 offsets.setdefault(row["group"], []).extend(
-                    [row["body"]["topic_name"], one["partition"], one["offset"],
-                     one["leader_epoch"], one["metadata"]] for one in row["body"]["offsets"])
+                    [
+                        row["body"]["topic_name"],
+                        one["partition"],
+                        one["offset"],
+                        one["leader_epoch"],
+                        one["metadata"],
+                    ]
+                    for one in row["body"]["offsets"]
+                )
         return end["index"], end["hash"], offsets

@@ -47,8 +47,9 @@ class Net:
         self.rules = {}  # (from, to) -> {key: number}
         self.lock = threading.Lock()
         self._original = os.open("/proc/self/ns/net", os.O_RDONLY)
-        self.process = subprocess.Popen([str(binary), str(socket), str(seed), *self.names],
-                                        stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen(
+            [str(binary), str(socket), str(seed), *self.names], stdout=subprocess.PIPE, text=True
+        )
         if self.process.stdout.readline() != "ready\n":
             raise RuntimeError("chaosnet does not start")
         for name in self.names:
@@ -63,10 +64,19 @@ class Net:
         # All machines know all addresses forever, so that a partition only stops packets.
         neighbours = "".join(
             f"neighbour replace {address(other)} lladdr 02:00:00:00:00:{number:02x} dev {name} "
-            "nud permanent\n" for number, other in enumerate(self.names, 1) if other != name)
-        ip("-batch", "-", name=inside, text=(
-            f"link set lo up\nlink set {name} addrgenmode none\n"
-            f"address add {address(name)}/24 dev {name}\nlink set {name} up\n{neighbours}"))
+            "nud permanent\n"
+            for number, other in enumerate(self.names, 1)
+            if other != name
+        )
+        ip(
+            "-batch",
+            "-",
+            name=inside,
+            text=(
+                f"link set lo up\nlink set {name} addrgenmode none\n"
+                f"address add {address(name)}/24 dev {name}\nlink set {name} up\n{neighbours}"
+            ),
+        )
 
     def _write_hosts(self, path):
         lines = ["127.0.0.1 localhost", *(f"{address(name)} {name}" for name in self.names)]
@@ -130,8 +140,12 @@ class Net:
     def reset_connections(self, name):
         """Kills every TCP connection of [name], and its peers get an RST. Returns the number of
         connections."""
-        done = subprocess.run([*self.inside(name), "ss", "-K", "-H", "-t", "-n", "dst",
-                               f"{NETWORK}.0/24"], capture_output=True, text=True, check=True)
+        done = subprocess.run(
+            [*self.inside(name), "ss", "-K", "-H", "-t", "-n", "dst", f"{NETWORK}.0/24"],
+            capture_output=True,
+            text=True,
+            check=True,
+        )
         return len(done.stdout.splitlines())
 
     def close(self):

@@ -25,8 +25,9 @@ class Proxy:
 
     def start(self):
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(self.command, stdout=log, stderr=log,
-                                            start_new_session=True)
+            self.process = subprocess.Popen(
+                self.command, stdout=log, stderr=log, start_new_session=True
+            )
 
     def reload(self):
         self.process.send_signal(self.reload_signal)
@@ -46,12 +47,15 @@ class ProxyLab(Lab):
     packages = ("haproxy", "nginx")
 
     def __init__(self, *more, settings, **named):
-        super().__init__(*more, **named,
-                         settings={"coordinator.max.percent.per.ip": 100, **settings})
+        super().__init__(
+            *more, **named, settings={"coordinator.max.percent.per.ip": 100, **settings}
+        )
         folder = self.out / "proxies"
         folder.mkdir()
-        self.proxies = [Proxy(configure, place, self.nodes, folder)
-                        for configure, place in zip(RELOAD_SIGNALS, self.client_places)]
+        self.proxies = [
+            Proxy(configure, place, self.nodes, folder)
+            for configure, place in zip(RELOAD_SIGNALS, self.client_places)
+        ]
 
     def worker_options(self, rng):
         return ["-b", rng.choice(self.proxies).place]

@@ -43,11 +43,16 @@ def scratch():
 def require_root():
     """If a lab cannot run here, says what is missing and ends."""
     missing = ["root"] if os.geteuid() != 0 else []
-    missing += [str(path) for path in (*DEVICES, *(CGROUPS / name for name in CONTROLLERS))
-                if not path.exists()]
+    missing += [
+        str(path)
+        for path in (*DEVICES, *(CGROUPS / name for name in CONTROLLERS))
+        if not path.exists()
+    ]
     if missing:
-        sys.exit("the lab makes namespaces, mounts, TAP devices and cgroups of version 1, for "
-                 f"which it needs root; missing: {' '.join(missing)}")
+        sys.exit(
+            "the lab makes namespaces, mounts, TAP devices and cgroups of version 1, for "
+            f"which it needs root; missing: {' '.join(missing)}"
+        )
 
 
 def enter(argv=None):
@@ -65,10 +70,24 @@ def enter(argv=None):
     lock = open(directory / "lock", "w", encoding="utf-8")
     fcntl.flock(lock, fcntl.LOCK_EX)
     inside = subprocess.Popen(
-        ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--propagation", "private",
-         "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
-         sys.executable, *(argv or sys.argv)],
-        env={**os.environ, ENTERED: sandbox})
+        [
+            "setpriv",
+            "--pdeathsig",
+            "KILL",
+            "unshare",
+            "--mount",
+            "--propagation",
+            "private",
+            "--net",
+            "--pid",
+            "--fork",
+            "--kill-child",
+            "--mount-proc",
+            sys.executable,
+            *(argv or sys.argv),
+        ],
+        env={**os.environ, ENTERED: sandbox},
+    )
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: inside.kill())
     try:

@@ -35,22 +35,38 @@ class SecureLab(Lab):
         self.authority = certificates.Authority(self.keys)
         self.login = Login(self.authority.context(), "app", PASSWORDS["app"])
         certificates.write(self.keys / "password", self.login.password)
-        certificates.write(self.keys / "users", "".join(
-            f"{user}:{password}\n" for user, password in PASSWORDS.items()))
-        super().__init__(*more, **named, settings={
-            **SETTINGS, "scram.bootstrap.file": self.keys / "users", **settings})
+        certificates.write(
+            self.keys / "users",
+            "".join(f"{user}:{password}\n" for user, password in PASSWORDS.items()),
+        )
+        super().__init__(
+            *more,
+            **named,
+            settings={**SETTINGS, "scram.bootstrap.file": self.keys / "users", **settings},
+        )
 
     def settings_of(self, i):
         name = self.names[i]
         certificate = self.authority.node(name, [name])
-        return {**super().settings_of(i), **certificate.settings(), **certificate.settings("peer."),
-                "listeners": f"SASL_SSL://{address(name)}:{CLIENT_PORT}",
-                "advertised.listeners": f"SASL_SSL://{name}:{CLIENT_PORT}",
-                "audit.log.file": self.node_dir(i) / "audit.log"}
+        return {
+            **super().settings_of(i),
+            **certificate.settings(),
+            **certificate.settings("peer."),
+            "listeners": f"SASL_SSL://{address(name)}:{CLIENT_PORT}",
+            "advertised.listeners": f"SASL_SSL://{name}:{CLIENT_PORT}",
+            "audit.log.file": self.node_dir(i) / "audit.log",
+        }
 
     def worker_options(self, rng):
-        return [*super().worker_options(rng), "--ca-file", self.authority.ca,
-                "--user", self.login.user, "--password-file", self.keys / "password"]
+        return [
+            *super().worker_options(rng),
+            "--ca-file",
+            self.authority.ca,
+            "--user",
+            self.login.user,
+            "--password-file",
+            self.keys / "password",
+        ]
 
     def connect(self, i, timeout_s=5.0, credentials=("admin", PASSWORDS["admin"])):
         """[credentials] are the arguments of logins.login(). Raises logins.Refused."""
@@ -72,6 +88,9 @@ class SecureLab(Lab):
     def start(self, timeout_s=20.0):
         leader = super().start(timeout_s)
         grant = {"user": self.login.user, "allow": ["all"], "groups": ["*"], "topics": ["*"]}
-        self._wait(lambda: self.http("n1", ADMIN_PORT, "POST", "acls", grant)[0] == 200, timeout_s,
-                   "the ACLs cannot be created")
+        self._wait(
+            lambda: self.http("n1", ADMIN_PORT, "POST", "acls", grant)[0] == 200,
+            timeout_s,
+            "the ACLs cannot be created",
+        )
         return leader

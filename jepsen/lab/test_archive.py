@@ -41,15 +41,25 @@ class Archive(unittest.TestCase):
             piece.assemble(target)
             self.assertTrue((target / "format").exists())
             found[piece.start, piece.end] = {
-                path.name: path.read_text() for path in (target / archive.LOG).iterdir()}
+                path.name: path.read_text() for path in (target / archive.LOG).iterdir()
+            }
         return found
 
     def test_what_was_removed_comes_first_and_snapshots_are_left_out(self):
         self.kept(name(1, 5))
         self.kept(name(6, 9))
         self.current(name(10, 12), "open-1", "metadata1", "snapshot-1-9-7", "snapshot-1-9-7.meta")
-        self.assertEqual(self.pieces(), {(0, 12): {
-            name(1, 5): "old", name(6, 9): "old", name(10, 12): "now", "metadata1": "now"}})
+        self.assertEqual(
+            self.pieces(),
+            {
+                (0, 12): {
+                    name(1, 5): "old",
+                    name(6, 9): "old",
+                    name(10, 12): "now",
+                    "metadata1": "now",
+                }
+            },
+        )
 
     def test_of_two_the_one_that_was_removed_last(self):
         self.kept(name(1, 9), "never committed")
@@ -61,8 +71,7 @@ class Archive(unittest.TestCase):
         self.kept(name(1, 20))
         self.kept(name(1, 9), "what was left")
         self.current(name(10, 12))
-        self.assertEqual(self.pieces()[0, 12],
-                         {name(1, 9): "what was left", name(10, 12): "now"})
+        self.assertEqual(self.pieces()[0, 12], {name(1, 9): "what was left", name(10, 12): "now"})
 
     def test_a_gap_where_a_snapshot_was_installed(self):
         self.kept(name(1, 8))
@@ -83,8 +92,10 @@ class Archive(unittest.TestCase):
         self.assertEqual(self.pieces(), {})
 
     def test_which_piece_leads_furthest_back(self):
-        some = [archive.Piece(None, start, end, []) for start, end in
-                ((5, 9), (0, 8), (3, 10), (10, 20), (9, 9))]
+        some = [
+            archive.Piece(None, start, end, [])
+            for start, end in ((5, 9), (0, 8), (3, 10), (10, 20), (9, 9))
+        ]
         self.assertEqual([piece.start for piece in archive.before(some, 9)], [3, 5])
 
 

@@ -29,8 +29,9 @@ time.sleep(60)
 class Health(unittest.TestCase):
     def core(self, n, sick=(), cuts=()):
         cuts = {frozenset(cut) for cut in cuts}
-        return health.core(range(1, n + 1), lambda i: i not in sick,
-                           lambda a, b: frozenset((a, b)) not in cuts)
+        return health.core(
+            range(1, n + 1), lambda i: i not in sick, lambda a, b: frozenset((a, b)) not in cuts
+        )
 
     def test_cores(self):
         self.assertEqual(self.core(3), [1, 2, 3])
@@ -56,8 +57,9 @@ class Sandboxes(unittest.TestCase):
         variables = {key: value for key, value in os.environ.items() if key != sandbox.ENTERED}
         path = sandbox.scratch() / "program"
         path.write_text(PROGRAM.format(jepsen=str(JEPSEN)), encoding="utf-8")
-        process = subprocess.Popen([sys.executable, str(path)], stdout=subprocess.PIPE, text=True,
-                                   env=variables)
+        process = subprocess.Popen(
+            [sys.executable, str(path)], stdout=subprocess.PIPE, text=True, env=variables
+        )
         name = process.stdout.readline().strip()
         self.addCleanup(process.stdout.close)
         self.assertTrue(self.sleeps())

@@ -105,8 +105,9 @@ class Watch:
             self.lab.observe(name, "ready")
 
     def _on_started(self, _i, name, _line, found):
-        self.lab.observe(name, "loaded", join_state=found.get("join_state"),
-                         term=int(found["term"]))
+        self.lab.observe(
+            name, "loaded", join_state=found.get("join_state"), term=int(found["term"])
+        )
 
     def _on_leading(self, i, name, _line, found):
         self.leading[i] = int(found["term"])
@@ -145,11 +146,23 @@ HANDLERS = {
     "status": Watch._on_status,
     "cannot_start": Watch._on_refusal,
     "fatal": Watch._on_refusal,
-    **{name: Watch._on_other for name in (
-        "raftlog_rejoining", "raftlog_rejoined", "raftlog_entries_lost", "raftlog_entries_damaged",
-        "raftlog_disk_low", "raftlog_disk_recovered", "raftlog_clocks_disagree",
-        "raftlog_clock_jumped", "raftlog_states_differ", "broken_invariant", "node_paused",
-        "stop_timeout")},
+    **{
+        name: Watch._on_other
+        for name in (
+            "raftlog_rejoining",
+            "raftlog_rejoined",
+            "raftlog_entries_lost",
+            "raftlog_entries_damaged",
+            "raftlog_disk_low",
+            "raftlog_disk_recovered",
+            "raftlog_clocks_disagree",
+            "raftlog_clock_jumped",
+            "raftlog_states_differ",
+            "broken_invariant",
+            "node_paused",
+            "stop_timeout",
+        )
+    },
 }
 
 

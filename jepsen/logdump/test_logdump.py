@@ -27,8 +27,9 @@ def dump(directory, *options, leaks=False):
     environment = {**os.environ}
     if leaks:
         environment["ASAN_OPTIONS"] = environment.get("ASAN_OPTIONS", "") + ":detect_leaks=0"
-    done = subprocess.run([LOGDUMP, directory, *options], capture_output=True, text=True,
-                          timeout=60, env=environment)
+    done = subprocess.run(
+        [LOGDUMP, directory, *options], capture_output=True, text=True, timeout=60, env=environment
+    )
     lines = [json.loads(line) for line in done.stdout.splitlines()] if done.returncode == 0 else []
     return done.returncode, lines, done.stderr
 
@@ -49,23 +50,31 @@ def records(lines):
 
 def commits(lines, group):
     """Returns [(topic, partition, offset, verdict's error)...] in the order of the log."""
-    return [(topic["topic_name"], row["partition"], row["offset"], record["verdict"]["error"])
-            for _, record in records(lines)
-            if record["record"] == "offsets" and record["body"]["group_name"] == group
-            for topic in record["body"]["topics"] for row in topic["offsets"]]
+    return [
+        (topic["topic_name"], row["partition"], row["offset"], record["verdict"]["error"])
+        for _, record in records(lines)
+        if record["record"] == "offsets" and record["body"]["group_name"] == group
+        for topic in record["body"]["topics"]
+        for row in topic["offsets"]
+    ]
 
 
 def state_rows(lines, group, at):
     """Returns {(topic, partition): offset} of the state at this index."""
-    return {(line["body"]["topic_name"], row["partition"]): row["offset"]
-            for line in of_kind(lines, "fact")
-            if line["row"] == "offsets" and line["group"] == group and line["at"] == at
-            for row in line["body"]["offsets"]}
+    return {
+        (line["body"]["topic_name"], row["partition"]): row["offset"]
+        for line in of_kind(lines, "fact")
+        if line["row"] == "offsets" and line["group"] == group and line["at"] == at
+        for row in line["body"]["offsets"]
+    }
 
 
 def digest(directory):
-    return {path.name: hashlib.sha256(path.read_bytes()).hexdigest()
-            for path in sorted(pathlib.Path(directory).rglob("*")) if path.is_file()}
+    return {
+        path.name: hashlib.sha256(path.read_bytes()).hexdigest()
+        for path in sorted(pathlib.Path(directory).rglob("*"))
+        if path.is_file()
+    }
 
 
 class Logdump(base.ClusterTest):
@@ -99,9 +108,13 @@ class Logdump(base.ClusterTest):
             self.check_lines(i, lines)
             end = lines[-1]
             self.assertEqual((end["index"], end["hash"]), stood[i])
-            self.assertEqual(sorted(commits(lines, "g")), sorted(
-                [("jobs", 1, 10, 0), ("mails", 2, 20, 0)] +
-                [("jobs", 0, offset, 0) for offset in range(5)]))
+            self.assertEqual(
+                sorted(commits(lines, "g")),
+                sorted(
+                    [("jobs", 1, 10, 0), ("mails", 2, 20, 0)]
+                    + [("jobs", 0, offset, 0) for offset in range(5)]
+                ),
+            )
             self.assertEqual(commits(lines, "gone"), [("jobs", 3, 3, 0)])
             self.assertEqual(state_rows(lines, "g", end["index"]), {**both, ("jobs", 0): 4})
             gone = [record for _, record in records(lines) if record["record"] == "group_deleted"]
@@ -112,19 +125,25 @@ class Logdump(base.ClusterTest):
         self.assertGreater(shortest, 8)
         self.assertEqual(*[found[:shortest] for found in entries[:2]])
         self.assertEqual(*[found[:shortest] for found in entries[1:]])
-        both = [record for _, record in records(dumps[1]) if record["record"] == "offsets" and
-                len(record["body"]["topics"]) == 2]
+        both = [
+            record
+            for _, record in records(dumps[1])
+            if record["record"] == "offsets" and len(record["body"]["topics"]) == 2
+        ]
         self.assertEqual(len(both), 1, "one commit is one record")
 
     def check_lines(self, i, lines):
-        self.assertEqual((lines[0]["kind"], lines[0]["node"], lines[0]["voter"]),
-                         ("node", i, "voter"))
+        self.assertEqual(
+            (lines[0]["kind"], lines[0]["node"], lines[0]["voter"]), ("node", i, "voter")
+        )
         self.assertEqual(lines[0]["cluster"], "roster-test")
         self.assertEqual(lines[0]["health"], "sound")
         self.assertEqual((lines[-1]["kind"], lines[-1]["lines"]), ("end", len(lines) - 1))
         entries = of_kind(lines, "entry")
-        self.assertEqual([entry["raft_index"] for entry in entries],
-                         list(range(lines[0]["first"], lines[0]["last"] + 1)))
+        self.assertEqual(
+            [entry["raft_index"] for entry in entries],
+            list(range(lines[0]["first"], lines[0]["last"] + 1)),
+        )
         indexes = [entry["index"] for entry in entries if entry["type"] == "command"]
         self.assertEqual(indexes, list(range(indexes[0], lines[-1]["index"] + 1)))
         for entry in entries:
@@ -149,8 +168,9 @@ class Logdump(base.ClusterTest):
         self.assertEqual(found["generation"]["members"][0]["instance_id"], "seat-1")
         [row] = found["assignment"]["assignments"]
         self.assertEqual(row["member_name"], member.id)
-        self.assertEqual(groups.assigned(bytes.fromhex(row["assignment"])),
-                         {("jobs", 0), ("jobs", 1)})
+        self.assertEqual(
+            groups.assigned(bytes.fromhex(row["assignment"])), {("jobs", 0), ("jobs", 1)}
+        )
         self.assertEqual(found["offsets"]["member_name"], member.id)
 
     def test_the_keys_of_users_are_left_out(self):
@@ -158,14 +178,20 @@ class Logdump(base.ClusterTest):
         with cluster.connect(1) as connection:
             logins.set_user(connection, "alice", "secret")
         cluster.kill(1)
-        [user] = [record["body"] for _, record in records(good(cluster.node_dir(1) / "data"))
-                  if record["record"] == "user"]
-        self.assertEqual({each[key] for each in user["credentials"]
-                          for key in ("stored_key", "server_key")}, {"secret"})
+        [user] = [
+            record["body"]
+            for _, record in records(good(cluster.node_dir(1) / "data"))
+            if record["record"] == "user"
+        ]
+        self.assertEqual(
+            {each[key] for each in user["credentials"] for key in ("stored_key", "server_key")},
+            {"secret"},
+        )
 
     def test_a_snapshot_and_what_follows_it(self):
-        cluster = self.start(1, {"raft.snapshot.threshold.bytes": 65536,
-                                 "raft.snapshot.trailing.bytes": 16384})
+        cluster = self.start(
+            1, {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 16384}
+        )
         cluster.create_topic("jobs", 4)
         with groups.connect(cluster, cluster.wait_leader()) as client:
             for offset in range(600):
@@ -184,8 +210,10 @@ class Logdump(base.ClusterTest):
         self.assertFalse(any("hash" in entry for entry in covered))
         last = [entry["index"] for entry in covered if entry["type"] == "command"][-1]
         self.assertEqual(last, snapshot["index"])
-        self.assertEqual(state_rows(lines, "g", end["index"]),
-                         {("jobs", offset % 4): offset for offset in range(596, 600)})
+        self.assertEqual(
+            state_rows(lines, "g", end["index"]),
+            {("jobs", offset % 4): offset for offset in range(596, 600)},
+        )
         at_snapshot = state_rows(lines, "g", snapshot["index"])
         replayed = {line["index"] for line in entries if line["replayed"] and "index" in line}
         for line, record in records(lines):
@@ -195,13 +223,15 @@ class Logdump(base.ClusterTest):
                 self.assertEqual(record["body"]["group_name"], "g")
                 self.assertEqual([t["topic_name"] for t in record["body"]["topics"]], ["jobs"])
         for where, partition, offset, _ in commits(
-                [line for line in lines if line.get("index") in replayed], "g"):
+            [line for line in lines if line.get("index") in replayed], "g"
+        ):
             self.assertEqual(at_snapshot[where, partition] + 4, offset)
             at_snapshot[where, partition] = offset
 
     def test_what_is_damaged_is_refused_by_name(self):
-        cluster = self.start(1, {"raft.snapshot.threshold.bytes": 65536,
-                                 "raft.snapshot.trailing.bytes": 16384})
+        cluster = self.start(
+            1, {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 16384}
+        )
         cluster.create_topic("jobs", 1)
         with groups.connect(cluster, cluster.wait_leader()) as client:
             for offset in range(400):
@@ -215,11 +245,19 @@ class Logdump(base.ClusterTest):
             segments.flip(path, path.stat().st_size - 3)
 
         cases = (
-            ("snapshot", flip_near_end,
-             lambda n: n.startswith("snapshot-") and not n.endswith(".meta"), "snapshot"),
+            (
+                "snapshot",
+                flip_near_end,
+                lambda n: n.startswith("snapshot-") and not n.endswith(".meta"),
+                "snapshot",
+            ),
             ("segment", flip_near_end, lambda n: n.startswith("000"), "checksum"),
-            ("metadata", lambda p: p.write_bytes(b"x" * 32),
-             lambda n: n.startswith("metadata"), "metadata"),
+            (
+                "metadata",
+                lambda p: p.write_bytes(b"x" * 32),
+                lambda n: n.startswith("metadata"),
+                "metadata",
+            ),
         )
         for name, damage, is_meant, word in cases:
             with self.subTest(name):
@@ -250,8 +288,9 @@ class Logdump(base.ClusterTest):
         lines = good(data)
         self.assertEqual((lines[0]["health"], lines[0]["file"]), ("lost-end", segment.name))
         self.assertLess(lines[0]["last"], whole[0]["last"])
-        self.assertEqual(of_kind(lines, "entry"),
-                         of_kind(whole, "entry")[:len(of_kind(lines, "entry"))])
+        self.assertEqual(
+            of_kind(lines, "entry"), of_kind(whole, "entry")[: len(of_kind(lines, "entry"))]
+        )
 
     def test_a_folder_that_is_no_data_directory(self):
         cluster = self.make(1)

@@ -1,11 +1,45 @@
 """The faults, with one file for each family. base.py says what a fault is."""
 
-from nemesis import (changes, clients, clocks, connections, corruption, cpu, crash, disaster, disks,
-                     flaky, kafka, operator, partition, pause, proxy, restart)
+from nemesis import (
+    changes,
+    clients,
+    clocks,
+    connections,
+    corruption,
+    cpu,
+    crash,
+    disaster,
+    disks,
+    flaky,
+    kafka,
+    operator,
+    partition,
+    pause,
+    proxy,
+    restart,
+)
 
-FAMILIES = {module.__name__.rsplit(".", 1)[1]: module.FAULTS
-            for module in (partition, flaky, connections, crash, pause, cpu, disks, corruption,
-                           clocks, clients, restart, operator, kafka, proxy, changes, disaster)}
+FAMILIES = {
+    module.__name__.rsplit(".", 1)[1]: module.FAULTS
+    for module in (
+        partition,
+        flaky,
+        connections,
+        crash,
+        pause,
+        cpu,
+        disks,
+        corruption,
+        clocks,
+        clients,
+        restart,
+        operator,
+        kafka,
+        proxy,
+        changes,
+        disaster,
+    )
+}
 FAULTS = {fault.name: fault for faults in FAMILIES.values() for fault in faults}
 
 

@@ -66,7 +66,7 @@ class Fault:
         first = self.victim()
         rest = [i for i in self.lab.ids if i != first]
         self.rng.shuffle(rest)
-        return [first, *rest[:count - 1]]
+        return [first, *rest[: count - 1]]
 
     def minority_size(self):
         return (len(self.lab.ids) - 1) // 2

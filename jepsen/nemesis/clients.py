@@ -42,13 +42,14 @@ class Kill(ClientFault):
 class Pause(ClientFault):
     """For less than a session, or for longer. In the latter case the client comes back as a
     zombie."""
+
     name = "client-pause"
     seconds = (1, 15)
 
     def begin(self):
         members = self.running.members()
         self.rng.shuffle(members)
-        self.members = members[:self.rng.choice((1, 1, 3))]
+        self.members = members[: self.rng.choice((1, 1, 3))]
         for member in self.members:
             self.running.pause(member)
         return {"targets": [], "members": self.members}

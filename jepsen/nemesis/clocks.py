@@ -15,6 +15,7 @@ class ClockFault(Fault):
 
 class Step(ClockFault):
     """The clock of one node, or all clocks alike."""
+
     name = "clock-step"
 
     def begin(self):
@@ -27,6 +28,7 @@ class Step(ClockFault):
 
 class Offsets(ClockFault):
     """Each node another time."""
+
     name = "clock-offsets"
 
     def begin(self):
@@ -34,12 +36,15 @@ class Offsets(ClockFault):
         offsets = {i: self.between(-width_s, width_s) for i in self.lab.ids}
         for i, offset_s in offsets.items():
             self.lab.clocks[i].set(offset_s)
-        return {"targets": self.names(self.lab.ids),
-                "offsets_s": {self.lab.names[i]: offset for i, offset in offsets.items()}}
+        return {
+            "targets": self.names(self.lab.ids),
+            "offsets_s": {self.lab.names[i]: offset for i, offset in offsets.items()},
+        }
 
 
 class Strobe(ClockFault):
     """The clock jumps there and back many times a second."""
+
     name = "clock-strobe"
 
     def begin(self):

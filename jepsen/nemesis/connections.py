@@ -5,6 +5,7 @@ from nemesis.base import NET, TICK_S, Fault
 
 class Reset(Fault):
     """All connections of one node, once."""
+
     name = "reset-once"
     claims = frozenset({NET})
     seconds = (2, 4)
@@ -19,13 +20,13 @@ class Reset(Fault):
 
 class Storm(Fault):
     """The connections of one node or of all nodes, repeatedly."""
+
     name = "reset-storm"
     claims = frozenset({NET})
     majority = False
 
     def begin(self):
-        self.some = list(self.lab.nodes) if self.rng.random() < 0.5 else \
-            self.names([self.victim()])
+        self.some = list(self.lab.nodes) if self.rng.random() < 0.5 else self.names([self.victim()])
         self.period_s = self.between(0.2, 1.5)
         self.wait_s, self.count = 0.0, 0
         return {"targets": self.some, "period_s": self.period_s}

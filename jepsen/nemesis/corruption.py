@@ -41,8 +41,12 @@ class Damage(Restarting):
             sync_file(found[-1])
         self.lab.impair(self.one, self.name)
         self.lab.run(self.one)
-        return {"targets": self.names(self.hit), "explains": self.explains,
-                "must_refuse": self.must_refuse and more["file"] is not None, **more}
+        return {
+            "targets": self.names(self.hit),
+            "explains": self.explains,
+            "must_refuse": self.must_refuse and more["file"] is not None,
+            **more,
+        }
 
     def end(self):
         self.lab.relieve(self.one, self.name)
@@ -53,8 +57,10 @@ def closed_segments(folder):
 
 
 def snapshots(folder):
-    return sorted((path for path in folder.glob("snapshot-*") if path.suffix != ".meta"),
-                  key=lambda path: [int(n) for n in re.findall(r"\d+", path.name)])
+    return sorted(
+        (path for path in folder.glob("snapshot-*") if path.suffix != ".meta"),
+        key=lambda path: [int(n) for n in re.findall(r"\d+", path.name)],
+    )
 
 
 def flip(path, rng, size_bytes):
@@ -94,8 +100,11 @@ class FlipHardState(Flip):
     must_refuse = False
 
     def files(self, folder):
-        found = [path for path in (folder / "metadata1", folder / "metadata2",
-                                   folder.parent / "hard_state") if path.exists()]
+        found = [
+            path
+            for path in (folder / "metadata1", folder / "metadata2", folder.parent / "hard_state")
+            if path.exists()
+        ]
         return [self.rng.choice(found)] if found else []
 
 
@@ -150,6 +159,7 @@ class FlipOpenSegment(OpenSegment):
 
 class CutOpenSegment(OpenSegment):
     """Its end reads as zeros."""
+
     name = "cut-open-segment"
 
     def damage(self, path):
@@ -163,6 +173,7 @@ class CutOpenSegment(OpenSegment):
 
 class LoseDirectory(Restarting):
     """Everything is gone. The node rejoins by itself, with the data of the others."""
+
     name = "lose-directory"
     claims = frozenset({DISK, NODES})
     seconds = (1, 5)
@@ -185,5 +196,13 @@ class LoseDirectory(Restarting):
         self.lab.wait_line(self.hit[0], "raftlog_rejoined", self.since)
 
 
-FAULTS = [FlipSegment, FlipSnapshot, FlipHardState, FlipOpenSegment, CutOpenSegment,
-          TruncateSegment, TruncateSnapshot, LoseDirectory]
+FAULTS = [
+    FlipSegment,
+    FlipSnapshot,
+    FlipHardState,
+    FlipOpenSegment,
+    CutOpenSegment,
+    TruncateSegment,
+    TruncateSnapshot,
+    LoseDirectory,
+]

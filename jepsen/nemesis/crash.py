@@ -65,6 +65,7 @@ class KillAll(Kill):
 class RestartStorm(Kill):
     """A node is killed whenever it is there again. This is always the same node, or one after the
     other."""
+
     name = "restart-storm"
     majority = False
     seconds = (5, 15)
@@ -98,6 +99,7 @@ class RestartStorm(Kill):
 
 class KillInSnapshot(Kill):
     """The moment when a node begins to write a snapshot."""
+
     name = "kill-in-snapshot"
 
     def prepare(self):
@@ -114,8 +116,15 @@ class KillInSnapshot(Kill):
     def files(self, i):
         """Looks into the backing store, which answers without the disk's delay."""
         folder = self.lab.disks[i].store / "data/data/raft/raft"
-        return {path.name for path in folder.glob("*") if
-                path.name.startswith(("snapshot", "tmp-snapshot"))} if folder.exists() else set()
+        return (
+            {
+                path.name
+                for path in folder.glob("*")
+                if path.name.startswith(("snapshot", "tmp-snapshot"))
+            }
+            if folder.exists()
+            else set()
+        )
 
     def choose(self):
         return [self.one]
@@ -123,6 +132,7 @@ class KillInSnapshot(Kill):
 
 class KillInRebalance(Kill):
     """The leader is killed a moment after members have joined or left."""
+
     name = "kill-in-rebalance"
 
     def prepare(self):
@@ -144,8 +154,12 @@ class PowerLoss(Kill):
         self.lost = self.lab.power_off(self.hit, self.rng if self.is_torn else None)
 
     def begin(self):
-        return {**super().begin(), "torn": self.is_torn, "lost": self.lost,
-                "explains": [r"fatal message="]}
+        return {
+            **super().begin(),
+            "torn": self.is_torn,
+            "lost": self.lost,
+            "explains": [r"fatal message="],
+        }
 
 
 class PowerOne(PowerLoss):
@@ -169,5 +183,15 @@ class PowerAll(PowerLoss):
         return self.lab.ids[:]
 
 
-FAULTS = [KillOne, KillLeader, KillMajority, KillAll, RestartStorm, KillInSnapshot, KillInRebalance,
-          PowerOne, PowerMajority, PowerAll]
+FAULTS = [
+    KillOne,
+    KillLeader,
+    KillMajority,
+    KillAll,
+    RestartStorm,
+    KillInSnapshot,
+    KillInRebalance,
+    PowerOne,
+    PowerMajority,
+    PowerAll,
+]

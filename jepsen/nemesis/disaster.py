@@ -45,8 +45,12 @@ class Disaster(Fault):
         for i in lost:
             self.lab.wipe(i)
         self.lab.watch.ask()  # puts the survivors' indexes into the history
-        return {"targets": list(self.lab.nodes), "lost": self.names(lost), "file": self.path.name,
-                "explains": [r"fatal message="]}
+        return {
+            "targets": list(self.lab.nodes),
+            "lost": self.names(lost),
+            "file": self.path.name,
+            "explains": [r"fatal message="],
+        }
 
     def end(self):
         process, cluster_id = self.begin_command()
@@ -83,8 +87,13 @@ class Disaster(Fault):
     def record(self):
         """Tells the checkers the state with which the next cluster begins."""
         index, _, offsets = self.lab.read_backup(self.path)
-        self.lab.observe(self.path.name, "restored", index=index, offsets=offsets,
-                         survivors=self.names(self.survivors))
+        self.lab.observe(
+            self.path.name,
+            "restored",
+            index=index,
+            offsets=offsets,
+            survivors=self.names(self.survivors),
+        )
         if self.running.fleet is not None:
             self.running.fleet.note_restore(offsets)
 
@@ -104,6 +113,7 @@ class Disaster(Fault):
 
 class LoseCluster(Disaster):
     """No node is left to tell the restore counter, so the backup must be of the lost cluster."""
+
     name = "lose-cluster"
 
     def files(self, taken):
@@ -115,6 +125,7 @@ class LoseCluster(Disaster):
 
 class RollBack(Disaster):
     """A working cluster goes back to any backup, also one from before an earlier restore."""
+
     name = "roll-back"
 
     def files(self, taken):

@@ -41,6 +41,7 @@ class SlowDisk(DiskFault):
 
 class SlowDisks(SlowDisk):
     """All of them."""
+
     name = "disk-slow-all"
 
     def choose(self):
@@ -49,6 +50,7 @@ class SlowDisks(SlowDisk):
 
 class WriteError(DiskFault):
     """One write or sync fails, or all from now on."""
+
     name = "disk-write-error"
 
     def damage(self, disk):
@@ -61,6 +63,7 @@ class WriteError(DiskFault):
 class Full(DiskFault):
     """The disk is full at once, or after some more bytes. In half of the cases the node can see it
     coming."""
+
     name = "disk-full"
 
     def damage(self, disk):
@@ -72,6 +75,7 @@ class Full(DiskFault):
 
 class AtStart(DiskFault):
     """The node is started on a disk that is full, or cannot read or write."""
+
     name = "disk-bad-at-start"
 
     def damage(self, disk):
@@ -87,6 +91,7 @@ class AtStart(DiskFault):
 
 class LyingDisk(DiskFault):
     """Syncs do nothing. At the end this one node loses power."""
+
     name = "disk-lies"
 
     def damage(self, disk):

@@ -47,8 +47,11 @@ class Reorder(Flaky):
     name = "flaky-reorder"
 
     def rule(self):
-        return {"reorder": self.rng.choice((50_000, 250_000)), "reorder_us": 10_000,
-                "delay_us": 2_000}
+        return {
+            "reorder": self.rng.choice((50_000, 250_000)),
+            "reorder_us": 10_000,
+            "delay_us": 2_000,
+        }
 
 
 class Duplicate(Flaky):
@@ -60,6 +63,7 @@ class Duplicate(Flaky):
 
 class Corrupt(Flaky):
     """One byte of a frame changes. Checksums notice this, and the frame is lost."""
+
     name = "flaky-corrupt"
 
     def rule(self):
@@ -75,6 +79,7 @@ class Slow(Flaky):
 
 class Clog(Flaky):
     """Frames are held back. At the end they all arrive at once, in order."""
+
     name = "flaky-clog"
     seconds = (1, 8)
 
@@ -84,11 +89,19 @@ class Clog(Flaky):
 
 class Mixed(Flaky):
     """A bit of all."""
+
     name = "flaky-mixed"
 
     def rule(self):
-        return {"loss": 20_000, "delay_us": 10_000, "jitter_us": 30_000, "duplicate": 20_000,
-                "reorder": 50_000, "reorder_us": 20_000, "corrupt": 5_000}
+        return {
+            "loss": 20_000,
+            "delay_us": 10_000,
+            "jitter_us": 30_000,
+            "duplicate": 20_000,
+            "reorder": 50_000,
+            "reorder_us": 20_000,
+            "corrupt": 5_000,
+        }
 
 
 FAULTS = [Loss, Delay, Reorder, Duplicate, Corrupt, Slow, Clog, Mixed]

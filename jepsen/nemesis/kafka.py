@@ -61,6 +61,7 @@ class Partition(BrokerFault):
 class Isolate(Partition):
     """A broker loses the other brokers and, in half of the cases, the nodes. Otherwise it goes on
     answering as the coordinator of groups that have another one."""
+
     name = "isolate-broker"
     seconds = (5, 30)
 
@@ -71,6 +72,7 @@ class Isolate(Partition):
 
 class FromKafka(Partition):
     """A node loses one broker or all."""
+
     name = "partition-from-kafka"
 
     def sides(self):

@@ -9,6 +9,7 @@ from nemesis.base import DISK, NODES, Restarting
 class OldCopy(Restarting):
     """A node gets back a copy of its directory that is some seconds old. The others remember what
     the node has acknowledged since, and it has to rejoin: R18 (lost disks)."""
+
     name = "restore-old-copy"
     claims = frozenset({DISK, NODES})
     seconds = (1, 3)

@@ -20,6 +20,7 @@ class Partition(Fault):
 class Halves(Partition):
     """Cuts off a minority, which has the leader in half of the cases. Clients still reach these
     nodes."""
+
     name = "partition-halves"
 
     def begin(self):
@@ -29,6 +30,7 @@ class Halves(Partition):
 
 class MajorityRing(Partition):
     """Each node sees a majority, and no two nodes see the same one."""
+
     name = "partition-ring"
 
     def prepare(self):
@@ -40,13 +42,15 @@ class MajorityRing(Partition):
         reach = (len(ring) // 2) // 2
         for at, i in enumerate(ring):
             for distance in range(reach + 1, len(ring) // 2 + 1):
-                self.lab.net.both(self.names([i]), self.names([ring[(at + distance) % len(ring)]]),
-                                  drop=1)
+                self.lab.net.both(
+                    self.names([i]), self.names([ring[(at + distance) % len(ring)]]), drop=1
+                )
         return {"targets": self.names(ring), "ring": self.names(ring)}
 
 
 class IsolateOne(Partition):
     """One node loses its peers and, in half of the cases, its clients."""
+
     name = "isolate-one"
 
     def whom(self):
@@ -73,6 +77,7 @@ class IsolateLeader(IsolateOne):
 class OneWay(Partition):
     """One direction fails: packets from one node to its peers are lost, or packets from the peers
     to the node."""
+
     name = "partition-one-way"
 
     def begin(self):
@@ -85,6 +90,7 @@ class OneWay(Partition):
 
 class Bridge(Partition):
     """Two sides that are connected through a single node."""
+
     name = "partition-bridge"
 
     def begin(self):
@@ -96,6 +102,7 @@ class Bridge(Partition):
 
 class WithClients(Partition):
     """The leader and some clients are on one side, the other nodes and clients on the other."""
+
     name = "partition-with-clients"
 
     def prepare(self):
@@ -106,8 +113,8 @@ class WithClients(Partition):
         rest = self.rest(some)
         places = self.lab.client_places[:]
         self.rng.shuffle(places)
-        near = places[:len(places) // 2]
-        far = places[len(places) // 2:]
+        near = places[: len(places) // 2]
+        far = places[len(places) // 2 :]
         self.lab.net.both(self.names(some), far, drop=1)
         self.lab.net.both(self.names(rest), near, drop=1)
         return self.cut(some, rest, clients=near)
@@ -115,11 +122,16 @@ class WithClients(Partition):
 
 class Random(Partition):
     """Each direction between two nodes is cut with a chance of one third."""
+
     name = "partition-random"
 
     def begin(self):
-        lost = [(a, b) for a in self.lab.nodes for b in self.lab.nodes
-                if a != b and self.rng.random() < 1 / 3]
+        lost = [
+            (a, b)
+            for a in self.lab.nodes
+            for b in self.lab.nodes
+            if a != b and self.rng.random() < 1 / 3
+        ]
         for a, b in lost:
             self.lab.net.set([a], [b], drop=1)
         return {"targets": sorted({name for pair in lost for name in pair}), "lost": lost}

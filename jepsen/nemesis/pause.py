@@ -26,8 +26,11 @@ class Pause(Restarting):
         for i in self.hit:
             self.lab.impair(i, self.name)
             self._stand_still(i, True)
-        return {"targets": self.names(self.hit), "seconds": self.seconds[0],
-                "how": "freezer" if self.is_frozen else "SIGSTOP"}
+        return {
+            "targets": self.names(self.hit),
+            "seconds": self.seconds[0],
+            "how": "freezer" if self.is_frozen else "SIGSTOP",
+        }
 
     def _stand_still(self, i, is_still):
         if self.is_frozen:

@@ -9,6 +9,7 @@ RELOADS_PER_S = 1
 
 class ProxyFault(Fault):
     """Hits one proxy, whose workers then compete with those of the other, or both."""
+
     claims = frozenset({PROXIES})
     seconds = (0.5, 8)  # shorter or longer than a worker's session
 
@@ -40,6 +41,7 @@ class Kill(ProxyFault):
 
 class Pause(ProxyFault):
     """Afterwards the proxy delivers requests and responses that their workers have given up."""
+
     name = "pause-proxy"
 
     def inject(self, proxy):

@@ -12,6 +12,7 @@ STOP_S = 15
 class Rolling(Fault):
     """Restarts one node after the other, each when the one before is back (operating.md). A
     node is not back while it is cut off."""
+
     name = "rolling-restart"
     claims = frozenset({NODES, NET})
     seconds = (0, 0)

@@ -76,8 +76,9 @@ class Schedule:
                     continue
                 self.bag.remove(kind)
                 self.count += 1
-                fault = kind(self.lab, random.Random(f"{self.seed}/{self.count}/{kind.name}"),
-                             self.running)
+                fault = kind(
+                    self.lab, random.Random(f"{self.seed}/{self.count}/{kind.name}"), self.running
+                )
                 if self._guarded(kind.name, fault.prepare):
                     return fault
         return None
@@ -119,8 +120,12 @@ class Schedule:
     def _write(self, fault, number, phase, more):
         value = {"fault": fault.name, "phase": phase, "id": number, **more}
         self.writer.write("nemesis", "info", "nemesis", value)
-        self.say(f"{time.monotonic() - self.began_s:7.1f} s  {phase} " + " ".join(
-            f"{key}={text}" for key, text in value.items() if key not in ("phase", "explains")))
+        self.say(
+            f"{time.monotonic() - self.began_s:7.1f} s  {phase} "
+            + " ".join(
+                f"{key}={text}" for key, text in value.items() if key not in ("phase", "explains")
+            )
+        )
         if self.running is not None:
             self.running.fault()
 
@@ -130,8 +135,12 @@ class Schedule:
         core = self.lab.core()
         has_majority = fault.majority is not False and bool(core) and self.lab.reaches_clients(core)
         seconds = self.rng.uniform(*fault.seconds)
-        self._write(fault, self._number(), "begin", {
-            **more, "leader": self.lab.names.get(led_by), "majority": has_majority, "core": core})
+        self._write(
+            fault,
+            self._number(),
+            "begin",
+            {**more, "leader": self.lab.names.get(led_by), "majority": has_majority, "core": core},
+        )
         began_s = time.monotonic()
         self.active.append([fault, self.number, began_s + seconds, began_s])
 

@@ -219,8 +219,9 @@ class Order(unittest.TestCase):
 
     def test_the_same_seed_draws_the_same(self):
         some, same, other = (
-            [schedule.draw().name for _ in range(20)] for schedule in
-            (self.schedule(1), self.schedule(1), self.schedule(2)))
+            [schedule.draw().name for _ in range(20)]
+            for schedule in (self.schedule(1), self.schedule(1), self.schedule(2))
+        )
         self.assertEqual(some, same)
         self.assertNotEqual(some, other)
 
@@ -238,6 +239,7 @@ class Order(unittest.TestCase):
 
         def fail():
             raise ClusterError("node 1 does not come back\nlogs")
+
         self.assertIsNone(schedule._guarded("kill-one", fail))
         self.assertEqual(schedule.problems, ["kill-one: node 1 does not come back"])
 

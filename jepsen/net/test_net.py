@@ -60,8 +60,9 @@ class Switch(unittest.TestCase):
             times, over = [], threading.Event()
             answerer = threading.Thread(target=self.answer, args=(echo, over))
             answerer.start()
-            sender = threading.Thread(target=self.send_times,
-                                      args=(out, (address(target), 7), count, interval_s))
+            sender = threading.Thread(
+                target=self.send_times, args=(out, (address(target), 7), count, interval_s)
+            )
             sender.start()
             for sent_ns in self.receive(out, lambda: not sender.is_alive() and until(len(times))):
                 times.append((time.monotonic_ns() - sent_ns) / 1e6)
@@ -95,11 +96,13 @@ class Switch(unittest.TestCase):
         with self.net.entered(source):
             out = socket.socket()
         with listener, out:
+
             def read():
                 connection = listener.accept()[0]
                 with connection:
                     while part := connection.recv(1 << 18):
                         received.extend(part)
+
             reader = threading.Thread(target=read)
             reader.start()
             began_s = time.monotonic()
@@ -121,8 +124,9 @@ class Switch(unittest.TestCase):
         before = self.net.counters()
         self.net.set(["n1"], ["n2"], drop=1)
         for ends, dropped in ((("n1", "n2"), 3), (("n2", "n1"), 6)):
-            replies, _ = self.ping(*ends, count=3,
-                                   until=lambda _: self.change("dropped", before) >= dropped)
+            replies, _ = self.ping(
+                *ends, count=3, until=lambda _: self.change("dropped", before) >= dropped
+            )
             self.assertEqual(replies, 0)
         self.assertEqual(self.ping("n1", "n3", count=3)[0], 3)
         # The requests from n2 arrive, and the replies do not.
@@ -152,9 +156,11 @@ class Switch(unittest.TestCase):
 
     def test_order_and_duplicates(self):
         sent = 120  # with their duplicates, they must fit into the buffer of a socket
-        for rule, is_sorted, is_single in (({"jitter_us": 5000, "delay_us": 1000}, True, True),
-                                           ({"reorder": 300_000, "reorder_us": 8000}, False, True),
-                                           ({"duplicate": 300_000}, True, False)):
+        for rule, is_sorted, is_single in (
+            ({"jitter_us": 5000, "delay_us": 1000}, True, True),
+            ({"reorder": 300_000, "reorder_us": 8000}, False, True),
+            ({"duplicate": 300_000}, True, False),
+        ):
             with self.subTest(rule=rule):
                 self.net.set(["n1"], ["n2"], **rule)
                 got = self.datagrams(sent)
@@ -226,8 +232,16 @@ class Switch(unittest.TestCase):
             peer.close()
 
     def test_wrong_commands_change_nothing(self):
-        for line in ("set n1 n9 drop=1", "set n1 n2 drop=2", "set n1 n2 loss=1000001", "set n1",
-                     "set n1 n2 drop", "set n1 n2 drop=1 nonsense=1", "nothing", ""):
+        for line in (
+            "set n1 n9 drop=1",
+            "set n1 n2 drop=2",
+            "set n1 n2 loss=1000001",
+            "set n1",
+            "set n1 n2 drop",
+            "set n1 n2 drop=1 nonsense=1",
+            "nothing",
+            "",
+        ):
             with self.subTest(line=line), self.assertRaises(control.Refused):
                 control.ask(self.net.socket, line)
         self.assertEqual(self.ping(count=3)[0], 3)

@@ -62,7 +62,7 @@ class Changes(Operator):
         self.command("remove", removed=self.victims(count))
 
     def add(self):
-        self.command("add", added=self.learners()[:self.rng.randint(1, 2)])
+        self.command("add", added=self.learners()[: self.rng.randint(1, 2)])
 
     def replace(self):
         self.command("replace", removed=self.victims(1), added=self.learners()[:1])
@@ -86,9 +86,16 @@ class Changes(Operator):
         self.begun.set()
         result, errors = self.repeat(words)
         self.lab.observe(
-            None, "changed", command=" ".join(words), began=began, leader=leader, errors=errors,
-            removed=removed, added=added,
-            members=[int(node.split("@")[0]) for node in result["cluster_nodes"].split(",")])
+            None,
+            "changed",
+            command=" ".join(words),
+            began=began,
+            leader=leader,
+            errors=errors,
+            removed=removed,
+            added=added,
+            members=[int(node.split("@")[0]) for node in result["cluster_nodes"].split(",")],
+        )
         self.members = self.members.difference(removed).union(added)
         for i in removed:
             if i not in added and self.rng.random() < 0.5:  # the cluster must not need it any more
@@ -109,10 +116,12 @@ class Changes(Operator):
     def wait_voters(self):
         """Waits until the leader sees exactly the members vote."""
         for _ in attempts():
-            status, view = self.lab.http(self.lab.names[self.lab.watch.led_by], ADMIN_PORT,
-                                         "GET", "cluster")
-            if status == 200 and self.members == {node["id"] for node in view["nodes"]
-                                                  if node["may_vote"]}:
+            status, view = self.lab.http(
+                self.lab.names[self.lab.watch.led_by], ADMIN_PORT, "GET", "cluster"
+            )
+            if status == 200 and self.members == {
+                node["id"] for node in view["nodes"] if node["may_vote"]
+            }:
                 return
         raise ClusterError(f"the voters are not {sorted(self.members)}: {view}")
 

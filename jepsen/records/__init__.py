@@ -19,8 +19,11 @@ from lab.lab import ADMIN_PORT
 
 HERE = pathlib.Path(__file__).resolve().parent
 CLASSES = HERE.parents[1] / ".build/jepsen-records"
-GROUPS = [f"w11-{kind}-{protocol}" for kind in ("plain", "transactional")
-          for protocol in ("classic", "consumer")]
+GROUPS = [
+    f"w11-{kind}-{protocol}"
+    for kind in ("plain", "transactional")
+    for protocol in ("classic", "consumer")
+]
 WAIT_S = 180 * timing.TIMEOUT_FACTOR
 RETRY_S = 0.5
 STAY_S = (1, 10)
@@ -32,8 +35,19 @@ def prepare():
     sources = list(HERE.glob("*.java"))
     main = CLASSES / "Records.class"
     if not main.exists() or main.stat().st_mtime < max(path.stat().st_mtime for path in sources):
-        subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", CLASSES,
-                        "-cp", f"{brokers.JARS}/*", *sources], check=True)
+        subprocess.run(
+            [
+                "javac",
+                "-J-XX:TieredStopAtLevel=1",
+                "-proc:none",
+                "-d",
+                CLASSES,
+                "-cp",
+                f"{brokers.JARS}/*",
+                *sources,
+            ],
+            check=True,
+        )
 
 
 class Records:
@@ -45,12 +59,17 @@ class Records:
         folder.mkdir()
         self.journal, settings = folder / "journal", folder / "client.properties"
         self.journal.touch()
-        settings.write_text("".join(f"{key}={value}\n"
-                                    for key, value in lab.client_settings().items()))
+        settings.write_text(
+            "".join(f"{key}={value}\n" for key, value in lab.client_settings().items())
+        )
         command = brokers.java("Records", settings, self.journal, seed, *GROUPS, classes=[CLASSES])
         with open(folder / "log", "wb") as log:
-            self.process = subprocess.Popen(lab.client_command(lab.client_places[0], command),
-                                            stdin=subprocess.PIPE, stdout=log, stderr=log)
+            self.process = subprocess.Popen(
+                lab.client_command(lab.client_places[0], command),
+                stdin=subprocess.PIPE,
+                stdout=log,
+                stderr=log,
+            )
         deadline = time.monotonic() + WAIT_S
         while not all(f" committed {group} " in self.journal.read_text() for group in GROUPS):
             if self.process.poll() is not None or time.monotonic() > deadline:
@@ -74,8 +93,14 @@ class Records:
 
     def move(self, group, to):
         """Asks the node that was last seen to lead. Returns whether the group has moved."""
-        status, _ = self.lab.http(self.lab.names[self.lab.watch.led_by], ADMIN_PORT, "POST",
-                                  f"gateway/groups/{group}/move", {"to": to, "dry_run": False}, 5)
+        status, _ = self.lab.http(
+            self.lab.names[self.lab.watch.led_by],
+            ADMIN_PORT,
+            "POST",
+            f"gateway/groups/{group}/move",
+            {"to": to, "dry_run": False},
+            5,
+        )
         return status == 200
 
     def calm(self):

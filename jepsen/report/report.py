@@ -74,7 +74,7 @@ def render(history, result):
         f'<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8"><title>{title}</title>'
         f'<meta name="viewport" content="width=device-width, initial-scale=1">'
         f"<style>{STYLE}</style>"
-        f'</head><body>{"".join(body)}</body></html>\n'
+        f"</head><body>{''.join(body)}</body></html>\n"
     )
 
 
@@ -148,12 +148,12 @@ def event_line(history, op, other, index):
 
 def table(heads, rows):
     head = "".join(
-        f'<th{"" if n == 0 else " class=n"}>{html.escape(h)}</th>' for n, h in enumerate(heads)
+        f"<th{'' if n == 0 else ' class=n'}>{html.escape(h)}</th>" for n, h in enumerate(heads)
     )
     lines = []
     for row in rows:
         cells = "".join(
-            f'<td{"" if n == 0 else " class=n"}>{cell}</td>' for n, cell in enumerate(row)
+            f"<td{'' if n == 0 else ' class=n'}>{cell}</td>" for n, cell in enumerate(row)
         )
         lines.append(f"<tr>{cells}</tr>")
     return f'<div class="scroll"><table><tr>{head}</tr>{"".join(lines)}</table></div>'

@@ -149,7 +149,7 @@ class Timeline:
         x, value = self.x(event["time"]), event["value"]
         self.parts.append(
             f'<circle cx="{x:.1f}" cy="{self.y + 8}" r="2.5" class="{value["event"]}">'
-            f'<title>{html.escape(value["event"])} at {self.at(event["time"])}'
+            f"<title>{html.escape(value['event'])} at {self.at(event['time'])}"
             f"</title></circle>"
         )
 
@@ -239,7 +239,7 @@ class Timeline:
             self.parts.append(
                 f'<a href="#v{n}"><line x1="{x:.1f}" x2="{x:.1f}" y1="12" y2="{height - 26:.1f}" '
                 f'class="mark"><title>{n}: {html.escape(violation.text)}</title></line>'
-                f'{text(x, 10, n, "number", "middle")}</a>'
+                f"{text(x, 10, n, 'number', 'middle')}</a>"
             )
 
     def legend(self):

@@ -107,10 +107,16 @@ def start(lab, suite, seed, history, out):
     running.begin()
     if "W8" in names:
         command = getattr(lab, "client_command", lambda _, argv: argv)
-        running.pool = clients.ClientPool(running.world.recorder, lab.nodes, places, command,
-                                          settings,
-                                          list(_of(suite, "clients", [])), seed,
-                                          pathlib.Path(out) / "clients")
+        running.pool = clients.ClientPool(
+            running.world.recorder,
+            lab.nodes,
+            places,
+            command,
+            settings,
+            list(_of(suite, "clients", [])),
+            seed,
+            pathlib.Path(out) / "clients",
+        )
         running.pool.start()
     for name in FLEETS.keys() & names:
         running.fleet = fleet.Fleet(lab, seed, pathlib.Path(out), *FLEETS[name], is_watched=True)
@@ -178,14 +184,19 @@ class Running:
     def members(self):
         """The names of some members that may be paused or killed now: a few of every workload and
         kind of client, so that the many members of W4 do not get all the faults."""
+
         async def names():
             return sorted(self.world.members)
+
         found = self._call(names()) + (self.pool.names() if self.pool is not None else [])
         families = {}
         for name in found:
             families.setdefault(name.split("-")[0], []).append(name)
-        return [name for family in families.values()
-                for name in self.rng.sample(family, min(FAMILY_MAX, len(family)))]
+        return [
+            name
+            for family in families.values()
+            for name in self.rng.sample(family, min(FAMILY_MAX, len(family)))
+        ]
 
     def fault(self):
         self.loop.call_soon_threadsafe(self.world.fault)
@@ -225,10 +236,12 @@ class Running:
 
     def churn(self):
         """Changes one member in every workload that does this, and one program."""
+
         async def churn():
             for load in self.workloads:
                 if isinstance(load, (member_workloads.Churn, member_workloads.Static)):
                     await load.churn()
+
         self._call(churn())
         if self.pool is not None:
             self.pool.churn()

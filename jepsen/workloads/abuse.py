@@ -23,15 +23,26 @@ class Abuse(GroupWorkload):
             self.join(self.shapes[0], place, pace_s=self.PACE_S)
         self.world.spawn(self._abuse())
         self.world.spawn(self._throw())
-        self.world.spawn(read_for_ever(self.world, self.world.place(2), self.groups(),
-                                       self.world.rng("W9/reader"), 0.2))
+        self.world.spawn(
+            read_for_ever(
+                self.world, self.world.place(2), self.groups(), self.world.rng("W9/reader"), 0.2
+            )
+        )
 
     async def _abuse(self):
         admin, shape = Admin(self.world, self.world.place(0)), self.shapes[0]
-        tricks = [self._false_generation, self._no_member, self._no_generation, self._long_text,
-                  self._no_such_partition, self._invalid_heartbeat, self._false_sync,
-                  self._false_leave,
-                  self._bad_join, self._delete_the_living]
+        tricks = [
+            self._false_generation,
+            self._no_member,
+            self._no_generation,
+            self._long_text,
+            self._no_such_partition,
+            self._invalid_heartbeat,
+            self._false_sync,
+            self._false_leave,
+            self._bad_join,
+            self._delete_the_living,
+        ]
         while True:
             await asyncio.sleep(self.rng.uniform(*EVERY_S))
             if self.world.is_calm:
@@ -42,8 +53,13 @@ class Abuse(GroupWorkload):
 
     def _row(self, op="a", partition=None):
         partition = self.rng.randrange(4) if partition is None else partition
-        return ("w9", partition, self.world.offset("w9-0", "w9", partition), -1,
-                self.world.recorder.op_id(op))
+        return (
+            "w9",
+            partition,
+            self.world.offset("w9-0", "w9", partition),
+            -1,
+            self.world.recorder.op_id(op),
+        )
 
     async def _false_generation(self, admin, member):
         wrong = member.generation + self.rng.choice((-1, 1, 1000))
@@ -71,18 +87,27 @@ class Abuse(GroupWorkload):
     async def _no_such_partition(self, admin, member):
         good = self._row("c", self.rng.choice(sorted(member.owned))[1])
         bad = self.rng.choice((("w9", 99), ("no-such-topic", 0)))
-        await admin.commit("w9-0", [good, (*bad, 1, -1, self.world.recorder.op_id("a"))],
-                           member.identity())
+        await admin.commit(
+            "w9-0", [good, (*bad, 1, -1, self.world.recorder.op_id("a"))], member.identity()
+        )
 
     async def _invalid_heartbeat(self, admin, member):
-        wrong = self.rng.choice(((member.generation + 7, member.id, None),
-                                 (member.generation, "nobody", None),
-                                 (member.generation, "nobody", "no-such-instance")))
+        wrong = self.rng.choice(
+            (
+                (member.generation + 7, member.id, None),
+                (member.generation, "nobody", None),
+                (member.generation, "nobody", "no-such-instance"),
+            )
+        )
         await admin.ask(ops.heartbeat, "w9-0", wrong)
 
     async def _false_sync(self, admin, member):
-        await admin.ask(ops.sync, "w9-0", (member.generation + 3, member.id, None),
-                        {member.id: self.shapes[0].partitions()})
+        await admin.ask(
+            ops.sync,
+            "w9-0",
+            (member.generation + 3, member.id, None),
+            {member.id: self.shapes[0].partitions()},
+        )
 
     async def _false_leave(self, admin, _):
         await admin.ask(ops.leave, "w9-0", "nobody", None)
@@ -91,13 +116,26 @@ class Abuse(GroupWorkload):
         """A session timeout out of range, a protocol that no other member has, and an id that
         nobody has given."""
         session_ms, protocol, who = self.rng.choice(
-            ((1, "range", ""), (self.world.settings.session_ms, "no-such-protocol", ""),
-             (self.world.settings.session_ms, "range", "nobody")))
+            (
+                (1, "range", ""),
+                (self.world.settings.session_ms, "no-such-protocol", ""),
+                (self.world.settings.session_ms, "range", "nobody"),
+            )
+        )
 
         async def join(process, link, timeout_s):
-            return await ops.join(process, link, "w9-0", who, None, topics=["w9"],
-                                  session_ms=session_ms, rebalance_ms=5000, timeout_s=timeout_s,
-                                  protocol=protocol)
+            return await ops.join(
+                process,
+                link,
+                "w9-0",
+                who,
+                None,
+                topics=["w9"],
+                session_ms=session_ms,
+                rebalance_ms=5000,
+                timeout_s=timeout_s,
+                protocol=protocol,
+            )
 
         await admin.ask(join)
 
@@ -113,8 +151,15 @@ class Abuse(GroupWorkload):
                 link = await links.connect(self.world.place(0), node, self.world.nodes[node], 1.0)
             except links.Lost:
                 continue
-            link.throw(self.rng.choice((
-                b"GET / HTTP/1.1\r\n\r\n", self.rng.randbytes(64), b"\xff" * 8,
-                b"\0\0\0\x0a" + self.rng.randbytes(10))))
+            link.throw(
+                self.rng.choice(
+                    (
+                        b"GET / HTTP/1.1\r\n\r\n",
+                        self.rng.randbytes(64),
+                        b"\xff" * 8,
+                        b"\0\0\0\x0a" + self.rng.randbytes(10),
+                    )
+                )
+            )
             await asyncio.sleep(0.2)
             link.drop()

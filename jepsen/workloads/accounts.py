@@ -63,8 +63,14 @@ class Admin:
         request, kafka_call = kind(account)
         begin = time.monotonic_ns()
         is_done = self.by_http(request) if self.rng.random() < 0.5 else self.by_kafka(kafka_call)
-        self.workload.note("change", account, begin, is_done or None, password=account.password,
-                           granted=account.is_granted)
+        self.workload.note(
+            "change",
+            account,
+            begin,
+            is_done or None,
+            password=account.password,
+            granted=account.is_granted,
+        )
         return is_done
 
     def by_http(self, request):
@@ -83,8 +89,11 @@ class Admin:
     @staticmethod
     def set_password(account):
         name, password = account.name, f"password-{len(account.passwords)}"
-        request = (("PUT", f"users/{name}/password", {"password": password}) if account.password
-                   else ("POST", "users", {"user": name, "password": password}))
+        request = (
+            ("PUT", f"users/{name}/password", {"password": password})
+            if account.password
+            else ("POST", "users", {"user": name, "password": password})
+        )
         account.password = password
         account.passwords.append(password)
         keys = (logins.upsertion(name, password, mechanism) for mechanism in logins.HASHES)
@@ -94,19 +103,25 @@ class Admin:
     def delete(account):
         account.password = None
         keys = [logins.deletion(account.name, mechanism) for mechanism in logins.HASHES]
-        return (("DELETE", f"users/{account.name}"),
-                lambda client: logins.alter(client, deletions=keys).values())
+        return (
+            ("DELETE", f"users/{account.name}"),
+            lambda client: logins.alter(client, deletions=keys).values(),
+        )
 
     @staticmethod
     def toggle_acls(account):
         name, account.is_granted = account.name, not account.is_granted
         body = {"user": name, "allow": ["read"], "groups": [name], "topics": ["w12-*"]}
-        rules = [acls.allow(name, acls.READ, acls.GROUP, name),
-                 acls.allow(name, acls.READ, acls.TOPIC, "w12-*")]
+        rules = [
+            acls.allow(name, acls.READ, acls.GROUP, name),
+            acls.allow(name, acls.READ, acls.TOPIC, "w12-*"),
+        ]
         if account.is_granted:
             return ("POST", "acls", body), lambda client: acls.create(client, rules)
-        return (("POST", "acls/delete", body),
-                lambda client: [error for error, _ in acls.delete(client, rules)])
+        return (
+            ("POST", "acls/delete", body),
+            lambda client: [error for error, _ in acls.delete(client, rules)],
+        )
 
 
 class Client:
@@ -124,8 +139,8 @@ class Client:
     def run(self):
         accounts = self.workload.accounts
         while self.workload.sleep(0.08):
-            account = self.rng.choice(accounts[-self.rng.choice((ADMINS, 2 * ADMINS, 20)):])
-            password = self.rng.choice(account.passwords[-self.rng.choice((1, 1, 3)):])
+            account = self.rng.choice(accounts[-self.rng.choice((ADMINS, 2 * ADMINS, 20)) :])
+            password = self.rng.choice(account.passwords[-self.rng.choice((1, 1, 3)) :])
             self.rng.choice((self.try_sasl, self.try_http))(account, password)
             for connected in list(self.connections):
                 self.try_connection(connected)
@@ -186,8 +201,15 @@ class Client:
     def http(self, account, password, port, method, path, body=None):
         """Records the request as a login. Returns its status."""
         begin = time.monotonic_ns()
-        status, _ = self.lab.http(self.node, port, method, f"groups/{account.name}/{path}", body,
-                                  TIMEOUT_S, credentials=(account.name, password))
+        status, _ = self.lab.http(
+            self.node,
+            port,
+            method,
+            f"groups/{account.name}/{path}",
+            body,
+            TIMEOUT_S,
+            credentials=(account.name, password),
+        )
         if status in (401, *HTTP_OUTCOMES):
             self.note("login", account, begin, status != 401, via="HTTP", password=password)
         return status
@@ -221,8 +243,14 @@ class Accounts:
         self.futures = [self.pool.submit(actor.run) for actor in actors]
 
     def note(self, what, account, begin, outcome, **more):
-        line = {"what": what, "user": account.name, "begin": begin, "end": time.monotonic_ns(),
-                "outcome": outcome, **more}
+        line = {
+            "what": what,
+            "user": account.name,
+            "begin": begin,
+            "end": time.monotonic_ns(),
+            "outcome": outcome,
+            **more,
+        }
         with open(self.journal, "a", encoding="ascii") as file:
             file.write(json.dumps(line) + "\n")
 
@@ -235,6 +263,7 @@ class Accounts:
 
     def final_reads(self):
         """Tries every account on every node, and reads its offsets. Raises TimeoutError."""
+
         def read(account):
             for client in self.clients:
                 client.final_read(account)

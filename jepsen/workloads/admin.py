@@ -53,8 +53,11 @@ async def read_for_ever(world, place, groups, rng, every_s):
                     await admin.fetch(group)
                 continue
             group = rng.choice(names)
-            some = None if rng.random() < 0.5 else \
-                sorted(rng.sample(groups[group], min(2, len(groups[group]))))
+            some = (
+                None
+                if rng.random() < 0.5
+                else sorted(rng.sample(groups[group], min(2, len(groups[group]))))
+            )
             await admin.fetch(group, some)
             if rng.random() < 0.05:
                 await admin.ask(ops.describe, group)

@@ -22,8 +22,13 @@ async def run_zombie(world, place, shape, identity, owned, rng):
     try:
         while loop.time() < until and not world.is_calm:
             topic, index = rng.choice(sorted(owned))
-            row = (topic, index, world.offset(shape.group, topic, index), -1,
-                   world.recorder.op_id("z"))
+            row = (
+                topic,
+                index,
+                world.offset(shape.group, topic, index),
+                -1,
+                world.recorder.op_id("z"),
+            )
             await admin.commit(shape.group, [row], identity)
             await asyncio.sleep(rng.uniform(0.1, 0.5))
     finally:
@@ -40,10 +45,24 @@ class Commits(GroupWorkload):
             for i in range(MEMBERS):
                 self.join(shape, number + i, pace_s=self.pace_s)
         for i in range(READERS):
-            self.world.spawn(read_for_ever(self.world, self.world.place(i), self.groups(),
-                                           self.world.rng(f"W1/reader{i}"), 0.05))
-        self.world.spawn(read_from_everyone(self.world, self.world.place(READERS), self.groups(),
-                                            self.world.rng("W1/everyone"), 0.1))
+            self.world.spawn(
+                read_for_ever(
+                    self.world,
+                    self.world.place(i),
+                    self.groups(),
+                    self.world.rng(f"W1/reader{i}"),
+                    0.05,
+                )
+            )
+        self.world.spawn(
+            read_from_everyone(
+                self.world,
+                self.world.place(READERS),
+                self.groups(),
+                self.world.rng("W1/everyone"),
+                0.1,
+            )
+        )
         self.world.spawn(self._disturb())
 
     async def _disturb(self):
@@ -59,8 +78,16 @@ class Commits(GroupWorkload):
             else:  # it is no member any more, and another one has its place
                 await self.depart(member, politely=True)
                 self.join(shape, pace_s=self.pace_s)
-            self.world.spawn(run_zombie(self.world, member.place, shape, identity, owned,
-                                        self.world.rng(self.world.name("zombie"))))
+            self.world.spawn(
+                run_zombie(
+                    self.world,
+                    member.place,
+                    shape,
+                    identity,
+                    owned,
+                    self.world.rng(self.world.name("zombie")),
+                )
+            )
 
     def _ask_for_a_rebalance(self, shape):
         """The leader's JoinGroup starts a rebalance. All members join, because we do not know which

@@ -14,8 +14,15 @@ SILENCE, HANG_UP, NOISE = object(), object(), object()
 def joined(error, generation=-1, leader="", member="", members=()):
     """The body of a reply to JoinGroup v5. [members]: ids, for the leader."""
     rows = [string(who) + string(None) + groups.data(groups.subscription(["t"])) for who in members]
-    return int32(0) + int16(error) + int32(generation) + string("range") + string(leader) + \
-        string(member) + array(rows)
+    return (
+        int32(0)
+        + int16(error)
+        + int32(generation)
+        + string("range")
+        + string(leader)
+        + string(member)
+        + array(rows)
+    )
 
 
 def synced(error, pairs=()):
@@ -32,8 +39,10 @@ def left(error):
 
 def committed(errors):
     """[errors]: {(topic, partition): error}"""
-    rows = [string(topic) + array([int32(index) + int16(error)])
-            for (topic, index), error in errors.items()]
+    rows = [
+        string(topic) + array([int32(index) + int16(error)])
+        for (topic, index), error in errors.items()
+    ]
     return int32(0) + array(rows)
 
 
@@ -59,7 +68,7 @@ class Node:
                 request = wire.Reader(await reader.readexactly(length))
                 key, _, correlation = request.int16(), request.int16(), request.int32()
                 request.string()
-                reply = self._reply(key, request.data[request.at:])
+                reply = self._reply(key, request.data[request.at :])
                 if reply is HANG_UP:
                     break
                 if reply is NOISE:
@@ -98,9 +107,11 @@ class FakeHistory:
 
     def told(self, *fs):
         """Returns (type, f, error) of all completions, or of those of [fs]."""
-        return [(e["type"], e["f"], e.get("error")) for e in self.events
-                if isinstance(e["process"], int) and e["type"] != "invoke"
-                and (not fs or e["f"] in fs)]
+        return [
+            (e["type"], e["f"], e.get("error"))
+            for e in self.events
+            if isinstance(e["process"], int) and e["type"] != "invoke" and (not fs or e["f"] in fs)
+        ]
 
 
 def unpaired(events):

@@ -37,8 +37,13 @@ class GroupWorkload:
         self.members, self.shapes = [], []
 
     def shape(self, group, **more):
-        shape = Shape(group, self.topics, session_ms=self.world.settings.session_ms,
-                      rebalance_ms=self.world.settings.session_ms, **more)
+        shape = Shape(
+            group,
+            self.topics,
+            session_ms=self.world.settings.session_ms,
+            rebalance_ms=self.world.settings.session_ms,
+            **more,
+        )
         self.shapes.append(shape)
         return shape
 

@@ -109,8 +109,8 @@ class Link(asyncio.Protocol):
                 return
             if len(self._received) < 4 + length:
                 return
-            frame = bytes(self._received[4:4 + length])
-            del self._received[:4 + length]
+            frame = bytes(self._received[4 : 4 + length])
+            del self._received[: 4 + length]
             self._answer(frame)
 
     def _answer(self, frame):
@@ -183,8 +183,11 @@ class Link(asyncio.Protocol):
 
 async def connect(place, node, address, timeout_s, client_id="witness"):
     """Returns a Link. Raises Lost."""
-    tls = {"ssl": place.login.tls, "server_hostname": node,
-           "ssl_handshake_timeout": timeout_s} if place.login else {}
+    tls = (
+        {"ssl": place.login.tls, "server_hostname": node, "ssl_handshake_timeout": timeout_s}
+        if place.login
+        else {}
+    )
     loop = asyncio.get_running_loop()
     sock = place.socket()
     try:

@@ -21,21 +21,23 @@ REST_S = 0.1
 class Shape:
     """What the members of one group have in common. [topics]: {name: partitions}."""
 
-    def __init__(self, group, topics, *, session_ms=6000, rebalance_ms=6000, heartbeat_s=1.0,
-                 request_s=1.5):
+    def __init__(
+        self, group, topics, *, session_ms=6000, rebalance_ms=6000, heartbeat_s=1.0, request_s=1.5
+    ):
         self.group, self.topics = group, topics
         self.session_ms, self.rebalance_ms = session_ms, rebalance_ms
         self.heartbeat_s, self.request_s = heartbeat_s, request_s
 
     def partitions(self):
-        return [(topic, index) for topic, count in sorted(self.topics.items())
-                for index in range(count)]
+        return [
+            (topic, index) for topic, count in sorted(self.topics.items()) for index in range(count)
+        ]
 
 
 def assign_evenly(ids, partitions):
     """The leader's assignor."""
     ids = sorted(ids)
-    return {who: partitions[place::len(ids)] for place, who in enumerate(ids)}
+    return {who: partitions[place :: len(ids)] for place, who in enumerate(ids)}
 
 
 class Member(MemberState):
@@ -60,8 +62,14 @@ class Member(MemberState):
         return self
 
     def _life(self, what):
-        self.world.recorder.life("witness", what, [self.last_id or self.name], name=self.name,
-                                 group=self.shape.group, instance=self.instance)
+        self.world.recorder.life(
+            "witness",
+            what,
+            [self.last_id or self.name],
+            name=self.name,
+            group=self.shape.group,
+            instance=self.instance,
+        )
 
     # What others do to it
 
@@ -151,18 +159,25 @@ class Member(MemberState):
             return Next.GO_ON
         if self.link.is_lost:  # its work has noticed
             return Next.FIND
-        found = await ops.heartbeat(self.process, self.link, self.shape.group, self.identity(),
-                                    self.shape.request_s)
+        found = await ops.heartbeat(
+            self.process, self.link, self.shape.group, self.identity(), self.shape.request_s
+        )
         return self.on_response(found.error or 0)
 
     async def _enter(self):
         await self._work_ended()
         shape = self.shape
         found = await ops.join(
-            self.process, self.link, shape.group, self.id, self.instance,
-            topics=sorted(shape.topics), session_ms=shape.session_ms,
+            self.process,
+            self.link,
+            shape.group,
+            self.id,
+            self.instance,
+            topics=sorted(shape.topics),
+            session_ms=shape.session_ms,
             rebalance_ms=shape.rebalance_ms,
-            timeout_s=shape.rebalance_ms / 1000 + shape.request_s)
+            timeout_s=shape.rebalance_ms / 1000 + shape.request_s,
+        )
         if found.type != "ok":
             if found.error == groups.MEMBER_ID_REQUIRED:
                 self.named(found.value["member"])
@@ -171,10 +186,17 @@ class Member(MemberState):
         self.last_id = self.id
         assignments = {}
         if found.value["leader"] == self.id and found.value["members"]:
-            assignments = assign_evenly([who for who, _ in found.value["members"]],
-                                        shape.partitions())
-        found = await ops.sync(self.process, self.link, shape.group, self.identity(), assignments,
-                               shape.rebalance_ms / 1000 + shape.request_s)
+            assignments = assign_evenly(
+                [who for who, _ in found.value["members"]], shape.partitions()
+            )
+        found = await ops.sync(
+            self.process,
+            self.link,
+            shape.group,
+            self.identity(),
+            assignments,
+            shape.rebalance_ms / 1000 + shape.request_s,
+        )
         if found.type != "ok":
             return self.on_response(found.error)
         self.synced(found.value)
@@ -194,8 +216,9 @@ class Member(MemberState):
     async def _say_goodbye(self):
         if self.instance is None and self.id and not self.link.is_lost:
             try:
-                await ops.leave(self.process, self.link, self.shape.group, self.id, None,
-                                self.shape.request_s)
+                await ops.leave(
+                    self.process, self.link, self.shape.group, self.id, None, self.shape.request_s
+                )
             except Lost:
                 pass
 
@@ -212,8 +235,9 @@ class Member(MemberState):
         await self.awake.wait()
         if self.link is None or self.link.is_lost:
             return ops.Outcome("unsent", "refused", {})
-        found = await ops.commit(self.committer, self.link, self.shape.group, self.identity(),
-                                 rows, self.shape.request_s)
+        found = await ops.commit(
+            self.committer, self.link, self.shape.group, self.identity(), rows, self.shape.request_s
+        )
         self._heard(found)
         return found
 
@@ -221,8 +245,9 @@ class Member(MemberState):
         await self.awake.wait()
         if self.link is None or self.link.is_lost:
             return ops.Outcome("unsent", "refused", {})
-        found = await ops.fetch(self.committer, self.link, self.shape.group, partitions,
-                                self.shape.request_s)
+        found = await ops.fetch(
+            self.committer, self.link, self.shape.group, partitions, self.shape.request_s
+        )
         self._heard(found)
         return found
 
@@ -238,6 +263,13 @@ class Member(MemberState):
 
     def rows(self, partitions, kind, rng):
         """Rows to commit for some of the member's partitions, with the next offset of each feed."""
-        return [(topic, index, self.world.offset(self.shape.group, topic, index),
-                 rng.choice((-1, 0, 3)), self.world.recorder.op_id(kind))
-                for topic, index in partitions]
+        return [
+            (
+                topic,
+                index,
+                self.world.offset(self.shape.group, topic, index),
+                rng.choice((-1, 0, 3)),
+                self.world.recorder.op_id(kind),
+            )
+            for topic, index in partitions
+        ]

@@ -12,8 +12,14 @@ coordinator, it looks for it and goes on as before, since its group may not have
 
 import enum
 
-from groups import (FENCED_INSTANCE_ID, ILLEGAL_GENERATION, MEMBER_ID_REQUIRED, NONE,
-                    REBALANCE_IN_PROGRESS, UNKNOWN_MEMBER_ID)
+from groups import (
+    FENCED_INSTANCE_ID,
+    ILLEGAL_GENERATION,
+    MEMBER_ID_REQUIRED,
+    NONE,
+    REBALANCE_IN_PROGRESS,
+    UNKNOWN_MEMBER_ID,
+)
 
 LOADING, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, REQUEST_TIMED_OUT = 14, 15, 16, 7
 NO_GENERATION = -1

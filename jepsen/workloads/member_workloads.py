@@ -36,8 +36,9 @@ class Churn(GroupWorkload):
     async def _mute(self, shape):
         """Joins and sends nothing more. The SyncGroups of the others wait for it, but not for
         ever."""
-        admin = Admin(self.world, self.world.place(self.rng.randrange(8)),
-                      shape.rebalance_ms / 1000 + 2)
+        admin = Admin(
+            self.world, self.world.place(self.rng.randrange(8)), shape.rebalance_ms / 1000 + 2
+        )
         member = ""
         for _ in range(2):
             found = await admin.ask(self._join, shape, member)
@@ -47,15 +48,22 @@ class Churn(GroupWorkload):
         admin.close()
 
     async def _join(self, process, link, shape, member, timeout_s):
-        return await ops.join(process, link, shape.group, member, None,
-                              topics=sorted(shape.topics), session_ms=shape.session_ms,
-                              rebalance_ms=shape.rebalance_ms, timeout_s=timeout_s)
+        return await ops.join(
+            process,
+            link,
+            shape.group,
+            member,
+            None,
+            topics=sorted(shape.topics),
+            session_ms=shape.session_ms,
+            rebalance_ms=shape.rebalance_ms,
+            timeout_s=timeout_s,
+        )
 
     async def churn(self, shape=None):
         shape = shape or self.rng.choice(self.shapes)
         present = self.of(shape)
-        grow = len(present) <= self.FEWEST or \
-            len(present) < self.MOST and self.rng.random() < 0.5
+        grow = len(present) <= self.FEWEST or len(present) < self.MOST and self.rng.random() < 0.5
         if grow:
             self.join(shape, pace_s=self.PACE_S)
         else:
@@ -70,8 +78,9 @@ class Idle(GroupWorkload):
 
     def start(self):
         for i in range(self.GROUPS):
-            shape = self.shape(f"w3-{i}", heartbeat_s=self.rng.uniform(0.5, 1.5),
-                               request_s=1.0 + i / 2)
+            shape = self.shape(
+                f"w3-{i}", heartbeat_s=self.rng.uniform(0.5, 1.5), request_s=1.0 + i / 2
+            )
             for place in range(self.MEMBERS):
                 self.join(shape, place)
 

@@ -12,6 +12,7 @@ from history import DEFINITE
 
 from .link import Lost
 
+
 class Options(dict):
     """The keyword arguments of a call, given as its last argument."""
 
@@ -34,8 +35,13 @@ async def perform(process, link, f, value, call, evaluate, timeout_s):
     name, *args = call
     options = args.pop() if args and isinstance(args[-1], Options) else {}
     try:
-        result = await link.call(name, *args, **options, timeout_s=timeout_s,
-                                 before_send=lambda: process.invoke(f, value, link.node))
+        result = await link.call(
+            name,
+            *args,
+            **options,
+            timeout_s=timeout_s,
+            before_send=lambda: process.invoke(f, value, link.node),
+        )
         found = evaluate(result)
     except Lost as lost:
         if process.open is None:
@@ -68,13 +74,28 @@ async def commit(process, link, group, identity, rows, timeout_s):
     """[identity]: (generation, member id, instance id). [rows]: (topic, partition, offset, leader
     epoch, op id)."""
     generation, member, instance = identity
-    value = {"group": group, "gen": generation, "member": member, "instance": instance,
-             "parts": [list(row) for row in rows]}
-    offsets = {(topic, partition): (offset, epoch, op)
-               for topic, partition, offset, epoch, op in rows}
+    value = {
+        "group": group,
+        "gen": generation,
+        "member": member,
+        "instance": instance,
+        "parts": [list(row) for row in rows],
+    }
+    offsets = {
+        (topic, partition): (offset, epoch, op) for topic, partition, offset, epoch, op in rows
+    }
     call = "commit", group, offsets, generation, member, instance
-    return await perform(process, link, "commit", value, call, lambda errors: classify_parts(
-        [(topic, partition, error) for (topic, partition), error in errors.items()]), timeout_s)
+    return await perform(
+        process,
+        link,
+        "commit",
+        value,
+        call,
+        lambda errors: classify_parts(
+            [(topic, partition, error) for (topic, partition), error in errors.items()]
+        ),
+        timeout_s,
+    )
 
 
 async def fetch(process, link, group, partitions, timeout_s):
@@ -89,8 +110,9 @@ async def fetch(process, link, group, partitions, timeout_s):
             error = codes[0]
         return outcome(error, parts if error == 0 else {})
 
-    return await perform(process, link, "fetch", value, ("fetch", group, partitions), evaluate,
-                         timeout_s)
+    return await perform(
+        process, link, "fetch", value, ("fetch", group, partitions), evaluate, timeout_s
+    )
 
 
 async def delete_offsets(process, link, group, partitions, timeout_s):
@@ -100,39 +122,82 @@ async def delete_offsets(process, link, group, partitions, timeout_s):
         error, rows = result
         return outcome(error, {}) if error else classify_parts(rows)
 
-    return await perform(process, link, "delete_offsets", value,
-                         ("delete_offsets", group, partitions), evaluate, timeout_s)
+    return await perform(
+        process,
+        link,
+        "delete_offsets",
+        value,
+        ("delete_offsets", group, partitions),
+        evaluate,
+        timeout_s,
+    )
 
 
 async def delete_group(process, link, group, timeout_s):
     def evaluate(errors):
         return outcome(errors.get(group, "garbled"), {})
 
-    return await perform(process, link, "delete_group", {"group": group},
-                         ("delete_groups", [group]), evaluate, timeout_s)
+    return await perform(
+        process,
+        link,
+        "delete_group",
+        {"group": group},
+        ("delete_groups", [group]),
+        evaluate,
+        timeout_s,
+    )
 
 
 # Membership
 
 
-async def join(process, link, group, member, instance, *, topics, session_ms, rebalance_ms,
-               timeout_s, protocol="range"):
-    value = {"group": group, "member": member, "instance": instance, "topics": topics,
-             "session_ms": session_ms, "rebalance_ms": rebalance_ms}
+async def join(
+    process,
+    link,
+    group,
+    member,
+    instance,
+    *,
+    topics,
+    session_ms,
+    rebalance_ms,
+    timeout_s,
+    protocol="range",
+):
+    value = {
+        "group": group,
+        "member": member,
+        "instance": instance,
+        "topics": topics,
+        "session_ms": session_ms,
+        "rebalance_ms": rebalance_ms,
+    }
 
     def evaluate(joined):
         if joined.error == 0:
-            return Outcome("ok", None, {
-                "gen": joined.generation, "protocol": joined.protocol, "leader": joined.leader,
-                "member": joined.member,
-                "members": [[who, place] for who, (place, _) in joined.members.items()]})
+            return Outcome(
+                "ok",
+                None,
+                {
+                    "gen": joined.generation,
+                    "protocol": joined.protocol,
+                    "leader": joined.leader,
+                    "member": joined.member,
+                    "members": [[who, place] for who, (place, _) in joined.members.items()],
+                },
+            )
         named = joined.error == groups.MEMBER_ID_REQUIRED
         return outcome(joined.error, {"member": joined.member} if named else {})
 
-    options = Options(instance=instance, session_ms=session_ms, rebalance_ms=rebalance_ms,
-                      protocols=[(protocol, groups.subscription(topics))])
-    return await perform(process, link, "join", value, ("join", group, member, options), evaluate,
-                         timeout_s)
+    options = Options(
+        instance=instance,
+        session_ms=session_ms,
+        rebalance_ms=rebalance_ms,
+        protocols=[(protocol, groups.subscription(topics))],
+    )
+    return await perform(
+        process, link, "join", value, ("join", group, member, options), evaluate, timeout_s
+    )
 
 
 def plan_rows(pairs):
@@ -147,8 +212,13 @@ async def sync(process, link, group, identity, assignments, timeout_s):
     """[assignments]: {member id: pairs} for the leader, otherwise {}. If the outcome is ok, its
     value is the set of pairs."""
     generation, member, instance = identity
-    value = {"group": group, "gen": generation, "member": member, "instance": instance,
-             "assignments": {who: plan_rows(pairs) for who, pairs in assignments.items()}}
+    value = {
+        "group": group,
+        "gen": generation,
+        "member": member,
+        "instance": instance,
+        "assignments": {who: plan_rows(pairs) for who, pairs in assignments.items()},
+    }
     encoded = {who: groups.assignment(pairs) for who, pairs in assignments.items()}
     owned = set()
 
@@ -158,19 +228,30 @@ async def sync(process, link, group, identity, assignments, timeout_s):
             owned.update(groups.assigned(content))
         return outcome(error, {"assignment": plan_rows(owned)} if error == 0 else {})
 
-    found = await perform(process, link, "sync", value,
-                          ("sync", group, generation, member, encoded, instance), evaluate,
-                          timeout_s)
+    found = await perform(
+        process,
+        link,
+        "sync",
+        value,
+        ("sync", group, generation, member, encoded, instance),
+        evaluate,
+        timeout_s,
+    )
     return found._replace(value=owned)
 
 
 async def heartbeat(process, link, group, identity, timeout_s):
     generation, member, instance = identity
     value = {"group": group, "gen": generation, "member": member, "instance": instance}
-    return await perform(process, link, "heartbeat", value,
-                         ("heartbeat", group, generation, member, instance),
-                         lambda error: outcome(error, {}, alive=(groups.REBALANCE_IN_PROGRESS,)),
-                         timeout_s)
+    return await perform(
+        process,
+        link,
+        "heartbeat",
+        value,
+        ("heartbeat", group, generation, member, instance),
+        lambda error: outcome(error, {}, alive=(groups.REBALANCE_IN_PROGRESS,)),
+        timeout_s,
+    )
 
 
 async def leave(process, link, group, member, instance, timeout_s):
@@ -178,18 +259,28 @@ async def leave(process, link, group, member, instance, timeout_s):
         error, errors = result
         return outcome(error or next((code for code in errors if code), 0), {})
 
-    return await perform(process, link, "leave",
-                         {"group": group, "member": member, "instance": instance},
-                         ("leave", group, [(member, instance)]), evaluate, timeout_s)
+    return await perform(
+        process,
+        link,
+        "leave",
+        {"group": group, "member": member, "instance": instance},
+        ("leave", group, [(member, instance)]),
+        evaluate,
+        timeout_s,
+    )
 
 
 async def describe(process, link, group, timeout_s):
     def evaluate(result):
         error, state, protocol, members = result
-        rows = [[m["member_id"], m["instance_id"],
-                 plan_rows(groups.assigned(m["assignment"]))] for m in members]
-        return outcome(error, {"state": state, "protocol": protocol, "members": rows}
-                       if error == 0 else {})
+        rows = [
+            [m["member_id"], m["instance_id"], plan_rows(groups.assigned(m["assignment"]))]
+            for m in members
+        ]
+        return outcome(
+            error, {"state": state, "protocol": protocol, "members": rows} if error == 0 else {}
+        )
 
-    return await perform(process, link, "describe", {"group": group}, ("describe_group", group),
-                         evaluate, timeout_s)
+    return await perform(
+        process, link, "describe", {"group": group}, ("describe_group", group), evaluate, timeout_s
+    )

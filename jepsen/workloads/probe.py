@@ -60,8 +60,13 @@ class Asked:
             await self.answers.wait()
             link = await self._link(link)
             if link is not None:
-                row = ("probe", 0, self.world.offset(self.group, "probe", 0), -1,
-                       self.world.recorder.op_id("p"))
+                row = (
+                    "probe",
+                    0,
+                    self.world.offset(self.group, "probe", 0),
+                    -1,
+                    self.world.recorder.op_id("p"),
+                )
                 await ops.commit(process, link, self.group, (-1, "", None), [row], MAX_WAIT_S)
             await asyncio.sleep(EVERY_S)
 
@@ -70,7 +75,8 @@ class Asked:
         if link is not None and not link.is_lost:
             return link
         try:
-            return await links.connect(self.place, self.node, self.world.nodes[self.node],
-                                       MAX_WAIT_S)
+            return await links.connect(
+                self.place, self.node, self.world.nodes[self.node], MAX_WAIT_S
+            )
         except links.Lost:
             return None

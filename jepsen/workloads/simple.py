@@ -24,10 +24,14 @@ class Simple:
     def start(self):
         for number, group in enumerate(sorted(self.groups())):
             for i in range(WRITERS):
-                self.world.spawn(self._consume(group, number + i,
-                                               self.world.rng(f"W7/{group}/{i}")))
-        self.world.spawn(read_for_ever(self.world, self.world.place(1), self.groups(),
-                                       self.world.rng("W7/reader"), 0.1))
+                self.world.spawn(
+                    self._consume(group, number + i, self.world.rng(f"W7/{group}/{i}"))
+                )
+        self.world.spawn(
+            read_for_ever(
+                self.world, self.world.place(1), self.groups(), self.world.rng("W7/reader"), 0.1
+            )
+        )
 
     async def _consume(self, group, place, rng):
         admin = Admin(self.world, self.world.place(place))
@@ -43,9 +47,19 @@ class Simple:
                 elif draw < 0.40:
                     await admin.fetch(group, some)
                 else:
-                    await admin.commit(group, [
-                        (topic, index, self.world.offset(group, topic, index), -1,
-                         self.world.recorder.op_id("s")) for topic, index in some])
+                    await admin.commit(
+                        group,
+                        [
+                            (
+                                topic,
+                                index,
+                                self.world.offset(group, topic, index),
+                                -1,
+                                self.world.recorder.op_id("s"),
+                            )
+                            for topic, index in some
+                        ],
+                    )
                 await asyncio.sleep(PACE_S * rng.uniform(0.5, 1.5))
         finally:
             admin.close()

@@ -16,17 +16,32 @@ from history import DEFINITE, PROCESS_STEP  # noqa: E402
 from workloads import link as links, ops  # noqa: E402
 from workloads.recorder import Recorder  # noqa: E402
 from workloads.group_workload import GroupWorkload  # noqa: E402
-from workloads.fake import (HANG_UP, NOISE, SILENCE, FakeHistory, Node, heartbeat_ack,
-                            committed,  # noqa: E402
-                            joined, left, synced, unpaired)
+from workloads.fake import (
+    HANG_UP,
+    NOISE,
+    SILENCE,
+    FakeHistory,
+    Node,
+    heartbeat_ack,
+    committed,  # noqa: E402
+    joined,
+    left,
+    synced,
+    unpaired,
+)
 from workloads.member import Member, Shape, assign_evenly  # noqa: E402
 from workloads.probe import EVERY_S, Probe  # noqa: E402
 from workloads.member_state import ANSWERS, Next, MemberState  # noqa: E402
 from workloads.world import World  # noqa: E402
 from wire import array, int16, int32  # noqa: E402
 
-COMMIT, JOIN, HEARTBEAT, LEAVE, SYNC = (groups.OFFSET_COMMIT, groups.JOIN_GROUP, groups.HEARTBEAT,
-                                        groups.LEAVE_GROUP, groups.SYNC_GROUP)
+COMMIT, JOIN, HEARTBEAT, LEAVE, SYNC = (
+    groups.OFFSET_COMMIT,
+    groups.JOIN_GROUP,
+    groups.HEARTBEAT,
+    groups.LEAVE_GROUP,
+    groups.SYNC_GROUP,
+)
 ROW = ("t", 0, 7, -1, "c-1")
 IDENTITY = (3, "m", None)
 TICK_S = 0.002
@@ -41,13 +56,21 @@ class MemberStateTest(unittest.TestCase):
 
     def test_what_each_answer_leads_to(self):
         for error, (action, is_settled, member) in {
-                0: (Next.GO_ON, True, "m"), 27: (Next.JOIN, False, "m"),
-                22: (Next.JOIN, False, "m"), 25: (Next.JOIN, False, ""),
-                82: (Next.STOP, False, ""), 14: (Next.RETRY, True, "m"),
-                7: (Next.RETRY, True, "m"), 15: (Next.FIND, True, "m"),
-                16: (Next.FIND, True, "m"), "timeout": (Next.FIND, True, "m"),
-                "closed": (Next.FIND, True, "m"), "refused": (Next.FIND, True, "m"),
-                "garbled": (Next.FIND, True, "m"), 26: (Next.STOP, False, "m")}.items():
+            0: (Next.GO_ON, True, "m"),
+            27: (Next.JOIN, False, "m"),
+            22: (Next.JOIN, False, "m"),
+            25: (Next.JOIN, False, ""),
+            82: (Next.STOP, False, ""),
+            14: (Next.RETRY, True, "m"),
+            7: (Next.RETRY, True, "m"),
+            15: (Next.FIND, True, "m"),
+            16: (Next.FIND, True, "m"),
+            "timeout": (Next.FIND, True, "m"),
+            "closed": (Next.FIND, True, "m"),
+            "refused": (Next.FIND, True, "m"),
+            "garbled": (Next.FIND, True, "m"),
+            26: (Next.STOP, False, "m"),
+        }.items():
             with self.subTest(error=error):
                 member_state = self.settled()
                 self.assertEqual(member_state.on_response(error), action)
@@ -115,10 +138,16 @@ class RecorderTest(unittest.TestCase):
     def test_unpaired_sees_what_is_wrong(self):
         def event(process, type_):
             return {"process": process, "type": type_, "f": "fetch"}
+
         good = [event(1, "invoke"), event(1, "ok")]
         self.assertEqual(unpaired(good), [])
-        for bad in (good[:1], good[1:], good + good[1:], [good[0], good[0], good[1]],
-                    [good[0], event(1, "info"), *good]):
+        for bad in (
+            good[:1],
+            good[1:],
+            good + good[1:],
+            [good[0], good[0], good[1]],
+            [good[0], event(1, "info"), *good],
+        ):
             self.assertNotEqual(unpaired(bad), [])
 
 
@@ -170,8 +199,7 @@ class Scripted(unittest.IsolatedAsyncioTestCase):
         self.node = await Node(script).start()
         self.addAsyncCleanup(self.node.stop)
         self.book = FakeHistory()
-        self.world = World({"n1": self.node.address}, [None], self.book, 1,
-                           workloads.Settings())
+        self.world = World({"n1": self.node.address}, [None], self.book, 1, workloads.Settings())
         self.link = await links.connect(self.world.place(0), "n1", self.node.address, 1.0)
         self.addCleanup(self.link.drop)
         self.process = self.world.recorder.process()
@@ -186,15 +214,26 @@ class LinkTest(Scripted):
         found = await self.commit()
         self.assertEqual(found.type, "ok")
         invoke, ok = self.book.events
-        self.assertEqual(invoke["value"], {"group": "g", "gen": 3, "member": "m",
-                                           "instance": None, "parts": [["t", 0, 7, -1, "c-1"]]})
+        self.assertEqual(
+            invoke["value"],
+            {
+                "group": "g",
+                "gen": 3,
+                "member": "m",
+                "instance": None,
+                "parts": [["t", 0, 7, -1, "c-1"]],
+            },
+        )
         self.assertEqual((ok["type"], ok["value"]), ("ok", {"parts": [["t", 0, 0]]}))
 
     async def test_how_a_commit_ends(self):
-        for reply, wanted in ((committed({("t", 0): 22}), ("fail", 22)),
-                              (committed({("t", 0): 16}), ("info", 16)),
-                              (SILENCE, ("info", "timeout")), (HANG_UP, ("info", "closed")),
-                              (NOISE, ("info", "garbled"))):
+        for reply, wanted in (
+            (committed({("t", 0): 22}), ("fail", 22)),
+            (committed({("t", 0): 16}), ("info", 16)),
+            (SILENCE, ("info", "timeout")),
+            (HANG_UP, ("info", "closed")),
+            (NOISE, ("info", "garbled")),
+        ):
             with self.subTest(wanted=wanted):
                 await self.begin({COMMIT: [reply]})
                 found = await self.commit()
@@ -238,8 +277,9 @@ class LinkTest(Scripted):
         codes = [0, 22, 0, 25, 0]
         await self.begin({COMMIT: [committed({("t", 0): code}) for code in codes]})
         processes = [self.world.recorder.process() for _ in codes]
-        found = await asyncio.gather(*(ops.commit(process, self.link, "g", IDENTITY, [ROW], 0.3)
-                                       for process in processes))
+        found = await asyncio.gather(
+            *(ops.commit(process, self.link, "g", IDENTITY, [ROW], 0.3) for process in processes)
+        )
         self.assertEqual([f.error or 0 for f in found], codes)
 
 
@@ -248,9 +288,15 @@ class MemberTest(Scripted):
         """A member uses this node until [until] is true, and then leaves."""
         script.setdefault(LEAVE, [left(0)])
         await self.begin(script)
-        shape = Shape("g", {"t": 2}, session_ms=400, rebalance_ms=400, heartbeat_s=0.02,
-                      request_s=0.3,
-                      **shape)
+        shape = Shape(
+            "g",
+            {"t": 2},
+            session_ms=400,
+            rebalance_ms=400,
+            heartbeat_s=0.02,
+            request_s=0.3,
+            **shape,
+        )
         self.member = Member(self.world, "w", shape, self.world.place(0), instance, work).start()
         for _ in range(200):
             await asyncio.sleep(0.01)
@@ -272,12 +318,16 @@ class MemberTest(Scripted):
                 ids.append(reader.string())
         return ids
 
-    ENTER = {JOIN: [joined(79, member="m"), joined(0, 1, "m", "m", ["m"])],
-             SYNC: [synced(0, [("t", 0)])]}
+    ENTER = {
+        JOIN: [joined(79, member="m"), joined(0, 1, "m", "m", ["m"])],
+        SYNC: [synced(0, [("t", 0)])],
+    }
 
     async def test_enters_heartbeats_and_leaves(self):
-        await self.live({**self.ENTER, HEARTBEAT: [heartbeat_ack(0)]},
-                        until=lambda: self.node.keys().count(HEARTBEAT) > 2)
+        await self.live(
+            {**self.ENTER, HEARTBEAT: [heartbeat_ack(0)]},
+            until=lambda: self.node.keys().count(HEARTBEAT) > 2,
+        )
         self.assertEqual(self.node.keys()[:3], [JOIN, JOIN, SYNC])
         self.assertEqual(self.joins(), ["", "m"])
         self.assertEqual(self.node.keys()[-1], LEAVE)
@@ -288,29 +338,43 @@ class MemberTest(Scripted):
     async def test_joins_again_under_its_id(self):
         for error in (27, 22):
             with self.subTest(error=error):
-                await self.live({**self.ENTER, HEARTBEAT: [heartbeat_ack(0), heartbeat_ack(error),
-                                                           heartbeat_ack(0)]},
-                                until=lambda: len(self.joins()) > 2)
+                await self.live(
+                    {
+                        **self.ENTER,
+                        HEARTBEAT: [heartbeat_ack(0), heartbeat_ack(error), heartbeat_ack(0)],
+                    },
+                    until=lambda: len(self.joins()) > 2,
+                )
                 self.assertEqual(self.joins()[2], "m")
                 self.assertIn(("fail", "heartbeat", error), self.book.told())
 
     async def test_begins_again_when_unknown(self):
-        await self.live({**self.ENTER, HEARTBEAT: [heartbeat_ack(25), heartbeat_ack(0)]},
-                        until=lambda: len(self.joins()) > 2)
+        await self.live(
+            {**self.ENTER, HEARTBEAT: [heartbeat_ack(25), heartbeat_ack(0)]},
+            until=lambda: len(self.joins()) > 2,
+        )
         self.assertEqual(self.joins()[2], "")
 
     async def test_goes_on_after_another_coordinator(self):
         """The member finds the coordinator again, and its group has noticed nothing."""
         for reply in (heartbeat_ack(16), heartbeat_ack(15), HANG_UP, SILENCE):
             with self.subTest(reply=reply):
-                await self.live({**self.ENTER, HEARTBEAT: [reply, heartbeat_ack(0)]},
-                                until=lambda: self.node.keys().count(HEARTBEAT) > 3)
+                await self.live(
+                    {**self.ENTER, HEARTBEAT: [reply, heartbeat_ack(0)]},
+                    until=lambda: self.node.keys().count(HEARTBEAT) > 3,
+                )
                 self.assertEqual(len(self.joins()), 2)
 
     async def test_stops_when_fenced(self):
-        await self.live({JOIN: [joined(0, 1, "m", "m", ["m"])], SYNC: [synced(0)],
-                         HEARTBEAT: [heartbeat_ack(82)]}, instance="i",
-                        until=lambda: self.member.task.done())
+        await self.live(
+            {
+                JOIN: [joined(0, 1, "m", "m", ["m"])],
+                SYNC: [synced(0)],
+                HEARTBEAT: [heartbeat_ack(82)],
+            },
+            instance="i",
+            until=lambda: self.member.task.done(),
+        )
         self.assertEqual(self.joins(), [""])
         self.assertNotIn(LEAVE, self.node.keys())
 
@@ -318,10 +382,18 @@ class MemberTest(Scripted):
         async def work(member):
             while member.is_settled:
                 await member.commit([ROW])
-        await self.live({JOIN: [joined(0, 1, "m", "m", ["m"])], SYNC: [synced(0)],
-                         HEARTBEAT: [heartbeat_ack(0)], COMMIT: [committed({("t", 0): 82})]},
-                        instance="i",
-                        work=work, until=lambda: self.member.task.done())
+
+        await self.live(
+            {
+                JOIN: [joined(0, 1, "m", "m", ["m"])],
+                SYNC: [synced(0)],
+                HEARTBEAT: [heartbeat_ack(0)],
+                COMMIT: [committed({("t", 0): 82})],
+            },
+            instance="i",
+            work=work,
+            until=lambda: self.member.task.done(),
+        )
         self.assertEqual(self.joins(), [""])
         self.assertEqual(self.node.keys().count(COMMIT), 1)
 
@@ -333,19 +405,31 @@ class MemberTest(Scripted):
                 await asyncio.sleep(0.01)
             await asyncio.sleep(0.1)
             order.append(len(self.joins()))
-        await self.live({**self.ENTER, HEARTBEAT: [heartbeat_ack(27), heartbeat_ack(0)]}, work=work,
-                        until=lambda: len(self.joins()) > 2)
+
+        await self.live(
+            {**self.ENTER, HEARTBEAT: [heartbeat_ack(27), heartbeat_ack(0)]},
+            work=work,
+            until=lambda: len(self.joins()) > 2,
+        )
         self.assertEqual(order[0], 2)
 
     async def test_static_members_say_no_goodbye(self):
-        await self.live({JOIN: [joined(0, 1, "m", "m", ["m"])], SYNC: [synced(0)],
-                         HEARTBEAT: [heartbeat_ack(0)]}, instance="i",
-                        until=lambda: self.node.keys().count(HEARTBEAT) > 1)
+        await self.live(
+            {
+                JOIN: [joined(0, 1, "m", "m", ["m"])],
+                SYNC: [synced(0)],
+                HEARTBEAT: [heartbeat_ack(0)],
+            },
+            instance="i",
+            until=lambda: self.node.keys().count(HEARTBEAT) > 1,
+        )
         self.assertNotIn(LEAVE, self.node.keys())
 
     async def test_paused_it_asks_nothing(self):
-        await self.live({**self.ENTER, HEARTBEAT: [heartbeat_ack(0)]},
-                        until=lambda: self.node.keys().count(HEARTBEAT) > 1)
+        await self.live(
+            {**self.ENTER, HEARTBEAT: [heartbeat_ack(0)]},
+            until=lambda: self.node.keys().count(HEARTBEAT) > 1,
+        )
         lives = [e["value"]["what"] for e in self.book.events if e["f"] == "life"]
         self.assertEqual(lives, ["start", "close"])
         await self.begin({**self.ENTER, HEARTBEAT: [heartbeat_ack(0)]})
@@ -378,8 +462,7 @@ class MemberTest(Scripted):
 class ProbeTest(Scripted):
     async def test_a_node_that_is_silent_delays_nobody(self):
         fetched = int32(0) + array([]) + int16(0)
-        await self.begin({groups.OFFSET_FETCH: [fetched],
-                          COMMIT: [committed({("probe", 0): 0})]})
+        await self.begin({groups.OFFSET_FETCH: [fetched], COMMIT: [committed({("probe", 0): 0})]})
         silent = await Node({groups.OFFSET_FETCH: [SILENCE]}).start()
         self.addAsyncCleanup(silent.stop)
         self.world.nodes["n2"] = silent.address

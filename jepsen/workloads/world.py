@@ -23,8 +23,9 @@ class World:
     namespaces, or [None]. [settings]: Settings. [login]: see link.Place."""
 
     def __init__(self, nodes, places, writer, seed, settings, login=None):
-        self.nodes = {name: (socket.gethostbyname(host), port)
-                      for name, (host, port) in nodes.items()}
+        self.nodes = {
+            name: (socket.gethostbyname(host), port) for name, (host, port) in nodes.items()
+        }
         self.seed, self.settings = seed, settings
         self.recorder = Recorder(writer)
         self.places = [links.Place(name, login) for name in places] or [links.Place()]

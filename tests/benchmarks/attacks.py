@@ -25,16 +25,29 @@ import consumers
 import groups
 import logins
 import quotas
-from large_state import (AT_ONCE, CHANGES, COMMIT_PARTITIONS, LONG_MS, MAX_WAIT_S, at_once, commit,
-                         commits, creation, noise, offsets, skim)
+from large_state import (
+    AT_ONCE,
+    CHANGES,
+    COMMIT_PARTITIONS,
+    LONG_MS,
+    MAX_WAIT_S,
+    at_once,
+    commit,
+    commits,
+    creation,
+    noise,
+    offsets,
+    skim,
+)
 from groups import data, int64
 from wire import array, compact_array, compact_string, int16, int32, string, tags, uvarint
 
 STRUCTS, ELEMENTS = 128 * 1024 - 16, 1024 * 1024 - 16  # just below the limits of rpc/kafka/limits.h
 LONGEST = "x" * 32_000
 
-Attack = collections.namedtuple("Attack", "api what run is_sliced is_long terms",
-                                defaults=(False, 0))
+Attack = collections.namedtuple(
+    "Attack", "api what run is_sliced is_long terms", defaults=(False, 0)
+)
 ATTACKS = []
 
 
@@ -67,71 +80,268 @@ def padding(e):
 
 # API, what, key, version, whether that is flexible, whether the work must be sliced, the body.
 REQUESTS = (
-    ("Produce", "131,000 partitions", 0, 8, False, True,
-     lambda e: string(None) + int16(1) + int32(0) + partitions(e, data(b""))),
-    ("Fetch", "131,000 partitions", 1, 0, False, True,
-     lambda e: int32(-1) + int32(1) + int32(1) + partitions(e, int64(0) + int32(1))),
-    ("ListOffsets", "131,000 partitions", 2, 1, False, True,
-     lambda e: int32(-1) + partitions(e, int64(-1))),
+    (
+        "Produce",
+        "131,000 partitions",
+        0,
+        8,
+        False,
+        True,
+        lambda e: string(None) + int16(1) + int32(0) + partitions(e, data(b"")),
+    ),
+    (
+        "Fetch",
+        "131,000 partitions",
+        1,
+        0,
+        False,
+        True,
+        lambda e: int32(-1) + int32(1) + int32(1) + partitions(e, int64(0) + int32(1)),
+    ),
+    (
+        "ListOffsets",
+        "131,000 partitions",
+        2,
+        1,
+        False,
+        True,
+        lambda e: int32(-1) + partitions(e, int64(-1)),
+    ),
     ("Metadata", "all topics", 3, 1, False, True, lambda e: int32(-1)),
-    ("Metadata", "131,000 names", 3, 1, False, True,
-     lambda e: array(string(f"t{i:05}") for i in scattered(e))),
-    ("OffsetCommit", "100,000 offsets, which are refused", 8, 2, False, True,
-     lambda e: commit("rich", [(e.wide[0], offsets(e.width))])),
-    ("OffsetCommit", "20,000 offsets", 8, 2, False, False,
-     lambda e: commit("rich", [(e.wide[0], offsets(e.part(COMMIT_PARTITIONS)))])),
-    ("OffsetFetch", "all 800,000 offsets of a group", 9, 5, False, True,
-     lambda e: string("rich") + int32(-1)),
-    ("OffsetFetch", "a million partitions", 9, 5, False, True,
-     lambda e: string("rich") + array([string(e.wide[0]) + many(e, int32(7), ELEMENTS)])),
-    ("OffsetFetch", "131,000 groups", 9, 8, True, True,
-     lambda e: compact_array(compact_string(f"g{i}") + b"\0\0" for i in scattered(e)) + b"\0\0"),
-    ("FindCoordinator", "131,000 keys", 10, 4, True, True,
-     lambda e: b"\0" + words(e, "g") + tags()),
-    ("JoinGroup", "131,000 protocols", 11, 0, False, True,
-     lambda e: string("crowd") + int32(LONG_MS) + string("") + string("consumer") +
-     many(e, string("range") + data(b""))),
-    ("Heartbeat", "8 MB", 12, 4, True, False,
-     lambda e: compact_string("crowd") + int32(1) + compact_string(LONGEST) + b"\0" + padding(e)),
-    ("LeaveGroup", "131,000 unknown ids", 13, 3, False, True,
-     lambda e: string("crowd") + many(e, string("who") + string(None))),
-    ("DescribeGroups", "4,999 members, 30 times", 15, 0, False, True,
-     lambda e: array([string("crowd")] * 30)),
+    (
+        "Metadata",
+        "131,000 names",
+        3,
+        1,
+        False,
+        True,
+        lambda e: array(string(f"t{i:05}") for i in scattered(e)),
+    ),
+    (
+        "OffsetCommit",
+        "100,000 offsets, which are refused",
+        8,
+        2,
+        False,
+        True,
+        lambda e: commit("rich", [(e.wide[0], offsets(e.width))]),
+    ),
+    (
+        "OffsetCommit",
+        "20,000 offsets",
+        8,
+        2,
+        False,
+        False,
+        lambda e: commit("rich", [(e.wide[0], offsets(e.part(COMMIT_PARTITIONS)))]),
+    ),
+    (
+        "OffsetFetch",
+        "all 800,000 offsets of a group",
+        9,
+        5,
+        False,
+        True,
+        lambda e: string("rich") + int32(-1),
+    ),
+    (
+        "OffsetFetch",
+        "a million partitions",
+        9,
+        5,
+        False,
+        True,
+        lambda e: string("rich") + array([string(e.wide[0]) + many(e, int32(7), ELEMENTS)]),
+    ),
+    (
+        "OffsetFetch",
+        "131,000 groups",
+        9,
+        8,
+        True,
+        True,
+        lambda e: compact_array(compact_string(f"g{i}") + b"\0\0" for i in scattered(e)) + b"\0\0",
+    ),
+    (
+        "FindCoordinator",
+        "131,000 keys",
+        10,
+        4,
+        True,
+        True,
+        lambda e: b"\0" + words(e, "g") + tags(),
+    ),
+    (
+        "JoinGroup",
+        "131,000 protocols",
+        11,
+        0,
+        False,
+        True,
+        lambda e: (
+            string("crowd")
+            + int32(LONG_MS)
+            + string("")
+            + string("consumer")
+            + many(e, string("range") + data(b""))
+        ),
+    ),
+    (
+        "Heartbeat",
+        "8 MB",
+        12,
+        4,
+        True,
+        False,
+        lambda e: compact_string("crowd") + int32(1) + compact_string(LONGEST) + b"\0" + padding(e),
+    ),
+    (
+        "LeaveGroup",
+        "131,000 unknown ids",
+        13,
+        3,
+        False,
+        True,
+        lambda e: string("crowd") + many(e, string("who") + string(None)),
+    ),
+    (
+        "DescribeGroups",
+        "4,999 members, 30 times",
+        15,
+        0,
+        False,
+        True,
+        lambda e: array([string("crowd")] * 30),
+    ),
     ("ListGroups", "200,000 groups", 16, 0, False, True, lambda e: b""),
-    ("ListGroups", "a filter of 1,000 words", 16, 4, True, True,
-     lambda e: compact_array([compact_string("Emptx")] * 1000) + tags()),
-    ("ApiVersions", "8 MB", 18, 3, True, False,
-     lambda e: compact_string(LONGEST) * 2 + padding(e)),
-    ("CreateTopics", "131,000 names", 19, 4, False, True,
-     lambda e: creation([""] * e.part(STRUCTS), 1)),
+    (
+        "ListGroups",
+        "a filter of 1,000 words",
+        16,
+        4,
+        True,
+        True,
+        lambda e: compact_array([compact_string("Emptx")] * 1000) + tags(),
+    ),
+    ("ApiVersions", "8 MB", 18, 3, True, False, lambda e: compact_string(LONGEST) * 2 + padding(e)),
+    (
+        "CreateTopics",
+        "131,000 names",
+        19,
+        4,
+        False,
+        True,
+        lambda e: creation([""] * e.part(STRUCTS), 1),
+    ),
     ("DeleteTopics", "131,000 names", 20, 1, False, True, lambda e: many(e, string("")) + int32(0)),
-    ("InitProducerId", "8 MB", 22, 2, True, False,
-     lambda e: compact_string(LONGEST) + int32(0) + padding(e)),
-    ("OffsetForLeaderEpoch", "131,000 partitions", 23, 2, False, True,
-     lambda e: partitions(e, int32(0) + int32(0))),
-    ("TxnOffsetCommit", "131,000 partitions", 28, 0, False, True,
-     lambda e: string("t") + string("g") + int64(1) + int16(1) +
-     partitions(e, int64(0) + string(""))),
-    ("DescribeConfigs", "131,000 topics", 32, 3, False, True,
-     lambda e: array(b"\2" + string(f"t{i:05}") + int32(-1) for i in scattered(e)) + b"\1\1"),
-    ("CreatePartitions", "131,000 names", 37, 0, False, True,
-     lambda e: many(e, string("") + int32(2) + int32(-1)) + int32(0) + b"\0"),
-    ("DescribeClientQuotas", "131,000 components", 48, 0, False, True,
-     lambda e: many(e, string("user") + b"\2" + string(None)) + b"\0"),
-    ("AlterClientQuotas", "131,000 entries", 49, 0, False, True,
-     lambda e: many(e, int32(0) + int32(0)) + b"\0"),
+    (
+        "InitProducerId",
+        "8 MB",
+        22,
+        2,
+        True,
+        False,
+        lambda e: compact_string(LONGEST) + int32(0) + padding(e),
+    ),
+    (
+        "OffsetForLeaderEpoch",
+        "131,000 partitions",
+        23,
+        2,
+        False,
+        True,
+        lambda e: partitions(e, int32(0) + int32(0)),
+    ),
+    (
+        "TxnOffsetCommit",
+        "131,000 partitions",
+        28,
+        0,
+        False,
+        True,
+        lambda e: (
+            string("t") + string("g") + int64(1) + int16(1) + partitions(e, int64(0) + string(""))
+        ),
+    ),
+    (
+        "DescribeConfigs",
+        "131,000 topics",
+        32,
+        3,
+        False,
+        True,
+        lambda e: array(b"\2" + string(f"t{i:05}") + int32(-1) for i in scattered(e)) + b"\1\1",
+    ),
+    (
+        "CreatePartitions",
+        "131,000 names",
+        37,
+        0,
+        False,
+        True,
+        lambda e: many(e, string("") + int32(2) + int32(-1)) + int32(0) + b"\0",
+    ),
+    (
+        "DescribeClientQuotas",
+        "131,000 components",
+        48,
+        0,
+        False,
+        True,
+        lambda e: many(e, string("user") + b"\2" + string(None)) + b"\0",
+    ),
+    (
+        "AlterClientQuotas",
+        "131,000 entries",
+        49,
+        0,
+        False,
+        True,
+        lambda e: many(e, int32(0) + int32(0)) + b"\0",
+    ),
     ("DeleteGroups", "131,000 names", 42, 0, False, True, lambda e: many(e, string("x"))),
-    ("OffsetDelete", "1,000 topics, of a group with 4,999 members", 47, 0, False, False,
-     lambda e: string("crowd") + array(string(t) + array([int32(0)]) for t in e.topics[:CHANGES])),
+    (
+        "OffsetDelete",
+        "1,000 topics, of a group with 4,999 members",
+        47,
+        0,
+        False,
+        False,
+        lambda e: (
+            string("crowd") + array(string(t) + array([int32(0)]) for t in e.topics[:CHANGES])
+        ),
+    ),
     ("SaslHandshake", "32 kB", 17, 1, False, False, lambda e: string(LONGEST)),
     ("SaslAuthenticate", "8 MB", 36, 2, True, False, lambda e: b"\1" + padding(e)),
-    ("DescribeUserScramCredentials", "1,000 names of 32 kB", 50, 0, True, False,
-     lambda e: logins.describe_body(f"{LONGEST}{i:03}" for i in range(e.part(1000)))),
-    ("AlterUserScramCredentials", "131,000 names", 51, 0, True, True,
-     lambda e: logins.alter_body(deletions=[logins.deletion("x")] * e.part(STRUCTS))),
-    ("AlterUserScramCredentials", "100 names of 32 kB", 51, 0, True, False,
-     lambda e: logins.alter_body(deletions=[logins.deletion(f"{LONGEST}{i:03}")
-                                            for i in range(100)])),
+    (
+        "DescribeUserScramCredentials",
+        "1,000 names of 32 kB",
+        50,
+        0,
+        True,
+        False,
+        lambda e: logins.describe_body(f"{LONGEST}{i:03}" for i in range(e.part(1000))),
+    ),
+    (
+        "AlterUserScramCredentials",
+        "131,000 names",
+        51,
+        0,
+        True,
+        True,
+        lambda e: logins.alter_body(deletions=[logins.deletion("x")] * e.part(STRUCTS)),
+    ),
+    (
+        "AlterUserScramCredentials",
+        "100 names of 32 kB",
+        51,
+        0,
+        True,
+        False,
+        lambda e: logins.alter_body(
+            deletions=[logins.deletion(f"{LONGEST}{i:03}") for i in range(100)]
+        ),
+    ),
     ("DescribeCluster", "8 MB", 60, 0, True, False, lambda e: b"\1" + padding(e)),
 )
 
@@ -162,11 +372,17 @@ def send_longest(key, version, make, e, measured):
 
 
 for api, *rest in (
-        ("LeaveGroup", 13, 3,
-         lambda names: string("crowd") + array(string(name) + string(None) for name in names)),
-        ("CreateTopics", 19, 4, lambda names: creation(names, 1))):
+    (
+        "LeaveGroup",
+        13,
+        3,
+        lambda names: string("crowd") + array(string(name) + string(None) for name in names),
+    ),
+    ("CreateTopics", 19, 4, lambda names: creation(names, 1)),
+):
     attack(api, "three requests with 1,000 names of 32 kB", is_long=True)(
-        functools.partial(send_longest, *rest))
+        functools.partial(send_longest, *rest)
+    )
 
 
 ENTITIES = [{"user": noise(256), "client-id": noise(256)} for _ in range(10_000)]
@@ -174,8 +390,8 @@ ENTITIES = [{"user": noise(256), "client-id": noise(256)} for _ in range(10_000)
 
 def change_quotas(e, value):
     """Returns the requests that give [value] to as many entities as there may be."""
-    entries = [(entity, {"request_percentage": value}) for entity in ENTITIES[:e.part(10_000)]]
-    return [quotas.alter_body(entries[at:at + CHANGES]) for at in range(0, len(entries), CHANGES)]
+    entries = [(entity, {"request_percentage": value}) for entity in ENTITIES[: e.part(10_000)]]
+    return [quotas.alter_body(entries[at : at + CHANGES]) for at in range(0, len(entries), CHANGES)]
 
 
 @attack("AlterClientQuotas", "10,000 entities with the longest names")
@@ -211,8 +427,12 @@ def _(e, measured):
     def race(group):
         with e.connect() as client:
             small = array([int32(0) + int64(2) + string("")])
-            client.socket.sendall(b"".join(client.frame(8, 2, commit(group, [(e.wide[0], rows)]))
-                                           for rows in (offsets(1000), small)))
+            client.socket.sendall(
+                b"".join(
+                    client.frame(8, 2, commit(group, [(e.wide[0], rows)]))
+                    for rows in (offsets(1000), small)
+                )
+            )
             is_taken = client.receive() and client.receive().data.endswith(int16(0))
             return is_taken and client.fetch(group)[1].get((e.wide[0], 0)) == 1
 
@@ -231,7 +451,8 @@ def commit_metadata(count, length, e, measured):
 
 
 attack("OffsetCommit", "2,000 offsets with 1 MB of metadata", is_long=True)(
-    functools.partial(commit_metadata, 2000, 500))
+    functools.partial(commit_metadata, 2000, 500)
+)
 
 
 def pipeline_commits(make, e, measured):
@@ -242,8 +463,9 @@ def pipeline_commits(make, e, measured):
                 skim(client)
 
     clients = [e.connect() for _ in range(64)]
-    frames = [[client.frame(groups.OFFSET_COMMIT, 2, make(e)) for _ in range(64)]
-              for client in clients]
+    frames = [
+        [client.frame(groups.OFFSET_COMMIT, 2, make(e)) for _ in range(64)] for client in clients
+    ]
     with measured(), concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
         list(pool.map(run, clients, frames))
 
@@ -254,25 +476,39 @@ def scattered_commit(e):
 
 
 attack("OffsetCommit", "64 connections send 64 each, of 250 scattered offsets", is_long=True)(
-    functools.partial(pipeline_commits, scattered_commit))
+    functools.partial(pipeline_commits, scattered_commit)
+)
 
 
-@attack("OffsetCommit", "64 connections send 64 each, while 500,000 deleted offsets are freed",
-        is_long=True)
+@attack(
+    "OffsetCommit",
+    "64 connections send 64 each, while 500,000 deleted offsets are freed",
+    is_long=True,
+)
 def _(e, measured):
     names, rows = [e.new_name() for _ in range(2000)], offsets(250, "m")
-    e.add("groups", len(names), groups.OFFSET_COMMIT, 2,
-          [commit(name, [(e.wide[0], rows)]) for name in names], window=20)
+    e.add(
+        "groups",
+        len(names),
+        groups.OFFSET_COMMIT,
+        2,
+        [commit(name, [(e.wide[0], rows)]) for name in names],
+        window=20,
+    )
 
     @contextlib.contextmanager
     def after_deletion():
         with measured():
-            e.send(groups.DELETE_GROUPS, 0,
-                   [array(map(string, half)) for half in (names[:CHANGES], names[CHANGES:])])
+            e.send(
+                groups.DELETE_GROUPS,
+                0,
+                [array(map(string, half)) for half in (names[:CHANGES], names[CHANGES:])],
+            )
             yield
 
-    pipeline_commits(lambda e: commit(random.choice(e.groups), [(e.topics[0], offsets(1))]), e,
-                     after_deletion)
+    pipeline_commits(
+        lambda e: commit(random.choice(e.groups), [(e.topics[0], offsets(1))]), e, after_deletion
+    )
 
 
 # Topics and groups come and go
@@ -280,7 +516,7 @@ def _(e, measured):
 
 def batches(e, names):
     size = e.part(CHANGES)
-    return [names[at * size:(at + 1) * size] for at in range(AT_ONCE)]
+    return [names[at * size : (at + 1) * size] for at in range(AT_ONCE)]
 
 
 def delete_groups(e, names):
@@ -372,26 +608,33 @@ def _(e, measured):
 
 def with_acls(what, e, measured):
     """They come in no order, and a comparison of two has to read far."""
-    rules = [acls.allow("u" * 300 + noise(450), acls.READ, acls.TOPIC,
-                        f"{random.randrange(999):t>249}") for _ in range(AT_ONCE * e.part(CHANGES))]
-    lists, shuffled = ([array(map(acls.encode, some)) for some in batches(e, order)]
-                       for order in (rules, random.sample(rules, len(rules))))
+    rules = [
+        acls.allow("u" * 300 + noise(450), acls.READ, acls.TOPIC, f"{random.randrange(999):t>249}")
+        for _ in range(AT_ONCE * e.part(CHANGES))
+    ]
+    lists, shuffled = (
+        [array(map(acls.encode, some)) for some in batches(e, order)]
+        for order in (rules, random.sample(rules, len(rules)))
+    )
     nothing = acls.encode(acls.Acl(name="t" * 249, pattern=acls.MATCH))
     for step, key, bodies in (
-            ("1,000 ACLs each", acls.CREATE_ACLS, lists),
-            ("16,000 ACLs", acls.DESCRIBE_ACLS, acls.encode(acls.Acl())),
-            ("1,000 filters that look at all", acls.DELETE_ACLS, array([nothing] * CHANGES)),
-            ("1,000 ACLs each", acls.DELETE_ACLS, shuffled)):
+        ("1,000 ACLs each", acls.CREATE_ACLS, lists),
+        ("16,000 ACLs", acls.DESCRIBE_ACLS, acls.encode(acls.Acl())),
+        ("1,000 filters that look at all", acls.DELETE_ACLS, array([nothing] * CHANGES)),
+        ("1,000 ACLs each", acls.DELETE_ACLS, shuffled),
+    ):
         with measured() if (key, step) == what else contextlib.nullcontext():
             replies = e.send(key, 1, bodies)
         if key == acls.CREATE_ACLS and all(reply.take(10)[-2:] != int16(0) for reply in replies):
             raise RuntimeError("the cluster does not take the ACLs")
 
 
-for api, *what in (("CreateAcls", acls.CREATE_ACLS, "1,000 ACLs each"),
-                   ("DescribeAcls", acls.DESCRIBE_ACLS, "16,000 ACLs"),
-                   ("DeleteAcls", acls.DELETE_ACLS, "1,000 filters that look at all"),
-                   ("DeleteAcls", acls.DELETE_ACLS, "1,000 ACLs each")):
+for api, *what in (
+    ("CreateAcls", acls.CREATE_ACLS, "1,000 ACLs each"),
+    ("DescribeAcls", acls.DESCRIBE_ACLS, "16,000 ACLs"),
+    ("DeleteAcls", acls.DELETE_ACLS, "1,000 filters that look at all"),
+    ("DeleteAcls", acls.DELETE_ACLS, "1,000 ACLs each"),
+):
     attack(api, what[1])(functools.partial(with_acls, tuple(what)))
 
 
@@ -428,6 +671,7 @@ def end_leader(e):
 @contextlib.contextmanager
 def small_commits(e, connections):
     """Yields a function that sends 64 on each connection. Waits for their replies in the end."""
+
     def send():
         for client, some in zip(clients, frames):
             client.socket.sendall(some)
@@ -435,10 +679,17 @@ def small_commits(e, connections):
     rows = [(e.topics[0], offsets(1))]
     with contextlib.ExitStack() as stack:
         port = e.cluster.ports[e.cluster.wait_leader()]
-        clients = [stack.enter_context(groups.Client("127.0.0.1", port, MAX_WAIT_S))
-                   for _ in range(connections)]
-        frames = [b"".join(client.frame(groups.OFFSET_COMMIT, 2, commit(group, rows))
-                           for group in random.sample(e.groups, 64)) for client in clients]
+        clients = [
+            stack.enter_context(groups.Client("127.0.0.1", port, MAX_WAIT_S))
+            for _ in range(connections)
+        ]
+        frames = [
+            b"".join(
+                client.frame(groups.OFFSET_COMMIT, 2, commit(group, rows))
+                for group in random.sample(e.groups, 64)
+            )
+            for client in clients
+        ]
         yield send
         for client in clients:
             while client.awaited:
@@ -456,8 +707,9 @@ def stopped(e, nodes):
             e.cluster.kill(i, signal.SIGCONT)
 
 
-@attack("OffsetCommit", "the leader loses its followers under 128,000 commits", is_long=True,
-        terms=2)
+@attack(
+    "OffsetCommit", "the leader loses its followers under 128,000 commits", is_long=True, terms=2
+)
 def _(e, measured):
     leader = e.cluster.wait_leader()
     with measured(), small_commits(e, 2000) as send, stopped(e, {*e.cluster.ids} - {leader}):
@@ -492,7 +744,8 @@ for name in "JoinGroup", "SyncGroup", "LeaveGroup":
     attack(name, "a group of 4,999 members")(functools.partial(life_of_classic, name, 4999, 100))
 for name in "JoinGroup", "SyncGroup":
     attack(name, "23 members with 700 kB each")(
-        functools.partial(life_of_classic, name, 23, 700_000))
+        functools.partial(life_of_classic, name, 23, 700_000)
+    )
 
 
 def vote(count, length, e, measured):
@@ -506,14 +759,21 @@ def vote(count, length, e, measured):
 
 for what, *sizes in ("4,999 members", 4999, 50), ("20 members", 20, 24_000):
     attack("JoinGroup", f"{what} with 32 protocols, whose names have 15 MB", is_long=True)(
-        functools.partial(vote, *sizes))
+        functools.partial(vote, *sizes)
+    )
 
 
 @attack("JoinGroup", "4,999 members join again")
 def _(e, measured):
     def join(client, i, member):
-        client.join_begin(group, member, instance=f"i{i}", session_ms=LONG_MS, rebalance_ms=LONG_MS,
-                          protocols=[("range", b"2" * 100)])
+        client.join_begin(
+            group,
+            member,
+            instance=f"i{i}",
+            session_ms=LONG_MS,
+            rebalance_ms=LONG_MS,
+            protocols=[("range", b"2" * 100)],
+        )
 
     def join_all(joined, clients):
         members = [joined.member, *(client.join_end().member for client in clients)]
@@ -535,8 +795,14 @@ def under_waiting_joins(happen, e, measured):
         members = [client.join_end().member for client in clients]
         goal = e.count("core_joins") + len(clients)
         for i, (client, member) in enumerate(zip(clients, members), 1):
-            client.join_begin(group, member, instance=f"i{i}", session_ms=LONG_MS,
-                              rebalance_ms=LONG_MS, protocols=[("range", b"2")])
+            client.join_begin(
+                group,
+                member,
+                instance=f"i{i}",
+                session_ms=LONG_MS,
+                rebalance_ms=LONG_MS,
+                protocols=[("range", b"2")],
+            )
         e.until(lambda: e.count("core_joins") >= goal, "the joins do not arrive")
         with measured():
             happen(e)
@@ -551,7 +817,8 @@ def under_waiting_joins(happen, e, measured):
 
 for what, event in ("changes", change_leader), ("ends", end_leader):
     attack("JoinGroup", f"the leader {what} while 4,999 members wait", is_long=True, terms=1)(
-        functools.partial(under_waiting_joins, event))
+        functools.partial(under_waiting_joins, event)
+    )
 
 
 @attack("SyncGroup", "4,999 members wait for their assignments")
@@ -577,8 +844,14 @@ def _(e, measured):
             client.sync_begin(group, joined.generation, client.join_end().member)
         e.until(lambda: e.count("delayed") >= len(clients), "the members do not wait")
         with measured(), e.connect() as late:
-            late.join_begin(group, "", instance="late", session_ms=LONG_MS, rebalance_ms=LONG_MS,
-                            protocols=[("range", b"")])
+            late.join_begin(
+                group,
+                "",
+                instance="late",
+                session_ms=LONG_MS,
+                rebalance_ms=LONG_MS,
+                protocols=[("range", b"")],
+            )
             if any(client.sync_end()[0] != groups.REBALANCE_IN_PROGRESS for client in clients):
                 raise RuntimeError("a member is not asked to join again")
 
@@ -591,6 +864,7 @@ def _(e, measured):
 @contextlib.contextmanager
 def new_topics(e):
     """Another client makes one topic after the other."""
+
     def make():
         with e.connect() as client:
             while not is_over and len(names) < 500:
@@ -613,8 +887,10 @@ def upgrade_of_many(meanwhile, e, measured):
     group = e.new_name()
     joined = e.gather(group, e.part(4999), groups.subscription(e.topics[:8] + e.wide[:2]))
     with e.connect() as client:
-        assignments = {member: groups.assignment([(e.wide[0], i), (e.wide[1], i)])
-                       for i, member in enumerate(joined.members)}
+        assignments = {
+            member: groups.assignment([(e.wide[0], i), (e.wide[1], i)])
+            for i, member in enumerate(joined.members)
+        }
         if client.sync(group, joined.generation, joined.member, assignments, "i0")[0] != 0:
             raise RuntimeError("the group takes no assignment")
     with measured():
@@ -628,13 +904,20 @@ def upgrade_of_many(meanwhile, e, measured):
 
 
 attack("ConsumerGroupHeartbeat", "the first one in a classic group of 4,999 members, who leave")(
-    functools.partial(upgrade_of_many, contextlib.nullcontext))
-attack("ConsumerGroupHeartbeat", "the first one among 4,999 classic members, while topics come",
-       is_long=True)(functools.partial(upgrade_of_many, new_topics))
+    functools.partial(upgrade_of_many, contextlib.nullcontext)
+)
+attack(
+    "ConsumerGroupHeartbeat",
+    "the first one among 4,999 classic members, while topics come",
+    is_long=True,
+)(functools.partial(upgrade_of_many, new_topics))
 
 
-@attack("ConsumerGroupHeartbeat", "the first one among 4,999 classic members, whose topics go",
-        is_long=True)
+@attack(
+    "ConsumerGroupHeartbeat",
+    "the first one among 4,999 classic members, whose topics go",
+    is_long=True,
+)
 def _(e, measured):
     def delete():
         with e.connect() as client:
@@ -646,8 +929,10 @@ def _(e, measured):
     e.add_topics(names, 30)
     joined = e.gather(group, 4999, groups.subscription(e.topics[:10]))
     with e.connect() as client:
-        assignments = {member: groups.assignment([(names[i % 300], i // 300)])
-                       for i, member in enumerate(joined.members)}
+        assignments = {
+            member: groups.assignment([(names[i % 300], i // 300)])
+            for i, member in enumerate(joined.members)
+        }
         if client.sync(group, joined.generation, joined.member, assignments, "i0")[0] != 0:
             raise RuntimeError("the group takes no assignment")
     with measured(), concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -661,11 +946,13 @@ def _(e, measured):
         raise RuntimeError("the group has not taken the member")
 
 
-@attack("ConsumerGroupHeartbeat", "one member gathers 100,000 scattered runs, and leaves",
-        is_long=True)
+@attack(
+    "ConsumerGroupHeartbeat", "one member gathers 100,000 scattered runs, and leaves", is_long=True
+)
 def _(e, measured):
     """Classic members hold every second partition, and leave one after the other. So the new member
     gets neighbours under different owner epochs."""
+
     def go_to(partitions, answer):
         deadline = time.monotonic() + MAX_WAIT_S
         while len(answer.assigned or ()) < partitions:
@@ -677,14 +964,17 @@ def _(e, measured):
     group, each = e.new_name(), 2500
     every_second = [(e.wide[0], p) for p in range(0, e.width, 2)]
     joined = e.gather(group, len(every_second) // each, groups.subscription([]))
-    assignments = {member: groups.assignment(every_second[each * i:each * (i + 1)])
-                   for i, member in enumerate(joined.members)}
+    assignments = {
+        member: groups.assignment(every_second[each * i : each * (i + 1)])
+        for i, member in enumerate(joined.members)
+    }
     port = e.cluster.ports[e.cluster.wait_leader()]
     with e.connect() as classic, consumers.Client("127.0.0.1", port, MAX_WAIT_S) as client:
         classic.sync(group, joined.generation, joined.member, assignments, "i0")
         with measured():
-            answer = client.send_heartbeat(group, "m", 0, rebalance_ms=LONG_MS, owned=[],
-                                           names=e.wide[:1])
+            answer = client.send_heartbeat(
+                group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=e.wide[:1]
+            )
             for i, member in enumerate(joined.members):
                 answer = go_to(len(every_second) + each * i, answer)
                 classic.leave(group, [(member, None)])
@@ -705,21 +995,31 @@ def upgrade_of_one(make_partitions, is_taken, e, measured):
 
 
 for what, make, is_taken in (
-        ("10,000 topics", lambda e: [(t, 0) for t in random.sample(e.topics, 10_000)], True),
-        ("90,000 scattered partitions",
-         lambda e: [(t, p) for t in e.wide[:2] for p in range(0, 90_000, 2)], True),
-        ("180,000 scattered partitions, and is refused",
-         lambda e: [(t, p) for t in e.wide[:4] for p in range(0, 90_000, 2)], False)):
-    attack("ConsumerGroupHeartbeat", f"the first one beside a classic member with {what}",
-           is_long=True)(functools.partial(upgrade_of_one, make, is_taken))
+    ("10,000 topics", lambda e: [(t, 0) for t in random.sample(e.topics, 10_000)], True),
+    (
+        "90,000 scattered partitions",
+        lambda e: [(t, p) for t in e.wide[:2] for p in range(0, 90_000, 2)],
+        True,
+    ),
+    (
+        "180,000 scattered partitions, and is refused",
+        lambda e: [(t, p) for t in e.wide[:4] for p in range(0, 90_000, 2)],
+        False,
+    ),
+):
+    attack(
+        "ConsumerGroupHeartbeat", f"the first one beside a classic member with {what}", is_long=True
+    )(functools.partial(upgrade_of_one, make, is_taken))
 
 
 @attack("JoinGroup", "4,999 members of a server-assigned group make it classic", is_long=True)
 def _(e, measured):
     def downgrade(joined, clients):
         members = [joined.member, *(client.join_end().member for client in clients)]
-        assignments = {member: groups.assignment([(topic, 10 * i + k) for k in range(10)])
-                       for i, member in enumerate(members)}
+        assignments = {
+            member: groups.assignment([(topic, 10 * i + k) for k in range(10)])
+            for i, member in enumerate(members)
+        }
         with e.connect() as leader:
             leader.sync(group, joined.generation, joined.member, assignments, "i0")
             visitors = e.subscribe(group, [{"names": []}])
@@ -728,11 +1028,19 @@ def _(e, measured):
             e.until(lambda: e.count("core_targets") >= goal, "the group gets no target")
             with measured():
                 for i, (client, member) in enumerate(zip([leader, *clients], members)):
-                    client.join_begin(group, member, instance=f"i{i}", session_ms=LONG_MS,
-                                      rebalance_ms=LONG_MS, protocols=[("range", wish)])
+                    client.join_begin(
+                        group,
+                        member,
+                        instance=f"i{i}",
+                        session_ms=LONG_MS,
+                        rebalance_ms=LONG_MS,
+                        protocols=[("range", wish)],
+                    )
                 log = e.cluster.log(e.cluster.wait_leader())
-                e.until(lambda: f"group_downgraded group={group} ".encode() in log.read_bytes(),
-                        "the group stays server-assigned")
+                e.until(
+                    lambda: f"group_downgraded group={group} ".encode() in log.read_bytes(),
+                    "the group stays server-assigned",
+                )
 
     group, topic = e.new_name(), e.new_name()
     wish = groups.subscription([topic])
@@ -755,13 +1063,16 @@ def heartbeat_head(reply):
 def many_members(e, topics=()):
     """A KIP-848 group of 20,000 members, which share 5,000 connections and name [topics],
     too. Yields a function that lets the last 5,000 send a heartbeat."""
+
     def heartbeat_all(members, body, allowed=(0,)):
         with contextlib.ExitStack() as stack:
             port = e.cluster.ports[e.cluster.wait_leader()]
-            clients = [stack.enter_context(groups.Client("127.0.0.1", port, MAX_WAIT_S))
-                       for _ in range(5000)]
+            clients = [
+                stack.enter_context(groups.Client("127.0.0.1", port, MAX_WAIT_S))
+                for _ in range(5000)
+            ]
             while members:
-                some, members = members[:len(clients)], members[len(clients):]
+                some, members = members[: len(clients)], members[len(clients) :]
                 for client, member in zip(clients, some):
                     client.send(consumers.HEARTBEAT, 1, body(member), True)
                 for client, member in zip(clients, some):
@@ -772,18 +1083,25 @@ def many_members(e, topics=()):
                         raise RuntimeError(f"a heartbeat is refused with error {error}")
 
     def join(member):
-        return consumers.heartbeat(group, member, 0, rebalance_ms=LONG_MS, owned=[],
-                                   names=[e.wide[0], *topics])
+        return consumers.heartbeat(
+            group, member, 0, rebalance_ms=LONG_MS, owned=[], names=[e.wide[0], *topics]
+        )
 
     group, names, epochs = e.new_name(), [f"m{i}" for i in range(20_000)], {}
     heartbeat_all(names, join)
     yield lambda: heartbeat_all(names[-5000:], lambda m: consumers.heartbeat(group, m, epochs[m]))
-    heartbeat_all(names, lambda member: consumers.heartbeat(group, member, consumers.LEAVE),
-                  (0, consumers.UNKNOWN_MEMBER_ID))  # its session may have ended
+    heartbeat_all(
+        names,
+        lambda member: consumers.heartbeat(group, member, consumers.LEAVE),
+        (0, consumers.UNKNOWN_MEMBER_ID),
+    )  # its session may have ended
 
 
-@attack("ConsumerGroupHeartbeat", "20,000 members join one group, topics come, and all leave",
-        is_long=True)
+@attack(
+    "ConsumerGroupHeartbeat",
+    "20,000 members join one group, topics come, and all leave",
+    is_long=True,
+)
 def _(e, measured):
     topics = [e.new_name() for _ in range(3)]
     with measured(), many_members(e, topics) as send_heartbeat:
@@ -793,8 +1111,12 @@ def _(e, measured):
     delete_topics(e, [topics])
 
 
-@attack("ConsumerGroupHeartbeat", "the leader changes under a group of 20,000 members",
-        is_long=True, terms=1)
+@attack(
+    "ConsumerGroupHeartbeat",
+    "the leader changes under a group of 20,000 members",
+    is_long=True,
+    terms=1,
+)
 def _(e, measured):
     with many_members(e) as send_heartbeat, measured():
         change_leader(e)
@@ -804,13 +1126,16 @@ def _(e, measured):
 @contextlib.contextmanager
 def lone_members(e, count):
     """So many KIP-848 groups of one member each, which 2,000 connections make."""
+
     def heartbeat_all(names, body):
         with contextlib.ExitStack() as stack:
             port = e.cluster.ports[e.cluster.wait_leader()]
-            clients = [stack.enter_context(groups.Client("127.0.0.1", port, MAX_WAIT_S))
-                       for _ in range(2000)]
+            clients = [
+                stack.enter_context(groups.Client("127.0.0.1", port, MAX_WAIT_S))
+                for _ in range(2000)
+            ]
             while names:
-                some, names = names[:len(clients)], names[len(clients):]
+                some, names = names[: len(clients)], names[len(clients) :]
                 for client, name in zip(clients, some):
                     client.send(consumers.HEARTBEAT, 1, body(name), True)
                 for client, name in zip(clients, some):
@@ -821,15 +1146,22 @@ def lone_members(e, count):
                         raise RuntimeError(f"a heartbeat is refused with error {error}")
 
     names = [e.new_name() for _ in range(count)]
-    yield lambda: heartbeat_all(names, lambda name: consumers.heartbeat(
-        name, "m", 0, rebalance_ms=LONG_MS, owned=[], names=e.topics[:1]))
+    yield lambda: heartbeat_all(
+        names,
+        lambda name: consumers.heartbeat(
+            name, "m", 0, rebalance_ms=LONG_MS, owned=[], names=e.topics[:1]
+        ),
+    )
     heartbeat_all(names, lambda name: consumers.heartbeat(name, "m", consumers.LEAVE))
     for at in range(0, count, CHANGES):
-        delete_groups(e, names[at:at + CHANGES])
+        delete_groups(e, names[at : at + CHANGES])
 
 
-@attack("ConsumerGroupHeartbeat", "2,000 connections make 10,000 groups, leave and delete them",
-        is_long=True)
+@attack(
+    "ConsumerGroupHeartbeat",
+    "2,000 connections make 10,000 groups, leave and delete them",
+    is_long=True,
+)
 def _(e, measured):
     with measured(), lone_members(e, 10_000) as join:
         join()
@@ -844,15 +1176,19 @@ def under_lone_members(happen, e, measured):
 
 
 for what, event in ("changes", change_leader), ("stands still", freeze), ("ends", end_leader):
-    attack("ConsumerGroupHeartbeat", f"the leader {what} under 100,000 groups", is_long=True,
-           terms=1)(functools.partial(under_lone_members, event))
+    attack(
+        "ConsumerGroupHeartbeat", f"the leader {what} under 100,000 groups", is_long=True, terms=1
+    )(functools.partial(under_lone_members, event))
 
 
-@attack("ConsumerGroupHeartbeat", "25 members get a partition of each of 10,000 topics, and leave",
-        is_long=True)
+@attack(
+    "ConsumerGroupHeartbeat",
+    "25 members get a partition of each of 10,000 topics, and leave",
+    is_long=True,
+)
 def _(e, measured):
     def replace_topics(partitions):
-        delete_topics(e, [names[at:at + CHANGES] for at in range(0, len(names), CHANGES)])
+        delete_topics(e, [names[at : at + CHANGES] for at in range(0, len(names), CHANGES)])
         e.add_topics(names, partitions)
 
     def distribute():
@@ -884,9 +1220,15 @@ def between_sealed(e):
     with room_for_partitions(e):
         e.add_topics(names, e.width)
         for name in names:
-            ask_admin(e, "POST", f"/v1/topics/{name}/shards/seal", [
-                {"shards": [{"partition": p, "end": 0} for p in range(at, at + 2000, 2)]}
-                for at in range(0, e.width, 2000)])
+            ask_admin(
+                e,
+                "POST",
+                f"/v1/topics/{name}/shards/seal",
+                [
+                    {"shards": [{"partition": p, "end": 0} for p in range(at, at + 2000, 2)]}
+                    for at in range(0, e.width, 2000)
+                ],
+            )
         yield names
         delete_topics(e, [names])
 
@@ -910,6 +1252,7 @@ class LargeGroup:
 
     def send_heartbeat(self, member, **more):
         """Returns how many topics the assignment has; None: the answer has none."""
+
         def is_served():
             body = consumers.heartbeat(self.group, member, self.epochs[member], **more)
             got[:] = heartbeat_head(self.e.send(consumers.HEARTBEAT, 1, [body], True)[0])
@@ -957,20 +1300,27 @@ class LargeGroup:
         e.dismiss(group, self.epochs.items())
 
 
-@attack("ConsumerGroupHeartbeat", "one member gets 100,000 shards that lie between sealed ones, "
-        "is described, gives some up during a snapshot, joins again, and leaves",
-        is_sliced=True, is_long=True)
+@attack(
+    "ConsumerGroupHeartbeat",
+    "one member gets 100,000 shards that lie between sealed ones, "
+    "is described, gives some up during a snapshot, joins again, and leaves",
+    is_sliced=True,
+    is_long=True,
+)
 def _(e, measured):
     with between_sealed(e) as names, measured():
         large = LargeGroup(e, names)
-        e.until(lambda: large.send_heartbeat("m", **large.whole) == len(names),
-                "the member gets no share")
+        e.until(
+            lambda: large.send_heartbeat("m", **large.whole) == len(names),
+            "the member gets no share",
+        )
         large.report(len(names) * e.width // 2)
         large.live_on()
 
 
 def grow_large_group(then, e, measured):
     """Each new partition comes under another owner epoch, so it is a run of its own."""
+
     def has_all(count):
         while large.send_heartbeat("m") is not None:
             pass
@@ -979,15 +1329,23 @@ def grow_large_group(then, e, measured):
     def gather(count):
         e.until(lambda: has_all(count), "the member does not get the new partitions")
 
-    names, most = e.topics[-e.part(10_000):], 10
-    lists = [names[at:at + CHANGES] for at in range(0, len(names), CHANGES)]
+    names, most = e.topics[-e.part(10_000) :], 10
+    lists = [names[at : at + CHANGES] for at in range(0, len(names), CHANGES)]
     with room_for_partitions(e):
         with measured():
             large = LargeGroup(e, names)
             gather(1)
             for count in range(2, most + 1):
-                e.send(37, 0, [array(string(name) + int32(count) + int32(-1) for name in some)
-                               + int32(0) + b"\0" for some in lists])
+                e.send(
+                    37,
+                    0,
+                    [
+                        array(string(name) + int32(count) + int32(-1) for name in some)
+                        + int32(0)
+                        + b"\0"
+                        for some in lists
+                    ],
+                )
                 gather(count)
             then(large, lists, len(names) * most)
         e.add_topics(names, 1)
@@ -1008,14 +1366,20 @@ def lose_topics(large, lists, _):
 
 
 for what, then in (
-        ("the same with 100,000 runs, since each of its 10,000 topics grows 9 times",
-         report_and_live_on),
-        ("the topics of such a member are deleted", lose_topics)):
+    (
+        "the same with 100,000 runs, since each of its 10,000 topics grows 9 times",
+        report_and_live_on,
+    ),
+    ("the topics of such a member are deleted", lose_topics),
+):
     attack("ConsumerGroupHeartbeat", what, is_long=True)(functools.partial(grow_large_group, then))
 
 
-@attack("ConsumerGroupHeartbeat", "a member lets go of every other of 100,000 shards unasked",
-        is_long=True)
+@attack(
+    "ConsumerGroupHeartbeat",
+    "a member lets go of every other of 100,000 shards unasked",
+    is_long=True,
+)
 def _(e, measured):
     name, group, count = e.new_name(), e.new_name(), e.width
     e.add_topics([name], count)
@@ -1025,9 +1389,15 @@ def _(e, measured):
         while len(first.assigned or []) < count:
             first = client.send_heartbeat(group, "m", first.epoch)
         client.send_heartbeat(group, "m", first.epoch, owned=first.assigned)
-        ask_admin(e, "POST", f"/v1/topics/{name}/shards/seal", [
-            {"shards": [{"partition": p, "end": 0} for p in range(at, at + 2000, 2)]}
-            for at in range(0, count, 2000)])
+        ask_admin(
+            e,
+            "POST",
+            f"/v1/topics/{name}/shards/seal",
+            [
+                {"shards": [{"partition": p, "end": 0} for p in range(at, at + 2000, 2)]}
+                for at in range(0, count, 2000)
+            ],
+        )
         time.sleep(3)  # the group gets its target
         kept = sorted(first.assigned)[1::2]
         with measured():
@@ -1045,12 +1415,17 @@ def _(e, measured):
 
 def split_all(e, topic, count):
     """Splits so many shards at offset 1."""
+
     def split(partitions):
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=MAX_WAIT_S)
         for partition in partitions:
             body = json.dumps({"shards": [{"partition": partition, "end": 1}]}).encode()
-            connection.request("POST", f"/v1/topics/{topic}/shards/split", body,
-                               {"Content-Type": "application/json"})
+            connection.request(
+                "POST",
+                f"/v1/topics/{topic}/shards/split",
+                body,
+                {"Content-Type": "application/json"},
+            )
             reply = connection.getresponse()
             text = reply.read()
             if reply.status != 200:
@@ -1075,16 +1450,22 @@ def await_assignment(e, group, names, holds):
         raise RuntimeError(f"the member does not get its assignment: error {answer.error}")
 
 
-@attack("ConsumerGroupHeartbeat", "one member gets 100,000 children that are ready at once",
-        is_long=True)
+@attack(
+    "ConsumerGroupHeartbeat",
+    "one member gets 100,000 children that are ready at once",
+    is_long=True,
+)
 def _(e, measured):
     names, (group, holder) = [e.new_name() for _ in range(3)], (e.new_name(), e.new_name())
     parents = e.width // 6
     with room_for_partitions(e):
         e.add_topics(names, parents)
         for name in names:  # the holder keeps the parents from their retirement
-            e.send(groups.OFFSET_COMMIT, 2, commits(holder, name, range(parents), 0) +
-                   commits(group, name, range(parents)))
+            e.send(
+                groups.OFFSET_COMMIT,
+                2,
+                commits(holder, name, range(parents), 0) + commits(group, name, range(parents)),
+            )
             split_all(e, name, parents)
         with measured():
             await_assignment(e, group, names, lambda has: len(has) == len(names) * 2 * parents)
@@ -1097,17 +1478,26 @@ def _(e, measured):
     names, group = [e.new_name()], e.new_name()
     with room_for_partitions(e):
         for name in names:
-            ask_admin(e, "POST", f"/v1/topics/{name}/shards", [
-                {"create": [f"s{i}" for i in range(at, at + 5000)]}
-                for at in range(0, e.width, 5000)])
+            ask_admin(
+                e,
+                "POST",
+                f"/v1/topics/{name}/shards",
+                [
+                    {"create": [f"s{i}" for i in range(at, at + 5000)]}
+                    for at in range(0, e.width, 5000)
+                ],
+            )
         with measured():
             await_assignment(e, group, names, lambda has: len(has) == len(names) * e.width)
         delete_groups(e, [group])
         delete_topics(e, [names])
 
 
-@attack("ConsumerGroupHeartbeat", "a group starts behind 100,000 sealed shards, and gets children",
-        is_long=True)
+@attack(
+    "ConsumerGroupHeartbeat",
+    "a group starts behind 100,000 sealed shards, and gets children",
+    is_long=True,
+)
 def _(e, measured):
     names, (group, holder) = [e.new_name() for _ in range(2)], (e.new_name(), e.new_name())
     width, parents = e.width - 200, 100
@@ -1117,34 +1507,48 @@ def _(e, measured):
         e.add_topics(names, width)
         for name in names:  # the holder keeps the shards from their retirement
             e.send(groups.OFFSET_COMMIT, 2, commits(holder, name, unread, 0))
-            ask_admin(e, "POST", f"/v1/topics/{name}/shards/seal", [
-                {"shards": [{"partition": p, "end": 5} for p in sealed[at:at + 1000]]}
-                for at in range(0, len(sealed), 1000)])
+            ask_admin(
+                e,
+                "POST",
+                f"/v1/topics/{name}/shards/seal",
+                [
+                    {"shards": [{"partition": p, "end": 5} for p in sealed[at : at + 1000]]}
+                    for at in range(0, len(sealed), 1000)
+                ],
+            )
             split_all(e, name, parents)
         ask_admin(e, "PUT", f"/v1/groups/{group}/start", [{"at": "latest"}])
         with measured():
-            await_assignment(e, group, names, lambda has: has
-                             and not any(p in sealed for _, p in has))
+            await_assignment(
+                e, group, names, lambda has: has and not any(p in sealed for _, p in has)
+            )
         delete_groups(e, [group, holder])
         delete_topics(e, [names])
 
 
-@attack("ConsumerGroupDescribe", "8 members with 10,000 topics, while another one changes",
-        is_sliced=True, is_long=True)
+@attack(
+    "ConsumerGroupDescribe",
+    "8 members with 10,000 topics, while another one changes",
+    is_sliced=True,
+    is_long=True,
+)
 def _(e, measured):
     group = e.new_name()
     members = e.subscribe(group, [{"names": e.topics[:10_000]}] * 8)
     body = compact_array([compact_string(group)]) + b"\0" + tags()
     port = e.cluster.ports[e.cluster.wait_leader()]
     with consumers.Client("127.0.0.1", port, MAX_WAIT_S) as client:
-        answer, changes = client.send_heartbeat(group, "m", 0, rebalance_ms=LONG_MS, owned=[],
-                                                names=[]), 0
+        answer, changes = (
+            client.send_heartbeat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=[]),
+            0,
+        )
         with measured(), concurrent.futures.ThreadPoolExecutor(1) as pool:
             described = pool.submit(e.send, consumers.DESCRIBE, 1, body, True)
             while not described.done() and answer.error == 0:
                 changes += 1
-                answer = client.send_heartbeat(group, "m", answer.epoch,
-                                               rebalance_ms=LONG_MS - changes)
+                answer = client.send_heartbeat(
+                    group, "m", answer.epoch, rebalance_ms=LONG_MS - changes
+                )
             described.result()
     e.dismiss(group, [*members, ("m", 0)])
     if answer.error != 0 or changes < AT_ONCE:
@@ -1162,15 +1566,21 @@ def life_of_subscribers(make_wishes, e, measured):
     delete_topics(e, [[topic]])
 
 
-attack("ConsumerGroupHeartbeat", "24 members name 10,000 topics each")(functools.partial(
-    life_of_subscribers, lambda e: [{"names": e.topics[i:i + e.part(10_000)]} for i in range(24)]))
-attack("ConsumerGroupHeartbeat", "9 expressions match all topics")(functools.partial(
-    life_of_subscribers, lambda e: [{"regex": f"t.*|x{i}"} for i in range(9)]))
+attack("ConsumerGroupHeartbeat", "24 members name 10,000 topics each")(
+    functools.partial(
+        life_of_subscribers,
+        lambda e: [{"names": e.topics[i : i + e.part(10_000)]} for i in range(24)],
+    )
+)
+attack("ConsumerGroupHeartbeat", "9 expressions match all topics")(
+    functools.partial(life_of_subscribers, lambda e: [{"regex": f"t.*|x{i}"} for i in range(9)])
+)
 
 
 def life_of_owner(regex, e, measured):
     """As real clients do, the member names topics in no order, and reports what it owns. An
     expression gives it as many as group.consumer.max.member.topics allows."""
+
     def send_heartbeat(epoch, **wish):
         answer = client.send_heartbeat(group, "m", epoch, **wish)
         if answer.error != 0:
@@ -1184,20 +1594,28 @@ def life_of_owner(regex, e, measured):
         return send_heartbeat(answer.epoch, owned=owned), owned
 
     group, names = e.new_name(), random.sample(e.topics, e.part(10_000))
-    first, then = ({"regex": regex}, {"regex": "t0[1-9].*"}) if regex else (
-        {"names": names}, {"names": names[1:]})
+    first, then = (
+        ({"regex": regex}, {"regex": "t0[1-9].*"})
+        if regex
+        else ({"names": names}, {"names": names[1:]})
+    )
     port = e.cluster.ports[e.cluster.wait_leader()]
     with measured(), consumers.Client("127.0.0.1", port, MAX_WAIT_S) as client:
-        answer, owned = go_to(len(names),
-                              send_heartbeat(0, rebalance_ms=LONG_MS, owned=[], **first), ())
+        answer, owned = go_to(
+            len(names), send_heartbeat(0, rebalance_ms=LONG_MS, owned=[], **first), ()
+        )
         go_to(len(names) - (1000 if regex else 1), send_heartbeat(answer.epoch, **then), owned)
         send_heartbeat(consumers.LEAVE)
 
 
 attack("ConsumerGroupHeartbeat", "one member gets 10,000 topics, reports them, drops one")(
-    functools.partial(life_of_owner, None))
-attack("ConsumerGroupHeartbeat", "one member's expression matches 99,000 topics, and then fewer",
-       is_long=True)(functools.partial(life_of_owner, "t.*"))
+    functools.partial(life_of_owner, None)
+)
+attack(
+    "ConsumerGroupHeartbeat",
+    "one member's expression matches 99,000 topics, and then fewer",
+    is_long=True,
+)(functools.partial(life_of_owner, "t.*"))
 
 
 @attack("ConsumerGroupHeartbeat", "each names 99,000 topics, and is refused", is_long=True)
@@ -1213,8 +1631,7 @@ def _(e, measured):
     members = e.subscribe(group, [{"regex": "t0.*"}])
     with measured():
         for member in members:
-            body = consumers.heartbeat(group, *member, rebalance_ms=LONG_MS, regex="t0.*",
-                                       owned=[])
+            body = consumers.heartbeat(group, *member, rebalance_ms=LONG_MS, regex="t0.*", owned=[])
             e.send(consumers.HEARTBEAT, 1, [body] * 64, True)
     e.dismiss(group, members)
 
@@ -1223,9 +1640,15 @@ def _(e, measured):
 def _(e, measured):
     names = [e.new_name() for _ in range(e.part(50))]
     with measured():
-        e.send(consumers.HEARTBEAT, 1, [
-            consumers.heartbeat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], regex="(.*){5}x")
-            for group in names], True)
+        e.send(
+            consumers.HEARTBEAT,
+            1,
+            [
+                consumers.heartbeat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], regex="(.*){5}x")
+                for group in names
+            ],
+            True,
+        )
     for group in names:
         e.dismiss(group, [("m", 0)])
 
@@ -1243,16 +1666,19 @@ def classic_among_subscribers(make_names, e, measured):
         raise RuntimeError(f"its join is refused with error {joined.error}")
 
 
-for what, maker in (("700 kB of topics", lambda e: (noise(240) for _ in range(2900))),
-                    ("10,000 topics", lambda e: random.sample(e.topics, e.part(10_000)))):
+for what, maker in (
+    ("700 kB of topics", lambda e: (noise(240) for _ in range(2900))),
+    ("10,000 topics", lambda e: random.sample(e.topics, e.part(10_000))),
+):
     attack("JoinGroup", f"a classic member names {what} in a server-assigned group")(
-        functools.partial(classic_among_subscribers, maker))
+        functools.partial(classic_among_subscribers, maker)
+    )
 
 
 @attack("ConsumerGroupDescribe", "a member with 10,000 topics, 16 times", is_sliced=True)
 def _(e, measured):
     group = e.new_name()
-    members = e.subscribe(group, [{"names": e.topics[:e.part(10_000)]}])
+    members = e.subscribe(group, [{"names": e.topics[: e.part(10_000)]}])
     with measured():
         e.send(consumers.DESCRIBE, 0, compact_array([compact_string(group)] * 16) + b"\0\0", True)
     e.dismiss(group, members)
@@ -1264,8 +1690,9 @@ def _(e, measured):
 def ask_admin(e, method, path, bodies):
     def ask(body):
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=MAX_WAIT_S)
-        connection.request(method, path, body and json.dumps(body),
-                           {"Content-Type": "application/json"})
+        connection.request(
+            method, path, body and json.dumps(body), {"Content-Type": "application/json"}
+        )
         reply = connection.getresponse()
         text = reply.read()
         connection.close()
@@ -1274,24 +1701,32 @@ def ask_admin(e, method, path, bodies):
     port = e.cluster.admin_ports[e.cluster.wait_leader()]
     code, text = min(at_once(ask, bodies))
     # A working cluster refuses the routes of a recovery. This one has no such Kafka or member.
-    is_meant = (path, code) in (("/node/backup", 409), ("/v1/gateway/clusters/none", 404),
-                                ("/v1/gateway/groups/rich/move", 409),
-                                ("/v1/groups/crowd/remove-member", 404))
+    is_meant = (path, code) in (
+        ("/node/backup", 409),
+        ("/v1/gateway/clusters/none", 404),
+        ("/v1/gateway/groups/rich/move", 409),
+        ("/v1/groups/crowd/remove-member", 404),
+    )
     is_meant |= code == 404 and (path.endswith("drain") or "/pins/" in path)
     if code >= 400 and code != 503 and not is_meant:
         raise RuntimeError(f"{method} {path}: {code} {text[:200]}")
 
 
 def shards(count):
-    return lambda e, i: {"shards": [{"partition": i * e.part(1000) + k, "end": 5}
-                                    for k in range(min(count, e.part(1000)))]}
+    return lambda e, i: {
+        "shards": [
+            {"partition": i * e.part(1000) + k, "end": 5} for k in range(min(count, e.part(1000)))
+        ]
+    }
 
 
 # Method, route, the group or None for a new one, the query, and the body of request i. The topic is
 # a new one with 50,000 partitions.
 ROUTES = (
-    *(("GET", path, "", "", None) for path in (
-        "/livez", "/startedz", "/readyz", "/node", "/openapi.json", "/v1/cluster")),
+    *(
+        ("GET", path, "", "", None)
+        for path in ("/livez", "/startedz", "/readyz", "/node", "/openapi.json", "/v1/cluster")
+    ),
     *(("GET", path, "", "", None) for path in ("/", "/web/{file}")),
     ("GET", "/metrics", "", "", None),
     *(("GET", path, "", "", None) for path in ("/node/log", "/node/backup", "/v1/backup")),
@@ -1301,22 +1736,42 @@ ROUTES = (
     ("PUT", "/v1/cluster/owner-epoch", "", "", lambda e, i: {"owner_epoch": 1}),
     ("POST", "/v1/cluster/nodes", "", "", lambda e, i: {"remove": [*range(100, 163)]}),
     ("POST", "/v1/cluster/leader", "", "", lambda e, i: {"node": e.cluster.wait_leader()}),
-    *(("GET", "/v1/gateway" + path, "", "?limit=500", None)
-      for path in ("", "/hidden", "/groups", "/mirror")),
+    *(
+        ("GET", "/v1/gateway" + path, "", "?limit=500", None)
+        for path in ("", "/hidden", "/groups", "/mirror")
+    ),
     ("POST", "/v1/gateway/groups/{group}/move", "rich", "", lambda e, i: {"to": "kafka"}),
     ("DELETE", "/v1/gateway/clusters/{cluster}", "", "", None),
     ("GET", "/v1/acls", "", "", None),
-    *(("POST", path, "", "", lambda e, i: {
-        "user": "u", "allow": ["read"], "topics": [f"ruled{n}" for n in range(e.part(CHANGES))]})
-      for path in ("/v1/acls", "/v1/acls/delete")),
+    *(
+        (
+            "POST",
+            path,
+            "",
+            "",
+            lambda e, i: {
+                "user": "u",
+                "allow": ["read"],
+                "topics": [f"ruled{n}" for n in range(e.part(CHANGES))],
+            },
+        )
+        for path in ("/v1/acls", "/v1/acls/delete")
+    ),
     ("GET", "/v1/quotas", "", "?limit=500", None),
     ("POST", "/v1/quotas", "", "", lambda e, i: {"user": "u" * 256, "request_percentage": None}),
     ("GET", "/v1/groups", "", "?limit=500&prefix=g199", None),
     ("GET", "/v1/groups/{group}", "crowd", "?limit=500", None),
     ("GET", "/v1/groups/{group}/offsets", "rich", "?limit=500", None),
-    ("POST", "/v1/groups/{group}/offsets", "rich", "", lambda e, i: {
-        "offsets": [{"topic": e.wide[0], "partition": p, "offset": 1} for p in range(500)],
-        "force": True}),
+    (
+        "POST",
+        "/v1/groups/{group}/offsets",
+        "rich",
+        "",
+        lambda e, i: {
+            "offsets": [{"topic": e.wide[0], "partition": p, "offset": 1} for p in range(500)],
+            "force": True,
+        },
+    ),
     *((method, "/v1/groups/{group}/seek", "rich", "", None) for method in ("GET", "DELETE")),
     ("GET", "/v1/groups/{group}/shards", "rich", "?limit=500&sort=-name&search=/", None),
     ("GET", "/v1/groups/{group}/owners", "crowd", "?limit=500", None),
@@ -1326,13 +1781,27 @@ ROUTES = (
     ("PUT", "/v1/groups/{group}/start", "rich", "", lambda e, i: {"at": "earliest"}),
     ("GET", "/v1/groups/{group}/policy", "rich", "", None),
     ("PUT", "/v1/groups/{group}/settings", "rich", "", lambda e, i: {"max_shards": None}),
-    *(("POST", "/v1/groups/{group}/" + verb, None, "", lambda e, i: {
-        "shards": [f"{e.wide[0]}/{p}" for p in range(500)], "reason": "r" * 256})
-      for verb in ("pause", "resume")),
-    *(("POST", "/v1/groups/{group}/" + verb, "crowd", "", lambda e, i: {"rack": "r" * 249})
-      for verb in ("drain", "undrain")),
-    ("PUT", "/v1/groups/{group}/pins/{topic}/{name}", "crowd", "",
-     lambda e, i: {"member": "m" * 60000}),
+    *(
+        (
+            "POST",
+            "/v1/groups/{group}/" + verb,
+            None,
+            "",
+            lambda e, i: {"shards": [f"{e.wide[0]}/{p}" for p in range(500)], "reason": "r" * 256},
+        )
+        for verb in ("pause", "resume")
+    ),
+    *(
+        ("POST", "/v1/groups/{group}/" + verb, "crowd", "", lambda e, i: {"rack": "r" * 249})
+        for verb in ("drain", "undrain")
+    ),
+    (
+        "PUT",
+        "/v1/groups/{group}/pins/{topic}/{name}",
+        "crowd",
+        "",
+        lambda e, i: {"member": "m" * 60000},
+    ),
     ("DELETE", "/v1/groups/{group}/pins/{topic}/{name}", "crowd", "", None),
     ("DELETE", "/v1/groups/{group}", None, "", None),
     ("GET", "/v1/topics", "", "?limit=500&prefix=t19", None),
@@ -1359,8 +1828,14 @@ def ask_route(route, e, measured):
         e.add_groups([group])
     bodies = [make and make(e, i) for i in range(AT_ONCE)]
     with measured():
-        names = {"group": group, "topic": topic, "partition": 0, "file": "style.css",
-                 "cluster": "none", "name": 0}
+        names = {
+            "group": group,
+            "topic": topic,
+            "partition": 0,
+            "file": "style.css",
+            "cluster": "none",
+            "name": 0,
+        }
         ask_admin(e, method, path.format(**names) + query, bodies)
     made = [body["topic"] for body in bodies if path == "/v1/topics" and body]
     delete_topics(e, [[topic, *made]])
@@ -1373,8 +1848,10 @@ for row in ROUTES:
 @attack("DescribeUserScramCredentials", "9,600 users, who come and go", is_sliced=True)
 def _(e, measured):
     lists = [[f"u{i}.{k}" for k in range(100)] for i in range(e.part(96))]
-    added = [logins.alter_body([logins.upsertion(name, None, salted=bytes(32)) for name in names])
-             for names in lists]
+    added = [
+        logins.alter_body([logins.upsertion(name, None, salted=bytes(32)) for name in names])
+        for names in lists
+    ]
     deleted = [logins.alter_body(deletions=map(logins.deletion, names)) for names in lists]
     with measured():
         e.send(logins.ALTER_USERS, 0, added, True)
@@ -1390,30 +1867,43 @@ def ask_users(method, path, body, e, measured):
         ask_admin(e, method, path.format(user=name), bodies)
 
 
-for row in (("GET", "/v1/users", None), ("GET", "/v1/users/{user}", None),
-            ("POST", "/v1/users", lambda e: {"user": e.new_name(), "password": "p" * 1024}),
-            ("PUT", "/v1/users/{user}/password", lambda e: {"password": "p" * 1024}),
-            ("DELETE", "/v1/users/{user}", None)):
+for row in (
+    ("GET", "/v1/users", None),
+    ("GET", "/v1/users/{user}", None),
+    ("POST", "/v1/users", lambda e: {"user": e.new_name(), "password": "p" * 1024}),
+    ("PUT", "/v1/users/{user}/password", lambda e: {"password": "p" * 1024}),
+    ("DELETE", "/v1/users/{user}", None),
+):
     attack("admin", f"{row[0]} {row[1]}")(functools.partial(ask_users, *row))
 
 
 def ask_names(method, path, e, measured):
     """The topic has 50,000 names. Each list is as long as the admin port allows."""
+
     def names(i):
         return [f"{i}.{k}" for k in range(e.part(3000))]
 
     topic = e.new_name()
     shards_path = f"/v1/topics/{topic}/shards"
-    bodies = [{"create": names(AT_ONCE + i), "delete": names(i)[:2500]} if method == "POST"
-              else {"weight": i} if method == "PUT" else None for i in range(AT_ONCE)]
+    bodies = [
+        {"create": names(AT_ONCE + i), "delete": names(i)[:2500]}
+        if method == "POST"
+        else {"weight": i}
+        if method == "PUT"
+        else None
+        for i in range(AT_ONCE)
+    ]
     with measured():
         ask_admin(e, "POST", shards_path, [{"create": names(i)} for i in range(AT_ONCE)])
         ask_admin(e, method, path.format(topic=topic, name="0.0"), bodies)
         delete_topics(e, [[topic]])
 
 
-for row in (("POST", "/v1/topics/{topic}/shards"), ("PUT", "/v1/topics/{topic}/shards/{name}"),
-            ("DELETE", "/v1/topics/{topic}/shards/{name}")):
+for row in (
+    ("POST", "/v1/topics/{topic}/shards"),
+    ("PUT", "/v1/topics/{topic}/shards/{name}"),
+    ("DELETE", "/v1/topics/{topic}/shards/{name}"),
+):
     attack("admin", " ".join(row))(functools.partial(ask_names, *row))
 
 
@@ -1421,8 +1911,15 @@ for row in (("POST", "/v1/topics/{topic}/shards"), ("PUT", "/v1/topics/{topic}/s
 def _(e, measured):
     """One member has 90,000 shards with weights."""
     topic, group = e.new_name(), e.new_name()
-    ask_admin(e, "POST", f"/v1/topics/{topic}/shards", [
-        {"create": [f"{i}.{k}" for k in range(e.part(5625))], "weight": i} for i in range(AT_ONCE)])
+    ask_admin(
+        e,
+        "POST",
+        f"/v1/topics/{topic}/shards",
+        [
+            {"create": [f"{i}.{k}" for k in range(e.part(5625))], "weight": i}
+            for i in range(AT_ONCE)
+        ],
+    )
     member = consumers.Member(e.cluster, group, "m", (topic,))
     member.send_heartbeat()
     with measured():
@@ -1441,25 +1938,39 @@ def read_pages(e, measured, *paths):
 @attack("admin", "GET pages of a member with 10,000 topics", is_sliced=True)
 def _(e, measured):
     group = e.new_name()
-    members = e.subscribe(group, [{"names": e.topics[:e.part(10_000)]}])
-    read_pages(e, measured,
-               *(f"/v1/groups/{group}{page}?limit=500" for page in ("", "/owners", "/offsets")))
+    members = e.subscribe(group, [{"names": e.topics[: e.part(10_000)]}])
+    read_pages(
+        e,
+        measured,
+        *(f"/v1/groups/{group}{page}?limit=500" for page in ("", "/owners", "/offsets")),
+    )
     e.dismiss(group, members)
 
 
 @attack("admin", "GET offsets with 4 kB of metadata each", is_sliced=True)
 def _(e, measured):
     group = e.new_name()
-    e.add("offsets", 200, groups.OFFSET_COMMIT, 2,
-          [commit(group, [(e.wide[0], offsets(200, "\1" * e.part(4096)))])])
+    e.add(
+        "offsets",
+        200,
+        groups.OFFSET_COMMIT,
+        2,
+        [commit(group, [(e.wide[0], offsets(200, "\1" * e.part(4096)))])],
+    )
     read_pages(e, measured, f"/v1/groups/{group}/offsets?limit=500&at=1")
 
 
 @attack("admin", "GET the largest groups by topic", is_sliced=True)
 def _(e, measured):
     after = len(e.topics) + len(e.groups)  # each of them has taken an id before these two groups
-    read_pages(e, measured, *(f"/v1/groups?prefix={group}&topic={e.topics[-1]}&after={after}.0"
-                              for group in ("rich", "crowd")))
+    read_pages(
+        e,
+        measured,
+        *(
+            f"/v1/groups?prefix={group}&topic={e.topics[-1]}&after={after}.0"
+            for group in ("rich", "crowd")
+        ),
+    )
 
 
 @attack("admin", "GET pages and holders, with 20 subscriptions of 700 kB", is_sliced=True)
@@ -1469,7 +1980,7 @@ def _(e, measured):
     e.send(groups.OFFSET_COMMIT, 2, [commit(group, [(topic, offsets(1))])])
     ask_admin(e, "POST", f"/v1/topics/{topic}/shards/seal", [shards(1)(e, 0)])
     crowd = e.new_name()
-    joined = e.gather(crowd, 20, groups.subscription(e.topics[:e.part(88_000)]))
+    joined = e.gather(crowd, 20, groups.subscription(e.topics[: e.part(88_000)]))
     read_pages(e, measured, f"/v1/groups/{crowd}", f"/v1/topics/{topic}/shards/0/holders")
     with e.connect() as client:
         client.leave(crowd, [(member, None) for member in joined.members])

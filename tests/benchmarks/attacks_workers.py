@@ -8,8 +8,17 @@ import socket
 import time
 import uuid
 
-from attacks import (ask_admin, attack, between_sealed, change_leader, delete_groups, delete_topics,
-                     during_backup, end_leader, room_for_partitions)
+from attacks import (
+    ask_admin,
+    attack,
+    between_sealed,
+    change_leader,
+    delete_groups,
+    delete_topics,
+    during_backup,
+    end_leader,
+    room_for_partitions,
+)
 from large_state import AT_ONCE, LONG_MS, MAX_WAIT_S, at_once, noise
 
 MEMBER = "/v1/groups/{group}/members/{member}"
@@ -18,11 +27,16 @@ OWNERS = "/v1/groups/{group}/owners"
 
 def ask(e, method, path, body=None, expected=(200, 204)):
     """Returns the text of the answer."""
+
     def answer():
         port = e.cluster.workers_ports[e.cluster.wait_leader()]
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, MAX_WAIT_S)) as link:
-            link.request(method, path, body and json.dumps(body, separators=",:"),
-                         {"Content-Type": "application/json"})
+            link.request(
+                method,
+                path,
+                body and json.dumps(body, separators=",:"),
+                {"Content-Type": "application/json"},
+            )
             reply = link.getresponse()
             got[:] = reply.status, reply.read()
         return got[0] != 503
@@ -48,8 +62,14 @@ class Worker:
             self.send_heartbeat(delta=True)
 
     def send_heartbeat(self, **more):
-        told = json.loads(ask(self.e, "PUT", MEMBER.format(**self.who),
-                              {"version": self.version, "wait_ms": 0, **more}))
+        told = json.loads(
+            ask(
+                self.e,
+                "PUT",
+                MEMBER.format(**self.who),
+                {"version": self.version, "wait_ms": 0, **more},
+            )
+        )
         self.version = told["version"]
         self.shards |= told.get("shards", {})
         return told
@@ -73,19 +93,42 @@ def worker_group(e, count, shards):
 @attack("workers", f"PUT {MEMBER}, with the progress of 5,000 shards", is_sliced=True)
 def _(e, measured):
     with worker_group(e, AT_ONCE, e.part(5000)) as workers, measured():
-        at_once(lambda one: one.send_heartbeat(version=0, offsets={
-            name: {**at, "offset": 1, "text": "\n" * 20 + noise(60)}
-            for name, at in one.shards.items()}), workers)
+        at_once(
+            lambda one: one.send_heartbeat(
+                version=0,
+                offsets={
+                    name: {**at, "offset": 1, "text": "\n" * 20 + noise(60)}
+                    for name, at in one.shards.items()
+                },
+            ),
+            workers,
+        )
 
 
-@attack("workers", f"PUT {MEMBER}, by one that gets 100,000 shards between sealed ones, hears of "
-        "them again, releases some far apart and some during a snapshot, and leaves",
-        is_sliced=True, is_long=True)
+@attack(
+    "workers",
+    f"PUT {MEMBER}, by one that gets 100,000 shards between sealed ones, hears of "
+    "them again, releases some far apart and some during a snapshot, and leaves",
+    is_sliced=True,
+    is_long=True,
+)
 def _(e, measured):
     def send_heartbeat(who, version, **more):
-        return json.loads(ask(e, "PUT", MEMBER.format(group=group, member=who), {
-            "version": version, "wait_ms": 0, "topics": names, "session_ms": LONG_MS,
-            "delta": True, **more}))
+        return json.loads(
+            ask(
+                e,
+                "PUT",
+                MEMBER.format(group=group, member=who),
+                {
+                    "version": version,
+                    "wait_ms": 0,
+                    "topics": names,
+                    "session_ms": LONG_MS,
+                    "delta": True,
+                    **more,
+                },
+            )
+        )
 
     def step():
         told.update(release={}, shards={})
@@ -102,11 +145,18 @@ def _(e, measured):
             count += len(told["shards"])
             far_apart.update(list(told["shards"].items())[::100])
         stale = {shard: at["owner_epoch"] + 1 for shard, at in far_apart.items()}
-        send_heartbeat(first, told["version"], released=stale, load=dict.fromkeys(far_apart,
-                                                                                  1), offsets={
-            shard: {"owner_epoch": epoch, "offset": 1} for shard, epoch in stale.items()})
-        send_heartbeat(first, told["version"], released={
-            shard: at["owner_epoch"] for shard, at in far_apart.items()})
+        send_heartbeat(
+            first,
+            told["version"],
+            released=stale,
+            load=dict.fromkeys(far_apart, 1),
+            offsets={shard: {"owner_epoch": epoch, "offset": 1} for shard, epoch in stale.items()},
+        )
+        send_heartbeat(
+            first,
+            told["version"],
+            released={shard: at["owner_epoch"] for shard, at in far_apart.items()},
+        )
         send_heartbeat(first, 0)
         send_heartbeat(second, 0)
         e.until(step, "the worker is asked for nothing")
@@ -115,17 +165,23 @@ def _(e, measured):
             ask(e, "DELETE", MEMBER.format(group=group, member=who))
 
 
-@attack("workers", f"PUT {MEMBER}, by one that splits 1,000 topics into 100,000 runs, releases one "
-        "in a hundred, hears of them again, and gets a neighbour", is_sliced=True, is_long=True)
+@attack(
+    "workers",
+    f"PUT {MEMBER}, by one that splits 1,000 topics into 100,000 runs, releases one "
+    "in a hundred, hears of them again, and gets a neighbour",
+    is_sliced=True,
+    is_long=True,
+)
 def _(e, measured):
     """A shard that it releases comes back under another owner epoch, as a run of its own."""
+
     def release(shards):
         pairs = [(shard, worker.shards.pop(shard)["owner_epoch"]) for shard in shards]
         for at in range(0, len(pairs), 5000):
-            worker.send_heartbeat(released=dict(pairs[at:at + 5000]), delta=True)
+            worker.send_heartbeat(released=dict(pairs[at : at + 5000]), delta=True)
         worker.gather(count)
 
-    names, width = e.topics[-e.part(1000):], 100
+    names, width = e.topics[-e.part(1000) :], 100
     count = len(names) * width
     with room_for_partitions(e):
         delete_topics(e, [names])
@@ -139,8 +195,9 @@ def _(e, measured):
             worker.gather(min(count, 20_000))
             worker.version = version
             neighbour = Worker(e, names, 0, worker.who["group"])
-            e.until(lambda: worker.send_heartbeat(delta=True).get("release"),
-                    "the worker keeps all")
+            e.until(
+                lambda: worker.send_heartbeat(delta=True).get("release"), "the worker keeps all"
+            )
             neighbour.leave()
             worker.leave()
         delete_topics(e, [names])
@@ -150,24 +207,44 @@ def _(e, measured):
 @attack("admin", "POST /v1/groups/{group}/offsets, of 500 paused shards of 500 workers")
 def _(e, measured):
     def send_heartbeat(path):
-        told = ask(e, "PUT", path, {"version": 0, "wait_ms": 0, "topics": [topic],
-                                    "session_ms": LONG_MS, "released": asked.get(path, {})})
+        told = ask(
+            e,
+            "PUT",
+            path,
+            {
+                "version": 0,
+                "wait_ms": 0,
+                "topics": [topic],
+                "session_ms": LONG_MS,
+                "released": asked.get(path, {}),
+            },
+        )
         asked[path] = json.loads(told).get("release", {})
         return len(json.loads(told).get("shards", {}))
 
     topic, group, count, asked = e.new_name(), e.new_name(), e.part(500), {}
     e.add_topics([topic], count)
     paths = [MEMBER.format(group=group, member=uuid.uuid4()) for _ in range(count)]
-    e.until(lambda: set(at_once(send_heartbeat, paths)) == {1},
-            "the workers do not get a shard each")
-    ask_admin(e, "POST", f"/v1/groups/{group}/pause",
-              [{"shards": [f"{topic}/{p}" for p in range(count)]}])
-    e.until(lambda: set(at_once(send_heartbeat, paths)) == {0} and not any(asked.values()),
-            "the workers do not release their shards")
+    e.until(
+        lambda: set(at_once(send_heartbeat, paths)) == {1}, "the workers do not get a shard each"
+    )
+    ask_admin(
+        e, "POST", f"/v1/groups/{group}/pause", [{"shards": [f"{topic}/{p}" for p in range(count)]}]
+    )
+    e.until(
+        lambda: set(at_once(send_heartbeat, paths)) == {0} and not any(asked.values()),
+        "the workers do not release their shards",
+    )
     with measured():
-        ask_admin(e, "POST", f"/v1/groups/{group}/offsets", [
-            {"offsets": [{"topic": topic, "partition": p, "offset": i} for p in range(count)]}
-            for i in range(AT_ONCE)])
+        ask_admin(
+            e,
+            "POST",
+            f"/v1/groups/{group}/offsets",
+            [
+                {"offsets": [{"topic": topic, "partition": p, "offset": i} for p in range(count)]}
+                for i in range(AT_ONCE)
+            ],
+        )
     at_once(lambda path: ask(e, "DELETE", path), paths)
     delete_topics(e, [[topic]])
 
@@ -175,9 +252,12 @@ def _(e, measured):
 @attack("workers", f"PUT {MEMBER}, with 1 MiB of tiny items", is_sliced=True)
 def _(e, measured):
     path = MEMBER.format(group="g", member=uuid.uuid4())
-    bodies = ({"topics": [[{}] * 16_000] * e.part(15)}, {"topics": [""] * e.part(200_000)},
-              {"offsets": dict.fromkeys(range(e.part(5)), dict.fromkeys(range(16_000), 0))},
-              {"topics": ["x" * e.part(260_000)] * 4})
+    bodies = (
+        {"topics": [[{}] * 16_000] * e.part(15)},
+        {"topics": [""] * e.part(200_000)},
+        {"offsets": dict.fromkeys(range(e.part(5)), dict.fromkeys(range(16_000), 0))},
+        {"topics": ["x" * e.part(260_000)] * 4},
+    )
     with measured():
         at_once(lambda body: ask(e, "PUT", path, body, (400, 429)), bodies * (AT_ONCE // 4))
 
@@ -221,9 +301,13 @@ def ask_route(method, route, status, e, measured):
         at_once(lambda _: ask(e, method, path, None, [status]), range(AT_ONCE))
 
 
-for row in (("GET", OWNERS + "/{topic}/{name}", 200), ("GET", "/leaderz", 200),
-            ("GET", "/readyz", 200), ("GET", "/openapi.json", 200),
-            ("POST", "/v1/expire/{member}", 403)):
+for row in (
+    ("GET", OWNERS + "/{topic}/{name}", 200),
+    ("GET", "/leaderz", 200),
+    ("GET", "/readyz", 200),
+    ("GET", "/openapi.json", 200),
+    ("POST", "/v1/expire/{member}", 403),
+):
     attack("workers", f"{row[0]} {row[1]}")(functools.partial(ask_route, *row))
 
 
@@ -261,13 +345,16 @@ def _(e, measured):
 def long_polls(e, wait_s):
     """Yields the connections of 8,000 heartbeats, whose waits all end after [wait_s]. Each worker
     has a group of its own. 20,000 open files allow few more."""
+
     def hold(one):
         link = stack.enter_context(socket.create_connection(("127.0.0.1", port), MAX_WAIT_S))
         wait_ms = max(0, round((end - time.monotonic()) * 1000))
         body = json.dumps({"version": one.version, "wait_ms": wait_ms}).encode()
-        link.sendall(f"PUT {MEMBER.format(**one.who)} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
-                     f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"
-                     .encode() + body)
+        link.sendall(
+            f"PUT {MEMBER.format(**one.who)} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+            f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n".encode()
+            + body
+        )
         return link
 
     with worker_group(e, 8000, 1) as workers, contextlib.ExitStack() as stack:
@@ -288,9 +375,17 @@ def _(e, measured):
 @attack("workers", f"PUT {MEMBER}, the sessions of 8,000 groups end together", is_long=True)
 def _(e, measured):
     def join(_):
-        ask(e, "PUT", MEMBER.format(group=e.new_name(), member=uuid.uuid4()),
-            {"version": 0, "wait_ms": 0, "topics": e.topics[:1],
-             "session_ms": max(2000, round((end - time.monotonic()) * 1000))})
+        ask(
+            e,
+            "PUT",
+            MEMBER.format(group=e.new_name(), member=uuid.uuid4()),
+            {
+                "version": 0,
+                "wait_ms": 0,
+                "topics": e.topics[:1],
+                "session_ms": max(2000, round((end - time.monotonic()) * 1000)),
+            },
+        )
 
     before, end = e.count("members"), time.monotonic() + 60
     at_once(join, range(8000))
@@ -308,4 +403,5 @@ def under_long_polls(happen, e, measured):
 
 for what, event in ("changes", change_leader), ("ends", end_leader):
     attack("workers", f"PUT {MEMBER}, 8,000 wait while the leader {what}", is_long=True, terms=1)(
-        functools.partial(under_long_polls, event))
+        functools.partial(under_long_polls, event)
+    )

@@ -57,9 +57,17 @@ class Workload:
         for single in (self.resident, self.static_member):
             if single.__name__ not in dict(self.running):
                 self.running.append((single.__name__, single()))
-        for lifecycle in (self.shards, self.worker, self.consumer, self.worker_group,
-                          self.consumer_group, self.classic_group, self.abandoned_group,
-                          self.offsets, self.readers):
+        for lifecycle in (
+            self.shards,
+            self.worker,
+            self.consumer,
+            self.worker_group,
+            self.consumer_group,
+            self.classic_group,
+            self.abandoned_group,
+            self.offsets,
+            self.readers,
+        ):
             name = f"{lifecycle.__name__}-{self.round:07}"
             self.running.append((name, lifecycle(name, self.round)))
         self.running = [entry for entry in self.running if self.advance(*entry)]
@@ -112,20 +120,38 @@ class Workload:
         return contextlib.closing(worker_api.Held(port, "GET", target))
 
     def join(self, group, topic, name):
-        member = worker_api.Member(self.cluster, group, topics=[topic], name=name, rack=name,
-                                   address=name, process=f"{name}:1", session_ms=self.session_ms)
+        member = worker_api.Member(
+            self.cluster,
+            group,
+            topics=[topic],
+            name=name,
+            rack=name,
+            address=name,
+            process=f"{name}:1",
+            session_ms=self.session_ms,
+        )
         self.heartbeat(member)
         return member
 
     def heartbeat(self, member, failures=0):
         def report(**fields):
-            return {shard: {"owner_epoch": at["owner_epoch"], **fields}
-                    for shard, at in member.shards.items()}
+            return {
+                shard: {"owner_epoch": at["owner_epoch"], **fields}
+                for shard, at in member.shards.items()
+            }
 
-        member.take(self.workers("PUT", member.path, member.body(
-            wait_ms=0, offsets=report(offset=self.round, text=member.id),
-            load=dict.fromkeys(member.shards, 1 + self.round % 5),
-            failures=report(count=failures, error=member.id) if failures else None)))
+        member.take(
+            self.workers(
+                "PUT",
+                member.path,
+                member.body(
+                    wait_ms=0,
+                    offsets=report(offset=self.round, text=member.id),
+                    load=dict.fromkeys(member.shards, 1 + self.round % 5),
+                    failures=report(count=failures, error=member.id) if failures else None,
+                ),
+            )
+        )
 
     def end(self, member, n):
         """The member expires, crashes, reserves its shards and never returns, or leaves."""
@@ -137,21 +163,36 @@ class Workload:
         with self.connect(name) as client:
             member = str(uuid.uuid4())
             topics = {"names": [topic]} if n % 2 else {"regex": f"{topic}|{name}"}
-            told = expect(client.send_heartbeat(group, member, 0, rack=name, owned=[], **topics,
-                                                instance=None if n % 3 else name,
-                                                rebalance_ms=self.session_ms), "join")
+            told = expect(
+                client.send_heartbeat(
+                    group,
+                    member,
+                    0,
+                    rack=name,
+                    owned=[],
+                    **topics,
+                    instance=None if n % 3 else name,
+                    rebalance_ms=self.session_ms,
+                ),
+                "join",
+            )
             for _ in range(3):
                 yield
-                told = expect(client.send_heartbeat(group, member, told.epoch,
-                                                    owned=told.assigned), "heartbeat")
+                told = expect(
+                    client.send_heartbeat(group, member, told.epoch, owned=told.assigned),
+                    "heartbeat",
+                )
             client.commit_at(group, member, told.epoch, {(topic, 0): n})
             if n % 16:
                 expect(client.send_heartbeat(group, member, consumers.LEAVE), "leave")
 
     def consume_classic(self, group, name, is_leaving, instance=None):
         with self.connect(name) as client:
-            options = {"session_ms": self.session_ms, "rebalance_ms": self.session_ms,
-                       "instance": instance}
+            options = {
+                "session_ms": self.session_ms,
+                "rebalance_ms": self.session_ms,
+                "instance": instance,
+            }
             member = "" if instance else client.join(group, **options).member
             client.join_begin(group, member, **options)
             while not select.select([client.socket], [], [], 0)[0]:
@@ -216,8 +257,11 @@ class Workload:
 
     def readers(self, name, n):
         """The gaps let a watch cache expire in the short form, which would never fill it."""
-        with self.watch("workers" if n % 40 < 10 else name), self.watch(name), \
-                groups.connect(self.cluster, self.any_node(), client_id=name) as client:
+        with (
+            self.watch("workers" if n % 40 < 10 else name),
+            self.watch(name),
+            groups.connect(self.cluster, self.any_node(), client_id=name) as client,
+        ):
             client.metadata([name, "jobs"])
             client.find_coordinator(name)
             client.fetch(name)

@@ -69,8 +69,9 @@ class Generator:
 
     def __init__(self, programs, mode, bootstrap, **settings):
         command = [str(programs.load), mode, "--bootstrap", bootstrap, *options_of(settings)]
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        text=True, bufsize=1)
+        self.process = subprocess.Popen(
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1
+        )
 
     def __enter__(self):
         return self

@@ -65,8 +65,10 @@ class Lab(Cluster):
         self.holders[i] = holder
         self._wait(lambda: self._has_namespace(holder.pid), 5, "no network namespace")
         self._in(i, "ip", "link", "set", "lo", "up")
-        for bridge, address in (("clients", self.client_address(i)),
-                                ("peers", self.peer_address(i))):
+        for bridge, address in (
+            ("clients", self.client_address(i)),
+            ("peers", self.peer_address(i)),
+        ):
             cable = f"{bridge}{i}"
             ip("link", "add", cable, "type", "veth", "peer", "name", bridge, "netns", holder.pid)
             ip("link", "set", cable, "master", bridge, "up")
@@ -90,8 +92,11 @@ class Lab(Cluster):
             "peer.listen": self.peer_address(i),
             "listeners": f"PLAINTEXT://{self.client_address(i)}:{CLIENT_PORT}",
         }
-        lines = [line for line in self.config(i).read_text().splitlines()
-                 if line.split("=", 1)[0] not in own]
+        lines = [
+            line
+            for line in self.config(i).read_text().splitlines()
+            if line.split("=", 1)[0] not in own
+        ]
         lines += [f"{name}={value}" for name, value in own.items()]
         self.config(i).write_text("\n".join(lines) + "\n")
 
@@ -101,7 +106,10 @@ class Lab(Cluster):
         with open(self.log(i), "ab") as log:
             self.processes[i] = subprocess.Popen(
                 [*self._prefix(i), self.binary, "--config", str(self.config(i))],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+            )
 
     def connect(self, i, timeout_s=5.0):
         return Connection(self.client_address(i), CLIENT_PORT, timeout_s)

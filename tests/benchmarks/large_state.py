@@ -46,12 +46,15 @@ def offsets(count, metadata=""):
 def commits(group, topic, partitions, offset=1):
     """The bodies of as many OffsetCommits as a sequence of partitions needs."""
     rows = [int32(p) + int64(offset) + string("") for p in partitions]
-    return [commit(group, [(topic, array(rows[at:at + COMMIT_PARTITIONS]))])
-            for at in range(0, len(rows), COMMIT_PARTITIONS)]
+    return [
+        commit(group, [(topic, array(rows[at : at + COMMIT_PARTITIONS]))])
+        for at in range(0, len(rows), COMMIT_PARTITIONS)
+    ]
 
 
 def skim(client):
     """Reads a reply to its end, and returns a Reader of its beginning."""
+
     def take(most):
         part = client.socket.recv(most)
         if not part:
@@ -109,6 +112,7 @@ class LargeState:
     def send(self, key, version, bodies, is_flexible=False):
         """Sends each body on a connection of its own; a single one AT_ONCE times. The last bytes
         of all leave together. Returns the beginnings of the replies."""
+
         def hear(client):
             with client, contextlib.suppress(ConnectionError, WireError):
                 return skim(client)
@@ -148,7 +152,7 @@ class LargeState:
         for _ in range(5):  # a busy machine may change the leader
             with self.connect() as client:
                 for at in range(0, len(bodies), window):
-                    some = bodies[at:at + window]
+                    some = bodies[at : at + window]
                     client.socket.sendall(b"".join(client.frame(key, version, b) for b in some))
                     for _ in some:
                         skim(client)
@@ -157,20 +161,38 @@ class LargeState:
         raise RuntimeError(f"the cluster does not take {count} more {what}")
 
     def add_topics(self, names, partitions):
-        self.add("topics", len(names), CREATE_TOPICS, 4,
-                 [creation(names[at:at + CHANGES], partitions)
-                  for at in range(0, len(names), CHANGES)])
+        self.add(
+            "topics",
+            len(names),
+            CREATE_TOPICS,
+            4,
+            [
+                creation(names[at : at + CHANGES], partitions)
+                for at in range(0, len(names), CHANGES)
+            ],
+        )
 
     def add_groups(self, names):
         row = [(self.topics[0], offsets(1))]
-        self.add("groups", len(names), groups.OFFSET_COMMIT, 2, [commit(g, row) for g in names],
-                 window=1000)
+        self.add(
+            "groups",
+            len(names),
+            groups.OFFSET_COMMIT,
+            2,
+            [commit(g, row) for g in names],
+            window=1000,
+        )
 
     def add_rich_group(self, name):
         """A group with an offset for each partition of the wide topics."""
         for topic in self.wide:
-            self.add("offsets", self.width, groups.OFFSET_COMMIT, 2,
-                     commits(name, topic, range(self.width)))
+            self.add(
+                "offsets",
+                self.width,
+                groups.OFFSET_COMMIT,
+                2,
+                commits(name, topic, range(self.width)),
+            )
 
     def gather(self, group, count, metadata, then=None):
         """Lets [count] static members join a classic group. Returns the reply of the leader of the
@@ -179,12 +201,20 @@ class LargeState:
         protocols = metadata if callable(metadata) else lambda: [("range", metadata)]
         port = self.cluster.ports[self.cluster.wait_leader()]
         with contextlib.ExitStack() as stack:
-            clients = [stack.enter_context(groups.Client("127.0.0.1", port, MAX_WAIT_S))
-                       for _ in range(count)]
+            clients = [
+                stack.enter_context(groups.Client("127.0.0.1", port, MAX_WAIT_S))
+                for _ in range(count)
+            ]
 
             def join(i, member=""):
-                clients[i].join_begin(group, member, instance=f"i{i}", session_ms=LONG_MS,
-                                      rebalance_ms=LONG_MS, protocols=protocols())
+                clients[i].join_begin(
+                    group,
+                    member,
+                    instance=f"i{i}",
+                    session_ms=LONG_MS,
+                    rebalance_ms=LONG_MS,
+                    protocols=protocols(),
+                )
 
             join(0)  # the next generation waits for this member
             first = clients[0].join_end()
@@ -196,34 +226,48 @@ class LargeState:
             joined = clients[0].join_end()
             if len(joined.members) != count:
                 raise RuntimeError(
-                    f"{group} has no generation of all members: error {joined.error}")
+                    f"{group} has no generation of all members: error {joined.error}"
+                )
             if then is not None:
                 then(joined, clients[1:])
         return joined
 
     def assign(self, group, joined, assignment):
         with self.connect() as client:
-            error, _ = client.sync(group, joined.generation, joined.member,
-                                   dict.fromkeys(joined.members, assignment), "i0")
+            error, _ = client.sync(
+                group,
+                joined.generation,
+                joined.member,
+                dict.fromkeys(joined.members, assignment),
+                "i0",
+            )
         if error != 0:
             raise RuntimeError(f"{group} takes no assignment: error {error}")
 
     def subscribe(self, group, wishes):
         """Lets a member join a KIP-848 group for each of [wishes], which are arguments of
         consumers.heartbeat(). Returns (member, epoch) pairs."""
+
         def send_heartbeat(reply):
             reply.tags()
             _, error, _ = reply.int32(), reply.int16(), reply.compact_string()
             return None if error else (reply.compact_string(), reply.int32())
 
-        bodies = [consumers.heartbeat(group, self.new_name(), 0, rebalance_ms=LONG_MS, owned=[],
-                                      **wish) for wish in wishes]
-        return list(filter(None,
-                           map(send_heartbeat, self.send(consumers.HEARTBEAT, 1, bodies, True))))
+        bodies = [
+            consumers.heartbeat(group, self.new_name(), 0, rebalance_ms=LONG_MS, owned=[], **wish)
+            for wish in wishes
+        ]
+        return list(
+            filter(None, map(send_heartbeat, self.send(consumers.HEARTBEAT, 1, bodies, True)))
+        )
 
     def dismiss(self, group, members):
-        self.send(consumers.HEARTBEAT, 1,
-                  [consumers.heartbeat(group, member, -1) for member, _ in members], True)
+        self.send(
+            consumers.HEARTBEAT,
+            1,
+            [consumers.heartbeat(group, member, -1) for member, _ in members],
+            True,
+        )
 
     def until(self, holds, problem):
         deadline = time.monotonic() + MAX_WAIT_S

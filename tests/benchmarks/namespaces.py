@@ -35,14 +35,23 @@ QUEUES = {
         "qdisc add {} parent 1:1 handle 2: htb",
         "filter add {} parent 2: prio 1 handle 3: protocol ip u32 divisor 256",
         # The low byte of the client's port, which is the one that is above 32,767.
-        *(f"filter add {{}} parent 2: prio 1 protocol ip u32 ht 800: match u32 {bit} {bit} at 20 "
-          f"hashkey mask {hex(0xFF << shift)} at 20 link 3:"
-          for shift, bit in ((0, "0x8000"), (16, "0x80000000"))),
-        *(line for i in range(256) for line in (
-            f"class add {{}} parent 2: classid 2:{i + 1:x} htb rate 100gbit burst 1m cburst 1m "
-            "quantum 1514",
-            f"filter add {{}} parent 2: prio 1 protocol ip u32 ht 3:{i:x}: match u32 0 0 "
-            f"classid 2:{i + 1:x}"))]}
+        *(
+            f"filter add {{}} parent 2: prio 1 protocol ip u32 ht 800: match u32 {bit} {bit} at 20 "
+            f"hashkey mask {hex(0xFF << shift)} at 20 link 3:"
+            for shift, bit in ((0, "0x8000"), (16, "0x80000000"))
+        ),
+        *(
+            line
+            for i in range(256)
+            for line in (
+                f"class add {{}} parent 2: classid 2:{i + 1:x} htb rate 100gbit burst 1m cburst 1m "
+                "quantum 1514",
+                f"filter add {{}} parent 2: prio 1 protocol ip u32 ht 3:{i:x}: match u32 0 0 "
+                f"classid 2:{i + 1:x}",
+            )
+        ),
+    ],
+}
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 
@@ -115,10 +124,16 @@ class Network(Loopback):
 
     def limit(self, gbit_s, queues="one queue"):
         """A smaller burst would make the kernel cut each packet to pieces."""
-        lines = ["qdisc replace {} root handle 9: pfifo",  # the former queues go
-                 f"qdisc replace {{}} root handle 1: tbf rate {gbit_s}gbit burst 128k limit 16m",
-                 *QUEUES[queues]]
+        lines = [
+            "qdisc replace {} root handle 9: pfifo",  # the former queues go
+            f"qdisc replace {{}} root handle 1: tbf rate {gbit_s}gbit burst 128k limit 16m",
+            *QUEUES[queues],
+        ]
         for where, cable in self.ends:
             with inside(where):
-                subprocess.run(["tc", "-batch", "-"], check=True, text=True,
-                               input="".join(line.format(f"dev {cable}") + "\n" for line in lines))
+                subprocess.run(
+                    ["tc", "-batch", "-"],
+                    check=True,
+                    text=True,
+                    input="".join(line.format(f"dev {cable}") + "\n" for line in lines),
+                )

@@ -10,16 +10,26 @@ from generator import Generator, pairs
 
 def ctl(programs, cluster, *words):
     nodes = ",".join(f"127.0.0.1:{port}" for port in cluster.admin_ports.values())
-    return subprocess.check_output([programs.rosterd.with_name("rosterctl"), "-b", nodes, *words],
-                                   text=True)
+    return subprocess.check_output(
+        [programs.rosterd.with_name("rosterctl"), "-b", nodes, *words], text=True
+    )
 
 
 @contextlib.contextmanager
 def members_at_work(programs, cluster, members, commits, **more):
     """Ends the program if a member has noticed anything meanwhile, or a commit is lost."""
     groups = members // 5
-    with Generator(programs, "failover", cluster.bootstrap(), groups=groups, members=members,
-                   churning=groups // 20, commits=commits, forming=groups, **more) as generator:
+    with Generator(
+        programs,
+        "failover",
+        cluster.bootstrap(),
+        groups=groups,
+        members=members,
+        churning=groups // 20,
+        commits=commits,
+        forming=groups,
+        **more,
+    ) as generator:
         generator.wait_for("ready")
         began = time.monotonic()
         yield generator

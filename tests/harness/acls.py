@@ -1,6 +1,6 @@
 """The ACL requests, on a wire.Connection. An ACL is an Acl, and a filter one with None or ANY.
 
-    acls.create(connection, [acls.allow("ann", acls.READ, acls.GROUP, "crawl-*")])
+acls.create(connection, [acls.allow("ann", acls.READ, acls.GROUP, "crawl-*")])
 """
 
 import collections
@@ -11,20 +11,40 @@ DESCRIBE_ACLS, CREATE_ACLS, DELETE_ACLS = 29, 30, 31
 ANY = 1
 TOPIC, GROUP, CLUSTER = 2, 3, 4
 MATCH, LITERAL, PREFIXED = 2, 3, 4
-(ALL, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS,
- ALTER_CONFIGS) = range(2, 12)
+(
+    ALL,
+    READ,
+    WRITE,
+    CREATE,
+    DELETE,
+    ALTER,
+    DESCRIBE,
+    CLUSTER_ACTION,
+    DESCRIBE_CONFIGS,
+    ALTER_CONFIGS,
+) = range(2, 12)
 DENY, ALLOW = 2, 3
 RULES = {"authorizer.class.name": "StandardAuthorizer"}
 
-Acl = collections.namedtuple("Acl", "resource name pattern principal host operation permission",
-                             defaults=(ANY, None, ANY, None, None, ANY, ANY))
+Acl = collections.namedtuple(
+    "Acl",
+    "resource name pattern principal host operation permission",
+    defaults=(ANY, None, ANY, None, None, ANY, ANY),
+)
 
 
 def allow(user, operation, resource, name="kafka-cluster", host="*"):
     """A name that ends with "*" is a prefix."""
     pattern = PREFIXED if len(name) > 1 and name.endswith("*") else LITERAL
-    return Acl(resource, name[:-1] if pattern == PREFIXED else name, pattern, "User:" + user, host,
-               operation, ALLOW)
+    return Acl(
+        resource,
+        name[:-1] if pattern == PREFIXED else name,
+        pattern,
+        "User:" + user,
+        host,
+        operation,
+        ALLOW,
+    )
 
 
 def deny(*arguments, **options):
@@ -32,8 +52,14 @@ def deny(*arguments, **options):
 
 
 def encode(acl):
-    return (bytes([acl.resource]) + string(acl.name) + bytes([acl.pattern]) + string(acl.principal)
-            + string(acl.host) + bytes([acl.operation, acl.permission]))
+    return (
+        bytes([acl.resource])
+        + string(acl.name)
+        + bytes([acl.pattern])
+        + string(acl.principal)
+        + string(acl.host)
+        + bytes([acl.operation, acl.permission])
+    )
 
 
 def _error(reply):
@@ -57,6 +83,7 @@ def create(connection, acls):
 
 def delete(connection, filters):
     """Returns (error, the deleted ACLs) for each."""
+
     def deleted():
         _error(reply)
         return Acl(*_resource(reply), *_entry(reply))

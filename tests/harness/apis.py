@@ -18,8 +18,15 @@ import wire
 
 RPC = pathlib.Path(__file__).resolve().parents[2] / "rpc/kafka"
 NUMBERS = {"bool": "?", "i8": "b", "i16": "h", "u16": "H", "i32": "i", "i64": "q", "f64": "d"}
-WORDS = {"LAST": 127, "NEVER": 128, "true": 1, "false": 0, "INT32_MIN": -2**31,
-         "INT32_MAX": 2**31 - 1, "INT64_MAX": 2**63 - 1}
+WORDS = {
+    "LAST": 127,
+    "NEVER": 128,
+    "true": 1,
+    "false": 0,
+    "INT32_MIN": -(2**31),
+    "INT32_MAX": 2**31 - 1,
+    "INT64_MAX": 2**63 - 1,
+}
 NO_ID = bytes(16)
 
 Field = collections.namedtuple("Field", "form kind name tag since until initial")
@@ -41,8 +48,11 @@ def _field(word, columns):
     if form == "OPTIONAL" or columns[-1] == "NIL":
         initial = None
     elif form == "FIELD":
-        initial = (_number(columns[-1]) if kind in NUMBERS
-                   else {"string": "", "uuid": NO_ID}.get(kind, b""))
+        initial = (
+            _number(columns[-1])
+            if kind in NUMBERS
+            else {"string": "", "uuid": NO_ID}.get(kind, b"")
+        )
     else:
         initial = {} if form == "NESTED" else []
     return Field(form, kind, name, tag, _number(since), _number(until), initial)
@@ -88,7 +98,8 @@ class Codec:
     def _put_field(self, field, value):
         if field.form in ("ARRAY", "LIST"):
             return self._put_length(value, "array") + b"".join(
-                self._put_one(field.kind, item) for item in value or ())
+                self._put_one(field.kind, item) for item in value or ()
+            )
         if field.form == "OPTIONAL":
             return b"\xff" if value is None else b"\1" + self.put(field.kind, value)
         return self._put_one(field.kind, value)
@@ -97,12 +108,16 @@ class Codec:
         unknown = values.keys() - {f.name for f in STRUCTS[name]}
         assert not unknown, f"{name} has no field {unknown}"
         fields = self._fields(name)
-        data = b"".join(self._put_field(f, values.get(f.name, f.initial))
-                        for f in fields if f.tag is None)
+        data = b"".join(
+            self._put_field(f, values.get(f.name, f.initial)) for f in fields if f.tag is None
+        )
         if not self.is_flexible:
             return data
-        return data + wire.tags((f.tag, self._put_field(f, values[f.name])) for f in fields
-                                if f.tag is not None and values.get(f.name, f.initial) != f.initial)
+        return data + wire.tags(
+            (f.tag, self._put_field(f, values[f.name]))
+            for f in fields
+            if f.tag is not None and values.get(f.name, f.initial) != f.initial
+        )
 
     def _take_length(self, reader, kind):
         if self.is_flexible:
@@ -130,12 +145,15 @@ class Codec:
     def take(self, reader, name):
         """The result also has the fields that the version lacks."""
         fields = self._fields(name)
-        values = {f.name: f.initial.copy() if isinstance(f.initial, (list, dict)) else f.initial
-                  for f in STRUCTS[name]}
+        values = {
+            f.name: f.initial.copy() if isinstance(f.initial, (list, dict)) else f.initial
+            for f in STRUCTS[name]
+        }
         values.update({f.name: self._take_field(reader, f) for f in fields if f.tag is None})
         tagged = reader.tags() if self.is_flexible else {}
-        values.update({f.name: self._take_field(tagged[f.tag], f)
-                       for f in fields if f.tag in tagged})
+        values.update(
+            {f.name: self._take_field(tagged[f.tag], f) for f in fields if f.tag in tagged}
+        )
         return values
 
 
@@ -172,8 +190,9 @@ APIS = {name: api for api in ROWS for name in (api.key, api.name)}
 
 def send(connection, api_name, version, /, **request):
     api = APIS[api_name]
-    connection.send(api.key, version, api.encode_request(version, request),
-                    api.is_flexible(version))
+    connection.send(
+        api.key, version, api.encode_request(version, request), api.is_flexible(version)
+    )
 
 
 def receive(connection, api_name, version):

@@ -107,18 +107,23 @@ class ClusterTest(unittest.TestCase):
 
     def tearDown(self):
         result = self._outcome.result
-        failed = any(getattr(test, "test_case", test) is self
-                     for test, _ in result.failures + result.errors)
+        failed = any(
+            getattr(test, "test_case", test) is self for test, _ in result.failures + result.errors
+        )
         problems = []
         for cluster in self.clusters:
             running = cluster.alive()
             codes = cluster.stop()
-            problems += [f"node {i} ended with {code}" for i, code in codes.items()
-                         if code not in ((0,) if i in running else cluster.expected_exits)]
+            problems += [
+                f"node {i} ended with {code}"
+                for i, code in codes.items()
+                if code not in ((0,) if i in running else cluster.expected_exits)
+            ]
             for i in cluster.ids:
                 text = log_text(cluster, i)
-                problems += [f"node {i}: {line}" for line in text.splitlines()
-                             if CRASH_REPORT.search(line)]
+                problems += [
+                    f"node {i}: {line}" for line in text.splitlines() if CRASH_REPORT.search(line)
+                ]
             if failed or problems:
                 print(f"\n{self.id()}: {cluster.directory}\n{cluster.tails()}", file=sys.stderr)
             if not KEEP and not failed and not problems:
@@ -139,8 +144,11 @@ class ClusterTest(unittest.TestCase):
 
     def wait_log(self, cluster, i, text, count=1):
         """Waits until the log of node i has [text] this many times."""
-        self.wait(lambda: log_text(cluster, i).count(text) >= count, 10,
-                  f"node {i} has not logged {text!r}")
+        self.wait(
+            lambda: log_text(cluster, i).count(text) >= count,
+            10,
+            f"node {i} has not logged {text!r}",
+        )
 
     def wait_delayed(self, cluster, i, count):
         """Waits until at least this many requests are delayed at node i."""

@@ -97,36 +97,71 @@ def install(project=""):
         if stamp.exists() and stamp.read_text() == pom.read_text():
             return
         shutil.rmtree(jars, ignore_errors=True)  # it may have another release
-        subprocess.run(["mvn", "--batch-mode", "--quiet", "dependency:copy-dependencies",
-                        f"-DoutputDirectory={jars}"], cwd=pom.parent, check=True)
+        subprocess.run(
+            [
+                "mvn",
+                "--batch-mode",
+                "--quiet",
+                "dependency:copy-dependencies",
+                f"-DoutputDirectory={jars}",
+            ],
+            cwd=pom.parent,
+            check=True,
+        )
         stamp.write_text(pom.read_text())
 
 
 def java(main, *words, heap_mb=256, level="warn", classes=(), project=""):
     """The command for a class of Kafka's, or of the folders `classes`. The VM compiles quickly and
     not well, and does not verify the classes: most of these programs live for a few seconds."""
-    return ["java", "-XX:-PrintWarnings", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
-            "-XX:-UsePerfData", "-Xverify:none", "-Xmn48m", f"-Xmx{heap_mb}m",
-            f"-Dorg.slf4j.simpleLogger.defaultLogLevel={level}",
-            "-Dorg.slf4j.simpleLogger.showDateTime=true",
-            "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
-            "-cp", ":".join([f"{jars_of(project)}/*", *map(str, classes)]), main,
-            *map(str, words)]
+    return [
+        "java",
+        "-XX:-PrintWarnings",
+        "-XX:TieredStopAtLevel=1",
+        "-XX:+UseSerialGC",
+        "-XX:-UsePerfData",
+        "-Xverify:none",
+        "-Xmn48m",
+        f"-Xmx{heap_mb}m",
+        f"-Dorg.slf4j.simpleLogger.defaultLogLevel={level}",
+        "-Dorg.slf4j.simpleLogger.showDateTime=true",
+        "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
+        "-cp",
+        ":".join([f"{jars_of(project)}/*", *map(str, classes)]),
+        main,
+        *map(str, words),
+    ]
 
 
 def tool(name, *words, text="", project=""):
     """Runs kafka-NAME.sh with `text` as its input, and returns its output."""
-    done = subprocess.run(java(TOOLS[name], *words, project=project), input=text, text=True,
-                          capture_output=True, timeout=START_S, check=False)
+    done = subprocess.run(
+        java(TOOLS[name], *words, project=project),
+        input=text,
+        text=True,
+        capture_output=True,
+        timeout=START_S,
+        check=False,
+    )
     if done.returncode != 0:
         raise KafkaError(f"kafka-{name} has failed:\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
     return done.stdout
 
 
 class Kafka:
-    def __init__(self, n, base_port, directory=None, settings=None, listeners=None,
-                 scram_users=None, host="127.0.0.1", has_own_controller=False, is_patient=True,
-                 release=CURRENT):
+    def __init__(
+        self,
+        n,
+        base_port,
+        directory=None,
+        settings=None,
+        listeners=None,
+        scram_users=None,
+        host="127.0.0.1",
+        has_own_controller=False,
+        is_patient=True,
+        release=CURRENT,
+    ):
         self.project = RELEASES[release]
         self.ids, self.base_port, self.host = list(range(1, n + 1)), base_port, host
         self.listeners = {"PLAINTEXT": "PLAINTEXT", **(listeners or {})}
@@ -135,10 +170,14 @@ class Kafka:
         self.is_temporary = directory is None
         self.directory = pathlib.Path(directory or tempfile.mkdtemp(prefix="roster-kafka-"))
         self.cluster_id = "kafka-" + os.urandom(8).hex()
-        self.settings = {"offsets.topic.replication.factor": min(n, 3),
-                         "transaction.state.log.replication.factor": min(n, 3),
-                         "share.coordinator.state.topic.replication.factor": min(n, 3),
-                         **SMALL, **(PATIENT if is_patient else {}), **(settings or {})}
+        self.settings = {
+            "offsets.topic.replication.factor": min(n, 3),
+            "transaction.state.log.replication.factor": min(n, 3),
+            "share.coordinator.state.topic.replication.factor": min(n, 3),
+            **SMALL,
+            **(PATIENT if is_patient else {}),
+            **(settings or {}),
+        }
         self.processes = {}
 
     def __enter__(self):
@@ -174,8 +213,9 @@ class Kafka:
         lines = {
             "node.id": i,
             "process.roles": ",".join(["broker"] * is_broker + ["controller"] * is_controller),
-            "listeners": ",".join(listeners * is_broker
-                                  + [f"CONTROLLER://{controller}"] * is_controller),
+            "listeners": ",".join(
+                listeners * is_broker + [f"CONTROLLER://{controller}"] * is_controller
+            ),
             "listener.security.protocol.map": ",".join(map(":".join, protocols.items())),
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": f"{self.controller}@{controller}",
@@ -191,14 +231,26 @@ class Kafka:
 
     def _format(self, i, config, data):
         if i == self.controller:
-            users = [f"--add-scram=SCRAM-SHA-{bits}=[name={name},password={password}]"
-                     for name, password in self.scram_users.items() for bits in (256, 512)]
-            tool("storage", "format", "--config", config, "--cluster-id", self.cluster_id, *users,
-                 project=self.project)
+            users = [
+                f"--add-scram=SCRAM-SHA-{bits}=[name={name},password={password}]"
+                for name, password in self.scram_users.items()
+                for bits in (256, 512)
+            ]
+            tool(
+                "storage",
+                "format",
+                "--config",
+                config,
+                "--cluster-id",
+                self.cluster_id,
+                *users,
+                project=self.project,
+            )
         else:  # a broker needs only this file, which saves the start of a VM
             data.mkdir()
             (data / "meta.properties").write_text(
-                f"version=1\ncluster.id={self.cluster_id}\nnode.id={i}\n")
+                f"version=1\ncluster.id={self.cluster_id}\nnode.id={i}\n"
+            )
 
     def command(self, i):
         return java("kafka.Kafka", self._configure(i), heap_mb=768, project=self.project)
@@ -212,8 +264,12 @@ class Kafka:
                 command = self.command(i)
                 with self.log(i).open("ab") as log:
                     self.processes[i] = subprocess.Popen(
-                        command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                        start_new_session=True)
+                        command,
+                        stdin=subprocess.DEVNULL,
+                        stdout=log,
+                        stderr=log,
+                        start_new_session=True,
+                    )
 
     def start(self, *ids):
         """Like spawn(), and waits until each of them names all of them."""

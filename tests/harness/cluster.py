@@ -43,8 +43,18 @@ class ClusterError(Exception):
 class Cluster:
     is_detached = False  # True keeps Ctrl-C from the nodes, so that clients can end before them
 
-    def __init__(self, n, binary, base_port, directory=None, settings=None, advertised=None,
-                 keep=False, admin_base=None, workers_base=None):
+    def __init__(
+        self,
+        n,
+        binary,
+        base_port,
+        directory=None,
+        settings=None,
+        advertised=None,
+        keep=False,
+        admin_base=None,
+        workers_base=None,
+    ):
         self.ids = list(range(1, n + 1))
         self.binary = str(binary)
         self.ports = {i: base_port + i for i in self.ids}
@@ -146,8 +156,13 @@ class Cluster:
             return
         with open(self.log(i), "ab") as log:
             self.processes[i] = subprocess.Popen(
-                self.command(i), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                start_new_session=self.is_detached, **options)
+                self.command(i),
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=self.is_detached,
+                **options,
+            )
 
     def is_alive(self, i):
         return i in self.processes and self.processes[i].poll() is None
@@ -188,8 +203,9 @@ class Cluster:
         try:
             return self.processes[i].wait(timeout_s * timing.TIMEOUT_FACTOR)
         except subprocess.TimeoutExpired:
-            raise ClusterError(f"node {i} still runs {timeout_s} s after signal {sig}\n"
-                               + self.tails()) from None
+            raise ClusterError(
+                f"node {i} still runs {timeout_s} s after signal {sig}\n" + self.tails()
+            ) from None
 
     def restart(self, i, timeout_s=20.0):
         """Starts a node that has ended, and waits until it answers clients."""
@@ -255,8 +271,11 @@ class Cluster:
         """Waits until all running nodes (or these) name each other and the same running leader.
         Returns its id. A leader serves earlier than that: the addresses of the nodes reach the
         followers through the log."""
-        return self._wait(lambda: self._agreed(nodes or self.alive()), timeout_s,
-                          "the nodes do not agree on a leader")
+        return self._wait(
+            lambda: self._agreed(nodes or self.alive()),
+            timeout_s,
+            "the nodes do not agree on a leader",
+        )
 
     def _agreed(self, nodes):
         named = set()
@@ -293,6 +312,7 @@ class Cluster:
     def create_topic(self, name, partitions, timeout_s=10.0):
         """Creates a topic through the leader, or accepts an existing one. Waits until every running
         node lists the topic with all its partitions."""
+
         def created():
             leader = self.leader()
             if leader is None:

@@ -31,7 +31,8 @@ LOST = (FENCED_MEMBER_EPOCH, UNKNOWN_MEMBER_ID)
 LEAVE, LEAVE_FOR_A_WHILE = -1, -2
 
 HeartbeatResponse = collections.namedtuple(
-    "Heartbeat", "error message member epoch interval_ms assigned owner_epochs")
+    "Heartbeat", "error message member epoch interval_ms assigned owner_epochs"
+)
 
 
 def topic_rows(partitions):
@@ -41,12 +42,26 @@ def topic_rows(partitions):
     found = collections.defaultdict(list)
     for topic, number in sorted(partitions):
         found[topic].append(number)
-    return compact_array(topic + compact_array(map(int32, numbers)) + tags()
-                         for topic, numbers in found.items())
+    return compact_array(
+        topic + compact_array(map(int32, numbers)) + tags() for topic, numbers in found.items()
+    )
 
 
-def heartbeat(group, member, epoch, *, instance=None, rack=None, rebalance_ms=-1, names=None,
-              regex=None, assignor=None, owned=None, asks_owner_epochs=False, version=1):
+def heartbeat(
+    group,
+    member,
+    epoch,
+    *,
+    instance=None,
+    rack=None,
+    rebalance_ms=-1,
+    names=None,
+    regex=None,
+    assignor=None,
+    owned=None,
+    asks_owner_epochs=False,
+    version=1,
+):
     """The body of a ConsumerGroupHeartbeat request."""
     body = compact_string(group) + compact_string(member) + int32(epoch)
     body += compact_string(instance) + compact_string(rack) + int32(rebalance_ms)
@@ -83,6 +98,7 @@ def read_heartbeat(reader):
 
 def read_assignment(reader):
     """{(topic name, number)}"""
+
     def topic():
         _, name = reader.uuid(), reader.compact_string()
         numbers = reader.compact_array(reader.int32)
@@ -96,21 +112,35 @@ def read_assignment(reader):
 
 def read_described(reader):
     """A group as ConsumerGroupDescribe v1 describes it."""
+
     def member():
-        row = {"member_id": reader.compact_string(), "instance_id": reader.compact_string(),
-               "rack_id": reader.compact_string(), "epoch": reader.int32(),
-               "client_id": reader.compact_string(), "host": reader.compact_string(),
-               "names": reader.compact_array(reader.compact_string),
-               "regex": reader.compact_string(), "assigned": read_assignment(reader),
-               "target": read_assignment(reader), "type": reader.int8()}
+        row = {
+            "member_id": reader.compact_string(),
+            "instance_id": reader.compact_string(),
+            "rack_id": reader.compact_string(),
+            "epoch": reader.int32(),
+            "client_id": reader.compact_string(),
+            "host": reader.compact_string(),
+            "names": reader.compact_array(reader.compact_string),
+            "regex": reader.compact_string(),
+            "assigned": read_assignment(reader),
+            "target": read_assignment(reader),
+            "type": reader.int8(),
+        }
         reader.tags()
         return row
 
-    row = {"error": reader.int16(), "message": reader.compact_string(),
-           "group": reader.compact_string(), "state": reader.compact_string(),
-           "epoch": reader.int32(), "assignment_epoch": reader.int32(),
-           "assignor": reader.compact_string(), "members": reader.compact_array(member),
-           "operations": reader.int32()}
+    row = {
+        "error": reader.int16(),
+        "message": reader.compact_string(),
+        "group": reader.compact_string(),
+        "state": reader.compact_string(),
+        "epoch": reader.int32(),
+        "assignment_epoch": reader.int32(),
+        "assignor": reader.compact_string(),
+        "members": reader.compact_array(member),
+        "operations": reader.int32(),
+    }
     reader.tags()
     return row
 
@@ -140,12 +170,23 @@ class Client(groups.Client):
         name, number): offset}. Returns {(topic name, number): error}."""
         rows = collections.defaultdict(list)
         for (topic, number), offset in offsets.items():
-            rows[topic].append(int32(number) + int64(offset) + int32(-1) + compact_string("")
-                               + tags())
-        topics = [compact_string(topic) + compact_array(found) + tags()
-                  for topic, found in rows.items()]
-        self.send(OFFSET_COMMIT, 9, compact_string(group) + int32(epoch) + compact_string(member)
-                  + compact_string(instance) + compact_array(topics) + tags(), True)
+            rows[topic].append(
+                int32(number) + int64(offset) + int32(-1) + compact_string("") + tags()
+            )
+        topics = [
+            compact_string(topic) + compact_array(found) + tags() for topic, found in rows.items()
+        ]
+        self.send(
+            OFFSET_COMMIT,
+            9,
+            compact_string(group)
+            + int32(epoch)
+            + compact_string(member)
+            + compact_string(instance)
+            + compact_array(topics)
+            + tags(),
+            True,
+        )
         reply, errors = self.receive(True), {}
 
         def partition(name):
@@ -200,10 +241,25 @@ class Member:
     partitions, "epoch" has the member's epoch, and "numbers" has {partition: owner epoch}.
     The member holds a partition from a moment before "assigned" until "revoked" or "lost"."""
 
-    def __init__(self, cluster, group, name, names=("jobs",), *, regex=None, instance=None,
-                 rack=None,
-                 assignor=None, rebalance_ms=10_000, member_id=None, connect=None,
-                 asks_owner_epochs=False, on_revoked=None, on_assigned=None, on_lost=None):
+    def __init__(
+        self,
+        cluster,
+        group,
+        name,
+        names=("jobs",),
+        *,
+        regex=None,
+        instance=None,
+        rack=None,
+        assignor=None,
+        rebalance_ms=10_000,
+        member_id=None,
+        connect=None,
+        asks_owner_epochs=False,
+        on_revoked=None,
+        on_assigned=None,
+        on_lost=None,
+    ):
         self.group, self.name, self.instance, self.rack = group, name, instance, rack
         self.names, self.regex, self.assignor = list(names), regex, assignor
         self.rebalance_ms, self.asks_owner_epochs = rebalance_ms, asks_owner_epochs
@@ -239,8 +295,11 @@ class Member:
         told = set() if self.epoch == 0 else set(self.owned)
         fields = {"instance": self.instance, "asks_owner_epochs": self.asks_owner_epochs}
         if is_full:
-            fields.update(rack=self.rack if self.epoch == 0 else None, assignor=self.assignor,
-                          rebalance_ms=self.rebalance_ms)
+            fields.update(
+                rack=self.rack if self.epoch == 0 else None,
+                assignor=self.assignor,
+                rebalance_ms=self.rebalance_ms,
+            )
         if is_full or self.is_changed:
             fields.update(names=self.names, regex=self.regex)
         if is_full or told != self.reported:
@@ -314,8 +373,9 @@ class Member:
 
     def commit(self, offsets, epoch=None):
         """Returns {(topic name, number): error}."""
-        return self.client().commit_at(self.group, self.id, self.epoch if epoch is None else epoch,
-                                       offsets, self.instance)
+        return self.client().commit_at(
+            self.group, self.id, self.epoch if epoch is None else epoch, offsets, self.instance
+        )
 
 
 class Runner(threading.Thread):
@@ -352,9 +412,12 @@ def is_settled(members, count, is_even=True):
     """Whether the members together hold [count] partitions, in numbers that differ by at most one,
     all at the same epoch, and have reported this."""
     sizes = [len(member.owned) for member in members]
-    return sum(sizes) == count and all(member.is_told() for member in members) and \
-        len({member.epoch for member in members}) == 1 and \
-        (not is_even or max(sizes) - min(sizes) <= 1)
+    return (
+        sum(sizes) == count
+        and all(member.is_told() for member in members)
+        and len({member.epoch for member in members}) == 1
+        and (not is_even or max(sizes) - min(sizes) <= 1)
+    )
 
 
 def settle(members, count, is_even=True, timeout_s=15.0):
@@ -362,8 +425,10 @@ def settle(members, count, is_even=True, timeout_s=15.0):
     deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
     while not is_settled(members, count, is_even):
         if time.monotonic() > deadline:
-            raise AssertionError(f"{count} partitions are not settled in {timeout_s} s: " + str(
-                {member.name: (member.epoch, len(member.owned)) for member in members}))
+            raise AssertionError(
+                f"{count} partitions are not settled in {timeout_s} s: "
+                + str({member.name: (member.epoch, len(member.owned)) for member in members})
+            )
         for member in members:
             error = member.send_heartbeat()
             if error not in (0, "broken", *RETRIABLE, *LOST):
@@ -393,8 +458,12 @@ def holdings(members):
 def double_owners(members):
     """Returns (partition, one member, the other) for each time that two members held a partition at
     once."""
-    return [(partition, before[2], after[2]) for partition, rows in holdings(members).items()
-            for before, after in zip(rows, rows[1:]) if after[0] < before[1]]
+    return [
+        (partition, before[2], after[2])
+        for partition, rows in holdings(members).items()
+        for before, after in zip(rows, rows[1:])
+        if after[0] < before[1]
+    ]
 
 
 def backward_epochs(members):
@@ -437,8 +506,14 @@ def backward_numbers(members):
 
 def evaluate(members):
     """Raises if the histories of all members of a group show a violated guarantee."""
-    problems = [f"{what}: {found[:5]}" for what, found in (
-        ("held twice", double_owners(members)), ("an epoch went back", backward_epochs(members)),
-        ("an owner epoch did not rise", backward_numbers(members))) if found]
+    problems = [
+        f"{what}: {found[:5]}"
+        for what, found in (
+            ("held twice", double_owners(members)),
+            ("an epoch went back", backward_epochs(members)),
+            ("an owner epoch did not rise", backward_numbers(members)),
+        )
+        if found
+    ]
     if problems:
         raise AssertionError("; ".join(problems))

@@ -77,7 +77,7 @@ class Call:
         is_known = self.api and self.api.lowest <= self.version <= self.api.highest
         if is_known and self.api.is_flexible(self.version):
             reader.tags()
-        self.body = content[reader.at:]
+        self.body = content[reader.at :]
         self.request = self.api.decode_request(self.version, reader) if is_known else None
 
     def frame(self, response):
@@ -180,8 +180,9 @@ class Broker:
 
 
 class FakeKafka:
-    def __init__(self, count, base_port, certificate=None, asks_certificate=False, users=None,
-                 host=HOST):
+    def __init__(
+        self, count, base_port, certificate=None, asks_certificate=False, users=None, host=HOST
+    ):
         self.host, self.base_port, self.cluster_id = host, base_port, "stand-in-cluster-00000"
         self.users, self.lifetime_ms = users, 0
         self.mechanisms = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"]
@@ -228,8 +229,9 @@ class FakeKafka:
         return self.topics[name]
 
     def coordinator(self, group):
-        return self.coordinators.get(group,
-                                     self.listed[zlib.crc32(group.encode()) % len(self.listed)])
+        return self.coordinators.get(
+            group, self.listed[zlib.crc32(group.encode()) % len(self.listed)]
+        )
 
     def calls(self, name):
         """All requests of this API so far, by its name or key."""
@@ -268,8 +270,12 @@ class FakeKafka:
         return {"node_id": node_id, "host": broker.host, "port": broker.port}
 
     def _api_versions(self, call, request):
-        return {"api_keys": [{"api_key": key, "min_version": lowest, "max_version": highest}
-                             for key, (lowest, highest) in sorted(self.versions.items())]}
+        return {
+            "api_keys": [
+                {"api_key": key, "min_version": lowest, "max_version": highest}
+                for key, (lowest, highest) in sorted(self.versions.items())
+            ]
+        }
 
     def _sasl_handshake(self, call, request):
         return call.login.handshake(request["mechanism"], call.version)
@@ -278,8 +284,11 @@ class FakeKafka:
         return call.login.step(request["auth_bytes"])
 
     def _operations(self, call, resource, name):
-        return sum(1 << operation for operation in (acls.READ, acls.DESCRIBE)
-                   if self.allows(call.user, operation, resource, name))
+        return sum(
+            1 << operation
+            for operation in (acls.READ, acls.DESCRIBE)
+            if self.allows(call.user, operation, resource, name)
+        )
 
     def _metadata(self, call, request):
         def authorized(topic):
@@ -293,20 +302,36 @@ class FakeKafka:
             topic, error = self._topic(call, named)
             if topic is None:
                 return {**named, "error_code": error}
-            return {"name": topic.name, "topic_id": topic.id, "partitions": [
-                {"partition_index": i, "leader_id": leader, "leader_epoch": 0,
-                 "replica_nodes": [leader], "isr_nodes": [leader]}
-                for i, leader in enumerate(topic.leaders)]}
+            return {
+                "name": topic.name,
+                "topic_id": topic.id,
+                "partitions": [
+                    {
+                        "partition_index": i,
+                        "leader_id": leader,
+                        "leader_epoch": 0,
+                        "replica_nodes": [leader],
+                        "isr_nodes": [leader],
+                    }
+                    for i, leader in enumerate(topic.leaders)
+                ],
+            }
 
         asked = request["topics"]
         if asked is None or (call.version == 0 and not asked):
             asked = [{"name": name} for name in self._view(call)]
         listed = list(self.listed if call.broker.listed is None else call.broker.listed)
-        return {"brokers": [{**self._address(i), "rack": self.brokers[i].rack} for i in listed],
-                "cluster_id": self.cluster_id, "controller_id": listed[0] if listed else -1,
-                "topics": [authorized(described(named)) for named in asked],
-                **({"cluster_authorized_operations": self._operations(call, acls.CLUSTER, "")}
-                   if request["include_cluster_authorized_operations"] else {})}
+        return {
+            "brokers": [{**self._address(i), "rack": self.brokers[i].rack} for i in listed],
+            "cluster_id": self.cluster_id,
+            "controller_id": listed[0] if listed else -1,
+            "topics": [authorized(described(named)) for named in asked],
+            **(
+                {"cluster_authorized_operations": self._operations(call, acls.CLUSTER, "")}
+                if request["include_cluster_authorized_operations"]
+                else {}
+            ),
+        }
 
     def _produce(self, call, request):
         def append(named, part):
@@ -314,35 +339,62 @@ class FakeKafka:
             log.append(part["records"])
             return {"index": part["index"], "error_code": error, "base_offset": len(log) - 1}
 
-        responses = [{"name": t["name"], "topic_id": t["topic_id"],
-                      "partition_responses": [append(t, part) for part in t["partition_data"]]}
-                     for t in request["topic_data"]]
+        responses = [
+            {
+                "name": t["name"],
+                "topic_id": t["topic_id"],
+                "partition_responses": [append(t, part) for part in t["partition_data"]],
+            }
+            for t in request["topic_data"]
+        ]
         return {"responses": responses} if request["acks"] else SILENCE
 
     def _fetch(self, call, request):
         def read(named, part):
             log, error = self._log(call, named, part["partition"])
-            return {"partition_index": part["partition"], "error_code": error,
-                    "high_watermark": len(log), "records": b"".join(log[part["fetch_offset"]:])}
+            return {
+                "partition_index": part["partition"],
+                "error_code": error,
+                "high_watermark": len(log),
+                "records": b"".join(log[part["fetch_offset"] :]),
+            }
 
-        return {"responses": [{"topic": t["topic"], "topic_id": t["topic_id"],
-                               "partitions": [read(t, part) for part in t["partitions"]]}
-                              for t in request["topics"]]}
+        return {
+            "responses": [
+                {
+                    "topic": t["topic"],
+                    "topic_id": t["topic_id"],
+                    "partitions": [read(t, part) for part in t["partitions"]],
+                }
+                for t in request["topics"]
+            ]
+        }
 
     def _list_offsets(self, call, request):
         def look(named, part):
             log, error = self._log(call, named, part["partition_index"])
-            return {"partition_index": part["partition_index"], "error_code": error,
-                    "offset": -1 if error else len(log) if part["timestamp"] == -1 else 0}
+            return {
+                "partition_index": part["partition_index"],
+                "error_code": error,
+                "offset": -1 if error else len(log) if part["timestamp"] == -1 else 0,
+            }
 
-        return {"topics": [{"name": t["name"], "partitions": [look(t, p) for p in t["partitions"]]}
-                           for t in request["topics"]]}
+        return {
+            "topics": [
+                {"name": t["name"], "partitions": [look(t, p) for p in t["partitions"]]}
+                for t in request["topics"]
+            ]
+        }
 
     def _find_coordinator(self, call, request):
         if call.version < 4:
             return self._address(self.coordinator(request["key"]))
-        return {"coordinators": [{"key": key, **self._address(self.coordinator(key))}
-                                 for key in request["coordinator_keys"]]}
+        return {
+            "coordinators": [
+                {"key": key, **self._address(self.coordinator(key))}
+                for key in request["coordinator_keys"]
+            ]
+        }
 
     def _heartbeat(self, call, request):
         error = self._group_error(call, request["group_id"], acls.READ)
@@ -365,13 +417,22 @@ class FakeKafka:
             error = self._group_error(call, group) or (UNKNOWN_MEMBER if is_stranger else error)
             if not error:
                 self.offsets.setdefault(group, {})[topic.name, part["partition_index"]] = (
-                    part["committed_offset"], part["committed_leader_epoch"],
-                    part["committed_metadata"])
+                    part["committed_offset"],
+                    part["committed_leader_epoch"],
+                    part["committed_metadata"],
+                )
             return {"partition_index": part["partition_index"], "error_code": error}
 
-        return {"topics": [{"name": t["name"], "topic_id": t["topic_id"],
-                            "partitions": [commit(t, part) for part in t["partitions"]]}
-                           for t in request["topics"]]}
+        return {
+            "topics": [
+                {
+                    "name": t["name"],
+                    "topic_id": t["topic_id"],
+                    "partitions": [commit(t, part) for part in t["partitions"]],
+                }
+                for t in request["topics"]
+            ]
+        }
 
     def _offsets_of(self, call, asked):
         if error := self._group_error(call, asked["group_id"]):
@@ -379,30 +440,47 @@ class FakeKafka:
         stored = dict(self.offsets.get(asked["group_id"], {}))
         topics = asked["topics"]
         if topics is None:
-            topics = [{"name": name, "partition_indexes": [p for t, p in stored if t == name]}
-                      for name in sorted({t for t, _ in stored})]
+            topics = [
+                {"name": name, "partition_indexes": [p for t, p in stored if t == name]}
+                for name in sorted({t for t, _ in stored})
+            ]
 
         def of_topic(named):
             topic, _ = self._topic(call, named)
             name = topic.name if topic else named["name"]
             fields = ("committed_offset", "committed_leader_epoch", "metadata")
-            return {"name": name, "topic_id": topic.id if topic else named.get("topic_id", NO_ID),
-                    "partitions": [{"partition_index": p,
-                                    **dict(zip(fields, stored.get((name, p), (-1, -1, ""))))}
-                                   for p in named["partition_indexes"]]}
+            return {
+                "name": name,
+                "topic_id": topic.id if topic else named.get("topic_id", NO_ID),
+                "partitions": [
+                    {"partition_index": p, **dict(zip(fields, stored.get((name, p), (-1, -1, ""))))}
+                    for p in named["partition_indexes"]
+                ],
+            }
 
         return {"topics": [of_topic(named) for named in topics]}
 
     def _offset_fetch(self, call, request):
         if call.version < 8:
             return self._offsets_of(call, request)
-        return {"groups": [{"group_id": asked["group_id"], **self._offsets_of(call, asked)}
-                           for asked in request["groups"]]}
+        return {
+            "groups": [
+                {"group_id": asked["group_id"], **self._offsets_of(call, asked)}
+                for asked in request["groups"]
+            ]
+        }
 
     def _consumer_group_describe(self, call, request):
-        return {"groups": [{"group_id": name, "members": self.consumers.get(name, []),
-                            "error_code": 0 if name in self.consumers else GROUP_ID_NOT_FOUND}
-                           for name in request["group_ids"]]}
+        return {
+            "groups": [
+                {
+                    "group_id": name,
+                    "members": self.consumers.get(name, []),
+                    "error_code": 0 if name in self.consumers else GROUP_ID_NOT_FOUND,
+                }
+                for name in request["group_ids"]
+            ]
+        }
 
     def _list_groups(self, call, request):
         return {"groups": [{"group_id": name} for name in list(self.members)]}
@@ -412,8 +490,12 @@ class FakeKafka:
             members = self.members.get(group, [])
             state = "Stable" if members else "Empty" if group in self.offsets else "Dead"
             missing = GROUP_ID_NOT_FOUND if state == "Dead" and call.version >= 6 else 0
-            return {"group_id": group, "error_code": self._group_error(call, group) or missing,
-                    "group_state": state, "members": members}
+            return {
+                "group_id": group,
+                "error_code": self._group_error(call, group) or missing,
+                "group_state": state,
+                "members": members,
+            }
 
         return {"groups": [described(group) for group in request["groups"]]}
 
@@ -428,17 +510,26 @@ class GatewayCluster(Cluster):
     def __init__(self, kafka, n, binary, base_port, settings=None, protocol="PLAINTEXT", **more):
         self.protocol = protocol
         self.first_ports = {i: base_port + 3 + self.SLOTS * i for i in range(1, n + 1)}
-        settings = {"gateway.bootstrap.servers": kafka.bootstrap(), "gateway.threads": 1,
-                    "gateway.refresh.interval.ms": 100, "shutdown.linger.ms": 0,
-                    "gateway.allow.wider.access": "true",  # the admin port has no login
-                    "raft.election.timeout.ms": timing.ELECTION_MS, **(settings or {})}
+        settings = {
+            "gateway.bootstrap.servers": kafka.bootstrap(),
+            "gateway.threads": 1,
+            "gateway.refresh.interval.ms": 100,
+            "shutdown.linger.ms": 0,
+            "gateway.allow.wider.access": "true",  # the admin port has no login
+            "raft.election.timeout.ms": timing.ELECTION_MS,
+            **(settings or {}),
+        }
         super().__init__(n, binary, base_port, settings=settings, admin_base=base_port + 5, **more)
 
     def settings_of(self, i):
         first, address = self.first_ports[i], f"{self.protocol}://127.0.0.1:{self.ports[i]}"
-        return {"gateway.ports": f"{first}-{first + self.SLOTS - 1}", "listeners": address,
-                "advertised.listeners": address, "admin.security.protocol": "PLAINTEXT",
-                **self.settings}
+        return {
+            "gateway.ports": f"{first}-{first + self.SLOTS - 1}",
+            "listeners": address,
+            "advertised.listeners": address,
+            "admin.security.protocol": "PLAINTEXT",
+            **self.settings,
+        }
 
     def _backup_command(self, *words):
         nodes = ",".join(f"127.0.0.1:{port}" for port in self.admin_ports.values())
@@ -474,8 +565,10 @@ class GatewayCluster(Cluster):
         """Empty unless the node is ready."""
         address = f"http://127.0.0.1:{self.admin_ports[i]}"
         try:
-            with urllib.request.urlopen(address + "/readyz", timeout=1.0), \
-                    urllib.request.urlopen(address + "/node", timeout=1.0) as reply:
+            with (
+                urllib.request.urlopen(address + "/readyz", timeout=1.0),
+                urllib.request.urlopen(address + "/node", timeout=1.0) as reply,
+            ):
                 return json.load(reply)
         except OSError:
             return {}

@@ -47,9 +47,13 @@ class Login:
         if mechanism not in self.kafka.mechanisms:
             self.has_failed = True
             return {"error_code": UNSUPPORTED_MECHANISM, "mechanisms": self.kafka.mechanisms}
-        self.exchange = (self._plain() if mechanism == PLAIN else
-                         self._bearer() if mechanism == OAUTHBEARER else
-                         self._scram(HASHES[mechanism]))
+        self.exchange = (
+            self._plain()
+            if mechanism == PLAIN
+            else self._bearer()
+            if mechanism == OAUTHBEARER
+            else self._scram(HASHES[mechanism])
+        )
         self.mechanism, self.is_bare = mechanism, version == 0
         next(self.exchange)
         return {"mechanisms": self.kafka.mechanisms}

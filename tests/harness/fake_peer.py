@@ -27,8 +27,11 @@ def first_epoch(ids, log):
     """The record of epoch 0 (raftlog/config_epoch.h), with the cluster identity from [log]."""
     identity = int(re.search(r"cluster_identity=(\w+)", log)[1], 16)
     nodes = b"".join(struct.pack(">Q11x", i) for i in ids)
-    return (struct.pack(">32xQB", identity, len(ids)) + nodes +
-            struct.pack(f">B{len(ids)}Qx", len(ids), *ids))
+    return (
+        struct.pack(">32xQB", identity, len(ids))
+        + nodes
+        + struct.pack(f">B{len(ids)}Qx", len(ids), *ids)
+    )
 
 
 def connect(port, node_id, peer_id, epoch, secret=b"a secret of the test", cluster=b"test"):
@@ -46,8 +49,16 @@ def connect(port, node_id, peer_id, epoch, secret=b"a secret of the test", clust
     message += proof.digest()
     connection.sendall(struct.pack(">I", len(message)) + message)
     answer = take(connection, struct.unpack(">I", take(connection, 4))[0])
-    said = hmac.new(secret, b"roster peer acceptor\n" + ours + theirs +
-                    struct.pack(">I", len(message)) + message + answer[:-32], hashlib.sha256)
+    said = hmac.new(
+        secret,
+        b"roster peer acceptor\n"
+        + ours
+        + theirs
+        + struct.pack(">I", len(message))
+        + message
+        + answer[:-32],
+        hashlib.sha256,
+    )
     if answer[-32:] != said.digest() or answer[0] != 0:
         raise ConnectionError("not the peer that was wanted")
     return connection

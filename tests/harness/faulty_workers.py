@@ -8,10 +8,13 @@ import http_api
 from programs import ROOT, ROSTERCTL
 
 # (group, code): shards
-FINDINGS = {("pollers", "stalled"): ["tenants/t42"], ("pollers", "failing"): ["tenants/t17"],
-            ("export", "failing"): ["single.export/leader"],
-            ("nightly", "failing"): ["single.nightly/leader"],
-            ("mailers", "no_members"): []}
+FINDINGS = {
+    ("pollers", "stalled"): ["tenants/t42"],
+    ("pollers", "failing"): ["tenants/t17"],
+    ("export", "failing"): ["single.export/leader"],
+    ("nightly", "failing"): ["single.nightly/leader"],
+    ("mailers", "no_members"): [],
+}
 
 POLLER = """
 import sys, threading, roster
@@ -31,20 +34,30 @@ roster.Worker(roster.Client(sys.argv[1].split(",")), "pollers", ["tenants"], pol
 
 def start(case, cluster):
     """The workers run until the end of the test."""
+
     def spawn(*command):
-        process = subprocess.Popen(command, stderr=subprocess.DEVNULL, env={
-            **os.environ, "PYTHONPATH": str(ROOT / "rpc/clients/python")})
+        process = subprocess.Popen(
+            command,
+            stderr=subprocess.DEVNULL,
+            env={**os.environ, "PYTHONPATH": str(ROOT / "rpc/clients/python")},
+        )
         case.addCleanup(process.wait)
         case.addCleanup(process.kill)
         return process
 
     def wait_members(group, count):
-        case.wait(lambda: http_api.get(cluster, 1, f"/v1/groups/{group}").json.get("member_count")
-                  == count, 20, f"{group} does not get {count} members")
+        case.wait(
+            lambda: (
+                http_api.get(cluster, 1, f"/v1/groups/{group}").json.get("member_count") == count
+            ),
+            20,
+            f"{group} does not get {count} members",
+        )
 
     def create_tenants(count):
-        answer = http_api.post(cluster, 1, "/v1/topics/tenants/shards",
-                               {"create": [f"t{i}" for i in range(count)]})
+        answer = http_api.post(
+            cluster, 1, "/v1/topics/tenants/shards", {"create": [f"t{i}" for i in range(count)]}
+        )
         case.assertLess(answer.status, 300, answer)
 
     create_tenants(1)

@@ -72,8 +72,17 @@ Joined = collections.namedtuple("Joined", "error generation protocol leader memb
 class Client(Connection):
     """A connection with the calls of members and operators."""
 
-    def join_begin(self, group, member="", *, instance=None, session_ms=10_000, rebalance_ms=10_000,
-                   protocols=(("range", subscription(["jobs"])),), version=5):
+    def join_begin(
+        self,
+        group,
+        member="",
+        *,
+        instance=None,
+        session_ms=10_000,
+        rebalance_ms=10_000,
+        protocols=(("range", subscription(["jobs"])),),
+        version=5,
+    ):
         body = string(group) + int32(session_ms)
         body += int32(rebalance_ms) if version >= 1 else b""
         body += string(member) + (string(instance) if version >= 5 else b"") + string("consumer")
@@ -115,8 +124,9 @@ class Client(Connection):
         return self.sync_end()
 
     def heartbeat_begin(self, group, generation, member, instance=None):
-        self.send(HEARTBEAT, 3,
-                  string(group) + int32(generation) + string(member) + string(instance))
+        self.send(
+            HEARTBEAT, 3, string(group) + int32(generation) + string(member) + string(instance)
+        )
 
     def heartbeat_end(self):
         reply = self.receive()
@@ -129,8 +139,11 @@ class Client(Connection):
 
     def leave_begin(self, group, members):
         """[members] are (member id, instance id) pairs."""
-        self.send(LEAVE_GROUP, 3,
-                  string(group) + array(string(who) + string(place) for who, place in members))
+        self.send(
+            LEAVE_GROUP,
+            3,
+            string(group) + array(string(who) + string(place) for who, place in members),
+        )
 
     def leave_end(self):
         """Returns (error, [error of each member])."""
@@ -148,11 +161,13 @@ class Client(Connection):
         places = collections.defaultdict(list)
         for (topic, partition), row in offsets.items():
             offset, epoch, metadata = row if isinstance(row, tuple) else (row, -1, "")
-            places[topic].append(int32(partition) + int64(offset) + int32(epoch) +
-                                 string(metadata))
+            places[topic].append(int32(partition) + int64(offset) + int32(epoch) + string(metadata))
         rows = [string(topic) + array(found) for topic, found in places.items()]
-        self.send(OFFSET_COMMIT, 7, string(group) + int32(generation) + string(member) +
-                  string(instance) + array(rows))
+        self.send(
+            OFFSET_COMMIT,
+            7,
+            string(group) + int32(generation) + string(member) + string(instance) + array(rows),
+        )
 
     def commit_end(self):
         """Returns {(topic, partition): error}."""
@@ -185,8 +200,18 @@ class Client(Connection):
 
         def topic():
             name = reply.string()
-            rows.extend(reply.array(lambda: (name, reply.int32(), reply.int64(), reply.int32(),
-                                             reply.string(), reply.int16())))
+            rows.extend(
+                reply.array(
+                    lambda: (
+                        name,
+                        reply.int32(),
+                        reply.int64(),
+                        reply.int32(),
+                        reply.string(),
+                        reply.int16(),
+                    )
+                )
+            )
 
         reply.array(topic)
         return reply.int16(), rows
@@ -195,8 +220,11 @@ class Client(Connection):
         """Returns (error, {(topic, partition): offset}) for all committed offsets."""
         self.fetch_begin(group)
         error, rows = self.fetch_end()
-        return error, {(topic, index): offset for topic, index, offset, _, _, fault in rows
-                       if fault == 0 and offset >= 0}
+        return error, {
+            (topic, index): offset
+            for topic, index, offset, _, _, fault in rows
+            if fault == 0 and offset >= 0
+        }
 
     def delete_offsets_begin(self, group, partitions):
         self.send(OFFSET_DELETE, 0, string(group) + array(by_topic(partitions)))
@@ -354,8 +382,11 @@ class Member:
     def __init__(self, cluster, group, name, topics=("jobs",), instance=None, **join):
         self.cluster, self.group, self.name, self.instance = cluster, group, name, instance
         self.topics = list(topics)
-        self.join_options = {"instance": instance,
-                             "protocols": [("range", subscription(self.topics))], **join}
+        self.join_options = {
+            "instance": instance,
+            "protocols": [("range", subscription(self.topics))],
+            **join,
+        }
         self.id, self.generation, self.owned = "", -1, set()
         self.joined = None
         self.client = None
@@ -405,12 +436,14 @@ class Member:
         return error
 
     def send_heartbeat(self, client=None):
-        return (client or self.client).heartbeat(self.group, self.generation, self.id,
-                                                 self.instance)
+        return (client or self.client).heartbeat(
+            self.group, self.generation, self.id, self.instance
+        )
 
     def commit(self, offsets, client=None):
-        return (client or self.client).commit(self.group, offsets, self.generation, self.id,
-                                              self.instance)
+        return (client or self.client).commit(
+            self.group, offsets, self.generation, self.id, self.instance
+        )
 
     def leave(self, client=None):
         return (client or self.client).leave(self.group, [(self.id, self.instance)])
@@ -419,7 +452,7 @@ class Member:
 def assignments_of(members, partitions):
     """Deals the partitions out to the members in their present order."""
     ids = [member.id for member in members]
-    return {who: partitions[i::len(ids)] for i, who in enumerate(ids)}
+    return {who: partitions[i :: len(ids)] for i, who in enumerate(ids)}
 
 
 def rebalance(members, partitions):
@@ -518,8 +551,11 @@ class Worker(threading.Thread):
         if error != 0:
             return error
         ids = sorted(member.joined.members)
-        member.sync_begin({who: self.partitions[i::len(ids)] for i, who in enumerate(ids)}
-                          if member.is_leader() else None)
+        member.sync_begin(
+            {who: self.partitions[i :: len(ids)] for i, who in enumerate(ids)}
+            if member.is_leader()
+            else None
+        )
         return member.sync_end()
 
     def _recover(self, error):

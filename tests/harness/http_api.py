@@ -1,10 +1,10 @@
 """Fixtures for admin API tests: nodes with admin ports, and requests to them.
 
-    class Reads(http_api.AdminTest):
-        def test_x(self):
-            cluster = self.start(3)
-            answer = http_api.get(cluster, cluster.wait_leader(), "/v1/cluster")
-            answer.status, answer.json, answer.headers
+class Reads(http_api.AdminTest):
+    def test_x(self):
+        cluster = self.start(3)
+        answer = http_api.get(cluster, cluster.wait_leader(), "/v1/cluster")
+        answer.status, answer.json, answer.headers
 
 """
 
@@ -30,11 +30,18 @@ class SingleNodeTest(AdminTest):
     it leads, or ends a session or a request."""
 
     def begin(self, settings=None, partitions=4):
-        self.cluster = self.start(1, {
-            "raft.election.timeout.ms": 10_000, "group.min.session.timeout.ms": 40_000,
-            "group.initial.rebalance.delay.ms": 600_000, "group.initial.rebalance.quiet.ms": 10,
-            "group.consumer.assignment.interval.ms": 0,
-            "admin.request.timeout.ms": 600_000, **(settings or {})})
+        self.cluster = self.start(
+            1,
+            {
+                "raft.election.timeout.ms": 10_000,
+                "group.min.session.timeout.ms": 40_000,
+                "group.initial.rebalance.delay.ms": 600_000,
+                "group.initial.rebalance.quiet.ms": 10,
+                "group.consumer.assignment.interval.ms": 0,
+                "admin.request.timeout.ms": 600_000,
+                **(settings or {}),
+            },
+        )
         self.cluster.create_topic("jobs", partitions)
         self.client = self.enterContext(groups.connect(self.cluster, 1, 100))
 

@@ -56,16 +56,26 @@ class Case(http_api.AdminTest):
         self.ca = certificates.Authority(self.files / "certificates")
         self.context = self.ca.context()
         self.list_tokens(*tokens)
-        self.cluster.reconfigure({
-            **self.ca.node().settings(), "admin.security.protocol": "SASL_SSL",
-            "workers.security.protocol": "SASL_SSL", "http.tokens.file": self.files / "tokens",
-            "scram.bootstrap.file": self.file("users", "".join(
-                f"{user}:{password}\n" for user, password in PASSWORDS.items())),
-            "authorizer.class.name": "StandardAuthorizer", "super.users": "User:root",
-            "ssl.principal.mapping.rules": "RULE:CN=(.*)/$1/", "shutdown.linger.ms": 0,
-            "connection.failed.authentication.delay.ms": 0, "admin.request.timeout.ms": 600_000,
-            "group.consumer.assignment.interval.ms": 0, "audit.log.file": self.files / "audit",
-            **(settings or {})})
+        self.cluster.reconfigure(
+            {
+                **self.ca.node().settings(),
+                "admin.security.protocol": "SASL_SSL",
+                "workers.security.protocol": "SASL_SSL",
+                "http.tokens.file": self.files / "tokens",
+                "scram.bootstrap.file": self.file(
+                    "users", "".join(f"{user}:{password}\n" for user, password in PASSWORDS.items())
+                ),
+                "authorizer.class.name": "StandardAuthorizer",
+                "super.users": "User:root",
+                "ssl.principal.mapping.rules": "RULE:CN=(.*)/$1/",
+                "shutdown.linger.ms": 0,
+                "connection.failed.authentication.delay.ms": 0,
+                "admin.request.timeout.ms": 600_000,
+                "group.consumer.assignment.interval.ms": 0,
+                "audit.log.file": self.files / "audit",
+                **(settings or {}),
+            }
+        )
 
     def begin(self, n=1, settings=None, tokens=()):
         self.prepare(n, settings, tokens)
@@ -79,17 +89,27 @@ class Case(http_api.AdminTest):
 
     def list_tokens(self, *users, **aliases):
         """Each of [aliases] makes token(key) a token of the user that is its value."""
-        self.file("tokens", "# a comment\n" + "".join(
-            f"{hashlib.sha256(token(name).encode()).hexdigest()} {user}\n"
-            for name, user in {**{user: user for user in ("root", *users)}, **aliases}.items()))
+        self.file(
+            "tokens",
+            "# a comment\n"
+            + "".join(
+                f"{hashlib.sha256(token(name).encode()).hexdigest()} {user}\n"
+                for name, user in {**{user: user for user in ("root", *users)}, **aliases}.items()
+            ),
+        )
 
     def port(self, listener="admin", node=None):
         ports = self.cluster.admin_ports if listener == "admin" else self.cluster.workers_ports
         return ports[node or self.node]
 
     def link(self, listener="admin", node=None, context=None, source="127.0.0.1"):
-        link = Link("127.0.0.1", self.port(listener, node), timeout=timing.REPLY_S,
-                    context=context or self.context, source_address=(source, 0))
+        link = Link(
+            "127.0.0.1",
+            self.port(listener, node),
+            timeout=timing.REPLY_S,
+            context=context or self.context,
+            source_address=(source, 0),
+        )
         self.addCleanup(link.close)
         return link
 
@@ -107,10 +127,19 @@ class Case(http_api.AdminTest):
 
     def grant(self, *rights):
         """Each right is (user, operation, type of resource, its name)."""
-        links = [self.link().put("POST", "/v1/acls", {
-            "user": user, "allow": [operation],
-            **({"cluster": True} if kind == "cluster" else {kind + "s": [name]})}, bearer("root"))
-            for user, operation, kind, name in rights]
+        links = [
+            self.link().put(
+                "POST",
+                "/v1/acls",
+                {
+                    "user": user,
+                    "allow": [operation],
+                    **({"cluster": True} if kind == "cluster" else {kind + "s": [name]}),
+                },
+                bearer("root"),
+            )
+            for user, operation, kind, name in rights
+        ]
         for link in links:
             answer = link.answer()
             self.assertEqual(answer.status, 200, answer)

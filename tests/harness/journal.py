@@ -51,8 +51,9 @@ def read(text):
         if word == "conflict":
             conflicts.append(line)
             continue
-        run = runs.setdefault((int(partition), process),
-                              Run(int(partition), int(epoch), worker, []))
+        run = runs.setdefault(
+            (int(partition), process), Run(int(partition), int(epoch), worker, [])
+        )
         if word == "begin":
             run.items.append(Item(int(number), float(at), None))
         else:
@@ -82,8 +83,10 @@ def check_pair(before, after, kills, limit_s, redone_s):
     if redone and killed is None:
         yield f"{where}: {redone[0].number} is done again though nobody was killed"
     elif redone and redone[0].end < killed - redone_s:
-        yield (f"{where}: {redone[0].number} is done again, {killed - redone[0].end:.2f} s old "
-               f"when {before.worker} was killed")
+        yield (
+            f"{where}: {redone[0].number} is done again, {killed - redone[0].end:.2f} s old "
+            f"when {before.worker} was killed"
+        )
     alone_since = before.last_sign if killed is None else max(before.last_sign, killed)
     if after.first.begin - alone_since > limit_s:
         yield f"{where}: alone for {after.first.begin - alone_since:.2f} s, limit {limit_s}"
@@ -107,6 +110,12 @@ def evaluate(text, partitions, kills, now, limit_s, redone_s):
 def longest_alone(text, kills):
     """The longest time that a partition was left alone after its worker was killed."""
     runs, _ = read(text)
-    return max((after.first.begin - max(before.last_sign, kills[before.worker])
-                for history in runs.values() for before, after in zip(history, history[1:])
-                if before.worker in kills), default=0.0)
+    return max(
+        (
+            after.first.begin - max(before.last_sign, kills[before.worker])
+            for history in runs.values()
+            for before, after in zip(history, history[1:])
+            if before.worker in kills
+        ),
+        default=0.0,
+    )

@@ -4,15 +4,39 @@ error, so that no rule of the document is left out.
 
 import re
 
-KNOWN = {"$ref", "type", "description", "properties", "required", "additionalProperties", "items",
-         "enum", "minimum", "maximum", "pattern", "format", "default", "anyOf", "minItems",
-         "maxItems", "minLength", "maxLength"}
+KNOWN = {
+    "$ref",
+    "type",
+    "description",
+    "properties",
+    "required",
+    "additionalProperties",
+    "items",
+    "enum",
+    "minimum",
+    "maximum",
+    "pattern",
+    "format",
+    "default",
+    "anyOf",
+    "minItems",
+    "maxItems",
+    "minLength",
+    "maxLength",
+}
 FORMATS = {"date-time": re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z")}
 
 
 def type_of(value):
-    for name, kind in (("null", type(None)), ("boolean", bool), ("integer", int), ("number", float),
-                       ("string", str), ("array", list), ("object", dict)):
+    for name, kind in (
+        ("null", type(None)),
+        ("boolean", bool),
+        ("integer", int),
+        ("number", float),
+        ("string", str),
+        ("array", list),
+        ("object", dict),
+    ):
         if isinstance(value, kind):
             return name
     raise TypeError(value)

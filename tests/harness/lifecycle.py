@@ -8,9 +8,12 @@ from programs import OK, UNKNOWN, rosterctl
 
 REQUEST_TIMED_OUT = 7
 LONG_MS = 1_800_000
-PATIENT = {"group.consumer.session.timeout.ms": LONG_MS, "shutdown.linger.ms": 0,
-           "group.consumer.max.session.timeout.ms": LONG_MS,
-           "group.initial.rebalance.quiet.ms": 1}
+PATIENT = {
+    "group.consumer.session.timeout.ms": LONG_MS,
+    "shutdown.linger.ms": 0,
+    "group.consumer.max.session.timeout.ms": LONG_MS,
+    "group.initial.rebalance.quiet.ms": 1,
+}
 
 
 class LifecycleTest(http_api.AdminTest):
@@ -24,6 +27,7 @@ class LifecycleTest(http_api.AdminTest):
 
     def ctl(self, *words, status=OK, nodes=None):
         """Returns all output. The command is repeated if a change of leader hides its outcome."""
+
         def run():
             done = rosterctl("-b", self.bootstrap(nodes), "--timeout", 150, *words, timeout=400)
             return done.returncode != UNKNOWN and done
@@ -45,13 +49,17 @@ class LifecycleTest(http_api.AdminTest):
 
     def classic(self, group):
         """Makes a stable group of one member. Returns its generation and member id."""
+
         def enter():
             joined = self.call(lambda client: client.join(group, member, **options))
             synced = self.call(lambda client: client.sync(group, joined.generation, member))
             return synced[0] == 0 and (joined.generation, member)
 
-        options = {"session_ms": LONG_MS, "rebalance_ms": 60_000,
-                   "protocols": [("range", groups.subscription(["jobs"]))]}
+        options = {
+            "session_ms": LONG_MS,
+            "rebalance_ms": 60_000,
+            "protocols": [("range", groups.subscription(["jobs"]))],
+        }
         first = {**options, "session_ms": 30_000}  # the group waits for an id whose reply was lost
         member = self.call(lambda client: client.join(group, "", **first)).member
         return self.wait(enter, 10, f"{group} does not form")

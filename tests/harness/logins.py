@@ -77,8 +77,9 @@ class Scram:
 
     def final(self, challenge, form="c={binding},r={nonce}"):
         fields = dict(part.split("=", 1) for part in challenge.split(","))
-        salted = hashlib.pbkdf2_hmac(self.hash, self.password.encode(),
-                                     base64.b64decode(fields["s"]), int(fields["i"]))
+        salted = hashlib.pbkdf2_hmac(
+            self.hash, self.password.encode(), base64.b64decode(fields["s"]), int(fields["i"])
+        )
         text = form.format(binding=b64(self.header.encode()), nonce=fields["r"])
         signed = f"{self.bare},{challenge},{text}".encode()
         key = hmac.digest(salted, b"Client Key", self.hash)
@@ -119,8 +120,16 @@ def upsertion(name, password, mechanism=SHA_256, rounds=4096, salt=None, salted=
     salt = os.urandom(16) if salt is None else salt
     if salted is None:
         salted = hashlib.pbkdf2_hmac(HASHES[mechanism], password.encode(), salt, rounds)
-    return (compact_string(name) + bytes([NUMBERS.get(mechanism, mechanism)]) + int32(rounds) +
-            uvarint(len(salt) + 1) + salt + uvarint(len(salted) + 1) + salted + tags())
+    return (
+        compact_string(name)
+        + bytes([NUMBERS.get(mechanism, mechanism)])
+        + int32(rounds)
+        + uvarint(len(salt) + 1)
+        + salt
+        + uvarint(len(salted) + 1)
+        + salted
+        + tags()
+    )
 
 
 def deletion(name, mechanism=SHA_256):
@@ -137,7 +146,8 @@ def alter(connection, upsertions=(), deletions=()):
     reply = connection.receive(True)
     reply.int32()
     results = reply.compact_array(
-        lambda: (reply.compact_string(), reply.int16(), reply.compact_string(), reply.tags()))
+        lambda: (reply.compact_string(), reply.int16(), reply.compact_string(), reply.tags())
+    )
     return {name: error for name, error, _, _ in results}
 
 

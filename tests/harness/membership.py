@@ -35,7 +35,8 @@ class DynamicCluster(Cluster):
                 self.admin_ports[j] = port + ADMIN_ABOVE
         self.ids = sorted({*self.ids, i})
         self.settings["cluster.nodes"] = ",".join(
-            f"{j}@127.0.0.1:{self.peer_ports[j]}" for j in named)
+            f"{j}@127.0.0.1:{self.peer_ports[j]}" for j in named
+        )
         self.settings["cluster.nodes.strict"] = str(strict).lower()
         self._configure(i)
 
@@ -43,8 +44,19 @@ class DynamicCluster(Cluster):
         """Starts `rosterctl cluster WORDS`, and returns the process."""
         nodes = ",".join(f"127.0.0.1:{self.admin_ports[i]}" for i in self.alive())
         return subprocess.Popen(
-            [self.rosterctl, "-b", nodes, "--timeout", str(int(timeout_s)), "cluster",
-             *map(str, words)], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            [
+                self.rosterctl,
+                "-b",
+                nodes,
+                "--timeout",
+                str(int(timeout_s)),
+                "cluster",
+                *map(str, words),
+            ],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
 
     def ctl(self, *words, status=0, **more):
         """Runs it. Returns its stdout and stderr."""
@@ -64,15 +76,25 @@ class DynamicCluster(Cluster):
 
     def wait_heard(self, ids, timeout_s=20.0):
         """Waits until these nodes answer, and know a leader."""
-        self._wait(lambda: all((self.view(i) or {}).get("leader") for i in ids), timeout_s,
-                   "a node knows no leader")
+        self._wait(
+            lambda: all((self.view(i) or {}).get("leader") for i in ids),
+            timeout_s,
+            "a node knows no leader",
+        )
 
     def wait_voters(self, ids, timeout_s=20.0):
         """Waits until each of these nodes knows a leader, and sees exactly them vote."""
-        def agrees(view):
-            return view and view["leader"] and [
-                (node["id"], node["is_up"], node["may_vote"]) for node in view["nodes"]
-            ] == [(i, True, True) for i in sorted(ids)]
 
-        self._wait(lambda: all(agrees(self.view(i)) for i in ids), timeout_s,
-                   f"the nodes {ids} do not all vote")
+        def agrees(view):
+            return (
+                view
+                and view["leader"]
+                and [(node["id"], node["is_up"], node["may_vote"]) for node in view["nodes"]]
+                == [(i, True, True) for i in sorted(ids)]
+            )
+
+        self._wait(
+            lambda: all(agrees(self.view(i)) for i in ids),
+            timeout_s,
+            f"the nodes {ids} do not all vote",
+        )

@@ -62,8 +62,15 @@ class Node(Cluster):
 
     def run(self, *arguments, **options):
         """Runs rosterd until it ends. Returns (exit status, output)."""
-        done = subprocess.run([*self.arguments(), *arguments], stdout=subprocess.PIPE, text=True,
-                              stderr=subprocess.STDOUT, timeout=SECONDS, check=False, **options)
+        done = subprocess.run(
+            [*self.arguments(), *arguments],
+            stdout=subprocess.PIPE,
+            text=True,
+            stderr=subprocess.STDOUT,
+            timeout=SECONDS,
+            check=False,
+            **options,
+        )
         return done.returncode, done.stdout
 
     def start(self, **options):
@@ -74,7 +81,7 @@ class Node(Cluster):
     def text(self):
         """The whole lines of the log. A reader may see a part of a write that is under way."""
         text = base.log_text(self, 1)
-        return text[:text.rfind("\n") + 1]
+        return text[: text.rfind("\n") + 1]
 
     def wait_for(self, text, count=1):
         """Waits until the log has [text] this many times."""
@@ -192,8 +199,11 @@ class NodeTest(unittest.TestCase):
 
     def make(self, **settings):
         """Makes a node without starting it. '_' in the name of a setting stands for '.'."""
-        node = Node(self.directory, self.port,
-                    {name.replace("_", "."): value for name, value in settings.items()})
+        node = Node(
+            self.directory,
+            self.port,
+            {name.replace("_", "."): value for name, value in settings.items()},
+        )
         self.nodes.append(node)
         return node
 

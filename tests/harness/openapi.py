@@ -12,8 +12,7 @@ ROUTE = re.compile(r'^([A-Z]+)\((?:"([A-Z]+)", )?"([^"]+)"(?:, ROUTE_\w+)?(?:, "
 def routes(table):
     """Reads routes.def. Returns {(method, path): parameters}."""
     found = {}
-    for kind, method, path, query in ROUTE.findall(
-            (ROOT / table).read_text().split("*/", 1)[1]):
+    for kind, method, path, query in ROUTE.findall((ROOT / table).read_text().split("*/", 1)[1]):
         found[method or "GET", path] = sorted(filter(None, query.split(",")))
     assert len(found) > 10
     return found
@@ -94,8 +93,9 @@ class OpenApiChecks:
             parameters = [schemas.resolve(p) for p in operation.get("parameters", [])]
             self.assertEqual({p["in"] for p in parameters} - {"query"}, set(), path)
             described[method, path] = sorted(p["name"] for p in parameters)
-            self.assertEqual([schemas.resolve(p)["name"] for p in shared],
-                             re.findall(r"\{(\w+)\}", path), path)
+            self.assertEqual(
+                [schemas.resolve(p)["name"] for p in shared], re.findall(r"\{(\w+)\}", path), path
+            )
             self.assertIn("summary", operation, path)
         self.assertEqual(described, routes(self.TABLE))
         self.assertEqual(len({o["operationId"] for _, _, o, _ in operations(api)}), len(described))
@@ -109,8 +109,9 @@ class OpenApiChecks:
         for kind, parts in api["components"].items():
             for name in parts:
                 is_scheme = kind == "securitySchemes"
-                self.assertIn(f'{{"{name}": []}}' if is_scheme else f"#/components/{kind}/{name}",
-                              text)
+                self.assertIn(
+                    f'{{"{name}": []}}' if is_scheme else f"#/components/{kind}/{name}", text
+                )
 
     def check(self, answer, method, path):
         operation = self.api["paths"][path][method.lower()]

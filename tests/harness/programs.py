@@ -16,9 +16,15 @@ CRASH_REPORT = re.compile(r"ERROR: \w+Sanitizer|runtime error:|broken_invariant"
 
 
 def rosterctl(*words, timeout=40, stdout=subprocess.PIPE, **environment):
-    return subprocess.run([ROSTERCTL, *map(str, words)], stdout=stdout, stderr=subprocess.PIPE,
-                          text=True, timeout=timeout, env={**os.environ, **environment},
-                          check=False)
+    return subprocess.run(
+        [ROSTERCTL, *map(str, words)],
+        stdout=stdout,
+        stderr=subprocess.PIPE,
+        text=True,
+        timeout=timeout,
+        env={**os.environ, **environment},
+        check=False,
+    )
 
 
 def rows(text):

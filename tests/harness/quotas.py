@@ -14,10 +14,13 @@ EXACT, DEFAULT, ANY = range(3)
 def alter_body(entries, validate_only=False):
     """[entries]: (entity, {key: value}) pairs. The value None removes the quota."""
     return array(
-        array(string(kind) + string(name) for kind, name in entity.items()) +
-        array(string(key) + struct.pack(">d?", value or 0, value is None)
-              for key, value in values.items())
-        for entity, values in entries) + bytes([validate_only])
+        array(string(kind) + string(name) for kind, name in entity.items())
+        + array(
+            string(key) + struct.pack(">d?", value or 0, value is None)
+            for key, value in values.items()
+        )
+        for entity, values in entries
+    ) + bytes([validate_only])
 
 
 def _entity(reply):
@@ -33,8 +36,9 @@ def alter(connection, entries, validate_only=False):
 
 def describe_body(components=(), strict=False):
     """[components]: (type, match type, name) triples."""
-    return array(string(kind) + bytes([match]) + string(name)
-                 for kind, match, name in components) + bytes([strict])
+    return array(
+        string(kind) + bytes([match]) + string(name) for kind, match, name in components
+    ) + bytes([strict])
 
 
 def describe(connection, components=(), strict=False):

@@ -44,9 +44,11 @@ class Rollout:
         pod.stop()
 
     def is_stable(self):
-        return (all(pod.is_ready() for pod in self.pods)
-                and self.admin("GET", "?limit=1").json["state"] == "Stable"
-                and set(self.owners.values()) <= set(self.pods))
+        return (
+            all(pod.is_ready() for pod in self.pods)
+            and self.admin("GET", "?limit=1").json["state"] == "Stable"
+            and set(self.owners.values()) <= set(self.pods)
+        )
 
     def is_even(self):
         counts = collections.Counter(list(self.owners.values()))

@@ -9,8 +9,11 @@ def raft_files(data):
 
 def open_segment(data):
     """The segment that is being written. Empty segments follow it."""
-    found = [f for f in raft_files(data) if f.name.startswith("open-") and f.read_bytes()[8:].strip(
-        b"\0")]
+    found = [
+        f
+        for f in raft_files(data)
+        if f.name.startswith("open-") and f.read_bytes()[8:].strip(b"\0")
+    ]
     return found[0]
 
 

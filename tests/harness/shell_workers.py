@@ -68,11 +68,23 @@ class Copies:
         name = f"w{self.number}"
         with open(self.place / f"{name}.err", "wb") as err:
             self.copies[name] = subprocess.Popen(
-                [program, "work", "-b", ",".join(map(self.cluster.workers, self.cluster.ids)),
-                 *work, "--commit-interval=0", f"--session-timeout-ms={SESSION_MS}", *options,
-                 "--", str(self.place / "shard")],
-                stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=err,
-                env={**os.environ, "NAME": name, "J": str(self.place)})
+                [
+                    program,
+                    "work",
+                    "-b",
+                    ",".join(map(self.cluster.workers, self.cluster.ids)),
+                    *work,
+                    "--commit-interval=0",
+                    f"--session-timeout-ms={SESSION_MS}",
+                    *options,
+                    "--",
+                    str(self.place / "shard"),
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                stderr=err,
+                env={**os.environ, "NAME": name, "J": str(self.place)},
+            )
         return name
 
     def said(self, name):
@@ -81,7 +93,7 @@ class Copies:
     def text(self):
         path = self.place / "journal"
         text = path.read_text() if path.exists() else ""
-        return text[:text.rfind("\n") + 1]
+        return text[: text.rfind("\n") + 1]
 
     def owned(self):
         """Returns {copy: the shards on which it works}, by the last run of each shard."""

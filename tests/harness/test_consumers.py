@@ -23,33 +23,50 @@ def golden(file, message, version, variant):
 
 class Bytes(unittest.TestCase):
     def test_heartbeat_requests(self):
-        ids = (bytes.fromhex("4d5a6774818e9ba8b5c2cfdce9f60310"),
-               bytes.fromhex("626f7c8996a3b0bdcad7e4f1fe0b1825"))
+        ids = (
+            bytes.fromhex("4d5a6774818e9ba8b5c2cfdce9f60310"),
+            bytes.fromhex("626f7c8996a3b0bdcad7e4f1fe0b1825"),
+        )
         for version in (0, 1):
-            wanted = golden("consumer_group_heartbeat", "consumer_group_heartbeat_request", version,
-                            "full")
+            wanted = golden(
+                "consumer_group_heartbeat", "consumer_group_heartbeat_request", version, "full"
+            )
             long = "x" * 127
             sent = consumers.heartbeat(
-                "s1", "s2", 70003, instance=f"s4-{long}", rack="s5", rebalance_ms=70006,
-                names=["s7", f"s8-{long}"], regex="s9", assignor="s10",
+                "s1",
+                "s2",
+                70003,
+                instance=f"s4-{long}",
+                rack="s5",
+                rebalance_ms=70006,
+                names=["s7", f"s8-{long}"],
+                regex="s9",
+                assignor="s10",
                 owned=[(ids[0], 70012), (ids[0], 70013), (ids[1], -70015), (ids[1], 70016)],
-                version=version)
+                version=version,
+            )
             self.assertEqual(sent, wanted)
-        self.assertEqual(consumers.heartbeat("", "", 0), golden(
-            "consumer_group_heartbeat", "consumer_group_heartbeat_request", 1, "default"))
+        self.assertEqual(
+            consumers.heartbeat("", "", 0),
+            golden("consumer_group_heartbeat", "consumer_group_heartbeat_request", 1, "default"),
+        )
 
     def test_heartbeat_replies(self):
         body = golden("consumer_group_heartbeat", "consumer_group_heartbeat_response", 1, "full")
         reader = Reader(body)
         heartbeat = consumers.read_heartbeat(reader)
-        one, other = (bytes.fromhex("313e4b5865727f8c99a6b3c0cddae7f4"),
-                      bytes.fromhex("4653606d7a8794a1aebbc8d5e2effc09"))
+        one, other = (
+            bytes.fromhex("313e4b5865727f8c99a6b3c0cddae7f4"),
+            bytes.fromhex("4653606d7a8794a1aebbc8d5e2effc09"),
+        )
         self.assertEqual(reader.at, len(body))
-        self.assertEqual((heartbeat.error, heartbeat.message, heartbeat.epoch,
-                          heartbeat.interval_ms),
-                         (1002, "s3", -70005, 70006))
-        self.assertEqual(heartbeat.assigned,
-                         {(one, 70008), (one, 70009), (other, 70011), (other, 70012)})
+        self.assertEqual(
+            (heartbeat.error, heartbeat.message, heartbeat.epoch, heartbeat.interval_ms),
+            (1002, "s3", -70005, 70006),
+        )
+        self.assertEqual(
+            heartbeat.assigned, {(one, 70008), (one, 70009), (other, 70011), (other, 70012)}
+        )
         self.assertIsNone(heartbeat.owner_epochs)
         empty = golden("consumer_group_heartbeat", "consumer_group_heartbeat_response", 1, "empty")
         self.assertEqual(consumers.read_heartbeat(Reader(empty)).assigned, set())
@@ -67,8 +84,9 @@ class Bytes(unittest.TestCase):
         self.assertEqual(reader.at, len(body))
         self.assertEqual([len(group["members"]) for group in groups], [2, 2])
         first = groups[0]
-        self.assertEqual((first["error"], first["epoch"], first["assignment_epoch"]),
-                         (1002, 70006, 70007))
+        self.assertEqual(
+            (first["error"], first["epoch"], first["assignment_epoch"]), (1002, 70006, 70007)
+        )
         self.assertEqual(first["members"][0]["assigned"] & first["members"][0]["target"], set())
 
 
@@ -87,8 +105,9 @@ class Played:
         self.closed += 1
 
     def send_heartbeat(self, group, member, epoch, **fields):
-        self.asked.append((epoch,
-                           {k: v for k, v in fields.items() if v is not None and v is not False}))
+        self.asked.append(
+            (epoch, {k: v for k, v in fields.items() if v is not None and v is not False})
+        )
         reply = self.replies.pop(0)
         if isinstance(reply, Exception):
             raise reply
@@ -109,22 +128,32 @@ class Members(unittest.TestCase):
         return Member(None, "g", "m", connect=self.played, **kwargs)
 
     def test_full_then_what_changed(self):
-        member = self.member(ok(2, {(TOPIC, 0), (TOPIC, 1)}), ok(2), ok(2), ok(2, {(TOPIC, 1)}),
-                             ok(3))
+        member = self.member(
+            ok(2, {(TOPIC, 0), (TOPIC, 1)}), ok(2), ok(2), ok(2, {(TOPIC, 1)}), ok(3)
+        )
         for _ in range(5):
             self.assertEqual(member.send_heartbeat(), 0)
-        self.assertEqual(self.played.asked, [
-            (0, {"names": ["jobs"], "owned": set(), "rebalance_ms": 10_000}),
-            (2, {"owned": {(TOPIC, 0), (TOPIC, 1)}}), (2, {}), (2, {}),
-            (2, {"owned": {(TOPIC, 1)}})])
+        self.assertEqual(
+            self.played.asked,
+            [
+                (0, {"names": ["jobs"], "owned": set(), "rebalance_ms": 10_000}),
+                (2, {"owned": {(TOPIC, 0), (TOPIC, 1)}}),
+                (2, {}),
+                (2, {}),
+                (2, {"owned": {(TOPIC, 1)}}),
+            ],
+        )
         self.assertEqual((member.owned, member.epoch), ({(TOPIC, 1)}, 3))
         self.assertTrue(member.is_told())
 
     def test_revoked_while_still_held(self):
         seen = []
-        member = self.member(ok(2, {(TOPIC, 0)}), ok(2, {(TOPIC, 1)}),
-                             on_revoked=lambda m, what: seen.append((set(m.owned), what)),
-                             on_assigned=lambda m, what: seen.append((set(m.owned), what)))
+        member = self.member(
+            ok(2, {(TOPIC, 0)}),
+            ok(2, {(TOPIC, 1)}),
+            on_revoked=lambda m, what: seen.append((set(m.owned), what)),
+            on_assigned=lambda m, what: seen.append((set(m.owned), what)),
+        )
         member.send_heartbeat()
         member.send_heartbeat()
         zero, one = {(TOPIC, 0)}, {(TOPIC, 1)}
@@ -137,15 +166,21 @@ class Members(unittest.TestCase):
             self.assertNotEqual(member.send_heartbeat(), 0)
             self.assertEqual(member.owned, {(TOPIC, 0)})
             member.send_heartbeat()
-            self.assertEqual(self.played.asked[2], (2, {
-                "names": ["jobs"], "owned": {(TOPIC, 0)}, "rebalance_ms": 10_000}))
+            self.assertEqual(
+                self.played.asked[2],
+                (2, {"names": ["jobs"], "owned": {(TOPIC, 0)}, "rebalance_ms": 10_000}),
+            )
             self.assertEqual(self.played.closed, 1)
 
     def test_fenced(self):
         for error in consumers.LOST:
             lost = []
-            member = self.member(ok(2, {(TOPIC, 0)}), refused(error), ok(4, {(OTHER, 0)}),
-                                 on_lost=lambda m, what: lost.append(what))
+            member = self.member(
+                ok(2, {(TOPIC, 0)}),
+                refused(error),
+                ok(4, {(OTHER, 0)}),
+                on_lost=lambda m, what: lost.append(what),
+            )
             member.send_heartbeat()
             self.assertEqual(member.send_heartbeat(), error)
             self.assertEqual((member.owned, member.epoch, lost), (set(), 0, [{(TOPIC, 0)}]))
@@ -180,18 +215,34 @@ class Checkers(unittest.TestCase):
         return found
 
     def test_good(self):
-        consumers.evaluate(self.members(
-            a=[(1, "epoch", 2), (1, "numbers", {(TOPIC, 0): 7}), (1, "assigned", {(TOPIC, 0)}),
-               (2, "numbers", {(TOPIC, 0): 7}), (3, "revoked", {(TOPIC, 0)}), (4, "epoch", 3),
-               (8, "numbers", {(TOPIC, 0): 9}), (8, "assigned", {(TOPIC, 0)})],
-            b=[(4, "numbers", {(TOPIC, 0): 8}), (4, "assigned", {(TOPIC, 0)}), (5, "epoch", 9),
-               (6, "lost", {(TOPIC, 0)}), (7, "epoch", 5)]))
+        consumers.evaluate(
+            self.members(
+                a=[
+                    (1, "epoch", 2),
+                    (1, "numbers", {(TOPIC, 0): 7}),
+                    (1, "assigned", {(TOPIC, 0)}),
+                    (2, "numbers", {(TOPIC, 0): 7}),
+                    (3, "revoked", {(TOPIC, 0)}),
+                    (4, "epoch", 3),
+                    (8, "numbers", {(TOPIC, 0): 9}),
+                    (8, "assigned", {(TOPIC, 0)}),
+                ],
+                b=[
+                    (4, "numbers", {(TOPIC, 0): 8}),
+                    (4, "assigned", {(TOPIC, 0)}),
+                    (5, "epoch", 9),
+                    (6, "lost", {(TOPIC, 0)}),
+                    (7, "epoch", 5),
+                ],
+            )
+        )
 
     def test_held_twice(self):
         for end in (3, 9):
             members = self.members(
                 a=[(1, "assigned", {(TOPIC, 0)}), (end, "lost", {(TOPIC, 0)})],
-                b=[(2, "assigned", {(TOPIC, 0)})])
+                b=[(2, "assigned", {(TOPIC, 0)})],
+            )
             self.assertEqual(consumers.double_owners(members), [((TOPIC, 0), "a", "b")])
             self.assertRaises(AssertionError, consumers.evaluate, members)
 
@@ -203,13 +254,22 @@ class Checkers(unittest.TestCase):
         what = {(TOPIC, 0)}
         for first, second in ((7, 7), (7, 6)):  # the next holder's
             members = self.members(
-                a=[(1, "numbers", {(TOPIC, 0): first}), (1, "assigned", what),
-                   (2, "revoked", what)],
-                b=[(3, "numbers", {(TOPIC, 0): second}), (3, "assigned", what)])
+                a=[
+                    (1, "numbers", {(TOPIC, 0): first}),
+                    (1, "assigned", what),
+                    (2, "revoked", what),
+                ],
+                b=[(3, "numbers", {(TOPIC, 0): second}), (3, "assigned", what)],
+            )
             self.assertRaises(AssertionError, consumers.evaluate, members)
         for second in (6, 8):  # the same holding's
-            members = self.members(a=[(1, "numbers", {(TOPIC, 0): 7}), (1, "assigned", what),
-                                      (2, "numbers", {(TOPIC, 0): second})])
+            members = self.members(
+                a=[
+                    (1, "numbers", {(TOPIC, 0): 7}),
+                    (1, "assigned", what),
+                    (2, "numbers", {(TOPIC, 0): second}),
+                ]
+            )
             self.assertRaises(AssertionError, consumers.evaluate, members)
 
 

@@ -25,8 +25,9 @@ def part(fields):
 
 
 def openssl(*arguments, data=b""):
-    return subprocess.run(["openssl", *map(str, arguments)], input=data, check=True,
-                          capture_output=True).stdout
+    return subprocess.run(
+        ["openssl", *map(str, arguments)], input=data, check=True, capture_output=True
+    ).stdout
 
 
 class Key:
@@ -36,27 +37,46 @@ class Key:
         openssl("genpkey", "-algorithm", kind[0], "-pkeyopt", kind[1], "-out", self.path)
         self.public = openssl("pkey", "-in", self.path, "-pubout", "-outform", "DER")
         if curve:
-            numbers = {"crv": "P-256", "x": encode(self.public[-64:-32]),
-                       "y": encode(self.public[-32:])}
+            numbers = {
+                "crv": "P-256",
+                "x": encode(self.public[-64:-32]),
+                "y": encode(self.public[-32:]),
+            }
         else:
-            numbers = {"n": encode(self.public[-5 - bits // 8:-5]), "e": "AQAB"}
+            numbers = {"n": encode(self.public[-5 - bits // 8 : -5]), "e": "AQAB"}
         self.jwk = {"kty": kind[0], "kid": name, "use": "sig", **numbers}
 
     def sign(self, text, algorithm):
         pss = ["-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest"]
-        der = openssl("dgst", "-sha" + algorithm[2:], "-sign", self.path,
-                      *(pss if algorithm[0] == "P" else []), data=text.encode())
+        der = openssl(
+            "dgst",
+            "-sha" + algorithm[2:],
+            "-sign",
+            self.path,
+            *(pss if algorithm[0] == "P" else []),
+            data=text.encode(),
+        )
         if not self.curve:
             return der
-        numbers = der[4:4 + der[3]], der[6 + der[3]:]
+        numbers = der[4 : 4 + der[3]], der[6 + der[3] :]
         return b"".join(int.from_bytes(n, "big").to_bytes(32, "big") for n in numbers)
 
     def unsigned(self, subject, header=None, **claims):
         now = time.time()
-        return (part({"alg": "ES256" if self.curve else "RS256", "kid": self.name,
-                      **(header or {})}) + "." +
-                part({"sub": subject, "iss": ISSUER, "aud": AUDIENCE, "iat": int(now),
-                      "exp": int(now) + 3600, **claims}))
+        return (
+            part({"alg": "ES256" if self.curve else "RS256", "kid": self.name, **(header or {})})
+            + "."
+            + part(
+                {
+                    "sub": subject,
+                    "iss": ISSUER,
+                    "aud": AUDIENCE,
+                    "iat": int(now),
+                    "exp": int(now) + 3600,
+                    **claims,
+                }
+            )
+        )
 
     def token(self, subject, header=None, **claims):
         text = self.unsigned(subject, header, **claims)
@@ -69,6 +89,8 @@ def publish(path, *keys):
     with open(f"{path}.new", "w", encoding="ascii") as file:
         json.dump({"keys": [getattr(key, "jwk", key) for key in keys]}, file)
     os.replace(f"{path}.new", path)
-    return {"sasl.oauthbearer.jwks.endpoint.url": f"file:{path}",
-            "sasl.oauthbearer.expected.issuer": ISSUER,
-            "sasl.oauthbearer.expected.audience": AUDIENCE}
+    return {
+        "sasl.oauthbearer.jwks.endpoint.url": f"file:{path}",
+        "sasl.oauthbearer.expected.issuer": ISSUER,
+        "sasl.oauthbearer.expected.audience": AUDIENCE,
+    }

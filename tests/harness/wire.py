@@ -51,7 +51,7 @@ def array(items):
 def uvarint(value):
     data = b""
     while value >= 0x80:
-        data += bytes([value & 0x7f | 0x80])
+        data += bytes([value & 0x7F | 0x80])
         value >>= 7
     return data + bytes([value])
 
@@ -75,7 +75,8 @@ def tags(fields=()):
     """A section of tagged fields, from (number, bytes) pairs with rising numbers."""
     fields = list(fields)
     return uvarint(len(fields)) + b"".join(
-        uvarint(number) + uvarint(len(data)) + data for number, data in fields)
+        uvarint(number) + uvarint(len(data)) + data for number, data in fields
+    )
 
 
 class Reader:
@@ -88,7 +89,7 @@ class Reader:
         if count < 0 or self.at + count > len(self.data):
             raise WireError("reply is shorter than its fields")
         self.at += count
-        return self.data[self.at - count:self.at]
+        return self.data[self.at - count : self.at]
 
     def int8(self):
         return struct.unpack(">b", self.take(1))[0]
@@ -120,7 +121,7 @@ class Reader:
         value = shift = 0
         while True:
             byte = self.take(1)[0]
-            value |= (byte & 0x7f) << shift
+            value |= (byte & 0x7F) << shift
             shift += 7
             if byte < 0x80:
                 return value
@@ -258,9 +259,14 @@ class Connection:
         reply.int32()
 
         def member():
-            return {"member_id": reply.string(), "instance_id": reply.string(),
-                    "client_id": reply.string(), "host": reply.string(),
-                    "metadata": reply.bytes(), "assignment": reply.bytes()}
+            return {
+                "member_id": reply.string(),
+                "instance_id": reply.string(),
+                "client_id": reply.string(),
+                "host": reply.string(),
+                "metadata": reply.bytes(),
+                "assignment": reply.bytes(),
+            }
 
         reply.int32()
         error, _, state = reply.int16(), reply.string(), reply.string()

@@ -1,10 +1,10 @@
 """Fixtures for worker API tests: nodes with that port, requests, and members.
 
-    class Example(worker_api.Case):
-        def test_x(self):
-            cluster = self.begin(3)                 # with the topic "jobs"
-            members = [worker_api.Member(cluster), worker_api.Member(cluster)]
-            self.settle(members, [2, 2])
+class Example(worker_api.Case):
+    def test_x(self):
+        cluster = self.begin(3)                 # with the topic "jobs"
+        members = [worker_api.Member(cluster), worker_api.Member(cluster)]
+        self.settle(members, [2, 2])
 """
 
 import hashlib
@@ -47,8 +47,9 @@ class Held(http.client.HTTPConnection):
 
     def __init__(self, port, method, target, body=None, source="127.0.0.1"):
         super().__init__("127.0.0.1", port, timing.REPLY_S, (source, 0))
-        self.request(method, target, body and json.dumps(body).encode(),
-                     {"Content-Type": "application/json"})
+        self.request(
+            method, target, body and json.dumps(body).encode(), {"Content-Type": "application/json"}
+        )
 
     def answer(self):
         response = self.getresponse()
@@ -83,8 +84,11 @@ class Member:
     def take(self, told):
         self.version, self.release = told["version"], told.get("release", {})
         kept = self.shards if "since" in told or "shards" not in told else {}
-        self.shards = {name: at for name, at in {**kept, **told.get("shards", {})}.items()
-                       if name not in self.release}
+        self.shards = {
+            name: at
+            for name, at in {**kept, **told.get("shards", {})}.items()
+            if name not in self.release
+        }
         return told
 
     def leave(self):
@@ -98,8 +102,10 @@ class Case(http_api.AdminTest):
         return super().make(n, settings, workers_base=at, **options)
 
     def begin(self, n=1, settings=None, shards=4):
-        self.cluster = self.start(n, {"group.max.rebalances.per.minute": 0,
-                                      **(ALONE if n == 1 else {}), **(settings or {})})
+        self.cluster = self.start(
+            n,
+            {"group.max.rebalances.per.minute": 0, **(ALONE if n == 1 else {}), **(settings or {})},
+        )
         self.cluster.create_topic("jobs", shards)
         self.port = self.cluster.workers_ports[1]
         return self.cluster
@@ -107,18 +113,24 @@ class Case(http_api.AdminTest):
     def settle(self, members, counts):
         """Sends heartbeats until the assignments have these sizes. No two members ever have one
         shard."""
+
         def is_settled():
             for member in members:
                 member.send_heartbeat()
                 held = [name for one in members for name in [*one.shards, *one.release]]
                 self.assertEqual(len(held), len(set(held)))
-            return (sorted(len(member.shards) for member in members) == sorted(counts)
-                    and len(held) == sum(counts))
+            return sorted(len(member.shards) for member in members) == sorted(counts) and len(
+                held
+            ) == sum(counts)
+
         self.wait(is_settled, 10, f"the assignments do not become {counts}")
 
     def wait_held(self, count, node=1):
-        self.wait(lambda: Metrics(self.cluster, node)("roster_workers_long_polls") == count, 2,
-                  f"the node does not hold {count} requests")
+        self.wait(
+            lambda: Metrics(self.cluster, node)("roster_workers_long_polls") == count,
+            2,
+            f"the node does not hold {count} requests",
+        )
 
     def wake_and_count(self, backlog, others):
         """Lets the stopped node go on. Returns how many of [backlog] it answers before the last one
@@ -129,7 +141,7 @@ class Case(http_api.AdminTest):
                 poll.register(held.sock, select.EPOLLIN | select.EPOLLONESHOT)
             self.cluster.kill(1, signal.SIGCONT)
             while missing:
-                (fd, _), = poll.poll(timing.REPLY_S, 1)
+                ((fd, _),) = poll.poll(timing.REPLY_S, 1)
                 count += fd not in missing
                 missing.discard(fd)
         return count
@@ -143,8 +155,13 @@ class Throwaway(subprocess.Popen):
     """rosterd --throwaway, which call() and Member take for a cluster. It ends with its `with`."""
 
     def __init__(self, *flags, **options):
-        super().__init__([ROSTERD, "--throwaway", *flags], stdin=subprocess.PIPE,
-                         stdout=subprocess.PIPE, **options)
+        super().__init__(
+            [ROSTERD, "--throwaway", *flags],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            **options,
+        )
         self.told = json.loads(self.stdout.readline())
-        self.workers_ports, self.admin_ports = ({1: int(self.told[name].rpartition(":")[2])}
-                                                for name in ("workers", "admin"))
+        self.workers_ports, self.admin_ports = (
+            {1: int(self.told[name].rpartition(":")[2])} for name in ("workers", "admin")
+        )

@@ -7,8 +7,10 @@ import re
 
 CODE = (".c", ".h", ".def")
 # Notes from which the project began, and sections of them. Readers do not have these.
-ABSENT = re.compile(r"\bDESIGN\b|\b[Pp]rotocol(?:\.md)? [A-E]\.\d[\d.]*|\([A-E]\.\d[\d.]*(?=[,;)])"
-                    r"|(?:^|\* |\. )[A-E]\.\d[\d.]*(?=[.:])")
+ABSENT = re.compile(
+    r"\bDESIGN\b|\b[Pp]rotocol(?:\.md)? [A-E]\.\d[\d.]*|\([A-E]\.\d[\d.]*(?=[,;)])"
+    r"|(?:^|\* |\. )[A-E]\.\d[\d.]*(?=[.:])"
+)
 RULE = re.compile(r"\b([RG]\d{1,2}|[SLN]\d)\b(?!\.\d)")
 HEADING = re.compile(r'protocol\.md, "([^"]+)"')
 FILE = re.compile(r"(?<![\w<./…*{}-])(?:[\w.-]+/)*[\w-]+\.(?:c|h|def|md|py)\b(?![\w>*(])")
@@ -26,14 +28,22 @@ class Documents:
         faults = re.findall(r"^\| (\w+) \(([^)]+)\) \|", invariants, re.M)
         self.rules = dict(rules + faults)
         self.headings = set(re.findall(r"^#+ (.+)$", protocol, re.M))
-        self.ends = {path[at:] for path in paths
-                     for at in (0, *(m.end() for m in re.finditer("/", path)))}
+        self.ends = {
+            path[at:] for path in paths for at in (0, *(m.end() for m in re.finditer("/", path)))
+        }
 
 
 def comments(path, text):
     """Yields (line, words) of each comment, without its line breaks."""
-    pattern = (IN_C if path.endswith(CODE) else IN_PYTHON if path.endswith(".py")
-               else IN_TRANSCRIPT if path.startswith("tests/scenarios/") else None)
+    pattern = (
+        IN_C
+        if path.endswith(CODE)
+        else IN_PYTHON
+        if path.endswith(".py")
+        else IN_TRANSCRIPT
+        if path.startswith("tests/scenarios/")
+        else None
+    )
     for match in pattern.finditer(text) if pattern else ():
         if match.group(0).startswith(("/", '"""', "#")):
             words = re.sub(r"\s+(?:[*#] )?", " ", match.group(0))
@@ -53,7 +63,7 @@ def check(path, text, documents):
             if name.replace("../", "") not in documents.ends:
                 yield number, f"names {name}, which does not exist"
         for match in RULE.finditer(comment):
-            rule, behind = match.group(0), comment[match.end():]
+            rule, behind = match.group(0), comment[match.end() :]
             name = documents.rules.get(rule)
             if name is None:
                 yield number, f"cites {rule}, which is not in docs/internals/invariants.md"

@@ -1,7 +1,7 @@
 """docs/reference/configuration.md is what the program says of itself.
 
-    configuration.py ROSTERD DOCUMENT           exits with 1 where they differ
-    configuration.py ROSTERD DOCUMENT --write   makes the document anew
+configuration.py ROSTERD DOCUMENT           exits with 1 where they differ
+configuration.py ROSTERD DOCUMENT --write   makes the document anew
 """
 
 import pathlib
@@ -28,8 +28,10 @@ is invalid, it logs `reload_refused` and changes nothing. Reload all nodes, sinc
 
 
 def main(rosterd, document, *options):
-    wanted = HEAD + subprocess.run([rosterd, "--docs"], check=True, capture_output=True,
-                                   text=True).stdout
+    wanted = (
+        HEAD
+        + subprocess.run([rosterd, "--docs"], check=True, capture_output=True, text=True).stdout
+    )
     path = pathlib.Path(document)
     if "--write" in options:
         path.write_text(wanted)

@@ -9,8 +9,10 @@ LINK = re.compile(r'(?:\]\(|<img src=")([\w./-]*)(?:#([\w-]+))?[)"]')
 
 def anchors(text):
     """Returns the anchors that GitHub generates for the headings."""
-    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
-            for heading in re.findall(r"^#+ (.+)$", text, re.M)}
+    return {
+        re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+        for heading in re.findall(r"^#+ (.+)$", text, re.M)
+    }
 
 
 def check(root, path, texts):

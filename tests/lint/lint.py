@@ -31,8 +31,15 @@ FOLDERS = {
         ("group/policy/",),
         ("group/worker/",),
         ("group/migration/",),
-        ("group/consumer/", "group/classic/", "group/admin/", "offsets/", "topics/", "access/",
-         "gateway/"),
+        (
+            "group/consumer/",
+            "group/classic/",
+            "group/admin/",
+            "offsets/",
+            "topics/",
+            "access/",
+            "gateway/",
+        ),
         ("group/runtime/",),
         ("handlers.h",),
         ("request/",),
@@ -84,10 +91,12 @@ FOLDERS = {
 PURE = ("rpc/", "server/core/")
 IMPURE_HEADERS = re.compile(
     r"<(uv|raft|raft/.*|time|sys/.*|unistd|pthread|fcntl|signal|netdb|arpa/.*|netinet/.*"
-    r"|openssl/.*|threads)\.h>")
+    r"|openssl/.*|threads)\.h>"
+)
 IMPURE_CALLS = re.compile(
     r"\b(time|clock|clock_gettime|gettimeofday|rand|random|srand|getrandom|getenv|setenv|socket"
-    r"|open|fopen|read|write|printf|fprintf|exit|_exit|uv_\w+)\s*\(")
+    r"|open|fopen|read|write|printf|fprintf|exit|_exit|uv_\w+)\s*\("
+)
 
 BANNED = {
     "strcpy": "memcpy with a length",
@@ -120,7 +129,7 @@ def allowed(path):
 
 def folder_of(layer, path):
     """Returns (line, folder) of a path of [layer] in FOLDERS. The longest match counts."""
-    inside, found = path[len(layer):], None
+    inside, found = path[len(layer) :], None
     for line, folders in enumerate(FOLDERS[layer]):
         for folder in folders:
             fits = "/" not in inside if folder == "*" else inside.startswith(folder)
@@ -140,13 +149,16 @@ def runs_up(path, header):
 
 def without_comments(text):
     """Returns the same lines, with blanks in place of comments and the contents of strings."""
+
     def blank(match):
         word = match.group(0)
         if word.startswith("/"):
             return re.sub(r"[^\n]", " ", word)
         return word[0] + " " * (len(word) - 2) + word[-1]
-    return re.sub(r"/\*.*?\*/|//[^\n]*|\"(?:\\.|[^\"\\\n])*\"|'(?:\\.|[^'\\\n])+'", blank, text,
-                  flags=re.S)
+
+    return re.sub(
+        r"/\*.*?\*/|//[^\n]*|\"(?:\\.|[^\"\\\n])*\"|'(?:\\.|[^'\\\n])+'", blank, text, flags=re.S
+    )
 
 
 def check_includes(path, lines):
@@ -163,7 +175,8 @@ def check_includes(path, lines):
         if path.startswith(PURE) and IMPURE_HEADERS.match(system.group(1)):
             yield number, f"includes {system.group(1)}: the layer is pure; make it an input"
         if system.group(1).startswith("<raft") and not path.startswith(
-                ("raftlog/", "tests/unit/raftlog/", "tests/simulation/raftlog/", "tests/planted/")):
+            ("raftlog/", "tests/unit/raftlog/", "tests/simulation/raftlog/", "tests/planted/")
+        ):
             yield number, "includes <raft.h>: only raftlog/ may"
 
 
@@ -216,8 +229,11 @@ def check_listed(path, cmake):
 
 def tree(root):
     for folder, folders, files in os.walk(root):
-        folders[:] = sorted(f for f in folders if not f.startswith(".") and f not in
-                            ("__pycache__", "node_modules", "corpus"))
+        folders[:] = sorted(
+            f
+            for f in folders
+            if not f.startswith(".") and f not in ("__pycache__", "node_modules", "corpus")
+        )
         for name in sorted(files):
             if name.endswith(TEXT):
                 yield os.path.relpath(os.path.join(folder, name), root).replace(os.sep, "/")
@@ -230,12 +246,17 @@ def main(root):
         with open(os.path.join(root, path), encoding="utf-8", errors="replace") as f:
             texts[path] = f.read()
     cmake = "\n".join(t for p, t in texts.items() if p.endswith("CMakeLists.txt"))
-    documents = citations.Documents(texts["docs/internals/invariants.md"],
-                                    texts["docs/reference/protocol.md"], paths)
+    documents = citations.Documents(
+        texts["docs/internals/invariants.md"], texts["docs/reference/protocol.md"], paths
+    )
     bad = 0
     for path in paths:
-        found = [*check_file(path, texts[path]), *check_listed(path, cmake),
-                 *citations.check(path, texts[path], documents), *links.check(root, path, texts)]
+        found = [
+            *check_file(path, texts[path]),
+            *check_listed(path, cmake),
+            *citations.check(path, texts[path], documents),
+            *links.check(root, path, texts),
+        ]
         for number, what in found:
             print(f"{path}:{number}: {what}")
             bad += 1

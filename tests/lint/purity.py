@@ -60,8 +60,12 @@ def offences(layers, allowed):
     known, found = set(names), []
     for layer, called, defined in layers:
         known |= defined
-        found += [(layer, unit, name) for name, units in called.items() for unit in units
-                  if name not in known and not name.startswith(tuple(beginnings))]
+        found += [
+            (layer, unit, name)
+            for name, units in called.items()
+            for unit in units
+            if name not in known and not name.startswith(tuple(beginnings))
+        ]
     return sorted(found)
 
 
@@ -76,8 +80,10 @@ def main(*arguments):
         return 1
     found = offences(layers, read_allowed(ALLOWED.read_text(encoding="utf-8")))
     for layer, unit, name in found:
-        print(f"{layer}({unit}): calls {name}: the layer is pure; make it an input, or give it a"
-              f" reason in {ALLOWED.name}")
+        print(
+            f"{layer}({unit}): calls {name}: the layer is pure; make it an input, or give it a"
+            f" reason in {ALLOWED.name}"
+        )
     print(f"{len(layers)} archives, {len(found)} offences")
     return 1 if found else 0
 

@@ -1,6 +1,6 @@
 """Finds syntax errors and undefined names in all Python files, also those that CI never runs.
 
-    python_names.py ROOT
+python_names.py ROOT
 """
 
 import pathlib
@@ -26,6 +26,8 @@ class Errors(reporter.Reporter):
 
 if __name__ == "__main__":
     errors = Errors(sys.stdout, sys.stdout)
-    api.checkRecursive([str(pathlib.Path(sys.argv[1], folder))
-                        for folder in ("deploy", "jepsen", "rpc", "tests")], errors)
+    api.checkRecursive(
+        [str(pathlib.Path(sys.argv[1], folder)) for folder in ("deploy", "jepsen", "rpc", "tests")],
+        errors,
+    )
     sys.exit(1 if errors.count else 0)

@@ -28,15 +28,18 @@ class Rules(unittest.TestCase):
         self.assertFalse(offences("server/a.c", '#include "raftlog/raftlog.h"\n'))
 
     def test_a_folder_sees_only_those_below_it(self):
-        self.assertTrue(offences("server/core/group/runtime/a.c",
-                                 '#include "server/core/group/classic/b.h"\n'))
-        self.assertTrue(offences("server/core/group/classic/a.c",
-                                 '#include "server/core/offsets/b.h"\n'))
+        self.assertTrue(
+            offences("server/core/group/runtime/a.c", '#include "server/core/group/classic/b.h"\n')
+        )
+        self.assertTrue(
+            offences("server/core/group/classic/a.c", '#include "server/core/offsets/b.h"\n')
+        )
         self.assertTrue(offences("server/core/state/a.c", '#include "server/core/coordinator.h"\n'))
         self.assertTrue(offences("server/net/a.c", '#include "server/server.h"\n'))
         self.assertFalse(offences("server/core/state/a.c", '#include "server/core/state/b.h"\n'))
-        self.assertFalse(offences("server/core/group/classic/a.c",
-                                 '#include "server/core/group/runtime/b.h"\n'))
+        self.assertFalse(
+            offences("server/core/group/classic/a.c", '#include "server/core/group/runtime/b.h"\n')
+        )
         self.assertFalse(offences("server/core/state/a.c", '#include "server/core/limits.h"\n'))
         self.assertFalse(offences("server/net/a.c", '#include "server/core/request/request.h"\n'))
 
@@ -82,16 +85,18 @@ INVARIANTS = """
 - **R13 (lost replies).** A client that has missed a reply gets it again.
 | L8 (torn truncation) | cannot load it | `raftlog/disk/truncation.h` |
 """
-DOCUMENTS = citations.Documents(INVARIANTS, "### JoinGroup\n",
-                                ["server/core/group/runtime/session.h", "a.py",
-                                                                 "docs/reference/protocol.md"])
+DOCUMENTS = citations.Documents(
+    INVARIANTS,
+    "### JoinGroup\n",
+    ["server/core/group/runtime/session.h", "a.py", "docs/reference/protocol.md"],
+)
 
 
 class Citations(unittest.TestCase):
     def check(self, right, wrong, what="", path="server/a.c"):
         """The first text has no offence. The second has one, with the words [what]."""
         self.assertEqual(list(citations.check(path, right, DOCUMENTS)), [])
-        (_, offence), = citations.check(path, wrong, DOCUMENTS)
+        ((_, offence),) = citations.check(path, wrong, DOCUMENTS)
         self.assertIn(what, offence)
 
     def test_a_rule_exists(self):
@@ -121,10 +126,12 @@ class Citations(unittest.TestCase):
 
 class Links(unittest.TestCase):
     def test_the_file_and_the_heading_exist(self):
-        texts = {"b.md": "## A node's `log`",
-                 "d/a.md": "[ok](../b.md#a-nodes-log) `f[0](x)`\n"
-                           "[no file](b.md)\n"
-                           "[no heading](../b.md#log)"}
+        texts = {
+            "b.md": "## A node's `log`",
+            "d/a.md": "[ok](../b.md#a-nodes-log) `f[0](x)`\n"
+            "[no file](b.md)\n"
+            "[no heading](../b.md#log)",
+        }
         self.assertEqual([line for line, _ in links.check("/", "d/a.md", texts)], [2, 3])
 
 

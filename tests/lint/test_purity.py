@@ -8,11 +8,15 @@ import unittest
 import purity
 
 ALLOWED = purity.read_allowed("# bytes\nmemcpy\n\n# sanitizers\n__asan_*\n")
-PURE = "#include <string.h>\nvoid copy(char *to, const char *from, int n);\n" \
-       "void copy(char *to, const char *from, int n) { memcpy(to, from, (unsigned)n); }\n"
+PURE = (
+    "#include <string.h>\nvoid copy(char *to, const char *from, int n);\n"
+    "void copy(char *to, const char *from, int n) { memcpy(to, from, (unsigned)n); }\n"
+)
 CLOCK = "#include <time.h>\nlong now(void);\nlong now(void) { return (long)time(0); }\n"
-ABOVE = "void copy(char *to, const char *from, int n);\nvoid twice(char *to, const char *from);\n" \
-        "void twice(char *to, const char *from) { copy(to, from, 2); }\n"
+ABOVE = (
+    "void copy(char *to, const char *from, int n);\nvoid twice(char *to, const char *from);\n"
+    "void twice(char *to, const char *from) { copy(to, from, 2); }\n"
+)
 
 
 class Purity(unittest.TestCase):
@@ -49,8 +53,20 @@ class Purity(unittest.TestCase):
             with self.assertRaises(ValueError):
                 purity.read_allowed(bad)
         names, _ = purity.read_allowed(purity.ALLOWED.read_text(encoding="utf-8"))
-        for impure in ("time", "clock_gettime", "getrandom", "rand", "read", "write", "getenv",
-                       "pthread_create", "uv_now", "printf", "socket", "open"):
+        for impure in (
+            "time",
+            "clock_gettime",
+            "getrandom",
+            "rand",
+            "read",
+            "write",
+            "getenv",
+            "pthread_create",
+            "uv_now",
+            "printf",
+            "socket",
+            "open",
+        ):
             self.assertNotIn(impure, names)
 
 

@@ -27,7 +27,8 @@ def defined_rows(path, word):
         rf"^(?:{word}\((\w+),\s*\w+,\s*(\d+),|STRUCT\((\w+)\))"
         r"|^\s+(?:TAGGED_)?(FIELD|ARRAY|LIST)\((\w+),\s*(\w+),(?:\s*(\d+),)?"
         r"\s*(\d+),\s*LAST,\s*(\w+),",
-        re.M)
+        re.M,
+    )
     rows = []
     for match in pattern.finditer(path.read_text(encoding="utf-8")):
         record, number, struct, shape, kind, field, tag, since, null = match.groups()
@@ -36,9 +37,12 @@ def defined_rows(path, word):
             continue
         kind = KINDS.get(kind, kind) if shape != "ARRAY" else short(kind)
         described = ("list of " if shape != "FIELD" else "") + kind
-        rows[-1][2].append(f"{field} {described}" + (" or null" if null == "0" else "") +
-                           (f" since {since}" if since != "0" else "") +
-                           (f" with tag {tag}" if tag else ""))
+        rows[-1][2].append(
+            f"{field} {described}"
+            + (" or null" if null == "0" else "")
+            + (f" since {since}" if since != "0" else "")
+            + (f" with tag {tag}" if tag else "")
+        )
     return [(number, name, ", ".join(fields)) for number, name, fields in rows]
 
 
@@ -54,11 +58,15 @@ def documented_rows():
 class Records(unittest.TestCase):
     def test_every_record_and_row_is_documented_as_it_is(self):
         folder = ROOT / "server/core/state/records"
-        defined = (defined_rows(folder / "records.def", "RECORD") +
-                   defined_rows(folder / "snapshot.def", "SNAPSHOT"))
+        defined = defined_rows(folder / "records.def", "RECORD") + defined_rows(
+            folder / "snapshot.def", "SNAPSHOT"
+        )
         self.assertGreater(len(defined), 25)
-        documented = [row for row in documented_rows()
-                      if re.search(r"\b(uvarint|string)\b|int|^body bytes$", row[2])]
+        documented = [
+            row
+            for row in documented_rows()
+            if re.search(r"\b(uvarint|string)\b|int|^body bytes$", row[2])
+        ]
         self.assertEqual(documented, defined)
 
 
@@ -80,28 +88,43 @@ class Invariants(unittest.TestCase):
 
     def test_tests_exist(self):
         registered = text_of("tests/**/CMakeLists.txt")
-        named = {word for word in self.words
-                 if re.match(r"(core|raftlog|cluster|lint|server)\.\w", word)
-                 and "/" not in word}
+        named = {
+            word
+            for word in self.words
+            if re.match(r"(core|raftlog|cluster|lint|server)\.\w", word) and "/" not in word
+        }
         self.assertGreater(len(named), 5)
         for prefix, folder in ("cluster", "cluster"), ("server", "node"):  # integration_tests()
-            named -= {f"{prefix}.{path.stem.removeprefix('test_')}"
-                      for path in (ROOT / "tests/integration" / folder).glob("test_*.py")}
+            named -= {
+                f"{prefix}.{path.stem.removeprefix('test_')}"
+                for path in (ROOT / "tests/integration" / folder).glob("test_*.py")
+            }
         for name in named:
             loop = re.escape(name.rpartition(".")[0]) + r"\.\$\{\w+\}"  # foreach() makes the rest
-            self.assertTrue(re.search(rf"NAME {re.escape(name)}\b", registered) or
-                            re.search(rf"NAME {loop}", registered), name)
+            self.assertTrue(
+                re.search(rf"NAME {re.escape(name)}\b", registered)
+                or re.search(rf"NAME {loop}", registered),
+                name,
+            )
 
     def test_every_limit_has_a_test(self):
         part = self.text.split("## Limits", 1)[1].split("\n## ", 1)[0]
-        listed = {name for row in re.findall(r"^\| (`.*?) \|", part, re.M)
-                  for name in re.findall(r"`([^`]+)`", row)}
-        defined = set(re.findall(r"^    ((?:LIMIT|RPC|LOOP_BUDGET)_\w+) =",
-                                 text_of("server/core/limits.h", "rpc/kafka/limits.h",
-                                         "server/net/loop_budget.h"), re.M))
+        listed = {
+            name
+            for row in re.findall(r"^\| (`.*?) \|", part, re.M)
+            for name in re.findall(r"`([^`]+)`", row)
+        }
+        defined = set(
+            re.findall(
+                r"^    ((?:LIMIT|RPC|LOOP_BUDGET)_\w+) =",
+                text_of("server/core/limits.h", "rpc/kafka/limits.h", "server/net/loop_budget.h"),
+                re.M,
+            )
+        )
         defined |= set(re.findall(r"(\w+_MAX) =", text_of("raftlog/proposal_queue.h")))
-        keys = re.findall(r'^(?:LISTENER_)?INT\(\w+, "([^"]+)"',
-                          text_of("server/config/config.def"), re.M)
+        keys = re.findall(
+            r'^(?:LISTENER_)?INT\(\w+, "([^"]+)"', text_of("server/config/config.def"), re.M
+        )
         defined |= {key for key in keys if {"max", "min"} & set(key.split("."))}
         self.assertGreater(len(defined), 80)
         self.assertEqual(sorted(defined - listed), [])
@@ -110,8 +133,10 @@ class Invariants(unittest.TestCase):
     def table(self, heading):
         """Reads the table under a heading. Returns {row: [paths]}."""
         part = self.text.split(heading, 1)[1].split("\n## ", 1)[0]
-        return {int(row): re.findall(r"`([^`]+)`", tests)
-                for row, tests in re.findall(r"^\| (\d+) \|[^|]*\|(.*)\|$", part, re.M)}
+        return {
+            int(row): re.findall(r"`([^`]+)`", tests)
+            for row, tests in re.findall(r"^\| (\d+) \|[^|]*\|(.*)\|$", part, re.M)
+        }
 
     def test_every_row_has_a_test_that_names_it(self):
         table = self.table("## Protocol behaviours, by row")

@@ -20,8 +20,9 @@ BUGS = {
     1: Bug("OffsetCommit is answered when it is proposed, not when it is applied", CORE),
     2: Bug("a write to the log counts as done before it is on the disk", LOG),
     3: Bug("term and vote are not written down", LOG),
-    4: Bug("OffsetFetch reads this node's state without a barrier",
-           ("coordinators",), ("cluster",)),
+    4: Bug(
+        "OffsetFetch reads this node's state without a barrier", ("coordinators",), ("cluster",)
+    ),
     5: Bug("a new leader serves before its barrier has committed", CORE),
     6: Bug("OffsetCommit does not check generation and member", CORE),
     7: Bug("JoinGroup is answered before the generation is committed", CORE),
@@ -37,13 +38,17 @@ BUGS = {
     17: Bug("a failed write to the log stops nothing", LOG),
     18: Bug("damaged segments are put aside in silence", ("disk",), ("cluster",)),
     19: Bug("guard without G3: acks are not clamped to what is verified", ("guard",), ("cluster",)),
-    20: Bug("guard without G4: refused pre-votes do not tell the real term", ("guard",),
-            ("cluster",)),
-    22: Bug("one bad partition of a commit makes all of them \"ok\"", CORE),
+    20: Bug(
+        "guard without G4: refused pre-votes do not tell the real term", ("guard",), ("cluster",)
+    ),
+    22: Bug('one bad partition of a commit makes all of them "ok"', CORE),
     23: Bug("a partition is handed on before its owner has given it up", OWNERS, ("cluster",)),
     24: Bug("a heartbeat of the epoch before takes the member on (R13)", OWNERS, ("cluster",)),
-    25: Bug("a member is refused by state that may be old", ("coordinators", "subscribers"),
-            ("cluster",)),
+    25: Bug(
+        "a member is refused by state that may be old",
+        ("coordinators", "subscribers"),
+        ("cluster",),
+    ),
     31: Bug("a later leader continues behind a closing entry", ("config_epochs",)),
     32: Bug("an emptied disk passes for the listed one", ("config_epochs",)),
     33: Bug("a node does not save its epoch", ("config_epochs",)),
@@ -72,8 +77,15 @@ BUGS = {
 }
 
 # Suites that test very different layers, each with the program that is fastest there.
-SHORT = ((3, "guard"), (6, "coordinators"), (9, "cluster"), (11, "coordinators"), (18, "disk"),
-         (19, "guard"), (23, "subscribers"))
+SHORT = (
+    (3, "guard"),
+    (6, "coordinators"),
+    (9, "cluster"),
+    (11, "coordinators"),
+    (18, "disk"),
+    (19, "guard"),
+    (23, "subscribers"),
+)
 
 
 class Suite:
@@ -81,17 +93,18 @@ class Suite:
 
     def __init__(self, what, folder, program, arguments, failure, seeds_max=None):
         self.what = what
-        self.folder = folder            # the folder in which the program is built
-        self.program = program          # also the target's name
-        self.arguments = arguments      # of a seed
+        self.folder = folder  # the folder in which the program is built
+        self.program = program  # also the target's name
+        self.arguments = arguments  # of a seed
         self.failure = re.compile(failure, re.M)
         self.seeds_max = seeds_max
 
     def exists(self):
         """Whether this tree makes the program."""
-        return any(re.search(rf"add_executable\({self.program}\b",
-                             cmake.read_text(encoding="utf-8"))
-                   for cmake in (ROOT / self.folder).rglob("CMakeLists.txt"))
+        return any(
+            re.search(rf"add_executable\({self.program}\b", cmake.read_text(encoding="utf-8"))
+            for cmake in (ROOT / self.folder).rglob("CMakeLists.txt")
+        )
 
     def programs(self, build):
         return [path for path in (build / self.folder).rglob(self.program) if path.is_file()]
@@ -101,12 +114,21 @@ class Suite:
         return [program, *self.arguments(seed)]
 
     def run(self, build, seed, timeout_s):
-        environment = {**os.environ, "ROSTERD": str(build / "server/rosterd"),
-                       "PYTHONPATH": str(ROOT / "tests/harness")}
+        environment = {
+            **os.environ,
+            "ROSTERD": str(build / "server/rosterd"),
+            "PYTHONPATH": str(ROOT / "tests/harness"),
+        }
         try:
-            done = subprocess.run(self.command(build, seed), capture_output=True, text=True,
-                                  errors="replace", timeout=timeout_s, env=environment,
-                                  cwd=ROOT / "tests/integration/cluster")
+            done = subprocess.run(
+                self.command(build, seed),
+                capture_output=True,
+                text=True,
+                errors="replace",
+                timeout=timeout_s,
+                env=environment,
+                cwd=ROOT / "tests/integration/cluster",
+            )
         except subprocess.TimeoutExpired:
             return "does not end"
         if done.returncode == 0:
@@ -116,8 +138,10 @@ class Suite:
         if found is None and done.returncode < 0:
             return f"ended by signal {-done.returncode}"
         if found is None:
-            raise RuntimeError(f"{self.what}, seed {seed}: status {done.returncode} without a "
-                               f"verdict:\n{output[-2000:]}")
+            raise RuntimeError(
+                f"{self.what}, seed {seed}: status {done.returncode} without a "
+                f"verdict:\n{output[-2000:]}"
+            )
         return " ".join(found.group(1).split())
 
 
@@ -128,47 +152,84 @@ class Unittest(Suite):
 
 SUITES = {
     "cluster": Suite(
-        "whole nodes over a simulated machine each", "tests/simulation/cluster", "sim",
-        lambda seed: ["--seed", str(seed)], r"^FAILED seed=\d+[^:]*: (.+)$"),
+        "whole nodes over a simulated machine each",
+        "tests/simulation/cluster",
+        "sim",
+        lambda seed: ["--seed", str(seed)],
+        r"^FAILED seed=\d+[^:]*: (.+)$",
+    ),
     "config_epochs": Suite(
         "the same with few clients, and changes of the nodes in every run",
-        "tests/simulation/cluster", "sim",
+        "tests/simulation/cluster",
+        "sim",
         lambda seed: ["--seed", str(seed), "changes_ms=1000", "members=3", "off=subscribers,large"],
-        r"^FAILED seed=\d+[^:]*: (.+)$"),
+        r"^FAILED seed=\d+[^:]*: (.+)$",
+    ),
     "workers": Suite(
         "the same with workers whose heartbeats are lost, duplicated and delayed",
-        "tests/simulation/cluster", "sim",
+        "tests/simulation/cluster",
+        "sim",
         lambda seed: ["--seed", str(seed), "--workload", "workers", "segment_kb=128"],
-        r"^FAILED seed=\d+[^:]*: (.+)$"),
+        r"^FAILED seed=\d+[^:]*: (.+)$",
+    ),
     "coordinators": Suite(
-        "coordinators alone over a log in memory", "tests/simulation/core", "sim_random",
-        lambda seed: ["--seed", str(seed)], r"^seed \d+ at \d+ ms: (.+)$"),
+        "coordinators alone over a log in memory",
+        "tests/simulation/core",
+        "sim_random",
+        lambda seed: ["--seed", str(seed)],
+        r"^seed \d+ at \d+ ms: (.+)$",
+    ),
     "subscribers": Suite(
-        "the same with consumer groups", "tests/simulation/core", "sim_random",
-        lambda seed: ["--subscribers", "--seed", str(seed)], r"^seed \d+ at \d+ ms: (.+)$"),
+        "the same with consumer groups",
+        "tests/simulation/core",
+        "sim_random",
+        lambda seed: ["--subscribers", "--seed", str(seed)],
+        r"^seed \d+ at \d+ ms: (.+)$",
+    ),
     "mixed": Suite(
         "... with members of both protocols in them, and shards with lineage",
         "tests/simulation/core",
-        "sim_random", lambda seed: ["--mixed", "--seed", str(seed)], r"^seed \d+ at \d+ ms: (.+)$"),
+        "sim_random",
+        lambda seed: ["--mixed", "--seed", str(seed)],
+        r"^seed \d+ at \d+ ms: (.+)$",
+    ),
     "guard": Suite(
         "raft and guard over a simulated disk and network",
-        "tests/simulation/raftlog", "raftlog_sim",
+        "tests/simulation/raftlog",
+        "raftlog_sim",
         lambda seed: [str(seed), str(seed), "60", "3", "faults=3f", "one=1", "hostile=2"],
-        r"^seed \d+(?: t=[\d.]+ |: )(.+)$"),
+        r"^seed \d+(?: t=[\d.]+ |: )(.+)$",
+    ),
     "logins": Unittest(
-        "one real node and wrong proofs, security/test_sasl.py", "server", "rosterd",
+        "one real node and wrong proofs, security/test_sasl.py",
+        "server",
+        "rosterd",
         lambda seed: ["discover", "-s", "../security", "-p", "test_sasl.py", "-k", "every_check"],
-        r"^((?:AssertionError|FAIL|ERROR).+)$", seeds_max=1),
+        r"^((?:AssertionError|FAIL|ERROR).+)$",
+        seeds_max=1,
+    ),
     "users": Unittest(
-        "three real nodes and new passwords, security/test_users.py", "server", "rosterd",
+        "three real nodes and new passwords, security/test_users.py",
+        "server",
+        "rosterd",
         lambda seed: ["discover", "-s", "../security", "-p", "test_users.py", "-k", "at_once"],
-        r"^((?:AssertionError|FAIL|ERROR).+)$", seeds_max=1),
+        r"^((?:AssertionError|FAIL|ERROR).+)$",
+        seeds_max=1,
+    ),
     "tls": Unittest(
-        "one real node and a client that resumes, security/test_tls.py", "server", "rosterd",
+        "one real node and a client that resumes, security/test_tls.py",
+        "server",
+        "rosterd",
         lambda seed: ["discover", "-s", "../security", "-p", "test_tls.py", "-k", "resumed"],
-        r"^((?:FAIL|ERROR): \w+)", seeds_max=1),
+        r"^((?:FAIL|ERROR): \w+)",
+        seeds_max=1,
+    ),
     "disk": Unittest(
-        "one real node and a flipped bit, cluster/test_disk.py", "server", "rosterd",
+        "one real node and a flipped bit, cluster/test_disk.py",
+        "server",
+        "rosterd",
         lambda seed: ["test_disk.Damage.test_closed_segment"],
-        r"^((?:AssertionError|FAIL|ERROR).+)$", seeds_max=1),
+        r"^((?:AssertionError|FAIL|ERROR).+)$",
+        seeds_max=1,
+    ),
 }

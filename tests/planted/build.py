@@ -66,10 +66,22 @@ def build(bug, targets, place=PLACE, texts=None):
         mirror(bug, tree, texts)
     except edits.Misfit as misfit:
         raise SystemExit(misfit) from None
-    for command in (["cmake", "-S", tree, "-B", made, "-G", "Ninja", "-DROSTER_WERROR=OFF",
-                     "-DROSTER_SANITIZE=OFF", "-DCMAKE_BUILD_TYPE=RelWithDebInfo",
-                     "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O1"],
-                    ["cmake", "--build", made, "-j", "2", "--target", *sorted(targets)]):
+    for command in (
+        [
+            "cmake",
+            "-S",
+            tree,
+            "-B",
+            made,
+            "-G",
+            "Ninja",
+            "-DROSTER_WERROR=OFF",
+            "-DROSTER_SANITIZE=OFF",
+            "-DCMAKE_BUILD_TYPE=RelWithDebInfo",
+            "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O1",
+        ],
+        ["cmake", "--build", made, "-j", "2", "--target", *sorted(targets)],
+    ):
         done = subprocess.run(command, capture_output=True, text=True)
         if done.returncode != 0:
             raise SystemExit(f"bug {bug} does not build:\n{done.stdout[-4000:]}{done.stderr}")

@@ -37,11 +37,13 @@ def parse(text):
         head, *lines = block.split("\n")
         found = re.fullmatch(r"(\d+) (\S+): (\S.*)", head)
         if found is None:
-            raise Misfit(f"edits.txt: not \"NUMBER FILE: WHAT IT DOES\": {head!r}")
+            raise Misfit(f'edits.txt: not "NUMBER FILE: WHAT IT DOES": {head!r}')
         edit = Edit(int(found[1]), found[2], found[3], [(line[0], line[1:]) for line in lines])
         if not all(mark in " -+" for mark, _ in edit.lines) or not old_lines(edit):
-            raise Misfit(f"edits.txt: {head!r} needs lines that begin with ' ', '-' or '+', "
-                         "not all of them with '+'")
+            raise Misfit(
+                f"edits.txt: {head!r} needs lines that begin with ' ', '-' or '+', "
+                "not all of them with '+'"
+            )
         edits.append(edit)
     return edits
 
@@ -58,14 +60,17 @@ def old_lines(edit):
 def find(edit, lines):
     """Finds the only place in [lines] where [edit] fits."""
     old, have = old_lines(edit), [line.strip() for line in lines]
-    places = [i for i in range(len(have)) if have[i:i + len(old)] == old]
+    places = [i for i in range(len(have)) if have[i : i + len(old)] == old]
     if len(places) == 1:
         return places[0]
     missing = [line for line in old if line not in have]
-    reason = (f"fits in lines {', '.join(str(i + 1) for i in places)}: add lines around it"
-              if places
-              else f"the file has no line {missing[0]!r}" if missing
-              else f"its lines do not follow each other: {old[0]!r} ...")
+    reason = (
+        f"fits in lines {', '.join(str(i + 1) for i in places)}: add lines around it"
+        if places
+        else f"the file has no line {missing[0]!r}"
+        if missing
+        else f"its lines do not follow each other: {old[0]!r} ..."
+    )
     raise Misfit(f"bug {edit.bug}, {edit.file}: {edit.what}: {reason}")
 
 
@@ -81,7 +86,7 @@ def change(edit, text):
         if mark == " ":
             new.append(lines[at])
         at += 1
-    return "\n".join(lines[:at - len(old_lines(edit))] + new + lines[at:])
+    return "\n".join(lines[: at - len(old_lines(edit))] + new + lines[at:])
 
 
 def plant(edits, root=ROOT):

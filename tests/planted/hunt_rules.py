@@ -14,21 +14,27 @@ from build import BUILD, PLACE, build, cpu_s
 from rules import RULES, SHORT, program_of
 
 # The lines of output that say what is wrong, by the kind of test. The first match counts.
-SAID = tuple(re.compile(pattern, re.M) for pattern in (
-    r"(\w+\.c:\d+: )Assertion Failed\n\[----\] *\n\[----\] +(.+)$",   # a unit test
-    r"(\w+\.c:\d+: Unexpected signal)",
-    r"^\S*?(\w+\.txt:\d+: .+)$",                                       # a transcript
-    r"^([\w.]*(?:Error|Exception|Expired): .+)$",                         # a test of real nodes
-    r"^(?:FAILED )?(seed[ =]\d+.*)$",                                    # a simulation
-    r"^.*?(broken_invariant .*)$",
-    r"^.*(Subprocess aborted)",
-))
+SAID = tuple(
+    re.compile(pattern, re.M)
+    for pattern in (
+        r"(\w+\.c:\d+: )Assertion Failed\n\[----\] *\n\[----\] +(.+)$",  # a unit test
+        r"(\w+\.c:\d+: Unexpected signal)",
+        r"^\S*?(\w+\.txt:\d+: .+)$",  # a transcript
+        r"^([\w.]*(?:Error|Exception|Expired): .+)$",  # a test of real nodes
+        r"^(?:FAILED )?(seed[ =]\d+.*)$",  # a simulation
+        r"^.*?(broken_invariant .*)$",
+        r"^.*(Subprocess aborted)",
+    )
+)
 
 
 def first_difference(output):
     """The first line of a transcript that is there and should not be, or is missing."""
-    found = re.search(r"^\S*?(\w+\.txt:\d+): not as expected\nexpected:\n(.*?)^got:\n(.*?)\n\n",
-                      output + "\n\n", re.M | re.S)
+    found = re.search(
+        r"^\S*?(\w+\.txt:\d+): not as expected\nexpected:\n(.*?)^got:\n(.*?)\n\n",
+        output + "\n\n",
+        re.M | re.S,
+    )
     if found is None:
         return None
     place, expected, got = found.group(1), found.group(2).split("\n"), found.group(3).split("\n")
@@ -64,16 +70,35 @@ def command_of(check):
 def run(check, timeout_s, **more):
     """Returns None if the test passes, and otherwise its message."""
     command, folder = command_of(check)
-    environment = {**os.environ, "ROSTERD": str(BUILD / "server/rosterd"),
-                   "PYTHONPATH": str(ROOT / "tests/harness"), **more}
+    environment = {
+        **os.environ,
+        "ROSTERD": str(BUILD / "server/rosterd"),
+        "PYTHONPATH": str(ROOT / "tests/harness"),
+        **more,
+    }
     try:
-        done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True,
-                              errors="replace", timeout=timeout_s)
+        done = subprocess.run(
+            command,
+            cwd=folder,
+            env=environment,
+            capture_output=True,
+            text=True,
+            errors="replace",
+            timeout=timeout_s,
+        )
     except subprocess.TimeoutExpired:
         return "does not end"
     output = done.stdout + "\n" + done.stderr
-    if any(words in output for words in ("No tests were found", "Not Run", "ModuleNotFoundError",
-                                         "unittest.loader._FailedTest", "has no attribute 'test_")):
+    if any(
+        words in output
+        for words in (
+            "No tests were found",
+            "Not Run",
+            "ModuleNotFoundError",
+            "unittest.loader._FailedTest",
+            "has no attribute 'test_",
+        )
+    ):
         raise SystemExit(f"{check}: there is no such test\n{output}")
     return None if done.returncode == 0 else words_of(output)
 
@@ -87,8 +112,11 @@ def try_part(bug, budget_s):
         words = run(check, 4 * budget_s, ROSTER_TIMES="judge")  # does not wait long in vain
         seconds = round(cpu_s() - began, 1)
         is_found = words is not None and seconds <= budget_s
-        print(f"{'ok' if is_found else 'FAILED':7}{RULES[bug].rule:4}{bug} {check}: "
-              f"{words[:100] if is_found else 'not noticed'}", flush=True)
+        print(
+            f"{'ok' if is_found else 'FAILED':7}{RULES[bug].rule:4}{bug} {check}: "
+            f"{words[:100] if is_found else 'not noticed'}",
+            flush=True,
+        )
         if is_found:
             results.append({"bug": bug, "suite": check, "seconds": seconds, "words": words})
         else:
@@ -117,6 +145,8 @@ def main(options):
             table.note(result, table.OF_RULES)
     if options.write:
         table.write()
-    print(f"{len(bugs)} parts of {len({RULES[bug].rule for bug in bugs})} rules taken out, "
-          f"{missed} tests did not notice; {len(bad)} tests fail without a bug")
+    print(
+        f"{len(bugs)} parts of {len({RULES[bug].rule for bug in bugs})} rules taken out, "
+        f"{missed} tests did not notice; {len(bad)} tests fail without a bug"
+    )
     return 1 if missed or bad else 0

@@ -23,10 +23,16 @@ WORDS_MAX = 90
 
 # [results] is the file; [begin] and [end] are the lines of the document around the table.
 Table = collections.namedtuple("Table", "results begin end")
-OF_BUGS = Table(HERE / "results.json", "<!-- planted bugs: made by tests/planted/table.py -->",
-                "<!-- end of planted bugs -->")
-OF_RULES = Table(HERE / "rules.json", "<!-- rules taken out: made by tests/planted/table.py -->",
-                 "<!-- end of rules taken out -->")
+OF_BUGS = Table(
+    HERE / "results.json",
+    "<!-- planted bugs: made by tests/planted/table.py -->",
+    "<!-- end of planted bugs -->",
+)
+OF_RULES = Table(
+    HERE / "rules.json",
+    "<!-- rules taken out: made by tests/planted/table.py -->",
+    "<!-- end of rules taken out -->",
+)
 
 HEAD = """| bug | what | suite | seeds | seconds | what it said |
 |---|---|---|---|---|---|
@@ -46,13 +52,14 @@ def note(result, table=OF_BUGS):
     runs; not for a rule), seconds and words."""
     rest = [r for r in load(table) if (r["bug"], r["suite"]) != (result["bug"], result["suite"])]
     found = sorted([*rest, result], key=lambda r: (r["bug"], r["suite"]))
-    table.results.write_text("[\n" + ",\n".join(json.dumps(r) for r in found) + "\n]\n",
-                             encoding="utf-8")
+    table.results.write_text(
+        "[\n" + ",\n".join(json.dumps(r) for r in found) + "\n]\n", encoding="utf-8"
+    )
 
 
 def cell(words):
     text = words.replace("|", "\\|")
-    return text if len(text) <= WORDS_MAX else text[:WORDS_MAX - 1].rstrip() + "…"
+    return text if len(text) <= WORDS_MAX else text[: WORDS_MAX - 1].rstrip() + "…"
 
 
 def order(result):
@@ -66,8 +73,10 @@ def made(results):
         found = sorted((r for r in results if r["bug"] == bug), key=order)
         for i, r in enumerate(found):
             what = (bug, about.what) if i == 0 else ("", "")
-            lines.append(f"| {what[0]} | {what[1]} | {r['suite']} | {r['seeds']} | {r['seconds']} |"
-                         f" {cell(r['words'])} |\n")
+            lines.append(
+                f"| {what[0]} | {what[1]} | {r['suite']} | {r['seeds']} | {r['seconds']} |"
+                f" {cell(r['words'])} |\n"
+            )
         if not found:
             lines.append(f"| {bug} | {about.what} | no recorded result | | | |\n")
     return HEAD + "".join(lines)
@@ -81,8 +90,10 @@ def made_of_rules(results):
         for i, check in enumerate(part.checks):
             head = (part.rule if part.rule != last else "", bug, part.what) if i == 0 else ("",) * 3
             r = found.get(check, {"seconds": "", "words": "no recorded result"})
-            lines.append(f"| {head[0]} | {head[1]} | {head[2]} | {check} | {r['seconds']} |"
-                         f" {cell(r['words'])} |\n")
+            lines.append(
+                f"| {head[0]} | {head[1]} | {head[2]} | {check} | {r['seconds']} |"
+                f" {cell(r['words'])} |\n"
+            )
             last = part.rule
     return RULES_HEAD + "".join(lines)
 
@@ -112,8 +123,11 @@ def unnoticed():
     bugs = {r["bug"] for r in load()}
     checks = {(r["bug"], r["suite"]) for r in load(OF_RULES)}
     return [bug for bug in BUGS if bug not in bugs] + [
-        f"{bug} {check}" for bug, part in rules.RULES.items() for check in part.checks
-        if (bug, check) not in checks]
+        f"{bug} {check}"
+        for bug, part in rules.RULES.items()
+        for check in part.checks
+        if (bug, check) not in checks
+    ]
 
 
 def main(*options):

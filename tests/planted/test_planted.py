@@ -48,14 +48,19 @@ class Planted(unittest.TestCase):
         self.assertRegex(table.made_of_rules([result]), r"\| R1 \| 2011 \|.*\| 0.1 \| a \|")
 
     def test_what_a_test_said(self):
-        transcript = ("/x/g.txt:7: not as expected\nexpected:\n1 a\n1 b\ngot:\n1 a\n1 c\n\n"
-                      "/x/g.txt:9: not as expected\nexpected:\ngot:\n\n")
+        transcript = (
+            "/x/g.txt:7: not as expected\nexpected:\n1 a\n1 b\ngot:\n1 a\n1 c\n\n"
+            "/x/g.txt:9: not as expected\nexpected:\ngot:\n\n"
+        )
         self.assertEqual(hunt_rules.words_of(transcript), "g.txt:7: '1 c' for '1 b'")
-        unit = ("[----] ./a/test_a.c:3: Assertion Failed\n[----]   \n[----]   1 is not 2\n"
-                "[FAIL] a::b")
+        unit = (
+            "[----] ./a/test_a.c:3: Assertion Failed\n[----]   \n[----]   1 is not 2\n[FAIL] a::b"
+        )
         self.assertEqual(hunt_rules.words_of(unit), "test_a.c:3: 1 is not 2")
-        self.assertEqual(hunt_rules.words_of("FAIL: test_a (t.A)\nAssertionError: 1 != 2"),
-                         "AssertionError: 1 != 2")
+        self.assertEqual(
+            hunt_rules.words_of("FAIL: test_a (t.A)\nAssertionError: 1 != 2"),
+            "AssertionError: 1 != 2",
+        )
         self.assertEqual(hunt_rules.words_of("nothing"), "fails")
 
     def test_each_bug_has_a_suite_and_the_short_plan_is_part_of_the_long(self):
@@ -67,9 +72,10 @@ class Planted(unittest.TestCase):
             self.assertIn(suite, bugs.BUGS[bug].suites)
 
     def test_a_bug_without_a_result_is_named(self):
-        self.assertIn("| 7 | JoinGroup is answered before the generation is committed | "
-                      "no recorded result",
-                      table.made([RESULT]))
+        self.assertIn(
+            "| 7 | JoinGroup is answered before the generation is committed | no recorded result",
+            table.made([RESULT]),
+        )
 
     def test_a_row_per_suite_and_the_bug_once(self):
         text = table.made([{**RESULT, "suite": "chaos: churn"}, RESULT])
@@ -95,8 +101,9 @@ class Planted(unittest.TestCase):
         self.assertEqual(run("import os; os.kill(os.getpid(), 6)"), "ended by signal 6")
         with self.assertRaises(RuntimeError):
             run("exit(2)")
-        self.assertEqual(self.suite("import time; time.sleep(9)").run(bugs.ROOT, 1, 0.2),
-                         "does not end")
+        self.assertEqual(
+            self.suite("import time; time.sleep(9)").run(bugs.ROOT, 1, 0.2), "does not end"
+        )
 
 
 class Edits(unittest.TestCase):
@@ -107,15 +114,20 @@ class Edits(unittest.TestCase):
         return edits.change(edit, self.TEXT)
 
     def test_lines_go_stay_and_come(self):
-        self.assertEqual(self.change("- g();\n+ h();\n  return 1;"),
-                         self.TEXT.replace("    g();\n", " h();\n"))
-        self.assertEqual(self.change("  return 2;\n  }\n+/* end */"),
-                         self.TEXT.replace("2;\n}\n", "2;\n}\n/* end */\n"))
+        self.assertEqual(
+            self.change("- g();\n+ h();\n  return 1;"), self.TEXT.replace("    g();\n", " h();\n")
+        )
+        self.assertEqual(
+            self.change("  return 2;\n  }\n+/* end */"),
+            self.TEXT.replace("2;\n}\n", "2;\n}\n/* end */\n"),
+        )
 
     def test_what_does_not_fit_is_named(self):
-        for lines, words in (("- h();", "the file has no line 'h();'"),
-                             ("  {", "fits in lines 2, 8: "),
-                             ("  return 1;\n  return 2;", "its lines do not follow each other")):
+        for lines, words in (
+            ("- h();", "the file has no line 'h();'"),
+            ("  {", "fits in lines 2, 8: "),
+            ("  return 1;\n  return 2;", "its lines do not follow each other"),
+        ):
             with self.assertRaisesRegex(edits.Misfit, re.escape(f"a.c: what it does: {words}")):
                 self.change(lines)
 
@@ -138,17 +150,21 @@ class Edits(unittest.TestCase):
 
     def test_each_misfit_is_told(self):
         three = edits.parse("7 a.c: one\n- x\n\n7 b.c: two\n- x\n\n8 a.c: three\n- g();\n")
-        self.assertEqual(edits.misfits(three, self.tree()),
-                         ["bug 7, a.c: one: the file has no line 'x'",
-                          "bug 7, b.c: two: there is no such file"])
+        self.assertEqual(
+            edits.misfits(three, self.tree()),
+            ["bug 7, a.c: one: the file has no line 'x'", "bug 7, b.c: two: there is no such file"],
+        )
 
     def test_a_copy_differs_by_its_bug_alone(self):
         tree = self.tree()
         (tree / "gone").write_text("")
         build.mirror(3, tree)
         self.assertFalse((tree / "gone").exists())
-        differing = {file for file in build.files_of(bugs.ROOT)
-                     if (tree / file).read_bytes() != (bugs.ROOT / file).read_bytes()}
+        differing = {
+            file
+            for file in build.files_of(bugs.ROOT)
+            if (tree / file).read_bytes() != (bugs.ROOT / file).read_bytes()
+        }
         self.assertEqual(differing, {"rpc/build.h.in", "raftlog/guard/guard_disk.c"})
         self.assertIn('@+ROSTER_BUG=3"', (tree / "rpc/build.h.in").read_text())
         sound = tree / "rpc/base/buf.c"

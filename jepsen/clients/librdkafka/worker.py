@@ -89,8 +89,12 @@ class Worker:
         if args.get("assignor") == "range":
             config["partition.assignment.strategy"] = "range"
         self.consumer = Consumer(config)
-        self.consumer.subscribe(args["topics"].split(","), on_assign=self.assigned,
-                                on_revoke=self.revoked, on_lost=self.lost)
+        self.consumer.subscribe(
+            args["topics"].split(","),
+            on_assign=self.assigned,
+            on_revoke=self.revoked,
+            on_lost=self.lost,
+        )
 
     def _identity(self):
         """Member id and generation. The generation is taken from the metadata that a transaction
@@ -98,12 +102,13 @@ class Worker:
         metadata = self.consumer.consumer_group_metadata()
         assert metadata.startswith(METADATA_MAGIC), metadata
         start = len(METADATA_MAGIC)
-        generation = int.from_bytes(metadata[start:start + 4], sys.byteorder, signed=True)
+        generation = int.from_bytes(metadata[start : start + 4], sys.byteorder, signed=True)
         return {"member": self.consumer.memberid() or "", "gen": generation}
 
     def _hold(self, event, partitions):
-        self.driver.ask(event, parts=by_topic((p.topic, p.partition) for p in partitions),
-                        **self._identity())
+        self.driver.ask(
+            event, parts=by_topic((p.topic, p.partition) for p in partitions), **self._identity()
+        )
 
     def assigned(self, _, partitions):
         self._hold("assigned", partitions)
@@ -136,8 +141,9 @@ class Worker:
     def find(self, places):
         op = self._begin("fetch", parts=[list(place) for place in places])
         try:
-            found = self.consumer.committed([TopicPartition(*place) for place in places],
-                                            timeout=CALL_S)
+            found = self.consumer.committed(
+                [TopicPartition(*place) for place in places], timeout=CALL_S
+            )
             if any(p.offset >= 0 and not p.metadata for p in found):
                 raise ValueError("metadata that could not be read")
         except Exception as error:
@@ -147,8 +153,16 @@ class Worker:
         for p in found:
             code = p.error.code() if p.error else 0
             epoch = -1 if p.leader_epoch is None else p.leader_epoch
-            rows.append([p.topic, p.partition, max(p.offset, -1), epoch,
-                         on_the_wire(p.metadata or ""), code])
+            rows.append(
+                [
+                    p.topic,
+                    p.partition,
+                    max(p.offset, -1),
+                    epoch,
+                    on_the_wire(p.metadata or ""),
+                    code,
+                ]
+            )
             if code == 0:
                 self.at[p.topic, p.partition] = max(p.offset, 0)
         self.driver.tell("done", op=op, error=None, parts=rows)
@@ -168,8 +182,12 @@ class Worker:
         except Exception as error:
             self._failed(op, error)
             return
-        self.driver.tell("done", op=op, error=None, parts=[
-            [p.topic, p.partition, p.error.code() if p.error else 0] for p in done])
+        self.driver.tell(
+            "done",
+            op=op,
+            error=None,
+            parts=[[p.topic, p.partition, p.error.code() if p.error else 0] for p in done],
+        )
 
     def _begin(self, f, **fields):
         op = next(self.ops)
@@ -180,8 +198,11 @@ class Worker:
         self.driver.tell("done", op=op, error=failure(error), parts=None, text=str(error))
 
     def run(self):
-        self.driver.tell("ready", library=f"confluent-kafka {confluent_kafka.version()[0]},"
-                         f" librdkafka {confluent_kafka.libversion()[0]}")
+        self.driver.tell(
+            "ready",
+            library=f"confluent-kafka {confluent_kafka.version()[0]},"
+            f" librdkafka {confluent_kafka.libversion()[0]}",
+        )
         due = time.monotonic() + self.pace_s
         while not self.driver.is_closing:
             message = self.consumer.poll(POLL_S)

@@ -26,6 +26,7 @@ class Member:
 @dataclasses.dataclass
 class Ownership:
     """A shard under one owner epoch."""
+
     member: Member
     shard: str
     epoch: int
@@ -75,16 +76,20 @@ class Checker:
             return self.fail("contract", f"The standard output has the line {line!r}.")
         ownership, offset = self.ownerships.get((words[1], int(words[2]))), int(words[3])
         if not ownership:
-            return self.fail("assignment",
-                             f"No response had the shard and epoch of the step {line!r}.")
+            return self.fail(
+                "assignment", f"No response had the shard and epoch of the step {line!r}."
+            )
         if offset != ownership.offset + 1:
-            self.fail("assignment",
-                      f"{ownership} stood at {ownership.offset}, but its step is {offset}.")
+            self.fail(
+                "assignment", f"{ownership} stood at {ownership.offset}, but its step is {offset}."
+            )
         if ownership.is_released:
             self.fail("release", f"{ownership} made a step after it was named in `released`.")
         if ownership.member.is_deleted:
-            self.fail("gone" if ownership.member.is_removed else "leave",
-                      f"{ownership} made a step after the DELETE of its member.")
+            self.fail(
+                "gone" if ownership.member.is_removed else "leave",
+                f"{ownership} made a step after the DELETE of its member.",
+            )
         latest = self.latest.setdefault(ownership.shard, ownership)
         is_second = latest.epoch > ownership.epoch
         is_late = is_second or not_before > ownership.member.lease_end
@@ -132,13 +137,18 @@ class Checker:
             for shard, start in body.get("shards", {}).items():
                 key = shard, start["owner_epoch"]
                 self.ownerships.setdefault(
-                    key, Ownership(member, *key, start["offset"], start["offset"]))
+                    key, Ownership(member, *key, start["offset"], start["offset"])
+                )
 
     def check_saved(self, ownership):
         if ownership.saved < ownership.offset:
-            self.fail("save", f"{ownership} was given up at {ownership.offset}, but the node has "
-                                f"only heard of {ownership.saved}.")
+            self.fail(
+                "save",
+                f"{ownership} was given up at {ownership.offset}, but the node has "
+                f"only heard of {ownership.saved}.",
+            )
 
     def released_by(self, call):
-        return [t for t in self.ownerships.values()
-                if call.field("released").get(t.shard) == t.epoch]
+        return [
+            t for t in self.ownerships.values() if call.field("released").get(t.shard) == t.epoch
+        ]

@@ -39,49 +39,71 @@ class Worker:
     def add_node(self, intercept, host="127.0.0.1"):
         harness = self.harness
         return harness.enter_context(
-            Proxy(harness.node["workers"], harness.checker, self.name, intercept, host))
+            Proxy(harness.node["workers"], harness.checker, self.name, intercept, host)
+        )
 
     def start(self, mode="plain", is_short=False, nodes=None, topic=TOPIC, wrapper=()):
         """`wrapper` is a command that execs its remaining arguments."""
         self.is_short, folder = is_short, self.harness.folder
-        arguments = [",".join(nodes or [self.proxy.address]), GROUP, topic,
-                     str(SHORT_SESSION_MS if is_short else LONG_SESSION_MS), mode]
+        arguments = [
+            ",".join(nodes or [self.proxy.address]),
+            GROUP,
+            topic,
+            str(SHORT_SESSION_MS if is_short else LONG_SESSION_MS),
+            mode,
+        ]
         self.harness.checker.log(f"{self.name} starts with {' '.join(arguments)}")
         with open(folder / "steps", "ab") as steps, open(folder / "errors", "ab") as errors:
             self.process = subprocess.Popen(
                 [*wrapper, *self.harness.command, *arguments],
-                stdin=subprocess.DEVNULL, stdout=steps,
-                stderr=errors, start_new_session=True, env={**os.environ, "SCENARIO": str(folder)})
+                stdin=subprocess.DEVNULL,
+                stdout=steps,
+                stderr=errors,
+                start_new_session=True,
+                env={**os.environ, "SCENARIO": str(folder)},
+            )
         return self
 
     def members(self):
         return [m for m in list(self.harness.checker.members.values()) if m.worker == self.name]
 
     def ownerships(self):
-        return [t for t in list(self.harness.checker.latest.values())
-                if t.member.worker == self.name and not (t.is_released or t.member.is_deleted)]
+        return [
+            t
+            for t in list(self.harness.checker.latest.values())
+            if t.member.worker == self.name and not (t.is_released or t.member.is_deleted)
+        ]
 
     def await_shards(self, count, rule="assignment"):
-        self.harness.wait(lambda: len(self.ownerships()) == count, rule,
-                          f"{self.name} works on {count} shards")
+        self.harness.wait(
+            lambda: len(self.ownerships()) == count, rule, f"{self.name} works on {count} shards"
+        )
         return self
 
     def sent(self, field):
         """Returns the values that the field has had in this worker's heartbeats."""
-        return [heartbeat[field] for member in self.members() for heartbeat in member.heartbeats
-                if heartbeat.get(field) is not None]
+        return [
+            heartbeat[field]
+            for member in self.members()
+            for heartbeat in member.heartbeats
+            if heartbeat.get(field) is not None
+        ]
 
     def await_heartbeats(self, count, rule):
         total = len(self.sent("version")) + count
-        self.harness.wait(lambda: len(self.sent("version")) >= total, rule,
-                          f"{self.name} sends further heartbeats")
+        self.harness.wait(
+            lambda: len(self.sent("version")) >= total,
+            rule,
+            f"{self.name} sends further heartbeats",
+        )
 
     def await_end(self, rule):
         self.harness.wait(lambda: self.process.poll() is not None, rule, f"{self.name} has ended")
 
     def await_delete(self, rule, cause=""):
-        self.harness.wait(lambda: self.members()[-1].is_deleted, rule,
-                          f"the member of {self.name} is deleted")
+        self.harness.wait(
+            lambda: self.members()[-1].is_deleted, rule, f"the member of {self.name} is deleted"
+        )
         if (sent := self.members()[-1].cause) != cause:
             raise Violation(rule, f"The DELETE of {self.name} has cause {sent!r}, not {cause!r}.")
 
@@ -108,14 +130,20 @@ class Harness(contextlib.ExitStack):
     def __init__(self, rosterd, command, timeout_s):
         super().__init__()
         self.command, self.timeout_s, self.workers = command, timeout_s, []
-        self.folder = Path(self.enter_context(
-            tempfile.TemporaryDirectory(prefix="roster-scenario-")))
+        self.folder = Path(
+            self.enter_context(tempfile.TemporaryDirectory(prefix="roster-scenario-"))
+        )
         self.checker = Checker(self.enter_context(open(self.folder / "steps", "w+b", buffering=0)))
         self.is_over = threading.Event()
         with open(self.folder / "errors", "ab") as errors:
-            node = self.enter_context(subprocess.Popen(
-                [rosterd, "--throwaway", "--group.shard.backoff.max.ms=0"],
-                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors))
+            node = self.enter_context(
+                subprocess.Popen(
+                    [rosterd, "--throwaway", "--group.shard.backoff.max.ms=0"],
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    stderr=errors,
+                )
+            )
         self.node = json.loads(node.stdout.readline() or "null")
         if not self.node:
             raise SystemExit(f"{rosterd} did not start:\n{(self.folder / 'errors').read_text()}")

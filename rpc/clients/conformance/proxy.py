@@ -54,8 +54,11 @@ class Request:
         if self.heartbeat and response.status == 200:
             self.proxy.checker.accepted(self)
         elif 400 <= response.status < 500 and response.status not in (409, 410, 429):
-            self.proxy.checker.fail("join", f"The node has refused {self.method} {self.path} with "
-                                            f"{response.status}: {response.body.get('message')}")
+            self.proxy.checker.fail(
+                "join",
+                f"The node has refused {self.method} {self.path} with "
+                f"{response.status}: {response.body.get('message')}",
+            )
         return response
 
 
@@ -116,6 +119,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class Proxy(http.server.ThreadingHTTPServer):
     """`intercept(call)` returns the response, or None to hang up. A scenario may replace it."""
+
     request_queue_size = 128
 
     def __init__(self, node, checker, worker, intercept, host):

@@ -2,32 +2,32 @@
 
 RULES = {
     "contract": "The program takes NODES GROUP TOPIC SESSION_MS MODE, prints one line "
-                "'SHARD OWNER_EPOCH OFFSET' per step at once, and runs until it gets SIGTERM.",
+    "'SHARD OWNER_EPOCH OFFSET' per step at once, and runs until it gets SIGTERM.",
     "join": "Take a new UUID at each start, and send valid heartbeats, the first with version 0.",
     "secret": "Keep the UUID out of logs and command lines.",
     "assignment": "Work only on assigned shards, each from the offset that came "
-                  "with its owner epoch. A response without `shards` changes nothing.",
+    "with its owner epoch. A response without `shards` changes nothing.",
     "save": "Send an offset until a heartbeat with it is answered with 200. The last offset goes "
-            "before the release or with it.",
+    "before the release or with it.",
     "release": "Name in `released` all that `release` names and that does not run, also if it "
-               "never ran. Never name what still runs.",
+    "never ran. Never name what still runs.",
     "finish": "Name a sealed shard in `finished` when it has been read to its end.",
     "lease": "Work only until `valid_ms` after the SENDING of the last heartbeat that got 200.",
     "pause": "Ask the work to stop at two thirds of the lease, but keep heartbeating. The watchdog "
-             "spares a worker in which nothing runs.",
+    "spares a worker in which nothing runs.",
     "resync": "Say version 0 once the lease has run out. After the first 200, add `rejoin`.",
     "retry": "Follow a 307. After a 5xx with any body, a 200 that is not Roster's, a broken "
-             "connection or a timeout, ask the next node. "
-             "After joining, also retry a 401 or 403.",
+    "connection or a timeout, ask the next node. "
+    "After joining, also retry a 401 or 403.",
     "gone": "After a 410 stop all work, DELETE the member, and join with a new UUID. After "
-            "FENCED_INSTANCE_ID, end with an error instead of joining.",
+    "FENCED_INSTANCE_ID, end with an error instead of joining.",
     "report": "Send `process`. List failing work in `failures`, and send count 0 after a success.",
     "leave": "To end, stop all work, send the last offset, and only then DELETE the member.",
     "drain": "To drain, say `draining` and keep working. Leave after `drained`, or at a deadline.",
     "prepare": "Load each shard of `prepare`, then name it in `ready`, also after an error. Start "
-               "its work only after that. Discard it if it is neither in `prepare` nor assigned.",
+    "its work only after that. Discard it if it is neither in `prepare` nor assigned.",
     "watchdog": "Another process kills a worker that still works when its lease ends, and sends "
-                "DELETE with the cause when the worker is gone.",
+    "DELETE with the cause when the worker is gone.",
 }
 
 

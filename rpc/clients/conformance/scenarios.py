@@ -45,8 +45,9 @@ def join_beside(first, second):
 def check_secrets(harness):
     for path in harness.folder / "errors", *pathlib.Path("/proc").glob("[0-9]*/cmdline"):
         with contextlib.suppress(OSError):  # the process has ended
-            if any(secret.encode() in path.read_bytes()
-                   for secret in list(harness.checker.members)):
+            if any(
+                secret.encode() in path.read_bytes() for secret in list(harness.checker.members)
+            ):
                 raise Violation("secret", f"{path} shows a member's UUID.")
 
 
@@ -57,10 +58,12 @@ def alone(harness):
     harness.wait(a.members, "join", "A sends a heartbeat")
     harness.wait(a.ownerships, "contract", "A prints a step")
     a.await_shards(4)
-    harness.wait(lambda: all(t.offset > 50 for t in a.ownerships()), "assignment",
-                 "each shard has 50 steps")
-    harness.wait(lambda: all(t.saved for t in a.ownerships()), "save",
-                 "each shard's offset has come")
+    harness.wait(
+        lambda: all(t.offset > 50 for t in a.ownerships()), "assignment", "each shard has 50 steps"
+    )
+    harness.wait(
+        lambda: all(t.saved for t in a.ownerships()), "save", "each shard's offset has come"
+    )
     harness.call("PUT", f"/v1/topics/{TOPIC}/shards/erin")
     a.await_shards(5)
     check_secrets(harness)
@@ -90,6 +93,7 @@ def slow(harness):
 @scenario
 def drain(harness):
     """A worker gets SIGTERM, and keeps working until a successor has its shards."""
+
     def start_successor():
         harness.wait(lambda: any(a.sent("draining")), "drain", "A says `draining`")
         goals = [(t, t.offset + STEPS_UNTIL_KILLED) for t in ownerships]
@@ -119,6 +123,7 @@ def pinned(harness):
 
 def await_warmups(harness, count):
     """Returns the marker files of the running warm-ups. Deleting one ends its warm-up."""
+
     def markers():
         return [path for path in harness.folder.glob("*.preparing") if path.read_text()]
 
@@ -129,6 +134,7 @@ def await_warmups(harness, count):
 @scenario
 def prepare(harness):
     """Each shard moves to a new worker when that has prepared it."""
+
     def advertise(call):
         if call.heartbeat:
             call.content = json.dumps({**json.loads(call.content), "address": "a:80"})
@@ -154,8 +160,10 @@ def prepare(harness):
 @scenario
 def discard(harness):
     """Of three announced shards one is withdrawn, one comes early, and one is left at the end."""
-    announced = {f"{TOPIC}/{name}": {"offset": 0, "text": "", "address": None}
-                 for name in ("erin", "frank", "grace")}
+    announced = {
+        f"{TOPIC}/{name}": {"offset": 0, "text": "", "address": None}
+        for name in ("erin", "frank", "grace")
+    }
 
     def intercept(call):
         response = call.forward()
@@ -165,8 +173,11 @@ def discard(harness):
         return response
 
     def await_discarded(*names):
-        harness.wait(lambda: {path.stem for path in harness.folder.glob("*.discarded")} == {*names},
-                     "prepare", f"A discards exactly {', '.join(names)}")
+        harness.wait(
+            lambda: {path.stem for path in harness.folder.glob("*.discarded")} == {*names},
+            "prepare",
+            f"A discards exactly {', '.join(names)}",
+        )
 
     a = harness.worker(intercept).start("prepare").await_shards(4)
     erin, frank, grace = sorted(await_warmups(harness, 3))
@@ -204,8 +215,12 @@ def lossy(harness):
         return not was_seen
 
     def intercept(call):
-        if is_new(call.member, call.method, call.heartbeat.get("leaving"),
-                  *sorted(call.field("released").items())):
+        if is_new(
+            call.member,
+            call.method,
+            call.heartbeat.get("leaving"),
+            *sorted(call.field("released").items()),
+        ):
             return None
         response = call.forward()
         if is_new(call.member, response.body.get("version")):
@@ -228,8 +243,11 @@ def unseen(harness):
     path, lost = f"/v1/topics/{TOPIC}/shards/erin", []
 
     def await_lost(field):
-        harness.wait(lambda: any(f"{TOPIC}/erin" in body.get(field, {}) for body in lost), "retry",
-                     "A repeats its heartbeat")
+        harness.wait(
+            lambda: any(f"{TOPIC}/erin" in body.get(field, {}) for body in lost),
+            "retry",
+            "A repeats its heartbeat",
+        )
 
     a = harness.worker().start().await_shards(4)
     a.proxy.intercept = lambda call: lost.append(call.forward().body)
@@ -239,20 +257,25 @@ def unseen(harness):
     harness.call("DELETE", path + "?wait_ms=0")
     await_lost("release")
     a.proxy.intercept = Request.forward
-    harness.wait(lambda: harness.call("DELETE", path + "?wait_ms=0").status == 204, "release",
-                 f"A releases {TOPIC}/erin, which it has never had in an assignment")
+    harness.wait(
+        lambda: harness.call("DELETE", path + "?wait_ms=0").status == 204,
+        "release",
+        f"A releases {TOPIC}/erin, which it has never had in an assignment",
+    )
 
 
 @scenario
 def nodes(harness):
     """The first node is dead, the second says 503, the third 307. Then the leader changes."""
+
     def redirect(call):
         return error_response(307, "NOT_COORDINATOR", 16, f"http://{leader.address}{call.path}")
 
     a = harness.worker()
     leader = a.proxy
-    a.start(nodes=[harness.dead_node(), a.add_node(no_leader).address,
-                   a.add_node(redirect).address])
+    a.start(
+        nodes=[harness.dead_node(), a.add_node(no_leader).address, a.add_node(redirect).address]
+    )
     a.await_shards(4, "retry")
     leader = a.add_node(Request.forward)
     a.proxy.intercept = no_leader
@@ -273,10 +296,19 @@ def silent(harness):
 def dns(harness):
     """The node's name has three addresses. The first drops packets, and the second refuses."""
     ips, hosts = ("127.0.0.4", "127.0.0.5", "127.0.0.6"), harness.folder / "hosts"
-    hosts.write_text("".join(f"{ip} roster.test\n" for ip in ips)
-                     + f"127.0.0.1 localhost {socket.gethostname()}\n")
-    wrapper = ["unshare", "--map-root-user", "--mount", "/bin/sh", "-c",
-               'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
+    hosts.write_text(
+        "".join(f"{ip} roster.test\n" for ip in ips)
+        + f"127.0.0.1 localhost {socket.gethostname()}\n"
+    )
+    wrapper = [
+        "unshare",
+        "--map-root-user",
+        "--mount",
+        "/bin/sh",
+        "-c",
+        'mount --bind "$0" /etc/hosts && exec "$@"',
+        hosts,
+    ]
     if not shutil.which("unshare") or subprocess.call([*wrapper, "true"]) != 0:
         raise Unsupported("It needs unshare(1) and user namespaces.")
     a = harness.worker()
@@ -308,6 +340,7 @@ def token(harness):
 @scenario
 def removed(harness):
     """A member whose work is slow to stop gets 410. Its successor's first heartbeat gets 401."""
+
     def intercept(call):
         if call.heartbeat and call.member in old:
             return error_response(410, "UNKNOWN_MEMBER_ID", 25)
@@ -355,6 +388,7 @@ def final(harness):
 @scenario
 def ousted(harness):
     """Another worker takes the name. The worker stops, leaves and exits with an error."""
+
     def intercept(call):
         return error_response(410, "FENCED_INSTANCE_ID", 82) if call.heartbeat else call.forward()
 
@@ -419,9 +453,13 @@ def failing(harness):
     harness.wait(lambda: 0 in reports, "report", f"A reports that {shard} has recovered")
     with harness.checker.lock:
         epoch, failures = harness.checker.latest[shard].epoch, reports.keys() - {0}
-        if not failures or failures - {1, 2} or not all(
-                reports[n].get("error") and reports[n].get("owner_epoch") == epoch
-                for n in failures):
+        if (
+            not failures
+            or failures - {1, 2}
+            or not all(
+                reports[n].get("error") and reports[n].get("owner_epoch") == epoch for n in failures
+            )
+        ):
             raise Violation("report", f"{shard} failed twice, but the reports are {reports}.")
         if not any(process.endswith(f":{a.process.pid}") for process in processes):
             raise Violation("report", f"A has pid {a.process.pid}, but `process` is {processes}.")
@@ -469,8 +507,11 @@ def killed(harness):
     a, gaps = harness.worker().start().await_shards(4), []
     for _ in range(ROUNDS):
         b = join_beside(a, harness.worker().start())
-        harness.wait(lambda: all(t.last_step_at > t.first_step_at + 0.2 for t in b.ownerships()),
-                     "assignment", f"{b.name} has worked for a while")
+        harness.wait(
+            lambda: all(t.last_step_at > t.first_step_at + 0.2 for t in b.ownerships()),
+            "assignment",
+            f"{b.name} has worked for a while",
+        )
         b.kill()
         a.await_shards(4)
         gaps += harness.checker.gaps[-2:]

@@ -14,11 +14,18 @@ from generator import ROOT
 PAGES = ("reference/benchmarks.md", "operations/sizing.md")
 BLOCK = re.compile(r"(<!-- measured: (\S+) -->\n).*?(<!-- end -->)", re.S)
 TITLES = {
-    "rate": "requests/s", "p50_ms": "p50 latency, ms", "p99_ms": "p99 latency, ms",
-    "cpu_us": "CPU per request, µs", "memory_mib": "memory, MiB", "seconds": "seconds",
-    "generator_cores": "generator, cores", "idle_cores": "idle, cores",
-    "loop_cores": "loop utilization", "log_commit_ms": "log commit, ms",
-    "disk_write_ms": "disk write, ms", "state_mib": "state, MiB",
+    "rate": "requests/s",
+    "p50_ms": "p50 latency, ms",
+    "p99_ms": "p99 latency, ms",
+    "cpu_us": "CPU per request, µs",
+    "memory_mib": "memory, MiB",
+    "seconds": "seconds",
+    "generator_cores": "generator, cores",
+    "idle_cores": "idle, cores",
+    "loop_cores": "loop utilization",
+    "log_commit_ms": "log commit, ms",
+    "disk_write_ms": "disk write, ms",
+    "state_mib": "state, MiB",
     "leader_mib": "leader's resident memory, MiB",
 }
 # For each workload: its title, and the figures that are plotted and ranked.
@@ -35,8 +42,10 @@ TABLES = {
     "commit-64": ("system", SPEED + HEADROOM),
     "heartbeat": ("system", SPEED + ("memory_mib",) + HEADROOM),
     "failover": ("system", ("seconds",)),
-    "capacity": ("offered/s", ("rate", "p99_ms", "loop_cores", "log_commit_ms", "disk_write_ms",
-                               "idle_cores")),
+    "capacity": (
+        "offered/s",
+        ("rate", "p99_ms", "loop_cores", "log_commit_ms", "disk_write_ms", "idle_cores"),
+    ),
     "state": ("contents", ("state_mib", "leader_mib")),
 }
 LOSSES = {"losses": "Roster", "losses-single": "Roster, 1 node"}
@@ -73,37 +82,53 @@ def losses(results, roster):
                 continue
             sign = -1 if figure == "rate" else 1
             medians = {label: spread(samples, figure)[1] for label, samples in measured.items()}
-            better = [f"{label}: {number(median)}" for label, median in medians.items()
-                      if sign * median < sign * medians[roster]
-                      and not label.startswith(("Roster", "floor"))]
+            better = [
+                f"{label}: {number(median)}"
+                for label, median in medians.items()
+                if sign * median < sign * medians[roster]
+                and not label.startswith(("Roster", "floor"))
+            ]
             if better:
                 yield title, TITLES[figure], number(medians[roster]), "; ".join(better)
 
 
 def block(results, name):
     if name == "machine":
-        return ("Measured on {date} on a {kind} with {cores} cores ({cpu}), {memory_gib} GiB, "
-                "{file_system}, {os} and Linux {kernel}.\nIts CPUs were {busy_percent} % busy "
-                "before the run. Figures are the median (minimum–maximum) of {samples} samples of "
-                "{seconds:g} s.").format(
-                    kind="virtual machine" if results["machine"]["is_virtual"] else "machine",
-                    date=results["date"], **results["machine"], **results["options"])
+        return (
+            "Measured on {date} on a {kind} with {cores} cores ({cpu}), {memory_gib} GiB, "
+            "{file_system}, {os} and Linux {kernel}.\nIts CPUs were {busy_percent} % busy "
+            "before the run. Figures are the median (minimum–maximum) of {samples} samples of "
+            "{seconds:g} s."
+        ).format(
+            kind="virtual machine" if results["machine"]["is_virtual"] else "machine",
+            date=results["date"],
+            **results["machine"],
+            **results["options"],
+        )
     if name == "systems":
-        return table(("system", "version", "copies", "an acknowledged write is"),
-                     [(label, *facts.values()) for label, facts in results["systems"].items()])
+        return table(
+            ("system", "version", "copies", "an acknowledged write is"),
+            [(label, *facts.values()) for label, facts in results["systems"].items()],
+        )
     if name == "jit" and "Kafka" in results["samples"].get("commit-64", {}):
-        return (f"After a warm-up of {results['options']['warm_up']:g} s, Kafka's JIT compilers "
-                f"still used {cell(results['samples']['commit-64']['Kafka'], 'jit_cores')} cores "
-                "with 64 clients.")
+        return (
+            f"After a warm-up of {results['options']['warm_up']:g} s, Kafka's JIT compilers "
+            f"still used {cell(results['samples']['commit-64']['Kafka'], 'jit_cores')} cores "
+            "with 64 clients."
+        )
     if roster := LOSSES.get(name):
         return table(("workload", "figure", roster, "better"), losses(results, roster))
     if name not in results["samples"]:
         return "Not measured."
     heading, figures = TABLES[name]
     image = f"![Bar chart](../pictures/benchmark-{name}.svg)\n\n" if name in COMPARED else ""
-    return image + table((heading, *map(TITLES.get, figures)),
-                         [(label, *(cell(samples, figure) for figure in figures))
-                          for label, samples in results["samples"][name].items()])
+    return image + table(
+        (heading, *map(TITLES.get, figures)),
+        [
+            (label, *(cell(samples, figure) for figure in figures))
+            for label, samples in results["samples"][name].items()
+        ],
+    )
 
 
 def plot(results, workload):
@@ -117,20 +142,29 @@ def plot(results, workload):
         for row, (low, median, high) in enumerate(spreads):
             panel.barh(row, median, color=COLORS[copies[row]])
             panel.plot((low, high), (row, row), color="black", linewidth=1)
-            panel.annotate(number(median), (high, row), (4, 0), textcoords="offset points",
-                           va="center")
+            panel.annotate(
+                number(median), (high, row), (4, 0), textcoords="offset points", va="center"
+            )
         panel.set_xlim(0, 1.25 * max(high for _, _, high in spreads))
         panel.set_xticks([])
-        panel.set_title(f"{TITLES[figure]}\n{'higher' if figure == 'rate' else 'lower'} is better",
-                        loc="left", fontsize=10)
+        panel.set_title(
+            f"{TITLES[figure]}\n{'higher' if figure == 'rate' else 'lower'} is better",
+            loc="left",
+            fontsize=10,
+        )
         panel.spines[["top", "right", "bottom"]].set_visible(False)
     panels[0].set_yticks(range(len(measured)), measured)
     panels[0].invert_yaxis()
     for text in panels[0].get_yticklabels():
         text.set_fontweight("bold" if text.get_text().startswith("Roster") else "normal")
     if len(set(copies)) > 1:
-        drawing.legend([Patch(color=color) for color in COLORS.values()], ["3 copies", "1 copy"],
-                       loc="upper left", frameon=False, fontsize=9)
+        drawing.legend(
+            [Patch(color=color) for color in COLORS.values()],
+            ["3 copies", "1 copy"],
+            loc="upper left",
+            frameon=False,
+            fontsize=9,
+        )
     return drawing
 
 
@@ -138,14 +172,18 @@ def write(results, folder):
     """Writes the results, plots and pages into a folder with the layout of docs/."""
     for name in ("reference", "operations", "pictures"):
         (folder / name).mkdir(parents=True, exist_ok=True)
-    text = re.sub(r"{[^{}]*}", lambda leaf: " ".join(leaf[0].split()),
-                  json.dumps(results, indent=1))  # one line per sample
+    text = re.sub(
+        r"{[^{}]*}", lambda leaf: " ".join(leaf[0].split()), json.dumps(results, indent=1)
+    )  # one line per sample
     (folder / "reference/benchmarks.json").write_text(text + "\n")
     matplotlib.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "roster"})
     for workload in COMPARED.keys() & results["samples"]:
-        plot(results, workload).savefig(folder / f"pictures/benchmark-{workload}.svg",
-                                        metadata={"Date": None})
+        plot(results, workload).savefig(
+            folder / f"pictures/benchmark-{workload}.svg", metadata={"Date": None}
+        )
     for page in PAGES:
-        text = BLOCK.sub(lambda found: f"{found[1]}\n{block(results, found[2])}\n\n{found[3]}",
-                         (ROOT / "docs" / page).read_text(encoding="utf-8"))
+        text = BLOCK.sub(
+            lambda found: f"{found[1]}\n{block(results, found[2])}\n\n{found[3]}",
+            (ROOT / "docs" / page).read_text(encoding="utf-8"),
+        )
         (folder / page).write_text(text, encoding="utf-8")

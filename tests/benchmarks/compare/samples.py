@@ -67,13 +67,20 @@ class Meter:
         servers = sum(t.children_user + t.children_system for t in times)
         servers += total(lambda process: cpu_s(process.pid), processes(self.pids))
         jit, machine = sum(map(thread_cpu_s, self.compilers)), psutil.cpu_times()
-        return (time.monotonic(), servers - jit, jit, cpu_s(self.generator),
-                machine.idle + machine.iowait)
+        return (
+            time.monotonic(),
+            servers - jit,
+            jit,
+            cpu_s(self.generator),
+            machine.idle + machine.iowait,
+        )
 
     def cores(self):
         seconds, *spent = (now - then for now, then in zip(self.read(), self.before))
-        return {f"{who}_cores": cpu / seconds
-                for who, cpu in zip(("server", "jit", "generator", "idle"), spent)}
+        return {
+            f"{who}_cores": cpu / seconds
+            for who, cpu in zip(("server", "jit", "generator", "idle"), spent)
+        }
 
 
 class Load(subprocess.Popen):
@@ -82,8 +89,12 @@ class Load(subprocess.Popen):
     def __init__(self, protocol, ports, **flags):
         addresses = ",".join(f"127.0.0.1:{port}" for port in ports)
         flags = {"protocol": protocol, "addresses": addresses, "name": next(names), **flags}
-        super().__init__([LOAD, *(f"-{name}={value}" for name, value in flags.items())],
-                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        super().__init__(
+            [LOAD, *(f"-{name}={value}" for name, value in flags.items())],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            bufsize=0,
+        )
 
     def __exit__(self, *error):
         self.kill()
@@ -140,7 +151,10 @@ def saturation(cluster, leader, seconds):
     def mean_ms(name):
         return 1000 * increase(f"{name}_seconds_sum") / max(1, increase(f"{name}_seconds_count"))
 
-    return {"loop_cores": increase("loop_iteration_seconds_sum") / seconds,
-            "log_commit_ms": mean_ms("log_commit"), "disk_write_ms": mean_ms("disk_write"),
-            "state_mib": after("roster_state_bytes") / 2**20,
-            "leader_mib": after("process_resident_memory_bytes") / 2**20}
+    return {
+        "loop_cores": increase("loop_iteration_seconds_sum") / seconds,
+        "log_commit_ms": mean_ms("log_commit"),
+        "disk_write_ms": mean_ms("disk_write"),
+        "state_mib": after("roster_state_bytes") / 2**20,
+        "leader_mib": after("process_resident_memory_bytes") / 2**20,
+    }

@@ -54,8 +54,9 @@ class System(contextlib.ExitStack):
     def __init__(self, programs):
         super().__init__()
         self.programs, self.pids, self.ports = programs, {}, {1: PORT}
-        self.directory = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(
-            prefix="roster-compare-", dir=DATA)))
+        self.directory = pathlib.Path(
+            self.enter_context(tempfile.TemporaryDirectory(prefix="roster-compare-", dir=DATA))
+        )
 
     def variants(self):
         """Applies each configuration in turn, and yields its label and durability."""
@@ -72,8 +73,9 @@ class System(contextlib.ExitStack):
     def unpack(self, package):
         """Returns the /usr of a Debian package. Installing it would start a service."""
         if not any(CACHE.glob(f"{package}_*.deb")):
-            if subprocess.run(["apt-get", "-qq", "-o", "APT::Sandbox::User=root", "download",
-                               package], cwd=CACHE).returncode:
+            if subprocess.run(
+                ["apt-get", "-qq", "-o", "APT::Sandbox::User=root", "download", package], cwd=CACHE
+            ).returncode:
                 raise SystemExit(f"Cannot download {package}. Run apt-get update, and try again.")
         archive = max(CACHE.glob(f"{package}_*.deb"))
         self.version = re.search(r"([\d.]+)-", output("dpkg-deb", "-f", archive, "Version"))[1]
@@ -82,8 +84,11 @@ class System(contextlib.ExitStack):
 
     def spawn(self, node, program, settings, stop=signal.SIGKILL, **options):
         log = self.enter_context((CACHE / f"{self.protocol}-{node}.log").open("w"))
-        process = self.enter_context(subprocess.Popen(
-            [program, *settings], stdout=log, stderr=log, cwd=self.directory, **options))
+        process = self.enter_context(
+            subprocess.Popen(
+                [program, *settings], stdout=log, stderr=log, cwd=self.directory, **options
+            )
+        )
         self.callback(process.send_signal, stop)
         self.pids[node] = process.pid
 
@@ -96,14 +101,28 @@ class Roster(System):
     copies, has_failover = 3, True
 
     def start(self):
-        self.cluster = cluster = self.enter_context(Cluster(
-            self.copies, self.programs.rosterd, PORT, self.directory, admin_base=PORT + 10,
-            workers_base=PORT + 20, settings={"group.initial.rebalance.delay.ms": 0,
-                                              "coordinator.max.percent.per.ip": 100,
-                                              "metrics.max.groups": 0}))
+        self.cluster = cluster = self.enter_context(
+            Cluster(
+                self.copies,
+                self.programs.rosterd,
+                PORT,
+                self.directory,
+                admin_base=PORT + 10,
+                workers_base=PORT + 20,
+                settings={
+                    "group.initial.rebalance.delay.ms": 0,
+                    "coordinator.max.percent.per.ip": 100,
+                    "metrics.max.groups": 0,
+                },
+            )
+        )
         cluster.create_topic(TOPIC, SHARDS)
-        created = http_api.send(cluster.workers_ports[1], "POST", "/v1/topics/tenants/shards",
-                                {"create": [f"shard-{i}" for i in range(SHARDS)]})
+        created = http_api.send(
+            cluster.workers_ports[1],
+            "POST",
+            "/v1/topics/tenants/shards",
+            {"create": [f"shard-{i}" for i in range(SHARDS)]},
+        )
         assert created.status == 200, created
         self.version = output(self.programs.rosterd, "--version").split()[1]
         self.pids, self.ports = {i: cluster.pid(i) for i in cluster.ids}, cluster.ports
@@ -133,10 +152,18 @@ class Floor(System):
 class ProductionKafka(brokers.Kafka):
     def command(self, i):
         """Has the heap and the collector of kafka-server-start.sh, and the optimizing compiler."""
-        return ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-                "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
-                "-XX:MaxInlineLevel=15", "-XX:-UseDynamicNumberOfCompilerThreads",  # for Meter
-                *[word for word in super().command(i)[1:] if not word.startswith("-X")]]
+        return [
+            "java",
+            "-Xms1g",
+            "-Xmx1g",
+            "-XX:+UseG1GC",
+            "-XX:MaxGCPauseMillis=20",
+            "-XX:InitiatingHeapOccupancyPercent=35",
+            "-XX:+ExplicitGCInvokesConcurrent",
+            "-XX:MaxInlineLevel=15",
+            "-XX:-UseDynamicNumberOfCompilerThreads",  # for Meter
+            *[word for word in super().command(i)[1:] if not word.startswith("-X")],
+        ]
 
 
 class Kafka(System):
@@ -148,12 +175,25 @@ class Kafka(System):
 
     def start(self):
         brokers.install()
-        self.kafka = kafka = self.enter_context(ProductionKafka(
-            3, PORT, self.directory, has_own_controller=True, is_patient=False, settings={
-                "num.network.threads": 3, "num.io.threads": 8, "group.coordinator.threads": 4,
-                "offsets.topic.num.partitions": 3, "min.insync.replicas": 2,
-                "background.threads": 10, "group.initial.rebalance.delay.ms": 0,
-                "initial.broker.registration.timeout.ms": 1000 * brokers.START_S}))
+        self.kafka = kafka = self.enter_context(
+            ProductionKafka(
+                3,
+                PORT,
+                self.directory,
+                has_own_controller=True,
+                is_patient=False,
+                settings={
+                    "num.network.threads": 3,
+                    "num.io.threads": 8,
+                    "group.coordinator.threads": 4,
+                    "offsets.topic.num.partitions": 3,
+                    "min.insync.replicas": 2,
+                    "background.threads": 10,
+                    "group.initial.rebalance.delay.ms": 0,
+                    "initial.broker.registration.timeout.ms": 1000 * brokers.START_S,
+                },
+            )
+        )
         self.pids = {i: process.pid for i, process in kafka.processes.items()}
         self.ports = {i: kafka.port(i) for i in kafka.ids}
         self.tool("topics", "--create", "--topic", TOPIC, "--partitions", SHARDS)
@@ -163,8 +203,14 @@ class Kafka(System):
 
     def variants(self):
         yield "Kafka", "in the page cache of all 3 brokers (the default)"
-        self.tool("configs", "--alter", "--topic", "__consumer_offsets",
-                  "--add-config", "flush.messages=1")
+        self.tool(
+            "configs",
+            "--alter",
+            "--topic",
+            "__consumer_offsets",
+            "--add-config",
+            "flush.messages=1",
+        )
         yield "Kafka, synced", "synced on all 3 brokers (`flush.messages=1`)"
 
     def target(self, _renews):
@@ -179,8 +225,10 @@ class Kafka(System):
             return len(named) == 1 and named <= set(self.ports) and named.pop()
 
         wait_until(coordinator, "the brokers to agree")
-        wait_until(lambda: not self.tool("topics", "--describe", "--under-replicated-partitions"),
-                   "all replicas to be in sync")
+        wait_until(
+            lambda: not self.tool("topics", "--describe", "--under-replicated-partitions"),
+            "all replicas to be in sync",
+        )
         return wait_until(coordinator, "a coordinator")
 
 
@@ -196,12 +244,20 @@ class Etcd(System):
         peers = {i: f"http://127.0.0.1:{port + 50}" for i, port in self.ports.items()}
         for i, port in self.ports.items():
             url = f"http://127.0.0.1:{port}"
-            self.spawn(i, program, [
-                f"--name={i}", "--pre-vote", f"--listen-client-urls={url}",
-                f"--advertise-client-urls={url}", f"--listen-peer-urls={peers[i]}",
-                f"--initial-advertise-peer-urls={peers[i]}",
-                "--initial-cluster=" + ",".join(f"{j}={peer}" for j, peer in peers.items())],
-                env={"ETCD_UNSUPPORTED_ARCH": "arm64"})
+            self.spawn(
+                i,
+                program,
+                [
+                    f"--name={i}",
+                    "--pre-vote",
+                    f"--listen-client-urls={url}",
+                    f"--advertise-client-urls={url}",
+                    f"--listen-peer-urls={peers[i]}",
+                    f"--initial-advertise-peer-urls={peers[i]}",
+                    "--initial-cluster=" + ",".join(f"{j}={peer}" for j, peer in peers.items()),
+                ],
+                env={"ETCD_UNSUPPORTED_ARCH": "arm64"},
+            )
 
     def leader(self, _client=None):
         def get(i, path):
@@ -226,8 +282,12 @@ class Redis(System):
         need("libatomic1", "libjemalloc2", "liblzf1", "libsystemd0")
         # Debian's redis-server is a link to this program, which goes by the name it is called with.
         program = self.unpack("redis-tools") / "bin/redis-check-rdb"
-        self.spawn(1, "redis-server", ["--bind", "127.0.0.1", "--port", str(PORT), "--save", "",
-                                       *self.settings], executable=program)
+        self.spawn(
+            1,
+            "redis-server",
+            ["--bind", "127.0.0.1", "--port", str(PORT), "--save", "", *self.settings],
+            executable=program,
+        )
         wait_for_port(PORT)
 
 
@@ -252,18 +312,59 @@ CREATE TABLE shards (name text PRIMARY KEY, owner text, committed bigint) WITH (
         if user:
             shutil.chown(self.directory, user)
         options = {"user": user, "cwd": self.directory, "stderr": subprocess.STDOUT}
-        output(programs / "initdb", "-N", "-E", "UTF8", "--no-locale", "-U", "postgres", "data",
-               **options)
-        output(programs / "postgres", "--single", "-D", "data", "postgres", input=self.schema,
-               **options)
-        self.spawn(1, programs / "postgres", [
-            "-D", "data", "-h", "127.0.0.1", "-p", str(PORT), "-k", "", "--max_connections=300",
-            "--plan_cache_mode=force_generic_plan", "--enable_seqscan=off", "--jit=off"],
-            stop=signal.SIGQUIT, user=user)
-        wait_until(lambda: "ready" in (self.directory / "data/postmaster.pid").read_text(),
-                   f"PostgreSQL, which logs to {CACHE}")
+        output(
+            programs / "initdb",
+            "-N",
+            "-E",
+            "UTF8",
+            "--no-locale",
+            "-U",
+            "postgres",
+            "data",
+            **options,
+        )
+        output(
+            programs / "postgres",
+            "--single",
+            "-D",
+            "data",
+            "postgres",
+            input=self.schema,
+            **options,
+        )
+        self.spawn(
+            1,
+            programs / "postgres",
+            [
+                "-D",
+                "data",
+                "-h",
+                "127.0.0.1",
+                "-p",
+                str(PORT),
+                "-k",
+                "",
+                "--max_connections=300",
+                "--plan_cache_mode=force_generic_plan",
+                "--enable_seqscan=off",
+                "--jit=off",
+            ],
+            stop=signal.SIGQUIT,
+            user=user,
+        )
+        wait_until(
+            lambda: "ready" in (self.directory / "data/postmaster.pid").read_text(),
+            f"PostgreSQL, which logs to {CACHE}",
+        )
 
 
-SYSTEMS = {"roster": Roster, "floor": Floor, "kafka": Kafka, "etcd": Etcd,
-           "roster-single": SingleRoster, "postgresql": PostgreSQL, "redis-synced": SyncedRedis,
-           "redis": Redis}
+SYSTEMS = {
+    "roster": Roster,
+    "floor": Floor,
+    "kafka": Kafka,
+    "etcd": Etcd,
+    "roster-single": SingleRoster,
+    "postgresql": PostgreSQL,
+    "redis-synced": SyncedRedis,
+    "redis": Redis,
+}

@@ -32,36 +32,76 @@ async def check_all(wanted, cluster, directory, results):
     results.append(("kafka-tools, users, ACLs and quotas", admin.problems + alice.problems))
     for client in wanted:
         if client.name in PROGRAMS:
-            words = {**cluster.words(ADMIN, client), "name": f"by-{client.name}",
-                     "bootstrap": cluster.addresses(ADMIN, [follower])}
+            words = {
+                **cluster.words(ADMIN, client),
+                "name": f"by-{client.name}",
+                "bootstrap": cluster.addresses(ADMIN, [follower]),
+            }
             log = Tools(client, cluster, directory, "admin")
             results.append((f"{client.name}-admin", await program(client, words, log)))
 
 
 async def users_and_rules(admin, alice, cluster):
     user = ("--entity-type", "users", "--entity-name", "alice")
-    consumer = ("--allow-principal", "User:alice", "--consumer", "--topic", "access-", "--group",
-                "access-", "--resource-pattern-type", "prefixed")
+    consumer = (
+        "--allow-principal",
+        "User:alice",
+        "--consumer",
+        "--topic",
+        "access-",
+        "--group",
+        "access-",
+        "--resource-pattern-type",
+        "prefixed",
+    )
     rule = r"\(principal=User:alice, host=\*, operation=READ, permissionType=ALLOW\)"
     denied = ".*GroupAuthorizationException.*"
     reset = ("--reset-offsets", "--topic", "access-jobs", "--to-offset", "3", "--execute")
-    await admin.run(CONFIGS, "--alter", "--add-config",
-                    f"SCRAM-SHA-256=[iterations=8192,password={ALICE.password}]", *user,
-                    expect=[r"Completed updating config for user alice\."])
-    await admin.run(CONFIGS, "--describe", *user, expect=[
-        "SCRAM credential configs for user-principal 'alice' are SCRAM-SHA-256=iterations=8192"])
+    await admin.run(
+        CONFIGS,
+        "--alter",
+        "--add-config",
+        f"SCRAM-SHA-256=[iterations=8192,password={ALICE.password}]",
+        *user,
+        expect=[r"Completed updating config for user alice\."],
+    )
+    await admin.run(
+        CONFIGS,
+        "--describe",
+        *user,
+        expect=[
+            "SCRAM credential configs for user-principal 'alice' are SCRAM-SHA-256=iterations=8192"
+        ],
+    )
     await admin.run(ACLS, "--add", *consumer, expect=[rule], refuse=[".*Exception.*"])
-    await admin.run(ACLS, "--list", "--principal", "User:alice", expect=[
-        rule, *(rf"Current ACLs for resource .*resourceType={kind}, name=access-,"
-                r" patternType=PREFIXED.*" for kind in ("TOPIC", "GROUP"))])
+    await admin.run(
+        ACLS,
+        "--list",
+        "--principal",
+        "User:alice",
+        expect=[
+            rule,
+            *(
+                rf"Current ACLs for resource .*resourceType={kind}, name=access-,"
+                r" patternType=PREFIXED.*"
+                for kind in ("TOPIC", "GROUP")
+            ),
+        ],
+    )
     await alice.groups(*reset, "--group", "access-hers", expect=["access-hers access-jobs 0 3"])
     await alice.groups("--list", expect=["access-hers"], refuse=["(?!access-hers$).+"])
     await alice.groups("--describe", "--group", "another", expect=[denied])
     await alice.run(ACLS, "--list", expect=[".*ClusterAuthorizationException.*"])
     await admin.run(ACLS, "--remove", "--force", *consumer, refuse=[".*Exception.*"])
     await alice.groups("--describe", "--group", "access-hers", expect=[denied])
-    await admin.run(CONFIGS, "--alter", "--delete-config", "SCRAM-SHA-256", *user,
-                    expect=[r"Completed updating config for user alice\."])
+    await admin.run(
+        CONFIGS,
+        "--alter",
+        "--delete-config",
+        "SCRAM-SHA-256",
+        *user,
+        expect=[r"Completed updating config for user alice\."],
+    )
     await asyncio.to_thread(cluster.create_topic, "access-later", 1)  # all nodes know it then
     await alice.groups("--list", expect=[".*SaslAuthenticationException.*"])
 
@@ -69,13 +109,31 @@ async def users_and_rules(admin, alice, cluster):
 async def quotas(admin):
     user = ("--entity-type", "users", "--entity-name", "bob")
     quota = "Quota configs for user-principal 'bob' are request_percentage=50.0"
-    await admin.run(CONFIGS, "--alter", "--add-config", "request_percentage=50", *user,
-                    expect=[r"Completed updating config for user bob\."])
+    await admin.run(
+        CONFIGS,
+        "--alter",
+        "--add-config",
+        "request_percentage=50",
+        *user,
+        expect=[r"Completed updating config for user bob\."],
+    )
     await admin.run(CONFIGS, "--describe", *user, expect=[quota])
-    await admin.run(CONFIGS, "--alter", "--delete-config", "request_percentage", *user,
-                    expect=[r"Completed updating config for user bob\."])
-    await admin.run(CONFIGS, "--describe", "--entity-type", "users", refuse=[quota],
-                    expect=["SCRAM credential configs for user-principal 'admin' .*"])
+    await admin.run(
+        CONFIGS,
+        "--alter",
+        "--delete-config",
+        "request_percentage",
+        *user,
+        expect=[r"Completed updating config for user bob\."],
+    )
+    await admin.run(
+        CONFIGS,
+        "--describe",
+        "--entity-type",
+        "users",
+        refuse=[quota],
+        expect=["SCRAM credential configs for user-principal 'admin' .*"],
+    )
 
 
 async def program(client, words, tools):
@@ -83,7 +141,10 @@ async def program(client, words, tools):
     if client is CONFLUENT:
         expect += ["rounds: 8192", "rounds left:"]
     path = HERE / client.name / PROGRAMS[client.name]
-    await tools.call(path.name, [client.command[0], str(path),
-                                 *(f"{name}={value}" for name, value in words.items())],
-                     expect, environment=client.environment)
+    await tools.call(
+        path.name,
+        [client.command[0], str(path), *(f"{name}={value}" for name, value in words.items())],
+        expect,
+        environment=client.environment,
+    )
     return tools.problems

@@ -38,10 +38,19 @@ TOLERANCE_S = 0.3
 # Errors that say that a member was removed or replaced. No member may get one in calm. After any
 # other failure of a commit (a timeout, a lost connection) the client tries again.
 FENCING_CODES = {22, 25, 27, 79, 82, 110, 113}
-FENCING_TEXTS = ("CommitFailed", "IllegalGeneration", "ILLEGAL_GENERATION", "UnknownMember",
-                 "UNKNOWN_MEMBER", "RebalanceInProgress", "REBALANCE_IN_PROGRESS", "Fenced",
-                 "FENCED",
-                 "StaleMemberEpoch", "STALE_MEMBER_EPOCH")
+FENCING_TEXTS = (
+    "CommitFailed",
+    "IllegalGeneration",
+    "ILLEGAL_GENERATION",
+    "UnknownMember",
+    "UNKNOWN_MEMBER",
+    "RebalanceInProgress",
+    "REBALANCE_IN_PROGRESS",
+    "Fenced",
+    "FENCED",
+    "StaleMemberEpoch",
+    "STALE_MEMBER_EPOCH",
+)
 
 # Texts of errors with which a library gives up by itself, because a node refused its connections.
 REFUSED_TEXTS = ("connection refused", "ECONNREFUSED")
@@ -109,8 +118,9 @@ def rule_settled(record):
     for event in record:
         owners.see(event)
         if event["event"] == "settled":
-            for problem in owners.problems(event["members"], event["topics"],
-                                           event.get("consumed", ())):
+            for problem in owners.problems(
+                event["members"], event["topics"], event.get("consumed", ())
+            ):
                 yield f"at {event['t']:.1f} s, {event['after']}: {problem}"
 
 
@@ -140,13 +150,15 @@ def rule_exclusive(record):
     for name, holdings in sorted(_holdings(record).items()):
         holdings.sort(key=lambda holding: holding[1])
         for i, (member, start, end) in enumerate(holdings):
-            for other, other_start, other_end in holdings[i + 1:]:
+            for other, other_start, other_end in holdings[i + 1 :]:
                 if other_start > end:
                     break
                 overlap = min(end, other_end) - max(start, other_start)
                 if other != member and overlap > TOLERANCE_S:
-                    yield (f"{name} is owned by {member} and {other} at once"
-                           f" from {max(start, other_start):.1f} s for {overlap:.1f} s")
+                    yield (
+                        f"{name} is owned by {member} and {other} at once"
+                        f" from {max(start, other_start):.1f} s for {overlap:.1f} s"
+                    )
 
 
 def _holdings(record):
@@ -276,13 +288,14 @@ def _calm_windows(record):
     starts = [i for i, event in enumerate(record) if event["event"] == "calm"]
     for start in starts:
         ends = [i for i, event in enumerate(record) if event["event"] == "calm-over" and i > start]
-        yield record[start:min(ends, default=len(record))]
+        yield record[start : min(ends, default=len(record))]
 
 
 def _has_given_up(window):
     deaths = [i for i, event in enumerate(window) if event["event"] == "failover"]
-    return bool(deaths) and any(event["event"] == "error" and is_refused(event)
-                                for event in window[deaths[0]:])
+    return bool(deaths) and any(
+        event["event"] == "error" and is_refused(event) for event in window[deaths[0] :]
+    )
 
 
 def rule_static(record):
@@ -296,8 +309,10 @@ def rule_static(record):
             for restart in waiting:
                 own = owners.owned.get(restart["member"], set())
                 if own != set(restart["partitions"]):
-                    yield (f"{restart['member']} had {restart['partitions']} before its restart,"
-                           f" has {sorted(own)} after it")
+                    yield (
+                        f"{restart['member']} had {restart['partitions']} before its restart,"
+                        f" has {sorted(own)} after it"
+                    )
             waiting = []
 
 
@@ -323,8 +338,10 @@ def rule_zombie(record):
             zombies.pop(member)
         elif kind == "committed" and member in zombies and "error" not in event:
             if event.get(name) in (None, "", zombies[member]):
-                yield (f"{member} at {event['t']:.1f} s: a commit of {event['offsets']} under a"
-                       " generation that it is no member of was acknowledged")
+                yield (
+                    f"{member} at {event['t']:.1f} s: a commit of {event['offsets']} under a"
+                    " generation that it is no member of was acknowledged"
+                )
 
 
 def rule_answered(record):
@@ -379,8 +396,10 @@ def rule_idle(record):
                 continue
             allowed = event["seconds"] * 1000 / max(wait_ms, 1) + 1 + connection["others"]
             if fetches > allowed:
-                yield (f"{connection['client']} sent {fetches} Fetches on one connection in"
-                       f" {event['seconds']:.0f} s with a max-wait of {wait_ms} ms")
+                yield (
+                    f"{connection['client']} sent {fetches} Fetches on one connection in"
+                    f" {event['seconds']:.0f} s with a max-wait of {wait_ms} ms"
+                )
 
 
 JOIN_GROUP, CONSUMER_GROUP_HEARTBEAT = 11, 68
@@ -412,8 +431,11 @@ def refusal(record, intruder):
     log), or None."""
     name = intruder["member"]
     texts = [(text, False) for member, text in _errors(record) if member == name]
-    texts += [(event["text"], True) for event in record
-              if event["event"] == "logged" and event["member"] == name]
+    texts += [
+        (event["text"], True)
+        for event in record
+        if event["event"] == "logged" and event["member"] == name
+    ]
     for text, is_logged in texts:
         if found := re.search(intruder["known"], text):
             return found[0], is_logged
@@ -464,14 +486,22 @@ def rule_relogin(record):
 # The events that a record must have, scenario by scenario, if the client can do these things.
 # Without them the scenario has tested nothing.
 NEEDED = {
-    "churn": {"settled": 7, "killed": 1, "left": 1, "continued": 1, "zombie tried": 1,
-              "committed": 6, "fetched something": 1},
+    "churn": {
+        "settled": 7,
+        "killed": 1,
+        "left": 1,
+        "continued": 1,
+        "zombie tried": 1,
+        "committed": 6,
+        "fetched something": 1,
+    },
     "pattern": {"settled": 1},
     "static": {"settled": 3, "restarted": 2},
     "shards": {"settled": 4, "left": 1, "committed": 7},
     "migration": {"settled": 14, "left": 5, "killed": 1, "committed": 14, "fetched something": 1},
-    **dict.fromkeys(("scram", "mutual", "logins"),
-                    {"settled": 1, "committed": 2, "fetched something": 1}),
+    **dict.fromkeys(
+        ("scram", "mutual", "logins"), {"settled": 1, "committed": 2, "fetched something": 1}
+    ),
     "relogin": {"settled": 1, "committed": 2, "fetched something": 1, "logins": 1},
     "refused": {"intruder": 4},
     "throttled": {"settled": 1, "committed": 8, "throttled": 3},
@@ -521,12 +551,29 @@ def rule_lively(record):
             yield f"only {counts.get(kind, 0)} times {kind!r}, needed {minimum}"
 
 
-RULES = (rule_settled, rule_shares, rule_exclusive, rule_status, rule_generations, rule_offsets,
-         rule_calm, rule_static, rule_zombie, rule_answered, rule_failover, rule_idle,
-         rule_protocol, rule_refused, rule_admitted, rule_relogin, rule_lively)
+RULES = (
+    rule_settled,
+    rule_shares,
+    rule_exclusive,
+    rule_status,
+    rule_generations,
+    rule_offsets,
+    rule_calm,
+    rule_static,
+    rule_zombie,
+    rule_answered,
+    rule_failover,
+    rule_idle,
+    rule_protocol,
+    rule_refused,
+    rule_admitted,
+    rule_relogin,
+    rule_lively,
+)
 
 
 def check(record):
     """Returns [(rule, problem)], which is empty for a good record."""
-    return [(rule.__name__.removeprefix("rule_"), problem)
-            for rule in RULES for problem in rule(record)]
+    return [
+        (rule.__name__.removeprefix("rule_"), problem) for rule in RULES for problem in rule(record)
+    ]

@@ -73,16 +73,24 @@ class Client:
 
 def _pip(name, *options):
     venv = CACHE / name
-    return [(HERE, ["python3", "-m", "venv", "--clear", str(venv)]),
-            (HERE / name, [str(venv / "bin/pip"), "install", "--quiet", *options,
-                           "-r", "requirements.txt"])]
+    return [
+        (HERE, ["python3", "-m", "venv", "--clear", str(venv)]),
+        (
+            HERE / name,
+            [str(venv / "bin/pip"), "install", "--quiet", *options, "-r", "requirements.txt"],
+        ),
+    ]
 
 
 def _npm(name, *settings):
     """Runs at low priority, because some compile all of librdkafka on all processors."""
-    return [(HERE / name, ["cp", "package.json", f"{CACHE}/{name}"]),
-            (CACHE / name, ["env", *settings, "nice", "npm", "install", "--silent",
-                            "--no-package-lock"])]
+    return [
+        (HERE / name, ["cp", "package.json", f"{CACHE}/{name}"]),
+        (
+            CACHE / name,
+            ["env", *settings, "nice", "npm", "install", "--silent", "--no-package-lock"],
+        ),
+    ]
 
 
 def _go(name):
@@ -91,8 +99,18 @@ def _go(name):
 
 def _maven(name, *goals):
     output = CACHE / name
-    return (HERE / name, ["mvn", "--batch-mode", "--quiet", f"-Doutput={output}", *goals,
-                          "dependency:copy-dependencies", f"-DoutputDirectory={output / 'lib'}"])
+    return (
+        HERE / name,
+        [
+            "mvn",
+            "--batch-mode",
+            "--quiet",
+            f"-Doutput={output}",
+            *goals,
+            "dependency:copy-dependencies",
+            f"-DoutputDirectory={output / 'lib'}",
+        ],
+    )
 
 
 def _python(name, source):
@@ -100,15 +118,32 @@ def _python(name, source):
 
 
 def _java(name):
-    return Client(name, [*JVM, "-cp", f"{CACHE}/{name}/client-{name}-1.jar:{CACHE}/{name}/lib/*",
-                         "Client"], ALL, ["javac", "mvn"], [_maven(name, "package")])
+    return Client(
+        name,
+        [*JVM, "-cp", f"{CACHE}/{name}/client-{name}-1.jar:{CACHE}/{name}/lib/*", "Client"],
+        ALL,
+        ["javac", "mvn"],
+        [_maven(name, "package")],
+    )
 
 
 def _node_rdkafka(name, package, *settings):
-    return Client(name, ["node", f"{HERE}/node-rdkafka/client.js"], ALL,
-                  ["node", "npm", "python3", "make", "g++", "/usr/include/openssl/ssl.h",
-                   "/usr/include/zlib.h"], _npm(name, *settings),
-                  {"NODE_PATH": f"{CACHE}/{name}/node_modules", "LIBRARY": package})
+    return Client(
+        name,
+        ["node", f"{HERE}/node-rdkafka/client.js"],
+        ALL,
+        [
+            "node",
+            "npm",
+            "python3",
+            "make",
+            "g++",
+            "/usr/include/openssl/ssl.h",
+            "/usr/include/zlib.h",
+        ],
+        _npm(name, *settings),
+        {"NODE_PATH": f"{CACHE}/{name}/node_modules", "LIBRARY": package},
+    )
 
 
 # What a client can do: "commit" on command; subscribe by "pattern", and notice topics that match
@@ -117,86 +152,181 @@ def _node_rdkafka(name, package, *settings):
 # removed. Two clients also play the ten-shard example ("shards").
 ALL = ["commit", "pattern", "pattern-late", "static", "static-closed", "failover", "return"]
 
-CONFLUENT = Client("confluent-kafka", _python("confluent-kafka", "confluent-kafka"), ALL,
-                   ["python3"], _pip("confluent-kafka"))
+CONFLUENT = Client(
+    "confluent-kafka",
+    _python("confluent-kafka", "confluent-kafka"),
+    ALL,
+    ["python3"],
+    _pip("confluent-kafka"),
+)
 KAFKAJS = Client(
-    "kafkajs", ["node", f"{HERE}/kafkajs/client.js"], ["commit", "pattern", "return"],
+    "kafkajs",
+    ["node", f"{HERE}/kafkajs/client.js"],
+    ["commit", "pattern", "return"],
     ["node", "npm"],
-    _npm("kafkajs"), {"NODE_PATH": f"{CACHE}/kafkajs/node_modules"},
-    notes=["looks for topics that match a pattern only once, when it subscribes",
-           "has no static members",
-           "if its coordinator refuses connections, keeps trying until its retries are used up (40"
-           " to 60 s by default), then joins anew"])
+    _npm("kafkajs"),
+    {"NODE_PATH": f"{CACHE}/kafkajs/node_modules"},
+    notes=[
+        "looks for topics that match a pattern only once, when it subscribes",
+        "has no static members",
+        "if its coordinator refuses connections, keeps trying until its retries are used up (40"
+        " to 60 s by default), then joins anew",
+    ],
+)
 JAVA = _java("java")
-FRANZ_GO = Client("franz-go", [f"{CACHE}/franz-go/client"], ALL, ["go"], _go("franz-go"),
-                  reassigns=True,
-                  notes=["in a failover, about 4 of 100 members ask only the dead node for the new"
-                         " leader, and join again"])
+FRANZ_GO = Client(
+    "franz-go",
+    [f"{CACHE}/franz-go/client"],
+    ALL,
+    ["go"],
+    _go("franz-go"),
+    reassigns=True,
+    notes=[
+        "in a failover, about 4 of 100 members ask only the dead node for the new"
+        " leader, and join again"
+    ],
+)
 
 CURRENT = [
     CONFLUENT,
-    Client("kafka-python", _python("kafka-python", "kafka-python"), ALL, ["python3"],
-           _pip("kafka-python")),
+    Client(
+        "kafka-python",
+        _python("kafka-python", "kafka-python"),
+        ALL,
+        ["python3"],
+        _pip("kafka-python"),
+    ),
     KAFKAJS,
     JAVA,
     FRANZ_GO,
 ]
 
 
-
 def _librdkafka():
     """librdkafka has no registry of its own; Confluent's wheel brings the current release.
     librdkafka.so.1 is the name by which kcat looks for it."""
-    return [*_pip("librdkafka", "--target", str(LIBRDKAFKA.parent)),
-            (HERE,
-             ["sh", "-c", f"ln -sf {LIBRDKAFKA}/librdkafka-*.so.1 {LIBRDKAFKA}/librdkafka.so.1"]),
-            (HERE / "librdkafka", ["cmake", "-S", ".", "-B", f"{CACHE}/librdkafka/build",
-                                   f"-DLIBRDKAFKA={LIBRDKAFKA}/librdkafka.so.1"]),
-            (HERE, ["cmake", "--build", f"{CACHE}/librdkafka/build"])]
+    return [
+        *_pip("librdkafka", "--target", str(LIBRDKAFKA.parent)),
+        (HERE, ["sh", "-c", f"ln -sf {LIBRDKAFKA}/librdkafka-*.so.1 {LIBRDKAFKA}/librdkafka.so.1"]),
+        (
+            HERE / "librdkafka",
+            [
+                "cmake",
+                "-S",
+                ".",
+                "-B",
+                f"{CACHE}/librdkafka/build",
+                f"-DLIBRDKAFKA={LIBRDKAFKA}/librdkafka.so.1",
+            ],
+        ),
+        (HERE, ["cmake", "--build", f"{CACHE}/librdkafka/build"]),
+    ]
 
 
 LIBRDKAFKA = CACHE / "librdkafka" / "wheel" / "confluent_kafka.libs"
 LIBRDKAFKA_TOOLS = ["python3", "cc", "cmake", "make", "/usr/include/librdkafka/rdkafka.h"]
 
 MORE = [
-    Client("librdkafka", [f"{CACHE}/librdkafka/build/client"], ALL, LIBRDKAFKA_TOOLS, _librdkafka(),
-           notes=["taken from confluent-kafka's wheel, since no registry has it alone"]),
-    Client("kcat", [DEBIAN_PYTHON, f"{HERE}/kcat/client.py"],
-           ["pattern", "pattern-late", "static", "static-closed", "failover", "return"],
-           [*LIBRDKAFKA_TOOLS, "kcat"],
-           _librdkafka(), {"LD_LIBRARY_PATH": str(LIBRDKAFKA)}, source="kcat", package="librdkafka",
-           notes=["commits only what it has read, so the test cannot tell it to commit",
-                  "kcat's last release, as in Debian, with the current librdkafka"]),
-    _node_rdkafka("confluent-kafka-javascript", "@confluentinc/kafka-javascript",
-                  "CKJS_LINKING=dynamic"),
+    Client(
+        "librdkafka",
+        [f"{CACHE}/librdkafka/build/client"],
+        ALL,
+        LIBRDKAFKA_TOOLS,
+        _librdkafka(),
+        notes=["taken from confluent-kafka's wheel, since no registry has it alone"],
+    ),
+    Client(
+        "kcat",
+        [DEBIAN_PYTHON, f"{HERE}/kcat/client.py"],
+        ["pattern", "pattern-late", "static", "static-closed", "failover", "return"],
+        [*LIBRDKAFKA_TOOLS, "kcat"],
+        _librdkafka(),
+        {"LD_LIBRARY_PATH": str(LIBRDKAFKA)},
+        source="kcat",
+        package="librdkafka",
+        notes=[
+            "commits only what it has read, so the test cannot tell it to commit",
+            "kcat's last release, as in Debian, with the current librdkafka",
+        ],
+    ),
+    _node_rdkafka(
+        "confluent-kafka-javascript", "@confluentinc/kafka-javascript", "CKJS_LINKING=dynamic"
+    ),
     _node_rdkafka("node-rdkafka", "node-rdkafka"),
-    Client("platformatic",
-           [f"{CACHE}/platformatic/node_modules/.bin/node", f"{HERE}/platformatic/client.mjs"],
-           ["commit", "static", "failover", "return"], ["node", "npm"], _npm("platformatic"),
-           {"NODE_PATH": f"{CACHE}/platformatic/node_modules"},
-           notes=["has no patterns", "a static member leaves when it is closed",
-                  "needs Node.js 22 or later, and is tested with 24 from npm"]),
+    Client(
+        "platformatic",
+        [f"{CACHE}/platformatic/node_modules/.bin/node", f"{HERE}/platformatic/client.mjs"],
+        ["commit", "static", "failover", "return"],
+        ["node", "npm"],
+        _npm("platformatic"),
+        {"NODE_PATH": f"{CACHE}/platformatic/node_modules"},
+        notes=[
+            "has no patterns",
+            "a static member leaves when it is closed",
+            "needs Node.js 22 or later, and is tested with 24 from npm",
+        ],
+    ),
     _java("java-3.9"),
-    Client("sarama", [f"{CACHE}/sarama/client"],
-           ["commit", "static", "static-closed", "failover", "return"], ["go"], _go("sarama"),
-           notes=["has no patterns", "in a failover it asks only the dead coordinator, ends its"
-                  " session, and joins again as the same member, which costs a rebalance"]),
-    Client("kafka-go", [f"{CACHE}/kafka-go/client"], ["commit", "return"], ["go"], _go("kafka-go"),
-           notes=["has no patterns and no static members",
-                  "leaves its group when a connection breaks, and joins anew"]),
-    Client("kafka-python-2.0.2", _python("kafka-python-2.0.2", "kafka-python"),
-           ["commit", "pattern", "pattern-late", "failover", "return"], ["python3"],
-           _pip("kafka-python-2.0.2"), notes=["has no static members"]),
+    Client(
+        "sarama",
+        [f"{CACHE}/sarama/client"],
+        ["commit", "static", "static-closed", "failover", "return"],
+        ["go"],
+        _go("sarama"),
+        notes=[
+            "has no patterns",
+            "in a failover it asks only the dead coordinator, ends its"
+            " session, and joins again as the same member, which costs a rebalance",
+        ],
+    ),
+    Client(
+        "kafka-go",
+        [f"{CACHE}/kafka-go/client"],
+        ["commit", "return"],
+        ["go"],
+        _go("kafka-go"),
+        notes=[
+            "has no patterns and no static members",
+            "leaves its group when a connection breaks, and joins anew",
+        ],
+    ),
+    Client(
+        "kafka-python-2.0.2",
+        _python("kafka-python-2.0.2", "kafka-python"),
+        ["commit", "pattern", "pattern-late", "failover", "return"],
+        ["python3"],
+        _pip("kafka-python-2.0.2"),
+        notes=["has no static members"],
+    ),
     Client("aiokafka", _python("aiokafka", "aiokafka"), ALL, ["python3"], _pip("aiokafka")),
-    Client("rust-rdkafka", [f"{CACHE}/rust-rdkafka/release/client"], ALL,
-           ["cargo", "cmake", "cc", "g++", "make", "pkg-config", "/usr/include/openssl/ssl.h"],
-           [(HERE / "rust-rdkafka", ["cp", "-r", "Cargo.toml", "build.rs", "src",
-                                     f"{CACHE}/rust-rdkafka"]),
-            (CACHE / "rust-rdkafka", ["nice", "cargo", "build", "--quiet", "--release",
-                                      "--target-dir", f"{CACHE}/rust-rdkafka"])]),
+    Client(
+        "rust-rdkafka",
+        [f"{CACHE}/rust-rdkafka/release/client"],
+        ALL,
+        ["cargo", "cmake", "cc", "g++", "make", "pkg-config", "/usr/include/openssl/ssl.h"],
+        [
+            (
+                HERE / "rust-rdkafka",
+                ["cp", "-r", "Cargo.toml", "build.rs", "src", f"{CACHE}/rust-rdkafka"],
+            ),
+            (
+                CACHE / "rust-rdkafka",
+                [
+                    "nice",
+                    "cargo",
+                    "build",
+                    "--quiet",
+                    "--release",
+                    "--target-dir",
+                    f"{CACHE}/rust-rdkafka",
+                ],
+            ),
+        ],
+    ),
 ]
 
 # Server-assigned groups, with the clients that know their protocol.
+
 
 def _classic(name):
     return next(client for client in [*CURRENT, *MORE] if client.name == name)
@@ -205,69 +335,116 @@ def _classic(name):
 def _new(name, **more):
     """A client of the lists above that speaks the new group protocol."""
     classic = _classic(name)
-    return dataclasses.replace(classic, name=f"{name}-new", package=classic.place().name,
-                               protocol="consumer", **more)
+    return dataclasses.replace(
+        classic, name=f"{name}-new", package=classic.place().name, protocol="consumer", **more
+    )
 
 
 def _new_librdkafka(name, **more):
-    return _new(name, **more,
-                notes=[*_classic(name).notes,
-                       "closes its coordinator's connection if a heartbeat is not answered within"
-                       " its interval, and may wait 10 s before the next heartbeat"])
+    return _new(
+        name,
+        **more,
+        notes=[
+            *_classic(name).notes,
+            "closes its coordinator's connection if a heartbeat is not answered within"
+            " its interval, and may wait 10 s before the next heartbeat",
+        ],
+    )
 
 
 NEW = [
     _new_librdkafka("confluent-kafka", can=[*ALL, "shards"]),
     _new("java", can=[*ALL, "shards"]),
-    *map(_new_librdkafka, ("librdkafka", "kcat", "confluent-kafka-javascript", "node-rdkafka",
-                           "rust-rdkafka")),
+    *map(
+        _new_librdkafka,
+        ("librdkafka", "kcat", "confluent-kafka-javascript", "node-rdkafka", "rust-rdkafka"),
+    ),
     _new("java-3.9", notes=["has the new protocol as a preview, and matches patterns itself"]),
-    _new("franz-go", can=[what for what in ALL if what != "static-closed"],
-         notes=["when a static member is closed, it leaves without its instance id, which Kafka and"
-                " Roster refuse (INVALID_REQUEST); so its place is kept until its session ends"]),
-    _new("platformatic", can=["commit", "static", "failover"],
-         notes=["has no patterns", "a static member leaves when it is closed",
-                "a member that was removed from its group sends its old epoch for ever, until the"
-                " application restarts it"]),
+    _new(
+        "franz-go",
+        can=[what for what in ALL if what != "static-closed"],
+        notes=[
+            "when a static member is closed, it leaves without its instance id, which Kafka and"
+            " Roster refuse (INVALID_REQUEST); so its place is kept until its session ends"
+        ],
+    ),
+    _new(
+        "platformatic",
+        can=["commit", "static", "failover"],
+        notes=[
+            "has no patterns",
+            "a static member leaves when it is closed",
+            "a member that was removed from its group sends its old epoch for ever, until the"
+            " application restarts it",
+        ],
+    ),
 ]
 
 JAVA_NEW = next(client for client in NEW if client.name == "java-new")
 
 # Old and new Java members share one group, which changes to the new protocol and back.
-MIGRATION = Client("java-migration", [], ["commit", "failover", "return"], JAVA.tools,
-                   protocol="consumer",
-                   both=(next(client for client in MORE if client.name == "java-3.9"),
-                         JAVA_NEW))
+MIGRATION = Client(
+    "java-migration",
+    [],
+    ["commit", "failover", "return"],
+    JAVA.tools,
+    protocol="consumer",
+    both=(next(client for client in MORE if client.name == "java-3.9"), JAVA_NEW),
+)
 
 # Kafka's own tools, which tools.py uses. They are no members of groups.
-KAFKA_TOOLS = Client("kafka-tools", [*JVM, "-cp", f"{CACHE}/kafka-tools/lib/*"], [],
-                     ["javac", "mvn"], [_maven("kafka-tools")])
+KAFKA_TOOLS = Client(
+    "kafka-tools",
+    [*JVM, "-cp", f"{CACHE}/kafka-tools/lib/*"],
+    [],
+    ["javac", "mvn"],
+    [_maven("kafka-tools")],
+)
 
 # The clients that `run` plays by default, as CI does, and all that it knows. clients.md has
 # them all.
-USUAL = [*CURRENT,
-         *(client for client in NEW if client.name in ("confluent-kafka-new", "franz-go-new")),
-         KAFKA_TOOLS]
+USUAL = [
+    *CURRENT,
+    *(client for client in NEW if client.name in ("confluent-kafka-new", "franz-go-new")),
+    KAFKA_TOOLS,
+]
 EVERY = [*CURRENT, KAFKA_TOOLS, *MORE, *NEW, MIGRATION]
 
 DEBIAN = [
-    Client("confluent-kafka-1.7", [DEBIAN_PYTHON, f"{HERE}/confluent-kafka/client.py"],
-           ALL, ["/usr/lib/python3/dist-packages/confluent_kafka"], source="confluent-kafka"),
-    Client("kafka-python-2.0", [DEBIAN_PYTHON, f"{HERE}/kafka-python/client.py"],
-           ["commit", "pattern", "pattern-late", "failover", "return"],
-           ["/usr/lib/python3/dist-packages/kafka"], source="kafka-python"),
-    Client("kcat", [DEBIAN_PYTHON, f"{HERE}/kcat/client.py"],
-           ["pattern", "pattern-late", "static", "static-closed", "failover", "return"], ["kcat"]),
+    Client(
+        "confluent-kafka-1.7",
+        [DEBIAN_PYTHON, f"{HERE}/confluent-kafka/client.py"],
+        ALL,
+        ["/usr/lib/python3/dist-packages/confluent_kafka"],
+        source="confluent-kafka",
+    ),
+    Client(
+        "kafka-python-2.0",
+        [DEBIAN_PYTHON, f"{HERE}/kafka-python/client.py"],
+        ["commit", "pattern", "pattern-late", "failover", "return"],
+        ["/usr/lib/python3/dist-packages/kafka"],
+        source="kafka-python",
+    ),
+    Client(
+        "kcat",
+        [DEBIAN_PYTHON, f"{HERE}/kcat/client.py"],
+        ["pattern", "pattern-late", "static", "static-closed", "failover", "return"],
+        ["kcat"],
+    ),
 ]
 
 
 def install_tools(clients):
     """Installs the Debian packages that are missing. Raises InstallError if this fails, or if a
     toolchain is missing, too."""
-    lacking = {tool: client.name for client in clients for tool in client.tools
-               if not _is_there(tool)}
-    lines = [f"{name} needs {tool}: {TOOLCHAINS[tool]}" for tool, name in lacking.items()
-             if tool in TOOLCHAINS]
+    lacking = {
+        tool: client.name for client in clients for tool in client.tools if not _is_there(tool)
+    }
+    lines = [
+        f"{name} needs {tool}: {TOOLCHAINS[tool]}"
+        for tool, name in lacking.items()
+        if tool in TOOLCHAINS
+    ]
     if any("go" in client.tools for client in clients) and "go" not in lacking:
         lines += _old_go()
     if lines:
@@ -279,8 +456,13 @@ def install_tools(clients):
 
 def _is_there(tool):
     if tool == "python3":  # Debian has a package of its own for making virtual environments
-        return shutil.which(tool) is not None and subprocess.run(
-            [tool, "-c", "import ensurepip"], capture_output=True, check=False).returncode == 0
+        return (
+            shutil.which(tool) is not None
+            and subprocess.run(
+                [tool, "-c", "import ensurepip"], capture_output=True, check=False
+            ).returncode
+            == 0
+        )
     return shutil.which(tool) is not None or pathlib.Path(tool).exists()
 
 
@@ -305,8 +487,14 @@ def install(client):
     stamp.unlink(missing_ok=True)
     place.mkdir(parents=True, exist_ok=True)
     for folder, command in client.steps:
-        done = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        done = subprocess.run(
+            command,
+            cwd=folder,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
         if done.returncode != 0:
             raise InstallError(f"{client.name}: {' '.join(command)} failed:\n{done.stdout[-3000:]}")
     stamp.write_text(mark)
@@ -324,5 +512,7 @@ def _mark(client):
 
 def _shared(client):
     """Folders with other names whose files are built into this client."""
-    return [*(["golang"] if "go" in client.tools else []),
-            *(["java"] if client.place().name == "java-3.9" else [])]
+    return [
+        *(["golang"] if "go" in client.tools else []),
+        *(["java"] if client.place().name == "java-3.9" else []),
+    ]

@@ -15,49 +15,111 @@ class Family:
 
 
 def _refusals(password, certificate, group, topic, **more):
-    return {"password": password, "certificate": certificate, "group": group, "topic": topic,
-            **more}
+    return {
+        "password": password,
+        "certificate": certificate,
+        "group": group,
+        "topic": topic,
+        **more,
+    }
 
 
-JAVA = Family(_refusals(
-    "SaslAuthenticationException", "SslAuthenticationException", "GroupAuthorizationException",
-    "TopicAuthorizationException",
-    # It would take a TLS alert for the length of a reply, and run out of memory.
-    plaintext="Bootstrap broker .*? disconnected"), properties="java")
-LIBRDKAFKA = Family(_refusals(
-    "SASL authentication error|Authentication failure", "alert certificate expired",
-    "Group authorization failed", "Topic authorization failed"), properties="librdkafka")
-KAFKA_PYTHON = Family(_refusals(
-    r"SaslAuthenticationFailed\w*", "SSLV3_ALERT_CERTIFICATE_EXPIRED",
-    "GroupAuthorizationFailedError",
-    "TopicAuthorizationFailedError|is not authorized for this client"), escapes_names=False)
+JAVA = Family(
+    _refusals(
+        "SaslAuthenticationException",
+        "SslAuthenticationException",
+        "GroupAuthorizationException",
+        "TopicAuthorizationException",
+        # It would take a TLS alert for the length of a reply, and run out of memory.
+        plaintext="Bootstrap broker .*? disconnected",
+    ),
+    properties="java",
+)
+LIBRDKAFKA = Family(
+    _refusals(
+        "SASL authentication error|Authentication failure",
+        "alert certificate expired",
+        "Group authorization failed",
+        "Topic authorization failed",
+    ),
+    properties="librdkafka",
+)
+KAFKA_PYTHON = Family(
+    _refusals(
+        r"SaslAuthenticationFailed\w*",
+        "SSLV3_ALERT_CERTIFICATE_EXPIRED",
+        "GroupAuthorizationFailedError",
+        "TopicAuthorizationFailedError|is not authorized for this client",
+    ),
+    escapes_names=False,
+)
 
 FAMILIES = {
     **dict.fromkeys(("java", "java-3.9"), JAVA),
-    **dict.fromkeys(("librdkafka", "confluent-kafka", "kcat", "confluent-kafka-javascript",
-                     "node-rdkafka", "rust-rdkafka"), LIBRDKAFKA),
+    **dict.fromkeys(
+        (
+            "librdkafka",
+            "confluent-kafka",
+            "kcat",
+            "confluent-kafka-javascript",
+            "node-rdkafka",
+            "rust-rdkafka",
+        ),
+        LIBRDKAFKA,
+    ),
     "kafka-python": KAFKA_PYTHON,
-    "kafka-python-2.0.2": Family({
-        **KAFKA_PYTHON.refusals, "password": "NoBrokersAvailable",
-        "certificate": "SSLV3_ALERT_CERTIFICATE_EXPIRED|SSLEOFError",  # if it writes first
-        "topic": "is not authorized for this client|No partition metadata for topic",
-    }, "cut", escapes_names=False),
+    "kafka-python-2.0.2": Family(
+        {
+            **KAFKA_PYTHON.refusals,
+            "password": "NoBrokersAvailable",
+            "certificate": "SSLV3_ALERT_CERTIFICATE_EXPIRED|SSLEOFError",  # if it writes first
+            "topic": "is not authorized for this client|No partition metadata for topic",
+        },
+        "cut",
+        escapes_names=False,
+    ),
     "aiokafka": Family({**KAFKA_PYTHON.refusals, "certificate": "Unable to bootstrap"}, "cut"),
-    "kafkajs": Family(_refusals(
-        "KafkaJSSASLAuthenticationError", "alert certificate expired",
-        "Not authorized to access group", "Not authorized to access topics")),
-    "platformatic": Family(_refusals(
-        "SASL authentication failed", "Connection closed", "Group authorization failed",
-        "Topic authorization failed")),
-    "franz-go": Family(_refusals(
-        "SASL_AUTHENTICATION_FAILED", "tls: expired certificate", "GROUP_AUTHORIZATION_FAILED",
-        "TOPIC_AUTHORIZATION_FAILED")),
-    "sarama": Family(_refusals(
-        "SASL Authentication failed", "tls: expired certificate",
-        "not authorized to access this group", "not authorized to access this topic")),
-    "kafka-go": Family(_refusals(
-        "SASL Authentication Failed", "tls: expired certificate", "Group Authorization Failed",
-        "Topic Authorization Failed"), relogin="rejoins"),
+    "kafkajs": Family(
+        _refusals(
+            "KafkaJSSASLAuthenticationError",
+            "alert certificate expired",
+            "Not authorized to access group",
+            "Not authorized to access topics",
+        )
+    ),
+    "platformatic": Family(
+        _refusals(
+            "SASL authentication failed",
+            "Connection closed",
+            "Group authorization failed",
+            "Topic authorization failed",
+        )
+    ),
+    "franz-go": Family(
+        _refusals(
+            "SASL_AUTHENTICATION_FAILED",
+            "tls: expired certificate",
+            "GROUP_AUTHORIZATION_FAILED",
+            "TOPIC_AUTHORIZATION_FAILED",
+        )
+    ),
+    "sarama": Family(
+        _refusals(
+            "SASL Authentication failed",
+            "tls: expired certificate",
+            "not authorized to access this group",
+            "not authorized to access this topic",
+        )
+    ),
+    "kafka-go": Family(
+        _refusals(
+            "SASL Authentication Failed",
+            "tls: expired certificate",
+            "Group Authorization Failed",
+            "Topic Authorization Failed",
+        ),
+        relogin="rejoins",
+    ),
 }
 
 

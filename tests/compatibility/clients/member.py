@@ -53,9 +53,13 @@ class Member:
             # The program gets a process group of its own, so that signals also reach its children.
             # It gets no session: Linux shares the processors among sessions, whatever `nice` says.
             self.process = await asyncio.create_subprocess_exec(
-                *self.command, env={**os.environ, **self.environment}, stderr=log,
-                stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE,
-                process_group=0)
+                *self.command,
+                env={**os.environ, **self.environment},
+                stderr=log,
+                stdin=asyncio.subprocess.PIPE,
+                stdout=asyncio.subprocess.PIPE,
+                process_group=0,
+            )
         self.reader = asyncio.create_task(self._read())
 
     async def _read(self):
@@ -78,8 +82,11 @@ class Member:
             self.replies[report["id"]] = entry
 
     def is_alive(self):
-        return self.process is not None and self.process.returncode is None \
+        return (
+            self.process is not None
+            and self.process.returncode is None
             and not self.is_expected_to_end
+        )
 
     def tell(self, command, **fields):
         """Sends a command without waiting for its answer. Returns the command's id."""

@@ -26,8 +26,10 @@ class Positions:
     async def prepare(self):
         topic = await self.scenario.topic("jobs", 2)
         await self.scenario.change_shard("end", topic, 1, END)
-        await asyncio.to_thread(self.ask, lambda client: client.commit(
-            f"{topic}-ahead", {(topic, 0): AHEAD, (topic, 1): AHEAD}))
+        await asyncio.to_thread(
+            self.ask,
+            lambda client: client.commit(f"{topic}-ahead", {(topic, 0): AHEAD, (topic, 1): AHEAD}),
+        )
 
     def stored(self):
         _, offsets = self.ask(lambda client: client.fetch(self.tools.group))
@@ -39,8 +41,14 @@ class Positions:
             self.tools.problems.append(("positions", f"{after}: {found}, not {wanted}"))
 
     async def reset(self, words, wanted, error=None):
-        await self.tools.groups("--reset-offsets", "--group", self.tools.group, "--execute", *words,
-                                expect=[f".*{error}.*"] if error else [])
+        await self.tools.groups(
+            "--reset-offsets",
+            "--group",
+            self.tools.group,
+            "--execute",
+            *words,
+            expect=[f".*{error}.*"] if error else [],
+        )
         await self.expect(" ".join(words), wanted)
 
 
@@ -52,8 +60,11 @@ async def check_resets(java, cluster, directory):
     await group.prepare()
     await group.reset(["--topic", topic, "--to-offset", "7000"], [7000, 7000])
     await group.reset(["--from-file", str(export)], [4000, 9000])
-    await group.reset(["--topic", topic, "--to-datetime", "2020-01-01T00:00:00.000"], [4000, 9000],
-                      "UnsupportedForMessageFormat")
+    await group.reset(
+        ["--topic", topic, "--to-datetime", "2020-01-01T00:00:00.000"],
+        [4000, 9000],
+        "UnsupportedForMessageFormat",
+    )
     await group.reset(["--all-topics", "--to-latest"], [4000, 9000], "Invalid negative offset")
     await group.reset(["--topic", f"{topic}:1", "--to-latest"], [4000, END])
     await group.reset(["--all-topics", "--shift-by", "2000"], [6000, END + 2000])
@@ -76,8 +87,9 @@ async def check_defaults(client, cluster, directory):
         await group.expect("the first auto-commit", [0, END])
         await member.ask("commit", offsets={f"{group.tools.topic}:0": 1700})
         await member.leave()
-        if not await until(lambda: any(line in cluster.log(i).read_text() for i in cluster.ids),
-                           TIMEOUT_S):
+        if not await until(
+            lambda: any(line in cluster.log(i).read_text() for i in cluster.ids), TIMEOUT_S
+        ):
             group.tools.problems.append(("positions", f"no node has logged {line}"))
     except Unsettled as error:
         group.tools.problems.append(("positions", f"{error}: not settled"))

@@ -20,8 +20,9 @@ def arguments():
 
 def properties(args):
     """The arguments set.NAME=VALUE as {NAME: VALUE}."""
-    return {name.removeprefix("set."): value for name, value in args.items()
-            if name.startswith("set.")}
+    return {
+        name.removeprefix("set."): value for name, value in args.items() if name.startswith("set.")
+    }
 
 
 def security(args):
@@ -32,8 +33,11 @@ def security(args):
     if "certificate" in args:
         settings["ssl_context"].load_cert_chain(args["certificate"])
     if "mechanism" in args:
-        settings.update(sasl_mechanism=args["mechanism"], sasl_plain_username=args["user"],
-                        sasl_plain_password=args["password"])
+        settings.update(
+            sasl_mechanism=args["mechanism"],
+            sasl_plain_username=args["user"],
+            sasl_plain_password=args["password"],
+        )
     return settings
 
 

@@ -27,8 +27,12 @@ class Request(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         self.rfile.read(int(self.headers["Content-Length"]))
         client = base64.b64decode(self.headers["Authorization"].split()[1]).decode().split(":")[0]
-        body = json.dumps({"access_token": self.server.key.token(urllib.parse.unquote(client)),
-                           "token_type": "Bearer"}).encode()
+        body = json.dumps(
+            {
+                "access_token": self.server.key.token(urllib.parse.unquote(client)),
+                "token_type": "Bearer",
+            }
+        ).encode()
         self.send_response(200)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))

@@ -43,9 +43,12 @@ class Traffic:
         self.fetches.append(now)
 
     def count(self, since):
-        return {"client": self.client, "max_wait_ms": self.max_wait_ms,
-                "fetches": sum(t >= since for t in self.fetches),
-                "others": sum(t >= since for t in self.others)}
+        return {
+            "client": self.client,
+            "max_wait_ms": self.max_wait_ms,
+            "fetches": sum(t >= since for t in self.fetches),
+            "others": sum(t >= since for t in self.others),
+        }
 
 
 class Proxy:
@@ -56,8 +59,11 @@ class Proxy:
 
     async def open(self):
         for port, node_port in self.ports.items():
-            self.servers.append(await asyncio.start_server(
-                functools.partial(self._serve, node_port), "127.0.0.1", port))
+            self.servers.append(
+                await asyncio.start_server(
+                    functools.partial(self._serve, node_port), "127.0.0.1", port
+                )
+            )
 
     async def close(self):
         """Refuses connections from now on, like a dead node."""
@@ -74,8 +80,11 @@ class Proxy:
 
     def logins(self, prefix):
         """How often each connection of such clients has logged in, and whether it was cut."""
-        return [{"client": t.client, "logins": t.logins, "is_cut": t.is_cut}
-                for t in self.traffic if t.client.startswith(prefix)]
+        return [
+            {"client": t.client, "logins": t.logins, "is_cut": t.is_cut}
+            for t in self.traffic
+            if t.client.startswith(prefix)
+        ]
 
     async def _serve(self, node_port, client_reader, client_writer):
         try:
@@ -85,8 +94,10 @@ class Proxy:
             return
         traffic = Traffic(asyncio.get_running_loop().time())
         self.traffic.append(traffic)
-        ways = [asyncio.create_task(self._requests(traffic, client_reader, writer)),
-                asyncio.create_task(self._replies(reader, client_writer))]
+        ways = [
+            asyncio.create_task(self._requests(traffic, client_reader, writer)),
+            asyncio.create_task(self._replies(reader, client_writer)),
+        ]
         with contextlib.suppress(asyncio.CancelledError):  # when the whole run ends
             await asyncio.wait(ways, return_when=asyncio.FIRST_COMPLETED)
         traffic.is_cut = not ways[0].done()

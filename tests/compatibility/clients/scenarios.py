@@ -27,10 +27,10 @@ SETTINGS = {
     "group.consumer.heartbeat.interval.ms": HEARTBEAT_MS,
 }
 METADATA_MS = 3_000
-STEADY_S = 1.5             # a group counts as settled when it has not changed for this long
-SETTLE_S = 40.0            # enough for the start of a Java VM, and a rebalance
-SETTLE_EVICTED_S = 50.0    # the same, if a session has to end first
-SETTLE_CUT_S = 120.0       # enough for kafkajs to use up its retries and to join again
+STEADY_S = 1.5  # a group counts as settled when it has not changed for this long
+SETTLE_S = 40.0  # enough for the start of a Java VM, and a rebalance
+SETTLE_EVICTED_S = 50.0  # the same, if a session has to end first
+SETTLE_CUT_S = 120.0  # enough for kafkajs to use up its retries and to join again
 CALM_AFTER_RESTART_S = 4.0
 CALM_AFTER_FAILOVER_S = 2.5 * SESSION_MS / 1000  # longer than a session of either protocol
 COMMIT_PAUSE_S = 1.5
@@ -71,32 +71,54 @@ class Scenario:
     async def start(self, name, client=None, is_urgent=False, login=None, **more):
         """Starts a member that subscribes to the scenario's topics, or to `pattern`."""
         client = client or self.client
-        words = {**self.cluster.words(login or self.login, client), "group": self.group,
-                 "client": f"{self.group}-{name}", "session_ms": SESSION_MS,
-                 "heartbeat_ms": HEARTBEAT_MS, "protocol": client.protocol,
-                 "topics": ",".join(self.topics), **more}
+        words = {
+            **self.cluster.words(login or self.login, client),
+            "group": self.group,
+            "client": f"{self.group}-{name}",
+            "session_ms": SESSION_MS,
+            "heartbeat_ms": HEARTBEAT_MS,
+            "protocol": client.protocol,
+            "topics": ",".join(self.topics),
+            **more,
+        }
         if "pattern" in words:
             del words["topics"]
         # The nodes and their proxies get more CPU time. If a heartbeat is not answered within
         # its interval, librdkafka takes the connection for broken, and the start of many programs
         # must not cause this. A member that must be back within a session goes first, too.
-        command = ["nice", "-n", "0" if is_urgent else "10", *client.command,
-                   *(f"{key}={value}" for key, value in words.items())]
-        member = Member(name, self.record, command,
-                        {**client.environment, **self.cluster.environment},
-                        self.directory / f"{self.group}-{name}.log")
+        command = [
+            "nice",
+            "-n",
+            "0" if is_urgent else "10",
+            *client.command,
+            *(f"{key}={value}" for key, value in words.items()),
+        ]
+        member = Member(
+            name,
+            self.record,
+            command,
+            {**client.environment, **self.cluster.environment},
+            self.directory / f"{self.group}-{name}.log",
+        )
         self.members[name] = member
         await member.start()
         return member
 
     async def change_shard(self, change, topic, partition, end):
         """Makes a change of docs/guides/shards.md through the admin port."""
+
         def send():
             port = self.cluster.admin_ports[self.cluster.wait_leader()]
             body = json.dumps({"shards": [{"partition": partition, "end": end}]}).encode()
-            urllib.request.urlopen(urllib.request.Request(
-                f"http://127.0.0.1:{port}/v1/topics/{topic}/shards/{change}", body,
-                {"Content-Type": "application/json"}), timeout=timing.REPLY_S).close()
+            urllib.request.urlopen(
+                urllib.request.Request(
+                    f"http://127.0.0.1:{port}/v1/topics/{topic}/shards/{change}",
+                    body,
+                    {"Content-Type": "application/json"},
+                ),
+                timeout=timing.REPLY_S,
+            ).close()
+
         await asyncio.to_thread(send)
 
     async def split(self, topic, partition, end):
@@ -143,8 +165,11 @@ class Scenario:
         if not self.can("commit"):
             return
         self.offset += 10
-        calls = [m.ask("commit", offsets={name: self.offset for name in self.owned(m)})
-                 for m in self.live() if self.owned(m)]
+        calls = [
+            m.ask("commit", offsets={name: self.offset for name in self.owned(m)})
+            for m in self.live()
+            if self.owned(m)
+        ]
         await asyncio.gather(*calls)
 
     async def fetch(self, member):
@@ -276,10 +301,12 @@ async def restart(scenario, members, i, end):
     before, old = scenario.owned(members[i]), members[i]
     async with scenario.calm([m for m in members.values() if m is not old]):
         await end()
-        members[i] = await scenario.start(f"s{i}-again", is_urgent=True, instance=f"i{i}",
-                                          session_ms=STATIC_SESSION_MS)
-        scenario.record.add("restarted", member=members[i].name, replaces=old.name,
-                            partitions=before)
+        members[i] = await scenario.start(
+            f"s{i}-again", is_urgent=True, instance=f"i{i}", session_ms=STATIC_SESSION_MS
+        )
+        scenario.record.add(
+            "restarted", member=members[i].name, replaces=old.name, partitions=before
+        )
         await scenario.settle(f"static member {i} restarted")
         await asyncio.sleep(CALM_AFTER_RESTART_S)
 
@@ -382,8 +409,9 @@ async def failover(scenarios, cluster, proxies):
         await asyncio.gather(*(keep_committing(scenario) for scenario in followers))
         for scenario in followers:
             await scenario.fetch(scenario.live()[0])
-    await asyncio.gather(*(scenario.play(lose_one(scenario)) for scenario in followers
-                           if scenario.name == "churn"))
+    await asyncio.gather(
+        *(scenario.play(lose_one(scenario)) for scenario in followers if scenario.name == "churn")
+    )
     await recovery
     await proxies[leader].open()
     await asyncio.to_thread(cluster.restart, leader)
@@ -421,8 +449,13 @@ async def lose_one(scenario):
     await scenario.fetch(scenario.live()[0])
 
 
-SCENARIOS = {"churn": churn, "pattern": pattern, "static": static, "shards": shards,
-             "migration": migration}
+SCENARIOS = {
+    "churn": churn,
+    "pattern": pattern,
+    "static": static,
+    "shards": shards,
+    "migration": migration,
+}
 
 
 def of(client):

@@ -19,11 +19,19 @@ THROTTLED_S = 20
 THROTTLED_COMMIT_S = 0.5  # the longest throttle is twice this
 WITH_ALL_MECHANISMS = ("java", "confluent-kafka", "librdkafka")
 # Each client keeps one scenario without TLS, in which the proxies count its requests.
-USUAL_LOGINS = {"java-churn": "scram", "java-static": "mutual", "kafkajs-churn": "scram",
-                "confluent-kafka-churn": "scram", "confluent-kafka-static": "mutual",
-                "confluent-kafka-new-churn": "mutual"}
-USUAL_SCENARIOS = {"java": ["refused", "relogin"], "kafkajs": ["refused"],
-                   "confluent-kafka": ["refused", "relogin", "logins"]}
+USUAL_LOGINS = {
+    "java-churn": "scram",
+    "java-static": "mutual",
+    "kafkajs-churn": "scram",
+    "confluent-kafka-churn": "scram",
+    "confluent-kafka-static": "mutual",
+    "confluent-kafka-new-churn": "mutual",
+}
+USUAL_SCENARIOS = {
+    "java": ["refused", "relogin"],
+    "kafkajs": ["refused"],
+    "confluent-kafka": ["refused", "relogin", "logins"],
+}
 
 
 async def admit(scenario, login, **rights):
@@ -88,8 +96,13 @@ async def relogin(scenario):
     """Members commit while their logins end repeatedly. One has TLS. The other has none, so
     that the proxy sees its logins."""
     scenario.login = await admit(scenario, password_login(scenario, "BRIEF"))
-    await work(scenario, {"watched": scenario.login,
-                          "tls": dataclasses.replace(scenario.login, listener="BRIEF_SSL")})
+    await work(
+        scenario,
+        {
+            "watched": scenario.login,
+            "tls": dataclasses.replace(scenario.login, listener="BRIEF_SSL"),
+        },
+    )
     expected = families.of(scenario.client).relogin
     if expected == "rejoins":
         await asyncio.sleep(scenario.cluster.relogin_s)
@@ -98,9 +111,15 @@ async def relogin(scenario):
         async with scenario.calm(scenario.live()):
             await keep_committing(scenario, scenario.cluster.relogin_s)
     await scenario.fetch(scenario.live()[0])
-    scenario.record.add("logins", expected=expected, connections=[
-        count for proxy in scenario.cluster.proxies.values()
-        for count in proxy.logins(f"{scenario.group}-")])
+    scenario.record.add(
+        "logins",
+        expected=expected,
+        connections=[
+            count
+            for proxy in scenario.cluster.proxies.values()
+            for count in proxy.logins(f"{scenario.group}-")
+        ],
+    )
     await end(scenario)
 
 
@@ -153,15 +172,26 @@ async def intrude(scenario, flaw, login, known):
     def logged():
         return {"member": flaw, "text": member.log.read_text(errors="replace")}
 
-    await until(lambda: member.reader.done() or scenario.owned(member) or refusal(
-        [*scenario.record.events, {"event": "logged", **logged()}], intruder),
-                SETTLE_S * timing.TIMEOUT_FACTOR)
+    await until(
+        lambda: (
+            member.reader.done()
+            or scenario.owned(member)
+            or refusal([*scenario.record.events, {"event": "logged", **logged()}], intruder)
+        ),
+        SETTLE_S * timing.TIMEOUT_FACTOR,
+    )
     await member.kill()
     scenario.record.add("logged", **logged())
 
 
-SCENARIOS = {"scram": scram, "mutual": mutual, "logins": logins, "relogin": relogin,
-             "refused": refused, "throttled": throttled}
+SCENARIOS = {
+    "scram": scram,
+    "mutual": mutual,
+    "logins": logins,
+    "relogin": relogin,
+    "refused": refused,
+    "throttled": throttled,
+}
 
 
 async def instead(scenario):

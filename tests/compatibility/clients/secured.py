@@ -30,12 +30,20 @@ LOGIN_S = 20
 # scenarios of secure.py whose programs start at one time; more would starve others
 STARTING_MAX = 6
 # The protocol of each listener, and what its ports add to those of the first.
-LISTENERS = {"PLAINTEXT": ("PLAINTEXT", 0), "SASL_SSL": ("SASL_SSL", 10), "SSL": ("SSL", 20),
-             "BRIEF": ("SASL_PLAINTEXT", 30), "BRIEF_SSL": ("SASL_SSL", 40)}
+LISTENERS = {
+    "PLAINTEXT": ("PLAINTEXT", 0),
+    "SASL_SSL": ("SASL_SSL", 10),
+    "SSL": ("SSL", 20),
+    "BRIEF": ("SASL_PLAINTEXT", 30),
+    "BRIEF_SSL": ("SASL_SSL", 40),
+}
 JAVA_SECURITY = "org.apache.kafka.common.security"
-JAVA_MODULES = {"PLAIN": "plain.PlainLoginModule", "SCRAM-SHA-256": "scram.ScramLoginModule",
-                "SCRAM-SHA-512": "scram.ScramLoginModule",
-                "OAUTHBEARER": "oauthbearer.OAuthBearerLoginModule"}
+JAVA_MODULES = {
+    "PLAIN": "plain.PlainLoginModule",
+    "SCRAM-SHA-256": "scram.ScramLoginModule",
+    "SCRAM-SHA-512": "scram.ScramLoginModule",
+    "OAUTHBEARER": "oauthbearer.OAuthBearerLoginModule",
+}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -60,11 +68,25 @@ class PlainCluster(Cluster):
 
     def __init__(self, binary, base_port, directory, settings):
         self.base_port = base_port
-        super().__init__(NODES, binary, base_port, directory, settings,
-                         {i: (HOST, self.told(i, "PLAINTEXT")) for i in range(1, NODES + 1)},
-                         admin_base=base_port + ADMIN_PORTS)
-        self.proxies = {i: Proxy({self.told(i, name): self.port(i, name) for name in self.listeners
-                                  if not Login(name).is_tls()}) for i in self.ids}
+        super().__init__(
+            NODES,
+            binary,
+            base_port,
+            directory,
+            settings,
+            {i: (HOST, self.told(i, "PLAINTEXT")) for i in range(1, NODES + 1)},
+            admin_base=base_port + ADMIN_PORTS,
+        )
+        self.proxies = {
+            i: Proxy(
+                {
+                    self.told(i, name): self.port(i, name)
+                    for name in self.listeners
+                    if not Login(name).is_tls()
+                }
+            )
+            for i in self.ids
+        }
 
     def port(self, i, listener):
         return self.base_port + LISTENERS[listener][1] + i
@@ -75,8 +97,9 @@ class PlainCluster(Cluster):
 
     def _configure(self, i):
         for key, port in (("listeners", self.port), ("advertised.listeners", self.told)):
-            self.settings[key] = ",".join(f"{name}://{HOST}:{port(i, name)}"
-                                          for name in self.listeners)
+            self.settings[key] = ",".join(
+                f"{name}://{HOST}:{port(i, name)}" for name in self.listeners
+            )
         super()._configure(i)
 
     def addresses(self, login, nodes=None):
@@ -95,19 +118,30 @@ class SecuredCluster(PlainCluster):
         self.starting = asyncio.Semaphore(STARTING_MAX)
         self.authority, self.certificates = Authority(directory / "keys"), {}
         self.provider = Provider(directory / "keys", base_port + PROVIDER_PORT)
-        self.environment = {"no_proxy": HOST, "JAVA_TOOL_OPTIONS":
-                            f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={self.provider.url}"}
-        super().__init__(binary, base_port, directory, {
-            **settings, **self.authority.node().settings(), **self.provider.settings, **acls.RULES,
-            "listener.security.protocol.map": ",".join(
-                f"{name}:{protocol}" for name, (protocol, _) in LISTENERS.items()),
-            "listener.name.ssl.ssl.client.auth": "required",
-            "ssl.principal.mapping.rules": "RULE:^CN=(.*)$/$1/",
-            "sasl.enabled.mechanisms": ",".join(JAVA_MODULES),
-            "listener.name.brief.connections.max.reauth.ms": LOGIN_S * 1000,
-            "listener.name.brief_ssl.connections.max.reauth.ms": LOGIN_S * 1000,
-            "super.users": "User:ANONYMOUS;User:admin",
-        })
+        self.environment = {
+            "no_proxy": HOST,
+            "JAVA_TOOL_OPTIONS": f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={self.provider.url}",
+        }
+        super().__init__(
+            binary,
+            base_port,
+            directory,
+            {
+                **settings,
+                **self.authority.node().settings(),
+                **self.provider.settings,
+                **acls.RULES,
+                "listener.security.protocol.map": ",".join(
+                    f"{name}:{protocol}" for name, (protocol, _) in LISTENERS.items()
+                ),
+                "listener.name.ssl.ssl.client.auth": "required",
+                "ssl.principal.mapping.rules": "RULE:^CN=(.*)$/$1/",
+                "sasl.enabled.mechanisms": ",".join(JAVA_MODULES),
+                "listener.name.brief.connections.max.reauth.ms": LOGIN_S * 1000,
+                "listener.name.brief_ssl.connections.max.reauth.ms": LOGIN_S * 1000,
+                "super.users": "User:ANONYMOUS;User:admin",
+            },
+        )
 
     def stop(self):
         self.provider.close()
@@ -122,10 +156,16 @@ class SecuredCluster(PlainCluster):
         with self.connect(self.wait_leader()) as leader:
             if login.password:
                 logins.set_user(leader, login.user, login.password)
-            if group and any(acls.create(leader, [  # those of kafka-acls --consumer
-                    acls.allow(login.user, acls.READ, acls.GROUP, group),
-                    acls.allow(login.user, acls.READ, acls.TOPIC, f"{topics}*"),
-                    acls.allow(login.user, acls.DESCRIBE, acls.TOPIC, f"{topics}*")])):
+            if group and any(
+                acls.create(
+                    leader,
+                    [  # those of kafka-acls --consumer
+                        acls.allow(login.user, acls.READ, acls.GROUP, group),
+                        acls.allow(login.user, acls.READ, acls.TOPIC, f"{topics}*"),
+                        acls.allow(login.user, acls.DESCRIBE, acls.TOPIC, f"{topics}*"),
+                    ],
+                )
+            ):
                 raise ClusterError(f"the rules of {login.user} were refused")
 
     def throttle(self, login):
@@ -141,42 +181,60 @@ class SecuredCluster(PlainCluster):
         if kind := families.of(client).properties:
             found = self.java(login) if kind == "java" else self.librdkafka(login)
             return {**given, **{f"set.{name}": value for name, value in found.items()}}
-        return _given({**given, "security": login.protocol(), "ca": self._trusted(login),
-                       "certificate": self.certificates.get(login), "mechanism": login.mechanism,
-                       "user": login.user, "password": login.password})
+        return _given(
+            {
+                **given,
+                "security": login.protocol(),
+                "ca": self._trusted(login),
+                "certificate": self.certificates.get(login),
+                "mechanism": login.mechanism,
+                "user": login.user,
+                "password": login.password,
+            }
+        )
 
     def java(self, login):
         """The properties of Java's clients and tools."""
         found = {"security.protocol": login.protocol(), "sasl.mechanism": login.mechanism}
-        for store, path in (("truststore", self._trusted(login)),
-                            ("keystore", self.certificates.get(login))):
+        for store, path in (
+            ("truststore", self._trusted(login)),
+            ("keystore", self.certificates.get(login)),
+        ):
             if path:
                 found |= {f"ssl.{store}.type": "PEM", f"ssl.{store}.location": path}
         options = ""
         if login.mechanism == "OAUTHBEARER":
-            found |= {"sasl.login.callback.handler.class":
-                      f"{JAVA_SECURITY}.oauthbearer.OAuthBearerLoginCallbackHandler",
-                      "sasl.oauthbearer.token.endpoint.url": self.provider.url,
-                      "sasl.oauthbearer.client.credentials.client.id": login.user,
-                      "sasl.oauthbearer.client.credentials.client.secret": "any"}
+            found |= {
+                "sasl.login.callback.handler.class": f"{JAVA_SECURITY}.oauthbearer.OAuthBearerLoginCallbackHandler",
+                "sasl.oauthbearer.token.endpoint.url": self.provider.url,
+                "sasl.oauthbearer.client.credentials.client.id": login.user,
+                "sasl.oauthbearer.client.credentials.client.secret": "any",
+            }
         elif login.mechanism:
-            password = login.password.replace('"', r'\"')
+            password = login.password.replace('"', r"\"")
             options = f' username="{login.user}" password="{password}"'
         if login.mechanism:
-            found["sasl.jaas.config"] = (f"{JAVA_SECURITY}.{JAVA_MODULES[login.mechanism]}"
-                                         f" required{options};")
+            found["sasl.jaas.config"] = (
+                f"{JAVA_SECURITY}.{JAVA_MODULES[login.mechanism]} required{options};"
+            )
         return _given(found)
 
     def librdkafka(self, login):
         own = self.certificates.get(login)
-        found = {"security.protocol": login.protocol(), "ssl.ca.location": self._trusted(login),
-                 "ssl.certificate.location": own, "ssl.key.location": own,
-                 "sasl.mechanisms": login.mechanism}
+        found = {
+            "security.protocol": login.protocol(),
+            "ssl.ca.location": self._trusted(login),
+            "ssl.certificate.location": own,
+            "ssl.key.location": own,
+            "sasl.mechanisms": login.mechanism,
+        }
         if login.mechanism == "OAUTHBEARER":
-            found |= {"sasl.oauthbearer.method": "oidc",
-                      "sasl.oauthbearer.token.endpoint.url": self.provider.url,
-                      "sasl.oauthbearer.client.id": login.user,
-                      "sasl.oauthbearer.client.secret": "any"}
+            found |= {
+                "sasl.oauthbearer.method": "oidc",
+                "sasl.oauthbearer.token.endpoint.url": self.provider.url,
+                "sasl.oauthbearer.client.id": login.user,
+                "sasl.oauthbearer.client.secret": "any",
+            }
         elif login.mechanism:
             found |= {"sasl.username": login.user, "sasl.password": login.password}
         return _given(found)

@@ -30,8 +30,10 @@ The [client tests](../../tests/compatibility/clients/README.md) generate this pa
 (`tests/compatibility/clients/run --all --write`). Do not edit it by hand.
 
 """
-MIGRATED = ("Old and new members share one group, which changes to the new protocol and back while"
-            " they work")
+MIGRATED = (
+    "Old and new members share one group, which changes to the new protocol and back while"
+    " they work"
+)
 REFUSED = """
 ## When a client is refused
 
@@ -42,10 +44,27 @@ client without TLS at a port with TLS logs "Bootstrap broker … disconnected", 
 of memory. The last column says which clients were also tried with PLAIN and OAUTHBEARER.
 
 """
-COLUMNS = ["client", "release", "protocol", "churn", "pattern", "static", "idle", "failover",
-           "SCRAM", "mutual TLS", "re-login", "throttled", "notes"]
-FLAWS = {"password": "wrong password", "certificate": "expired certificate",
-         "group": "no permission on the group", "topic": "no permission on the topic"}
+COLUMNS = [
+    "client",
+    "release",
+    "protocol",
+    "churn",
+    "pattern",
+    "static",
+    "idle",
+    "failover",
+    "SCRAM",
+    "mutual TLS",
+    "re-login",
+    "throttled",
+    "notes",
+]
+FLAWS = {
+    "password": "wrong password",
+    "certificate": "expired certificate",
+    "group": "no permission on the group",
+    "topic": "no permission on the topic",
+}
 REFUSED_COLUMNS = ["client", *FLAWS.values(), "PLAIN, OAUTHBEARER"]
 PLAIN_SCENARIOS = ("churn", "pattern", "static", "shards")
 RELOGINS = {"keeps": "keeps", "cut": "reconnects", "rejoins": "joins anew"}
@@ -64,8 +83,9 @@ def write(scenarios):
         elif mine:
             rows.setdefault(client.name, {}).update(row(client, mine))
     rows = [rows[client.name] for client in EVERY if client.name in rows]
-    PAGE.write_text(HEAD + _table(COLUMNS, rows) + sentence
-                    + REFUSED + _table(REFUSED_COLUMNS, rows))
+    PAGE.write_text(
+        HEAD + _table(COLUMNS, rows) + sentence + REFUSED + _table(REFUSED_COLUMNS, rows)
+    )
 
 
 def _written(text):
@@ -81,16 +101,23 @@ def _written(text):
 
 
 def _table(columns, rows):
-    lines = [columns, ["---"] * len(columns),
-             *([cells.get(column, "") for column in columns] for cells in rows)]
+    lines = [
+        columns,
+        ["---"] * len(columns),
+        *([cells.get(column, "") for column in columns] for cells in rows),
+    ]
     return "".join(f"| {' | '.join(cells)} |\n" for cells in lines)
 
 
 def row(client, scenarios):
     """Returns {column: cell}, for the columns about which these scenarios say something."""
     events = [event for scenario in scenarios for event in scenario.record.events]
-    cells = {"client": client.name, "release": "; ".join(_releases(events)),
-             "protocol": client.protocol, "notes": "; ".join(client.notes)}
+    cells = {
+        "client": client.name,
+        "release": "; ".join(_releases(events)),
+        "protocol": client.protocol,
+        "notes": "; ".join(client.notes),
+    }
     if plain := [scenario for scenario in scenarios if scenario.name in PLAIN_SCENARIOS]:
         cells |= _plain(client, plain)
     for scenario in scenarios:
@@ -101,10 +128,14 @@ def row(client, scenarios):
 def _plain(client, scenarios):
     played = {scenario.name: not check(scenario.record.events) for scenario in scenarios}
     is_clean = all(played.values())
-    return {**{name: _seen(played[name]) if name in played else "–"
-               for name in ("churn", "pattern", "static")},
-            "idle": _seen(is_clean and _has(scenarios, "idle")),
-            "failover": _failover(client, scenarios, is_clean)}
+    return {
+        **{
+            name: _seen(played[name]) if name in played else "–"
+            for name in ("churn", "pattern", "static")
+        },
+        "idle": _seen(is_clean and _has(scenarios, "idle")),
+        "failover": _failover(client, scenarios, is_clean),
+    }
 
 
 def _secure(scenario):
@@ -120,8 +151,11 @@ def _secure(scenario):
     if scenario.name == "relogin":
         expected = [event["expected"] for event in events if event["event"] == "logins"]
         return {"re-login": RELOGINS[expected[0]] if is_clean else "FAILED"}
-    return {FLAWS[event["member"]]: _refused(events, event) if is_clean else "FAILED"
-            for event in events if event["event"] == "intruder" and event["member"] in FLAWS}
+    return {
+        FLAWS[event["member"]]: _refused(events, event) if is_clean else "FAILED"
+        for event in events
+        if event["event"] == "intruder" and event["member"] in FLAWS
+    }
 
 
 def _refused(events, intruder):
@@ -146,8 +180,9 @@ def _seen(is_good):
 
 def _has(scenarios, kind):
     """Whether the record of each scenario has such an event."""
-    return all(any(event["event"] == kind for event in scenario.record.events)
-               for scenario in scenarios)
+    return all(
+        any(event["event"] == kind for event in scenario.record.events) for scenario in scenarios
+    )
 
 
 def _failover(client, scenarios, is_clean):

@@ -55,8 +55,13 @@ def colons(offsets):
 
 def pair(*more):
     """Two members share the topic from the first second on. Further events follow."""
-    return [at(0, "started", "a"), at(0, "started", "b"), own(1, "a", "t:0"), own(1, "b", "t:1"),
-            *more]
+    return [
+        at(0, "started", "a"),
+        at(0, "started", "b"),
+        own(1, "a", "t:0"),
+        own(1, "b", "t:1"),
+        *more,
+    ]
 
 
 ILLEGAL = {"code": 22, "text": "ILLEGAL_GENERATION"}
@@ -102,13 +107,22 @@ class Settled(RuleTest):
         self.bad(pair(own(2, "a", "x:0"), settled(3, "a", "b")), "x:0")
 
     def test_member_without_a_share(self):
-        record = [at(0, "started", "a"), at(0, "started", "b"), own(1, "a", "t:0", "t:1"),
-                  settled(2, "a", "b")]
+        record = [
+            at(0, "started", "a"),
+            at(0, "started", "b"),
+            own(1, "a", "t:0", "t:1"),
+            settled(2, "a", "b"),
+        ]
         self.bad(record, "unfair")
 
     def test_uneven_shares(self):
-        record = [at(0, "started", "a"), at(0, "started", "b"), own(1, "a", "t:0", "t:1", "t:2"),
-                  own(1, "b", "t:3"), settled(2, "a", "b", topics={"t": 4})]
+        record = [
+            at(0, "started", "a"),
+            at(0, "started", "b"),
+            own(1, "a", "t:0", "t:1", "t:2"),
+            own(1, "b", "t:3"),
+            settled(2, "a", "b", topics={"t": 4}),
+        ]
         self.bad(record, "unfair")
 
     def test_late_matching_topic_is_not_picked_up(self):
@@ -122,28 +136,56 @@ class Shares(RuleTest):
     rule = staticmethod(check.rule_shares)
 
     def step(self, t, members, shares, consumed=(), count=3):
-        return at(t, "settled", after="a step", members=list(members), topics={"t": count},
-                  shares=shares, consumed=list(consumed))
+        return at(
+            t,
+            "settled",
+            after="a step",
+            members=list(members),
+            topics={"t": count},
+            shares=shares,
+            consumed=list(consumed),
+        )
 
     def history(self, *second):
         """One member has all three partitions, then another one joins."""
-        return [at(0, "started", "a"), own(1, "a", "t:0", "t:1", "t:2"), self.step(2, "a", [3]),
-                at(3, "started", "b"), *second]
+        return [
+            at(0, "started", "a"),
+            own(1, "a", "t:0", "t:1", "t:2"),
+            self.step(2, "a", [3]),
+            at(3, "started", "b"),
+            *second,
+        ]
 
     def test_only_what_balance_requires_moves(self):
         self.good(self.history(give(4, "a", "t:2"), own(5, "b", "t:2"), self.step(6, "ab", [2, 1])))
 
     def test_a_shard_that_was_split_is_no_loss(self):
-        self.good(self.history(give(4, "a", "t:0"), own(5, "b", "t:3", "t:4"),
-                               self.step(6, "ab", [2, 2], ["t:0"], 5)))
+        self.good(
+            self.history(
+                give(4, "a", "t:0"),
+                own(5, "b", "t:3", "t:4"),
+                self.step(6, "ab", [2, 2], ["t:0"], 5),
+            )
+        )
 
     def test_other_shares(self):
-        self.bad(self.history(give(4, "a", "t:1", "t:2"), own(5, "b", "t:1", "t:2"),
-                              self.step(6, "ab", [3, 0])), "shares are [2, 1], not [3, 0]")
+        self.bad(
+            self.history(
+                give(4, "a", "t:1", "t:2"), own(5, "b", "t:1", "t:2"), self.step(6, "ab", [3, 0])
+            ),
+            "shares are [2, 1], not [3, 0]",
+        )
 
     def test_more_moves_than_needed(self):
-        self.bad(self.history(give(4, "a", "t:0", "t:1"), own(5, "b", "t:0"), own(5, "a", "t:3"),
-                              self.step(6, "ab", [2, 1], ["t:1"], 4)), "a had")
+        self.bad(
+            self.history(
+                give(4, "a", "t:0", "t:1"),
+                own(5, "b", "t:0"),
+                own(5, "a", "t:3"),
+                self.step(6, "ab", [2, 1], ["t:1"], 4),
+            ),
+            "a had",
+        )
 
 
 class Exclusive(RuleTest):
@@ -159,12 +201,26 @@ class Exclusive(RuleTest):
         self.good(pair(at(2, "killed", "a"), own(9, "b", "t:0"), settled(19, "b")))
 
     def test_a_stopped_member_owns_nothing_until_it_is_assigned_again(self):
-        self.good(pair(at(2, "stopped", "a"), own(12, "b", "t:0"), at(20, "continued", "a"),
-                       give(21, "a", "t:0", event="lost"), settled(30, "b")))
+        self.good(
+            pair(
+                at(2, "stopped", "a"),
+                own(12, "b", "t:0"),
+                at(20, "continued", "a"),
+                give(21, "a", "t:0", event="lost"),
+                settled(30, "b"),
+            )
+        )
 
     def test_a_member_without_coordinator_owns_nothing_until_it_is_assigned_again(self):
-        self.good(pair(at(2, "cut", "a"), at(2, "cut", "b"), own(30, "b", "t:0", "t:1", full=True),
-                       own(40, "b", "t:1", full=True), own(40, "a", "t:0", full=True)))
+        self.good(
+            pair(
+                at(2, "cut", "a"),
+                at(2, "cut", "b"),
+                own(30, "b", "t:0", "t:1", full=True),
+                own(40, "b", "t:1", full=True),
+                own(40, "a", "t:0", full=True),
+            )
+        )
 
     def test_two_owners_at_once(self):
         self.bad(pair(own(2, "b", "t:0"), give(4, "a", "t:0")), "t:0", "a and b")
@@ -193,24 +249,48 @@ class Generations(RuleTest):
         return status(t, member, *partitions, member_id=member, generation=generation)
 
     def test_one_assignment_per_generation(self):
-        self.good([self.told(1, "a", 1, "t:0"), self.told(1, "b", 1, "t:1"),
-                   self.told(2, "a", 2, "t:0", "t:1"), self.told(3, "a", 2, "t:0", "t:1")])
+        self.good(
+            [
+                self.told(1, "a", 1, "t:0"),
+                self.told(1, "b", 1, "t:1"),
+                self.told(2, "a", 2, "t:0", "t:1"),
+                self.told(3, "a", 2, "t:0", "t:1"),
+            ]
+        )
 
     def test_clients_that_do_not_tell(self):
         self.good([status(1, "a", "t:0"), status(1, "b", "t:0")])
 
     def test_restarted_static_member_is_the_same_member(self):
-        self.good([self.told(1, "a", 1, "t:0"), at(2, "restarted", "a2", replaces="a"),
-                   self.told(3, "a2", 1, "t:0")])
+        self.good(
+            [
+                self.told(1, "a", 1, "t:0"),
+                at(2, "restarted", "a2", replaces="a"),
+                self.told(3, "a2", 1, "t:0"),
+            ]
+        )
 
     def test_epochs_outlast_assignments(self):
-        self.good([at(0, "begin", protocol="consumer"), self.told(1, "a", 3, "t:0", "t:1"),
-                   self.told(2, "a", 3, "t:0"), self.told(3, "b", 3, "t:1"),
-                   self.told(4, "a", 0), self.told(5, "a", 4, "t:0")])
+        self.good(
+            [
+                at(0, "begin", protocol="consumer"),
+                self.told(1, "a", 3, "t:0", "t:1"),
+                self.told(2, "a", 3, "t:0"),
+                self.told(3, "b", 3, "t:1"),
+                self.told(4, "a", 0),
+                self.told(5, "a", 4, "t:0"),
+            ]
+        )
 
     def test_epoch_goes_back(self):
-        self.bad([at(0, "begin", protocol="consumer"), self.told(1, "a", 3, "t:0"),
-                  self.told(2, "a", 2, "t:0")], "went back")
+        self.bad(
+            [
+                at(0, "begin", protocol="consumer"),
+                self.told(1, "a", 3, "t:0"),
+                self.told(2, "a", 2, "t:0"),
+            ],
+            "went back",
+        )
 
     def test_one_partition_twice_in_a_generation(self):
         self.bad([self.told(1, "a", 1, "t:0"), self.told(1, "b", 1, "t:0")], "generation 1")
@@ -226,20 +306,34 @@ class Offsets(RuleTest):
     rule = staticmethod(check.rule_offsets)
 
     def committed(self, *more, error=None):
-        return [ask_commit(1, "a", 1, t_0=5), commit(2, "a", 1, t_0=5),
-                ask_commit(3, "a", 2, t_0=9), commit(4, "a", 2, error=error, t_0=9), *more]
+        return [
+            ask_commit(1, "a", 1, t_0=5),
+            commit(2, "a", 1, t_0=5),
+            ask_commit(3, "a", 2, t_0=9),
+            commit(4, "a", 2, error=error, t_0=9),
+            *more,
+        ]
 
     def test_last_commit_is_found(self):
         self.good(self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=9)))
 
     def test_unknown_outcome_may_be_found_or_not(self):
         for offset in (5, 9):
-            self.good(self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=offset),
-                                     error=TIMED_OUT))
+            self.good(
+                self.committed(
+                    ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=offset), error=TIMED_OUT
+                )
+            )
 
     def test_commit_during_the_fetch_may_be_missed(self):
-        self.good([ask_commit(1, "a", 1, t_0=5), ask_fetch(2, "b", 1), commit(3, "a", 1, t_0=5),
-                   fetched(4, "b", 1, t_0=-1)])
+        self.good(
+            [
+                ask_commit(1, "a", 1, t_0=5),
+                ask_fetch(2, "b", 1),
+                commit(3, "a", 1, t_0=5),
+                fetched(4, "b", 1, t_0=-1),
+            ]
+        )
 
     def test_lower_than_acknowledged(self):
         self.bad(self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=5)), "9 had been")
@@ -248,8 +342,10 @@ class Offsets(RuleTest):
         self.bad(self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=-1)), "9 had been")
 
     def test_refused_and_yet_there(self):
-        self.bad(self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=9), error=ILLEGAL),
-                 "refused")
+        self.bad(
+            self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=9), error=ILLEGAL),
+            "refused",
+        )
 
     def test_invented(self):
         self.bad(self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=77)), "nobody")
@@ -262,12 +358,20 @@ class Calm(RuleTest):
         return [at(10, "calm", members=["a", "b"]), *events, at(99, "calm-over")]
 
     def test_nothing_happens(self):
-        self.good(self.calm(status(11, "a", "t:0", member_id="x", generation=3),
-                            status(90, "a", "t:0", member_id="x", generation=3)))
+        self.good(
+            self.calm(
+                status(11, "a", "t:0", member_id="x", generation=3),
+                status(90, "a", "t:0", member_id="x", generation=3),
+            )
+        )
 
     def test_commit_to_try_again(self):
-        self.good(self.calm(commit(20, "a", 1, error=TIMED_OUT, t_0=5),
-                            commit(20, "b", 1, error=DISCONNECTED, t_0=5)))
+        self.good(
+            self.calm(
+                commit(20, "a", 1, error=TIMED_OUT, t_0=5),
+                commit(20, "b", 1, error=DISCONNECTED, t_0=5),
+            )
+        )
 
     def test_others_and_other_times_do_not_matter(self):
         self.good([give(5, "a", "t:0"), *self.calm(own(20, "c", "t:5")), own(100, "a", "t:0")])
@@ -292,19 +396,35 @@ class Calm(RuleTest):
         self.bad(self.calm(commit(20, "a", 1, error=error, t_0=5)), "CommitFailed")
 
     def test_new_member_id(self):
-        self.bad(self.calm(status(11, "a", member_id="x", generation=3),
-                           status(90, "a", member_id="y", generation=3)), "has become")
+        self.bad(
+            self.calm(
+                status(11, "a", member_id="x", generation=3),
+                status(90, "a", member_id="y", generation=3),
+            ),
+            "has become",
+        )
 
     def test_new_generation(self):
-        self.bad(self.calm(status(11, "a", member_id="x", generation=3),
-                           status(90, "a", member_id="x", generation=4)), "has become")
+        self.bad(
+            self.calm(
+                status(11, "a", member_id="x", generation=3),
+                status(90, "a", member_id="x", generation=4),
+            ),
+            "has become",
+        )
 
     def gives_up(self, *events, text="unable to dial: connection refused", failover=True):
         death = [at(12, "failover", node=1, committers=[])] if failover else []
-        return self.calm(status(11, "a", member_id="x", generation=3), *death,
-                         give(20, "a", "t:0", event="lost"),
-                         at(20, "error", "a", code=None, text=text), own(21, "a", "t:0"),
-                         give(21, "b", "t:1"), own(22, "b", "t:1"), *events)
+        return self.calm(
+            status(11, "a", member_id="x", generation=3),
+            *death,
+            give(20, "a", "t:0", event="lost"),
+            at(20, "error", "a", code=None, text=text),
+            own(21, "a", "t:0"),
+            give(21, "b", "t:1"),
+            own(22, "b", "t:1"),
+            *events,
+        )
 
     def test_library_gives_up_after_the_leaders_death(self):
         self.good(self.gives_up(status(90, "a", member_id="x", generation=4)))
@@ -323,9 +443,13 @@ class Static(RuleTest):
     rule = staticmethod(check.rule_static)
 
     def restart(self, *partitions):
-        return pair(at(2, "killed", "a"), at(3, "started", "a2"),
-                    at(3, "restarted", "a2", replaces="a", partitions=["t:0"]),
-                    own(4, "a2", *partitions), settled(5, "a2", "b"))
+        return pair(
+            at(2, "killed", "a"),
+            at(3, "started", "a2"),
+            at(3, "restarted", "a2", replaces="a", partitions=["t:0"]),
+            own(4, "a2", *partitions),
+            settled(5, "a2", "b"),
+        )
 
     def test_same_partitions(self):
         self.good(self.restart("t:0"))
@@ -342,8 +466,9 @@ class Zombie(RuleTest):
 
     def sleep(self, *events, member_id=None):
         told = {"member_id": member_id} if member_id else {}
-        return pair(status(1, "a", "t:0", **told), at(2, "stopped", "a"), at(20, "continued", "a"),
-                    *events)
+        return pair(
+            status(1, "a", "t:0", **told), at(2, "stopped", "a"), at(20, "continued", "a"), *events
+        )
 
     def done(self, t, member_id=None):
         return {**commit(t, "a", 1, t_0=5), **({"member_id": member_id} if member_id else {})}
@@ -356,8 +481,9 @@ class Zombie(RuleTest):
 
     def test_joined_again_unseen_and_committed(self):
         self.good(self.sleep(give(21, "a", "t:0", event="lost"), self.done(22)))
-        self.good(self.sleep(give(21, "a", "t:0", event="lost"), self.done(22, "new"),
-                             member_id="old"))
+        self.good(
+            self.sleep(give(21, "a", "t:0", event="lost"), self.done(22, "new"), member_id="old")
+        )
 
     def test_accepted(self):
         self.bad(self.sleep(self.done(21)), "acknowledged")
@@ -369,9 +495,15 @@ class Zombie(RuleTest):
     def woken(self, *events):
         """The same in the new protocol, whose members keep their ids. This library tells its
         epochs."""
-        return [at(0, "begin", protocol="consumer"),
-                *pair(status(1, "a", "t:0", member_id="a", generation=3), at(2, "stopped", "a"),
-                      at(20, "continued", "a"), *events)]
+        return [
+            at(0, "begin", protocol="consumer"),
+            *pair(
+                status(1, "a", "t:0", member_id="a", generation=3),
+                at(2, "stopped", "a"),
+                at(20, "continued", "a"),
+                *events,
+            ),
+        ]
 
     def test_joined_again_under_its_own_id(self):
         self.good(self.woken({**self.done(22, "a"), "generation": 5}))
@@ -413,21 +545,41 @@ class Failover(RuleTest):
         return [at(10, "failover", node=1, committers=["a", "b"]), *events, at(40, "calm-over")]
 
     def test_all_commit_again(self):
-        self.good(self.death(commit(11, "a", 1, error=TIMED_OUT, t_0=5), commit(13, "a", 2, t_0=6),
-                             commit(13, "b", 1, t_1=6)))
+        self.good(
+            self.death(
+                commit(11, "a", 1, error=TIMED_OUT, t_0=5),
+                commit(13, "a", 2, t_0=6),
+                commit(13, "b", 1, t_1=6),
+            )
+        )
 
     def test_one_does_not(self):
-        self.bad(self.death(commit(13, "a", 2, t_0=6),
-                            commit(13, "b", 1, error=TIMED_OUT, t_1=6)), "['b']")
+        self.bad(
+            self.death(commit(13, "a", 2, t_0=6), commit(13, "b", 1, error=TIMED_OUT, t_1=6)),
+            "['b']",
+        )
 
 
 class Idle(RuleTest):
     rule = staticmethod(check.rule_idle)
 
     def window(self, fetches, others=0, max_wait_ms=500):
-        return [at(70, "idle", seconds=60, connections=[
-            {"client": "a", "fetches": fetches, "others": others, "max_wait_ms": max_wait_ms},
-            {"client": "a", "fetches": 0, "others": 60, "max_wait_ms": 0}])]
+        return [
+            at(
+                70,
+                "idle",
+                seconds=60,
+                connections=[
+                    {
+                        "client": "a",
+                        "fetches": fetches,
+                        "others": others,
+                        "max_wait_ms": max_wait_ms,
+                    },
+                    {"client": "a", "fetches": 0, "others": 60, "max_wait_ms": 0},
+                ],
+            )
+        ]
 
     def test_one_per_max_wait(self):
         self.good(self.window(121))
@@ -450,8 +602,10 @@ class Protocol(RuleTest):
     rule = staticmethod(check.rule_protocol)
 
     def record(self, protocol, *apis, scenario="churn"):
-        return [at(0, "begin", scenario=scenario, protocol=protocol),
-                at(9, "called", apis=list(apis))]
+        return [
+            at(0, "begin", scenario=scenario, protocol=protocol),
+            at(9, "called", apis=list(apis)),
+        ]
 
     def test_each_its_own(self):
         self.good(self.record("classic", 3, 11, 12, 14))
@@ -471,18 +625,29 @@ class Protocol(RuleTest):
 class Lively(RuleTest):
     rule = staticmethod(check.rule_lively)
 
-    def scenario(self, *events, name="static", can=("commit", "static", "static-closed"),
-                 protocol="classic"):
+    def scenario(
+        self, *events, name="static", can=("commit", "static", "static-closed"), protocol="classic"
+    ):
         begin = at(0, "begin", scenario=name, can=list(can), protocol=protocol)
         return [begin, *events, at(99, "end")]
 
     def whole(self):
-        return [settled(1), settled(2), settled(3), at(2, "restarted", "a2"),
-                at(3, "restarted", "b2")]
+        return [
+            settled(1),
+            settled(2),
+            settled(3),
+            at(2, "restarted", "a2"),
+            at(3, "restarted", "b2"),
+        ]
 
     def churn(self):
-        return [*(settled(i) for i in range(7)), at(3, "left", "b"), at(4, "killed", "c"),
-                at(5, "stopped", "a"), at(6, "continued", "a")]
+        return [
+            *(settled(i) for i in range(7)),
+            at(3, "left", "b"),
+            at(4, "killed", "c"),
+            at(5, "stopped", "a"),
+            at(6, "continued", "a"),
+        ]
 
     def test_whole_scenario(self):
         self.good(self.scenario(*self.whole()))
@@ -500,9 +665,13 @@ class Lively(RuleTest):
         self.bad(self.scenario(*events), "restarted")
 
     def test_migration(self):
-        events = [*(settled(i) for i in range(14)), *(at(3, "left", "b") for _ in range(5)),
-                  at(4, "killed", "c"), *(commit(4, "d", i, t_0=i) for i in range(14)),
-                  fetched(9, "d", 7, t_0=5)]
+        events = [
+            *(settled(i) for i in range(14)),
+            *(at(3, "left", "b") for _ in range(5)),
+            at(4, "killed", "c"),
+            *(commit(4, "d", i, t_0=i) for i in range(14)),
+            fetched(9, "d", 7, t_0=5),
+        ]
         self.good(self.scenario(*events, name="migration", protocol="consumer"))
         self.bad(self.scenario(*events[1:], name="migration", protocol="consumer"), "settled")
 
@@ -513,15 +682,26 @@ class Lively(RuleTest):
         self.bad(self.scenario(*self.whole())[:-1], "end")
 
     def test_zombie_tried(self):
-        events = [*(settled(i) for i in range(7)), at(3, "left", "b"), at(4, "killed", "c"),
-                  *(commit(4, "d", i, t_0=i) for i in range(6)), at(5, "stopped", "a"),
-                  ask_commit(6, "a", 1, t_0=5), at(7, "continued", "a"),
-                  commit(8, "a", 1, error=ILLEGAL, t_0=5), fetched(9, "d", 7, t_0=5)]
+        events = [
+            *(settled(i) for i in range(7)),
+            at(3, "left", "b"),
+            at(4, "killed", "c"),
+            *(commit(4, "d", i, t_0=i) for i in range(6)),
+            at(5, "stopped", "a"),
+            ask_commit(6, "a", 1, t_0=5),
+            at(7, "continued", "a"),
+            commit(8, "a", 1, error=ILLEGAL, t_0=5),
+            fetched(9, "d", 7, t_0=5),
+        ]
         self.good(self.scenario(*events, name="churn"))
 
     def test_nothing_committed(self):
-        self.bad(self.scenario(*self.churn(), name="churn"), "committed", "zombie tried",
-                 "fetched something")
+        self.bad(
+            self.scenario(*self.churn(), name="churn"),
+            "committed",
+            "zombie tried",
+            "fetched something",
+        )
 
 
 class Refused(RuleTest):
@@ -531,8 +711,9 @@ class Refused(RuleTest):
 
     def test_the_known_error(self):
         self.good([self.INTRUDER, self.KNOWN, own(2, "x")])
-        self.assertEqual(check.refusal([self.KNOWN], self.INTRUDER),
-                         ("SaslAuthenticationException", False))
+        self.assertEqual(
+            check.refusal([self.KNOWN], self.INTRUDER), ("SaslAuthenticationException", False)
+        )
 
     def test_only_in_the_log(self):
         record = [self.INTRUDER, at(1, "logged", "x", text="one\nSaslFailed\n")]
@@ -549,8 +730,9 @@ class Refused(RuleTest):
         self.bad([self.INTRUDER, self.KNOWN, own(2, "x", "t:0")], "has got partitions")
 
     def test_out_of_memory(self):
-        self.bad([self.INTRUDER, self.KNOWN, at(2, "logged", "x", text="OutOfMemoryError")],
-                 "memory")
+        self.bad(
+            [self.INTRUDER, self.KNOWN, at(2, "logged", "x", text="OutOfMemoryError")], "memory"
+        )
 
 
 class Admitted(RuleTest):
@@ -572,8 +754,17 @@ class Relogin(RuleTest):
     rule = staticmethod(check.rule_relogin)
 
     def logins(self, expected, *connections):
-        return [at(9, "logins", expected=expected, connections=[
-            {"client": "a", "logins": count, "is_cut": is_cut} for count, is_cut in connections])]
+        return [
+            at(
+                9,
+                "logins",
+                expected=expected,
+                connections=[
+                    {"client": "a", "logins": count, "is_cut": is_cut}
+                    for count, is_cut in connections
+                ],
+            )
+        ]
 
     def test_keeps(self):
         self.good(self.logins("keeps", (1, False), (3, False)))
@@ -595,8 +786,11 @@ class Together(unittest.TestCase):
         self.assertEqual(tested, set(check.RULES))
 
     def test_check_names_the_rule(self):
-        record = [at(0, "begin", scenario="pattern", can=[]), *pair(own(2, "a", "t:1"),
-                  settled(3, "a", "b")), at(9, "end")]
+        record = [
+            at(0, "begin", scenario="pattern", can=[]),
+            *pair(own(2, "a", "t:1"), settled(3, "a", "b")),
+            at(9, "end"),
+        ]
         self.assertEqual({rule for rule, _ in check.check(record)}, {"settled", "exclusive"})
 
 

@@ -13,17 +13,20 @@ def client(*tools):
 class Tools(unittest.TestCase):
     def install(self, wanted, missing, status=0):
         """Collects the packages that deploy/need was asked for."""
-        with mock.patch.object(clients, "_is_there", lambda tool: tool not in missing), \
-                mock.patch.object(clients, "_old_go", list), \
-                mock.patch("subprocess.run") as run:
+        with (
+            mock.patch.object(clients, "_is_there", lambda tool: tool not in missing),
+            mock.patch.object(clients, "_old_go", list),
+            mock.patch("subprocess.run") as run,
+        ):
             run.return_value.returncode = status
             clients.install_tools(wanted)
         return [call.args[0][1:] for call in run.call_args_list]
 
     def test_every_tool_comes_from_somewhere(self):
         for one in (*clients.EVERY, *clients.DEBIAN):
-            self.assertEqual(set(one.tools) - set(clients.PACKAGES) - set(clients.TOOLCHAINS),
-                             set())
+            self.assertEqual(
+                set(one.tools) - set(clients.PACKAGES) - set(clients.TOOLCHAINS), set()
+            )
 
     def test_packages_are_installed_together_and_once(self):
         wanted = [client("cc", "make"), client("cc", "go")]

@@ -23,13 +23,19 @@ class Requests(unittest.TestCase):
     def test_fetch_names_its_max_wait(self):
         wait = struct.pack(">i", 500)
         replica, tags = struct.pack(">i", -1), b"\0"
-        for version, body in ((4, replica + wait), (11, replica + wait),
-                              (12, tags + replica + wait), (15, tags + wait), (18, tags + wait)):
+        for version, body in (
+            (4, replica + wait),
+            (11, replica + wait),
+            (12, tags + replica + wait),
+            (15, tags + wait),
+            (18, tags + wait),
+        ):
             with self.subTest(version=version):
                 self.setUp()
                 found = self.count(frame(1, version, "me", body))
-                self.assertEqual(found, {"client": "me", "max_wait_ms": 500, "fetches": 1,
-                                         "others": 0})
+                self.assertEqual(
+                    found, {"client": "me", "max_wait_ms": 500, "fetches": 1, "others": 0}
+                )
 
     def test_other_requests_are_counted_apart(self):
         fetch = frame(1, 4, "me", struct.pack(">ii", -1, 500))

@@ -11,17 +11,25 @@ from clients import MIGRATION, Client
 
 
 def scenario(client, name, *events):
-    record = [{"t": 0, "event": "begin", "scenario": name, "can": client.can}, *events,
-              {"t": 9, "event": "end"}]
-    return types.SimpleNamespace(client=client, name=name,
-                                 record=types.SimpleNamespace(events=record))
+    record = [
+        {"t": 0, "event": "begin", "scenario": name, "can": client.can},
+        *events,
+        {"t": 9, "event": "end"},
+    ]
+    return types.SimpleNamespace(
+        client=client, name=name, record=types.SimpleNamespace(events=record)
+    )
 
 
 READY = {"t": 1, "event": "ready", "member": "p", "library": "library 1.2"}
 OWN = {"t": 1, "event": "assigned", "member": "p", "partitions": ["t:0"]}
 SETTLED = {"t": 2, "event": "settled", "after": "a step", "members": ["p"], "topics": {"t": 1}}
-IDLE = {"t": 3, "event": "idle", "seconds": 1,
-        "connections": [{"client": "p", "fetches": 1, "others": 0, "max_wait_ms": 500}]}
+IDLE = {
+    "t": 3,
+    "event": "idle",
+    "seconds": 1,
+    "connections": [{"client": "p", "fetches": 1, "others": 0, "max_wait_ms": 500}],
+}
 FAILOVER = {"t": 4, "event": "failover", "node": 1, "committers": []}
 
 
@@ -32,49 +40,78 @@ class Row(unittest.TestCase):
         return [cells[column] for column in table.COLUMNS if column in cells]
 
     def test_all_seen(self):
-        row = self.row(["pattern", "failover"], READY, OWN, SETTLED, IDLE, FAILOVER,
-                       notes=["a", "b"])
-        self.assertEqual(row, ["one", "library 1.2", "classic", "–", "yes", "–", "yes", "follows",
-                               "a; b"])
+        row = self.row(
+            ["pattern", "failover"], READY, OWN, SETTLED, IDLE, FAILOVER, notes=["a", "b"]
+        )
+        self.assertEqual(
+            row, ["one", "library 1.2", "classic", "–", "yes", "–", "yes", "follows", "a; b"]
+        )
 
     def test_cannot_follow(self):
-        self.assertEqual(self.row(["pattern"], READY, OWN, SETTLED, IDLE, FAILOVER)[7],
-                         "joins anew")
+        self.assertEqual(
+            self.row(["pattern"], READY, OWN, SETTLED, IDLE, FAILOVER)[7], "joins anew"
+        )
 
     def test_complaints(self):
         row = self.row(["pattern", "failover"], READY, IDLE, FAILOVER)  # never settled
         self.assertEqual(row[3:8], ["–", "FAILED", "–", "FAILED", "FAILED"])
 
     def test_not_shown(self):
-        self.assertEqual(self.row(["pattern", "failover"], READY, OWN, SETTLED)[6:8],
-                         ["FAILED"] * 2)
+        self.assertEqual(
+            self.row(["pattern", "failover"], READY, OWN, SETTLED)[6:8], ["FAILED"] * 2
+        )
 
     def test_migration(self):
-        begin = {"t": 0, "event": "begin", "scenario": "migration", "can": [],
-                 "protocol": "consumer"}
+        begin = {
+            "t": 0,
+            "event": "begin",
+            "scenario": "migration",
+            "can": [],
+            "protocol": "consumer",
+        }
         broken_off = types.SimpleNamespace(record=types.SimpleNamespace(events=[begin, READY]))
         self.assertIn("(library 1.2): FAILED.", table.migration([broken_off]))
 
     def test_rows_of_others_stay(self):
-        with tempfile.TemporaryDirectory() as folder, \
-                unittest.mock.patch.object(table, "PAGE", pathlib.Path(folder) / "page.md"):
+        with (
+            tempfile.TemporaryDirectory() as folder,
+            unittest.mock.patch.object(table, "PAGE", pathlib.Path(folder) / "page.md"),
+        ):
             first, second = table.EVERY[0], table.EVERY[1]
-            table.write([scenario(first, "pattern", READY), scenario(second, "pattern", READY),
-                         scenario(MIGRATION, "migration", READY)])
+            table.write(
+                [
+                    scenario(first, "pattern", READY),
+                    scenario(second, "pattern", READY),
+                    scenario(MIGRATION, "migration", READY),
+                ]
+            )
             before = table.PAGE.read_text()
             table.write([scenario(second, "pattern", {**READY, "library": "library 2"})])
-            self.assertEqual(before.replace("library 1.2", "library 2", 2),
-                             table.PAGE.read_text().replace("library 1.2", "library 2", 1))
+            self.assertEqual(
+                before.replace("library 1.2", "library 2", 2),
+                table.PAGE.read_text().replace("library 1.2", "library 2", 1),
+            )
             self.assertEqual(table.PAGE.read_text().count("library 2"), 1)
 
     def test_cells_of_other_scenarios_stay(self):
         client = table.EVERY[0]
-        flaws = [event for flaw in table.FLAWS for event in (
-            {"t": 1, "event": "intruder", "member": flaw, "known": "no [a-z]+"},
-            {"t": 2, "event": "logged" if flaw == "topic" else "error", "member": flaw,
-             "text": f"it says no {flaw}!"})]
-        with tempfile.TemporaryDirectory() as folder, \
-                unittest.mock.patch.object(table, "PAGE", pathlib.Path(folder) / "page.md"):
+        flaws = [
+            event
+            for flaw in table.FLAWS
+            for event in (
+                {"t": 1, "event": "intruder", "member": flaw, "known": "no [a-z]+"},
+                {
+                    "t": 2,
+                    "event": "logged" if flaw == "topic" else "error",
+                    "member": flaw,
+                    "text": f"it says no {flaw}!",
+                },
+            )
+        ]
+        with (
+            tempfile.TemporaryDirectory() as folder,
+            unittest.mock.patch.object(table, "PAGE", pathlib.Path(folder) / "page.md"),
+        ):
             table.write([scenario(client, "pattern", READY, OWN, SETTLED, IDLE, FAILOVER)])
             table.write([scenario(client, "scram", READY), scenario(client, "refused", *flaws)])
             page = table.PAGE.read_text()

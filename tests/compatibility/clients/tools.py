@@ -36,17 +36,23 @@ class Tools:
 
     async def run(self, tool, *words, expect=(), refuse=()):
         head, *rest = KAFKA_TOOLS.command
-        await self.call(f"{tool.rpartition('.')[2]} {' '.join(words)}",
-                        [head, QUIET, *rest, tool, "--bootstrap-server", self.bootstrap,
-                         *self.options, *words], expect, refuse)
+        await self.call(
+            f"{tool.rpartition('.')[2]} {' '.join(words)}",
+            [head, QUIET, *rest, tool, "--bootstrap-server", self.bootstrap, *self.options, *words],
+            expect,
+            refuse,
+        )
 
     async def call(self, what, command, expect=(), refuse=(), environment=None):
         """Runs a program. Each regular expression of `expect` must match a line, and none of
         `refuse` may."""
         process = await asyncio.create_subprocess_exec(
-            *command, env={**os.environ, **(environment or {})},
-            stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE,
-            stderr=asyncio.subprocess.STDOUT)
+            *command,
+            env={**os.environ, **(environment or {})},
+            stdin=asyncio.subprocess.DEVNULL,
+            stdout=asyncio.subprocess.PIPE,
+            stderr=asyncio.subprocess.STDOUT,
+        )
         try:
             output, _ = await asyncio.wait_for(process.communicate(), TIMEOUT_S)
         except asyncio.TimeoutError:
@@ -92,15 +98,28 @@ async def check_tools(java, cluster, directory):
 
 async def declare(tools):
     topic = tools.topic
-    await tools.topics("--create", "--topic", topic, "--partitions", str(PARTITIONS - 1),
-                       expect=[rf"Created topic {topic}\."])
-    await tools.topics("--create", "--topic", topic, "--partitions", "1",
-                       expect=[r".*TopicExistsException.*"])
+    await tools.topics(
+        "--create",
+        "--topic",
+        topic,
+        "--partitions",
+        str(PARTITIONS - 1),
+        expect=[rf"Created topic {topic}\."],
+    )
+    await tools.topics(
+        "--create", "--topic", topic, "--partitions", "1", expect=[r".*TopicExistsException.*"]
+    )
     await tools.topics("--alter", "--topic", topic, "--partitions", str(PARTITIONS))
     await tools.topics("--list", expect=[topic])
-    await tools.topics("--describe", "--topic", topic, expect=[
-        rf"Topic: {topic} TopicId: \S+ PartitionCount: {PARTITIONS} .*",
-        *(rf"Topic: {topic} Partition: {p} Leader: [1-9] .*" for p in range(PARTITIONS))])
+    await tools.topics(
+        "--describe",
+        "--topic",
+        topic,
+        expect=[
+            rf"Topic: {topic} TopicId: \S+ PartitionCount: {PARTITIONS} .*",
+            *(rf"Topic: {topic} Partition: {p} Leader: [1-9] .*" for p in range(PARTITIONS)),
+        ],
+    )
 
 
 async def with_member(tools):
@@ -108,40 +127,114 @@ async def with_member(tools):
     member = rf"\S+ /?127\.0\.0\.1\S* {group}-a"
     await tools.groups("--list", expect=[group])
     await tools.groups("--list", "--state", expect=[f"{group} Stable"])
-    await tools.groups("--describe", "--group", group, expect=[
-        rf"{group} {topic} 0 5 -1 -\d+ {member}", rf"{group} {topic} 1 7 -1 -\d+ {member}",
-        rf"{group} {topic} 2 - -1 - {member}"])
+    await tools.groups(
+        "--describe",
+        "--group",
+        group,
+        expect=[
+            rf"{group} {topic} 0 5 -1 -\d+ {member}",
+            rf"{group} {topic} 1 7 -1 -\d+ {member}",
+            rf"{group} {topic} 2 - -1 - {member}",
+        ],
+    )
     is_new = tools.protocol == "consumer"
     share = rf"[1-9]\d* {topic}:0,1,2 [1-9]\d* {topic}:0,1,2" if is_new else rf"- {topic}:0,1,2 - -"
-    await tools.groups("--describe", "--group", group, "--members", "--verbose", expect=[
-        rf"{group} {member} {PARTITIONS} {share}"])
-    await tools.groups("--describe", "--group", group, "--state", expect=[
-        rf"{group} 127\.0\.0\.1:\d+ \([1-9]\) {'uniform' if is_new else 'range'} Stable 1"])
+    await tools.groups(
+        "--describe",
+        "--group",
+        group,
+        "--members",
+        "--verbose",
+        expect=[rf"{group} {member} {PARTITIONS} {share}"],
+    )
+    await tools.groups(
+        "--describe",
+        "--group",
+        group,
+        "--state",
+        expect=[rf"{group} 127\.0\.0\.1:\d+ \([1-9]\) {'uniform' if is_new else 'range'} Stable 1"],
+    )
     if is_new:
         await tools.groups("--list", "--type", "consumer", expect=[f"{group} Consumer"])
     await tools.groups("--delete", "--group", group, expect=[r".*GroupNotEmptyException.*"])
-    await tools.groups("--reset-offsets", "--group", group, "--topic", topic, "--to-earliest",
-                       "--execute", expect=[r".*can only be reset if the group .* is inactive.*"])
+    await tools.groups(
+        "--reset-offsets",
+        "--group",
+        group,
+        "--topic",
+        topic,
+        "--to-earliest",
+        "--execute",
+        expect=[r".*can only be reset if the group .* is inactive.*"],
+    )
 
 
 async def without_member(tools):
     group, topic = tools.group, tools.topic
-    await tools.groups("--describe", "--group", group, expect=[
-        rf".*Consumer group '{group}' has no active members\.",
-        rf"{group} {topic} 0 5 -1 -\d+ - - -", rf"{group} {topic} 1 7 -1 -\d+ - - -"])
-    await tools.groups("--reset-offsets", "--group", group, "--topic", f"{topic}:0",
-                       "--to-offset", "3", "--execute", expect=[rf"{group} {topic} 0 3"])
-    await tools.groups("--reset-offsets", "--group", group, "--topic", f"{topic}:1",
-                       "--to-earliest", "--execute", expect=[rf"{group} {topic} 1 0"])
-    await tools.groups("--describe", "--group", group, expect=[
-        rf"{group} {topic} 0 3 .*", rf"{group} {topic} 1 0 .*"])
-    await tools.groups("--delete-offsets", "--group", group, "--topic", f"{topic}:1",
-                       expect=[f"{topic} 1 Successful"])
-    await tools.groups("--describe", "--group", group, expect=[rf"{group} {topic} 0 3 .*"],
-                       refuse=[rf"{group} {topic} 1 .*"])
-    await tools.groups("--describe", "--group", group, "--state", expect=[
-        rf"{group} 127\.0\.0\.1:\d+ \([1-9]\) ((-|uniform) )?Empty 0"])
-    await tools.groups("--delete", "--group", group, expect=[
-        rf"Deletion of requested consumer groups \('{group}'\) was successful\."])
+    await tools.groups(
+        "--describe",
+        "--group",
+        group,
+        expect=[
+            rf".*Consumer group '{group}' has no active members\.",
+            rf"{group} {topic} 0 5 -1 -\d+ - - -",
+            rf"{group} {topic} 1 7 -1 -\d+ - - -",
+        ],
+    )
+    await tools.groups(
+        "--reset-offsets",
+        "--group",
+        group,
+        "--topic",
+        f"{topic}:0",
+        "--to-offset",
+        "3",
+        "--execute",
+        expect=[rf"{group} {topic} 0 3"],
+    )
+    await tools.groups(
+        "--reset-offsets",
+        "--group",
+        group,
+        "--topic",
+        f"{topic}:1",
+        "--to-earliest",
+        "--execute",
+        expect=[rf"{group} {topic} 1 0"],
+    )
+    await tools.groups(
+        "--describe",
+        "--group",
+        group,
+        expect=[rf"{group} {topic} 0 3 .*", rf"{group} {topic} 1 0 .*"],
+    )
+    await tools.groups(
+        "--delete-offsets",
+        "--group",
+        group,
+        "--topic",
+        f"{topic}:1",
+        expect=[f"{topic} 1 Successful"],
+    )
+    await tools.groups(
+        "--describe",
+        "--group",
+        group,
+        expect=[rf"{group} {topic} 0 3 .*"],
+        refuse=[rf"{group} {topic} 1 .*"],
+    )
+    await tools.groups(
+        "--describe",
+        "--group",
+        group,
+        "--state",
+        expect=[rf"{group} 127\.0\.0\.1:\d+ \([1-9]\) ((-|uniform) )?Empty 0"],
+    )
+    await tools.groups(
+        "--delete",
+        "--group",
+        group,
+        expect=[rf"Deletion of requested consumer groups \('{group}'\) was successful\."],
+    )
     await tools.groups("--list", refuse=[group])
     await tools.groups("--describe", "--group", group, expect=[r".*GroupIdNotFoundException.*"])

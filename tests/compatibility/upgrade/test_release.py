@@ -34,6 +34,7 @@ class Release(LifecycleTest):
     def work(self):
         """Causes many kinds of records, and a snapshot. The first members must notice nothing, and
         all nodes must come to the same state."""
+
         def snapshots():
             return [base.log_text(self.cluster, i).count("raftlog_snapshot_") for i in (1, 2, 3)]
 
@@ -54,8 +55,9 @@ class Release(LifecycleTest):
         self.assertEqual(self.commit("first", {("jobs", 0): self.step}, *self.first), {0})
         history = list(self.second.history)
         self.wait(lambda: self.second.send_heartbeat() == 0, 10, "no heartbeat is accepted")
-        self.assertEqual({what for _, what, _ in self.second.history[len(history):]} - {"numbers"},
-                         set())
+        self.assertEqual(
+            {what for _, what, _ in self.second.history[len(history) :]} - {"numbers"}, set()
+        )
         self.assertEqual(len(set(base.settled(self.cluster).values())), 1)
 
     def test_there_and_back_and_there_for_good(self):
@@ -87,8 +89,13 @@ class Release(LifecycleTest):
         self.assertEqual(self.levels()["feature_level"], NEW_LEVEL)
         self.work()
         cluster.kill(3, signal.SIGTERM)
-        old = subprocess.run([OLD, "--config", cluster.config(3)], capture_output=True,
-                             text=True, timeout=100, check=False)
+        old = subprocess.run(
+            [OLD, "--config", cluster.config(3)],
+            capture_output=True,
+            text=True,
+            timeout=100,
+            check=False,
+        )
         self.assertIn("a newer rosterd has written this directory", old.stderr)
 
     def test_a_new_cluster_begins_at_the_level_that_all_support(self):

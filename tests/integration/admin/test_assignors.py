@@ -17,8 +17,9 @@ class Assignors(http_api.AdminTest):
     def setUp(self):
         super().setUp()
         self.consumers = []
-        self.cluster = self.start(1, {"group.consumer.assignment.interval.ms": 0,
-                                      "group.initial.rebalance.delay.ms": 0})
+        self.cluster = self.start(
+            1, {"group.consumer.assignment.interval.ms": 0, "group.initial.rebalance.delay.ms": 0}
+        )
         self.cluster.create_topic("jobs", 4)
 
     def tearDown(self):
@@ -36,8 +37,17 @@ class Assignors(http_api.AdminTest):
 
     def ctl(self, verb, *words, status=OK):
         with ThreadPoolExecutor() as pool:
-            call = pool.submit(rosterctl, "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group",
-                               verb, "g", *words, "--timeout", WAIT_S)
+            call = pool.submit(
+                rosterctl,
+                "-b",
+                f"127.0.0.1:{self.cluster.admin_ports[1]}",
+                "group",
+                verb,
+                "g",
+                *words,
+                "--timeout",
+                WAIT_S,
+            )
             self.poll_until(call.done, f"{verb} does not end")
         self.assertEqual(call.result().returncode, status, call.result())
         return call.result().stderr
@@ -46,23 +56,37 @@ class Assignors(http_api.AdminTest):
         return sorted(sorted(at.partition for at in each.assignment()) for each in self.consumers)
 
     def expect(self, *partitions):
-        self.poll_until(lambda: all(owned := self.owned())
-                        and sorted(sum(owned, [])) == list(partitions), f"not {partitions}")
+        self.poll_until(
+            lambda: all(owned := self.owned()) and sorted(sum(owned, [])) == list(partitions),
+            f"not {partitions}",
+        )
 
     def described(self):
         """The state and the assignments that a tool gets from DescribeGroups."""
-        with contextlib.closing(kafka.KafkaAdminClient(
-                bootstrap_servers=self.cluster.bootstrap(), api_version=(2, 1, 0))) as admin:
-            group, = admin.describe_consumer_groups(["g"])
-        return group.state, sorted([p for _, listed in member.member_assignment.assignment
-                                    for p in listed] for member in group.members)
+        with contextlib.closing(
+            kafka.KafkaAdminClient(
+                bootstrap_servers=self.cluster.bootstrap(), api_version=(2, 1, 0)
+            )
+        ) as admin:
+            (group,) = admin.describe_consumer_groups(["g"])
+        return group.state, sorted(
+            [p for _, listed in member.member_assignment.assignment for p in listed]
+            for member in group.members
+        )
 
     def test_librdkafka_with_cooperative_sticky(self):
         for _ in range(2):  # The assignments have user data from the second generation on.
-            self.consumers.append(confluent_kafka.Consumer({
-                "bootstrap.servers": self.cluster.bootstrap(), "group.id": "g",
-                "partition.assignment.strategy": "cooperative-sticky",
-                "heartbeat.interval.ms": 1000, "session.timeout.ms": 60000}))
+            self.consumers.append(
+                confluent_kafka.Consumer(
+                    {
+                        "bootstrap.servers": self.cluster.bootstrap(),
+                        "group.id": "g",
+                        "partition.assignment.strategy": "cooperative-sticky",
+                        "heartbeat.interval.ms": 1000,
+                        "session.timeout.ms": 60000,
+                    }
+                )
+            )
             self.consumers[-1].subscribe(["jobs"])
             self.expect(0, 1, 2, 3)
         self.ctl("pause", "jobs/0")
@@ -75,8 +99,9 @@ class Assignors(http_api.AdminTest):
 
     def test_a_stopped_group_with_a_custom_assignor_accepts_only_a_seek(self):
         with groups.connect(self.cluster, 1) as client:
-            joined = client.join("g", protocols=[("stream", groups.subscription(["jobs"]))],
-                                 version=3)
+            joined = client.join(
+                "g", protocols=[("stream", groups.subscription(["jobs"]))], version=3
+            )
             client.leave("g", [(joined.member, None)])
         self.ctl("seek", 7, "jobs", "--execute")
         self.assertIn("custom assignor", self.ctl("pause", "--all", status=REFUSED))

@@ -46,12 +46,16 @@ class BackupTest(LifecycleTest):
             self.wait_probe(i, "/livez")
 
     def wait_line(self, i, pattern, count=1):
-        self.wait(lambda: len(re.findall(pattern, base.log_text(self.cluster, i))) >= count, 15,
-                  f"node {i} does not log {pattern}")
+        self.wait(
+            lambda: len(re.findall(pattern, base.log_text(self.cluster, i))) >= count,
+            15,
+            f"node {i} does not log {pattern}",
+        )
 
     def put(self, i, body):
-        return http_api.send(self.cluster.admin_ports[i], "PUT", "/node/backup", body,
-                             timeout_s=100)
+        return http_api.send(
+            self.cluster.admin_ports[i], "PUT", "/node/backup", body, timeout_s=100
+        )
 
     def open_request(self, head):
         """Sends the head of a request to node 1. Returns the socket and the first status,
@@ -87,10 +91,13 @@ class Backup(BackupTest):
         self.assertIn("is not overwritten", self.ctl("backup", "create", path, status=USAGE))
         whole = path.read_bytes()
         newer = whole[:-32].replace(b"backup 1", b"backup 2", 1)
-        for data, problem in ((b"", "not a backup"), (whole[:-1], "damaged"),
-                              (whole + b"\n", "damaged"),
-                              (whole.replace(b"jobs", b"jobt"), "damaged"),
-                              (newer + hashlib.sha256(newer).digest(), "cannot read")):
+        for data, problem in (
+            (b"", "not a backup"),
+            (whole[:-1], "damaged"),
+            (whole + b"\n", "damaged"),
+            (whole.replace(b"jobs", b"jobt"), "damaged"),
+            (newer + hashlib.sha256(newer).digest(), "cannot read"),
+        ):
             path.write_bytes(data)
             self.assertIn(problem, self.ctl("backup", "verify", path, status=REFUSED))
         self.assertIn("cannot read", self.ctl("backup", "restore", path, status=REFUSED))
@@ -102,8 +109,13 @@ class Backup(BackupTest):
 
         self.begin(1)
         command = [ROSTERCTL, "-b", self.bootstrap(), "--timeout", "150", "backup", "create"]
-        done = subprocess.run([*command, self.cluster.directory / "full"], preexec_fn=limit,
-                              capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [*command, self.cluster.directory / "full"],
+            preexec_fn=limit,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         self.assertEqual((done.returncode, "cannot write" in done.stderr), (UNREACHABLE, True))
         self.assertEqual(list(self.cluster.directory.glob("full*")), [])
         with open("/dev/full", "wb") as full:
@@ -111,6 +123,7 @@ class Backup(BackupTest):
 
     def test_clients_that_stall_or_vanish(self):
         """The backup is larger than the buffers of a socket."""
+
         def stall():
             client, status = self.open_request("GET /v1/backup HTTP/1.1")
             return status == 200 and client
@@ -135,8 +148,11 @@ class Backup(BackupTest):
         self.commit("g", {JOB: 5})
         folder = self.cluster.directory / "backups"
         folder.mkdir()
-        others = ["notes", "roster-test-node11-20200101T000000Z.backup",
-                  "roster-test-node1-20200101T000000Z.backup"]  # of a data directory that was lost
+        others = [
+            "notes",
+            "roster-test-node11-20200101T000000Z.backup",
+            "roster-test-node1-20200101T000000Z.backup",
+        ]  # of a data directory that was lost
         for name in (*others, "roster-test-node1.part"):
             (folder / name).touch()
         self.run_with({"backup.dir": folder, "backup.interval.ms": 1000, "backup.keep": 2}, 1)
@@ -181,8 +197,11 @@ class Restore(BackupTest):
         self.assertGreater(self.classic("classic")[0], LEAP + classic[0])
         self.assertGreater(self.classic("new")[0], LEAP)
         for member in (assigned, later):
-            self.wait(lambda: member.send_heartbeat() == UNKNOWN_MEMBER_ID, 10,
-                      "the member is not refused")
+            self.wait(
+                lambda: member.send_heartbeat() == UNKNOWN_MEMBER_ID,
+                10,
+                "the member is not refused",
+            )
             consumers.settle([member], 2)
             self.assertGreater(member.epoch, LEAP)
             self.assertGreater(min(member.numbers.values()), 2**40)
@@ -194,8 +213,9 @@ class Restore(BackupTest):
 
     def test_again_and_again_on_one_node(self):
         def announce(length):
-            return self.open_request("PUT /node/backup HTTP/1.1\r\nExpect: 100-continue\r\n"
-                                     f"Content-Length: {length}")
+            return self.open_request(
+                f"PUT /node/backup HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: {length}"
+            )
 
         def with_count(count):
             return {"cluster.id": re.sub(r"restore\d+", f"restore{count}", about["restore_as"])}
@@ -203,10 +223,12 @@ class Restore(BackupTest):
         self.begin(1, {"admin.request.timeout.ms": 300_000})
         self.commit("g", {JOB: 5})
         command = [ROSTERCTL, "-b", self.bootstrap(), "--timeout", "150"]
-        data = subprocess.run([*command, "backup", "create", "-"], capture_output=True,
-                              check=True).stdout
-        about = json.loads(subprocess.check_output([*command, "backup", "verify", "-ojson", "-"],
-                                                   input=data))
+        data = subprocess.run(
+            [*command, "backup", "create", "-"], capture_output=True, check=True
+        ).stdout
+        about = json.loads(
+            subprocess.check_output([*command, "backup", "verify", "-ojson", "-"], input=data)
+        )
         self.commit("g", {JOB: 6})
         self.run_with(with_count(1), 1)
         self.assertEqual(announce(BYTES_MAX + 1)[1], 413)
@@ -214,17 +236,27 @@ class Restore(BackupTest):
         client, status = announce(BYTES_MAX)
         self.assertEqual((status, announce(1)[1]), (100, 503))
         client.close()
-        subprocess.run([*command, "backup", "restore", "-"], input=data, capture_output=True,
-                       check=True)
+        subprocess.run(
+            [*command, "backup", "restore", "-"], input=data, capture_output=True, check=True
+        )
         self.assertGreater(self.classic("g")[0], LEAP)
         self.run_with({}, 1)
         path = self.backup()
         about = self.about(path)
         self.assertIn("roster-test.restore2-", about["restore_as"])
         for count, status in ((1, 78), (2, 0), (100, 0), (101, 78)):
-            done = subprocess.run([ROSTERD, "--config", self.cluster.config(1), "--cluster.id",
-                                   with_count(count)["cluster.id"], "--check-config"],
-                                  capture_output=True, check=False)
+            done = subprocess.run(
+                [
+                    ROSTERD,
+                    "--config",
+                    self.cluster.config(1),
+                    "--cluster.id",
+                    with_count(count)["cluster.id"],
+                    "--check-config",
+                ],
+                capture_output=True,
+                check=False,
+            )
             self.assertEqual(done.returncode, status, done)
             self.assertEqual(b"keep this directory" in done.stderr, count == 1)
 
@@ -244,15 +276,26 @@ class Restore(BackupTest):
 
         def commit_in_1970():
             with groups.connect(self.cluster, 1) as client:
-                client.send(groups.OFFSET_COMMIT, 1,
-                            groups.string("g") + groups.int32(-1) + groups.string("") +
-                            groups.array([groups.string("jobs") + groups.array([row])]))
+                client.send(
+                    groups.OFFSET_COMMIT,
+                    1,
+                    groups.string("g")
+                    + groups.int32(-1)
+                    + groups.string("")
+                    + groups.array([groups.string("jobs") + groups.array([row])]),
+                )
                 client.receive()
             return self.stored("g")
 
         self.wait(commit_in_1970, 10, "nothing is committed")
-        self.wait(lambda: rosterctl("-b", self.bootstrap(), "topic", "seal", "jobs", "1=5") and
-                  "sealed" in self.ctl("topic", "describe", "jobs"), 10, "nothing is sealed")
+        self.wait(
+            lambda: (
+                rosterctl("-b", self.bootstrap(), "topic", "seal", "jobs", "1=5")
+                and "sealed" in self.ctl("topic", "describe", "jobs")
+            ),
+            10,
+            "nothing is sealed",
+        )
         path = self.backup()
         today = self.about(path)["restore_as"]
         self.run_with({"cluster.id": today, "offsets.retention.check.interval.ms": 100}, 1)
@@ -272,9 +315,18 @@ class Restore(BackupTest):
     def test_recovery_takes_the_whole_of_the_best_log(self):
         self.begin(5, {"raft.snapshot.threshold.bytes": 65536})
         path = self.cluster.directory / "saved"
-        self.wait(lambda: b"needs no recovery" in subprocess.run(
-            [ROSTERCTL, "-b", self.bootstrap(), "cluster", "recover", "-"], capture_output=True,
-            check=False).stderr, 10, "a working cluster is recovered")
+        self.wait(
+            lambda: (
+                b"needs no recovery"
+                in subprocess.run(
+                    [ROSTERCTL, "-b", self.bootstrap(), "cluster", "recover", "-"],
+                    capture_output=True,
+                    check=False,
+                ).stderr
+            ),
+            10,
+            "a working cluster is recovered",
+        )
         for i in (1, 5):  # all later commits need node 2
             self.cluster.kill(i)
         for _ in range(20):
@@ -286,13 +338,25 @@ class Restore(BackupTest):
         self.cluster.wipe(3)
         self.cluster.wipe(4)
         self.run_with({}, 1, 2)
-        self.wait(lambda: b"node 2 runs and may have more" in subprocess.run(
-            [ROSTERCTL, "-b", self.bootstrap([1]), "cluster", "recover", "-"], capture_output=True,
-            check=False).stderr, 10, "a survivor is left out")
+        self.wait(
+            lambda: (
+                b"node 2 runs and may have more"
+                in subprocess.run(
+                    [ROSTERCTL, "-b", self.bootstrap([1]), "cluster", "recover", "-"],
+                    capture_output=True,
+                    check=False,
+                ).stderr
+            ),
+            10,
+            "a survivor is left out",
+        )
 
-        command = subprocess.Popen([ROSTERCTL, "-b", self.bootstrap(), "cluster", "recover", path],
-                                   text=True,
-                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        command = subprocess.Popen(
+            [ROSTERCTL, "-b", self.bootstrap(), "cluster", "recover", path],
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
         self.addCleanup(command.kill)
         new_id = next(line for line in command.stdout if "cluster.id=" in line).split("=")[1]
         self.run_with({"cluster.id": new_id.strip()}, 1, 2, 3, 4)
@@ -313,8 +377,12 @@ class Restore(BackupTest):
         self.run_with({}, 1)
         path = self.cluster.directory / "saved"
         with open(path, "wb") as file:
-            self.assertEqual(rosterctl("-b", self.bootstrap(), "cluster", "recover", "-",
-                                       stdout=file).returncode, OK)
+            self.assertEqual(
+                rosterctl(
+                    "-b", self.bootstrap(), "cluster", "recover", "-", stdout=file
+                ).returncode,
+                OK,
+            )
         self.run_with({"cluster.id": self.about(path)["restore_as"]}, 1, 2, 3)
         self.ctl("backup", "restore", path)
         self.assert_equal_nodes()

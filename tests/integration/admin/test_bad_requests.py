@@ -22,10 +22,15 @@ BODY_BYTES = 300
 class Bad(http_api.AdminTest):
     def setUp(self):
         super().setUp()
-        self.cluster = self.start(1, {"admin.request.timeout.ms": TIMEOUT_MS,
-                                      "admin.max.connections": CONNECTIONS,
-                                      "admin.request.max.bytes": BODY_BYTES,
-                                      "http.allowed.hosts": "lb.example.org, *.roster.example"})
+        self.cluster = self.start(
+            1,
+            {
+                "admin.request.timeout.ms": TIMEOUT_MS,
+                "admin.max.connections": CONNECTIONS,
+                "admin.request.max.bytes": BODY_BYTES,
+                "http.allowed.hosts": "lb.example.org, *.roster.example",
+            },
+        )
         self.port = self.cluster.admin_ports[1]
 
     def tearDown(self):
@@ -51,10 +56,22 @@ class Bad(http_api.AdminTest):
         return answer
 
     def test_paths(self):
-        for target in ("/web", "//", "/v1", "/v1/", "/v1/topics/", "/v1/topics//shards",
-                       "/v2/cluster",
-                       "/livez/", "/V1/cluster", "/v1/groups/a/b", "/v1/groups/a/offsets/", "/x?",
-                       "/%2e%2e/etc/passwd", "/../../etc/passwd"):
+        for target in (
+            "/web",
+            "//",
+            "/v1",
+            "/v1/",
+            "/v1/topics/",
+            "/v1/topics//shards",
+            "/v2/cluster",
+            "/livez/",
+            "/V1/cluster",
+            "/v1/groups/a/b",
+            "/v1/groups/a/offsets/",
+            "/x?",
+            "/%2e%2e/etc/passwd",
+            "/../../etc/passwd",
+        ):
             self.refused("GET", target, 404, "/openapi.json")
         self.refused("PUT", "/v1/groups/g/members/m", 404, "heartbeats to workers.listen")
         for target in ("/v1/groups/%", "/v1/groups/%4", "/v1/groups/%zz", "/v1/topics/a%g0"):
@@ -70,23 +87,38 @@ class Bad(http_api.AdminTest):
         self.assertEqual((head.status, head.body), (200, b""))
 
     def test_parameters(self):
-        for query, phrase in (("limit=0", "from 1 to 500"), ("limit=501", "from 1 to 500"),
-                              ("limit=x", "limit"), ("limit=", "limit"), ("limit", "limit"),
-                              ("limit=1e3", "limit"), ("limit=99999999999999999999", "limit"),
-                              ("after=x", "next"), ("after=1.2.3", "next"), ("after=-1", "next"),
-                              ("after=99999999999999999999", "next"),
-                              ("sort=name", "not a parameter"),
-                              ("prefix=%x", "hexadecimal"),
-                              ("state=bogus", "Empty, PreparingRebalance, "),
-                              ("type=bogus", "classic, consumer"), ("=", "not a parameter"),
-                              ("&limit=1", "not a parameter")):
+        for query, phrase in (
+            ("limit=0", "from 1 to 500"),
+            ("limit=501", "from 1 to 500"),
+            ("limit=x", "limit"),
+            ("limit=", "limit"),
+            ("limit", "limit"),
+            ("limit=1e3", "limit"),
+            ("limit=99999999999999999999", "limit"),
+            ("after=x", "next"),
+            ("after=1.2.3", "next"),
+            ("after=-1", "next"),
+            ("after=99999999999999999999", "next"),
+            ("sort=name", "not a parameter"),
+            ("prefix=%x", "hexadecimal"),
+            ("state=bogus", "Empty, PreparingRebalance, "),
+            ("type=bogus", "classic, consumer"),
+            ("=", "not a parameter"),
+            ("&limit=1", "not a parameter"),
+        ):
             self.refused("GET", "/v1/groups?" + query, 400, phrase)
         self.refused("GET", "/v1/cluster?limit=1", 400, "not a parameter")
-        for query in ("limit=1", "limit=500", "after=9223372036854775807", "prefix=",
-                      "limit=5&limit=6",
-                      "after=1.99999999999"):
-            self.assertEqual(http_api.send(self.port, "GET", "/v1/groups?" + query).status, 200,
-                             query)
+        for query in (
+            "limit=1",
+            "limit=500",
+            "after=9223372036854775807",
+            "prefix=",
+            "limit=5&limit=6",
+            "after=1.99999999999",
+        ):
+            self.assertEqual(
+                http_api.send(self.port, "GET", "/v1/groups?" + query).status, 200, query
+            )
 
     def test_bodies(self):
         """admin.request.max.bytes: a body at the limit and one byte beyond it, with its length and
@@ -97,8 +129,10 @@ class Bad(http_api.AdminTest):
         self.refused("GET", "/livez", 413, "admin.request.max.bytes", b"x" * (BODY_BYTES + 1))
         for size, status in ((BODY_BYTES, b"400"), (BODY_BYTES + 1, b"413")):
             one = self.dial()
-            one.sendall(b"POST /v1/topics HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n"
-                        b"Content-Type: application/json\r\n\r\n")
+            one.sendall(
+                b"POST /v1/topics HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n"
+                b"Content-Type: application/json\r\n\r\n"
+            )
             for _ in range(size):
                 one.sendall(b"1\r\nx\r\n")
             one.sendall(b"0\r\n\r\n")
@@ -111,10 +145,16 @@ class Bad(http_api.AdminTest):
         is not told to show them to the page."""
         own = f"127.0.0.1:{self.port}"
         topic = {"topic": "jobs"}
-        for headers in ({"Origin": "http://other.example"}, {"Origin": "null"}, {"Origin": ""},
-                        {"Origin": f"http://{own}.other.example"}, {"Origin": "http://127.0.0.1"},
-                        {"Sec-Fetch-Site": "cross-site"}, {"Sec-Fetch-Site": "same-site"},
-                        {"Origin": f"http://{own}", "Sec-Fetch-Site": "cross-site"}):
+        for headers in (
+            {"Origin": "http://other.example"},
+            {"Origin": "null"},
+            {"Origin": ""},
+            {"Origin": f"http://{own}.other.example"},
+            {"Origin": "http://127.0.0.1"},
+            {"Sec-Fetch-Site": "cross-site"},
+            {"Sec-Fetch-Site": "same-site"},
+            {"Origin": f"http://{own}", "Sec-Fetch-Site": "cross-site"},
+        ):
             self.refused("POST", "/v1/topics", 403, "rosterctl", topic, headers=headers)
             self.refused("DELETE", "/v1/topics/jobs", 403, "rosterctl", headers=headers)
             self.refused("PUT", "/node/backup", 403, "rosterctl", b"x", headers=headers)
@@ -123,29 +163,73 @@ class Bad(http_api.AdminTest):
             self.assertNotRegex(str(read.headers), "(?i)access-control|cookie")
             preflight = http_api.send(self.port, "OPTIONS", "/v1/topics", None, headers)
             self.assertEqual(preflight.status, 405)
-        for host, status in (("evil.example:9094", 421), ("evil.example", 421),
-                             ("127.0.0.1.evil.example:9094", 421), ("[::1]:9094", 404),
-                             ("10.0.0.1", 404), ("LocalHost:9094", 404)):
+        for host, status in (
+            ("evil.example:9094", 421),
+            ("evil.example", 421),
+            ("127.0.0.1.evil.example:9094", 421),
+            ("[::1]:9094", 404),
+            ("10.0.0.1", 404),
+            ("LocalHost:9094", 404),
+        ):
             same = {"Host": host, "Origin": f"http://{host}"}
-            self.assertEqual(http_api.send(self.port, "DELETE", "/v1/topics/jobs",
-                                           headers=same).status, status, host)
-        for kind in ("text/plain", "application/x-www-form-urlencoded", "", "application/jsonp",
-                     "text/plain; application/json"):
-            self.refused("POST", "/v1/topics", 415, "Content-Type: application/json", topic,
-                         headers={"Content-Type": kind})
+            self.assertEqual(
+                http_api.send(self.port, "DELETE", "/v1/topics/jobs", headers=same).status,
+                status,
+                host,
+            )
+        for kind in (
+            "text/plain",
+            "application/x-www-form-urlencoded",
+            "",
+            "application/jsonp",
+            "text/plain; application/json",
+        ):
+            self.refused(
+                "POST",
+                "/v1/topics",
+                415,
+                "Content-Type: application/json",
+                topic,
+                headers={"Content-Type": kind},
+            )
         self.assertEqual(http_api.send(self.port, "GET", "/v1/topics").json["topics"], [])
-        good = {"Origin": f"http://{own}", "Sec-Fetch-Site": "same-origin",
-                "Content-Type": "Application/JSON; charset=utf-8"}
+        good = {
+            "Origin": f"http://{own}",
+            "Sec-Fetch-Site": "same-origin",
+            "Content-Type": "Application/JSON; charset=utf-8",
+        }
         made = http_api.send(self.port, "POST", "/v1/topics", topic, headers=good)
         self.assertEqual(made.status, 201, made)
 
     def test_names(self):
         """A page that has made its own name lead to the node reads nothing."""
         for status, hosts in (
-                (200, ("roster", "roster-0.roster.jobs.svc:9094", "roster.jobs.svc.cluster.local.",
-                       "LB.example.org:443", "a.b.roster.example", "10.1.2.3", "[::1]:1")),
-                (421, ("example.org", "xlb.example.org", "lb.example.org.evil.example", "evil.svcs",
-                       "evilroster.example", "roster.example", "1.2.3.4.example", "a." * 200))):
+            (
+                200,
+                (
+                    "roster",
+                    "roster-0.roster.jobs.svc:9094",
+                    "roster.jobs.svc.cluster.local.",
+                    "LB.example.org:443",
+                    "a.b.roster.example",
+                    "10.1.2.3",
+                    "[::1]:1",
+                ),
+            ),
+            (
+                421,
+                (
+                    "example.org",
+                    "xlb.example.org",
+                    "lb.example.org.evil.example",
+                    "evil.svcs",
+                    "evilroster.example",
+                    "roster.example",
+                    "1.2.3.4.example",
+                    "a." * 200,
+                ),
+            ),
+        ):
             for host in hosts:
                 for path in "/v1/backup", "/metrics", "/":
                     found = http_api.send(self.port, "GET", path, headers={"Host": host})
@@ -167,8 +251,10 @@ class Bad(http_api.AdminTest):
         """A request line and headers may have HTTP_HEAD_BYTES. Longer ones get 414 or 431."""
         long = http_api.send(self.port, "GET", "/v1/groups/" + "g" * 9000)
         self.assertEqual(long.status, 404)
-        for head in (b"GET /v1/groups/" + b"g" * 20000 + b" HTTP/1.1\r\nHost: x\r\n\r\n",
-                     b"GET /livez HTTP/1.1\r\nHost: x\r\nX: " + b"x" * 50000 + b"\r\n\r\n"):
+        for head in (
+            b"GET /v1/groups/" + b"g" * 20000 + b" HTTP/1.1\r\nHost: x\r\n\r\n",
+            b"GET /livez HTTP/1.1\r\nHost: x\r\nX: " + b"x" * 50000 + b"\r\n\r\n",
+        ):
             one = self.dial()
             one.sendall(head)
             self.assertIn(one.recv(12)[9:], (b"414", b"431"))
@@ -183,7 +269,7 @@ class Bad(http_api.AdminTest):
             with socket.create_connection(("127.0.0.1", self.port)) as one:
                 one.settimeout(0.02)
                 try:
-                    one.sendall(bytes(text[:rng.randrange(len(text) + 1)]))
+                    one.sendall(bytes(text[: rng.randrange(len(text) + 1)]))
                     one.recv(65536)
                 except OSError:
                     pass
@@ -191,9 +277,11 @@ class Bad(http_api.AdminTest):
 
     def test_several_on_one_connection(self):
         one = self.dial()
-        one.sendall(b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"
-                    b"GET /v1/cluster HTTP/1.1\r\nHost: x\r\n\r\n"
-                    b"GET /v1/nothing HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
+        one.sendall(
+            b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"
+            b"GET /v1/cluster HTTP/1.1\r\nHost: x\r\n\r\n"
+            b"GET /v1/nothing HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
+        )
         got = b""
         while part := one.recv(65536):
             got += part
@@ -255,10 +343,12 @@ class Bad(http_api.AdminTest):
         http_api.send(self.port, "DELETE", "/v1/cluster", headers={"User-Agent": 'a "b"\\'})
         text = base.log_text(self.cluster, 1)
         line = [x for x in text.splitlines() if " admin_request " in x][-1]
-        self.assertRegex(line,
-                         r'INFO admin_request method=DELETE target=/v1/cluster body="" status=405 '
-                               r'error=INVALID_REQUEST client=/127\.0\.0\.1 '
-                               r'agent="a\\x20\\x22b\\x22\\x5c" ms=\d+$')
+        self.assertRegex(
+            line,
+            r'INFO admin_request method=DELETE target=/v1/cluster body="" status=405 '
+            r"error=INVALID_REQUEST client=/127\.0\.0\.1 "
+            r'agent="a\\x20\\x22b\\x22\\x5c" ms=\d+$',
+        )
         http_api.send(self.port, "GET", "/v1/cluster")
         self.assertNotIn("method=GET", base.log_text(self.cluster, 1))
 

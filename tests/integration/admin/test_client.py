@@ -59,20 +59,29 @@ class Lost(unittest.TestCase):
         return done
 
     def test_answers(self):
-        for change, status, phrase in ((None, UNKNOWN, "It may have happened"),
-                                       ((504, b'{"message": "unconfirmed"}'), UNKNOWN,
-                                        "unconfirmed"),
-                                       ((409, b'{"message": "is there"}'), REFUSED, "is there"),
-                                       ((201, b"<html>"), UNKNOWN, "not JSON"),
-                                       ((201, b'{"partition_count": 1}'), OK, "")):
+        for change, status, phrase in (
+            (None, UNKNOWN, "It may have happened"),
+            ((504, b'{"message": "unconfirmed"}'), UNKNOWN, "unconfirmed"),
+            ((409, b'{"message": "is there"}'), REFUSED, "is there"),
+            ((201, b"<html>"), UNKNOWN, "not JSON"),
+            ((201, b'{"partition_count": 1}'), OK, ""),
+        ):
             done = self.create(change)
             self.assertEqual(done.returncode, status, done)
             self.assertIn(phrase, done.stderr)
 
     def test_it_is_sent_again_where_it_was_refused_by_who_does_not_lead(self):
         with Port((503, b'{"message": "nobody leads"}')) as port:
-            done = rosterctl("-b", f"{port.address},127.0.0.1:1", "--timeout", "3", "topic",
-                             "delete", "t", "--execute")
+            done = rosterctl(
+                "-b",
+                f"{port.address},127.0.0.1:1",
+                "--timeout",
+                "3",
+                "topic",
+                "delete",
+                "t",
+                "--execute",
+            )
             port.shutdown()
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertIn("gave up after 3 s: nobody leads", done.stderr)
@@ -80,8 +89,10 @@ class Lost(unittest.TestCase):
 
     def test_output_that_cannot_be_written(self):
         with Port((201, b'{"partition_count": 1}')) as port, open("/dev/full", "wb") as full:
-            for words, status in ((("topic", "create", "t"), UNKNOWN),
-                                  (("cluster", "status"), UNREACHABLE)):
+            for words, status in (
+                (("topic", "create", "t"), UNKNOWN),
+                (("cluster", "status"), UNREACHABLE),
+            ):
                 done = rosterctl("-b", port.address, *words, stdout=full)
                 self.assertEqual(done.returncode, status, done)
                 self.assertEqual("The change was made" in done.stderr, status == UNKNOWN)
@@ -158,8 +169,9 @@ class Nodes(http_api.AdminTest):
             self.cluster.kill(node)
         done = rosterctl("-b", self.bootstrap(left), "--timeout", "10", "topic", "list")
         self.assertEqual(done.returncode, UNREACHABLE, done)
-        self.assertRegex(done.stderr,
-                         "gave up after 10 s: (This node knows of no leader|No majority)")
+        self.assertRegex(
+            done.stderr, "gave up after 10 s: (This node knows of no leader|No majority)"
+        )
         done = rosterctl("-b", self.bootstrap(left), "--timeout", "3600", "cluster", "status")
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertIn("node 1 hears no majority", done.stderr)
@@ -171,9 +183,14 @@ class Nodes(http_api.AdminTest):
         self.cluster.kill(2)
         self.cluster.wipe(2)
         self.cluster.spawn(2)
-        self.wait(lambda: re.search(r"\n1 +\S+ +yes +yes .*\n2 +\S+ +yes +no ",
-                                    rosterctl("-b", self.bootstrap(1), "cluster", "status").stdout),
-                  30, "the column VOTES does not tell the two nodes apart")
+        self.wait(
+            lambda: re.search(
+                r"\n1 +\S+ +yes +yes .*\n2 +\S+ +yes +no ",
+                rosterctl("-b", self.bootstrap(1), "cluster", "status").stdout,
+            ),
+            30,
+            "the column VOTES does not tell the two nodes apart",
+        )
 
 
 if __name__ == "__main__":

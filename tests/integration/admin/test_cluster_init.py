@@ -29,10 +29,21 @@ class Init(base.ClusterTest):
         self.assertIn(phrase, done.stderr)
 
     def spawn(self, *command, output=subprocess.PIPE):
-        process = self.enterContext(subprocess.Popen(
-            list(map(str, command)), stdout=output, stderr=subprocess.STDOUT, text=True,
-            env={**os.environ, "ROSTERD": ROSTERD, "ROSTERCTL": ROSTERCTL, "TMPDIR": self.top,
-                 "ROSTER_RAFT_ELECTION_TIMEOUT_MS": str(timing.ELECTION_MS)}))
+        process = self.enterContext(
+            subprocess.Popen(
+                list(map(str, command)),
+                stdout=output,
+                stderr=subprocess.STDOUT,
+                text=True,
+                env={
+                    **os.environ,
+                    "ROSTERD": ROSTERD,
+                    "ROSTERCTL": ROSTERCTL,
+                    "TMPDIR": self.top,
+                    "ROSTER_RAFT_ELECTION_TIMEOUT_MS": str(timing.ELECTION_MS),
+                },
+            )
+        )
         self.addCleanup(process.terminate)
         return process
 
@@ -57,8 +68,9 @@ class Init(base.ClusterTest):
 
     def node(self, i, *flags):
         with open(self.top / "log", "ab") as log:
-            return self.spawn(ROSTERD, "--config", self.files / f"node-{i}/roster.properties",
-                              *flags, output=log)
+            return self.spawn(
+                ROSTERD, "--config", self.files / f"node-{i}/roster.properties", *flags, output=log
+            )
 
     def wait_healthy(self):
         self.wait(lambda: self.admin("cluster", "health").wait() == OK, 20, "no cluster forms")
@@ -81,36 +93,65 @@ class Init(base.ClusterTest):
     def test_certificates_match_names_and_addresses(self):
         name = "long." * 20 + "example"
         self.assertEqual(self.init(f"{name},10.0.0.2:7000,[fd00::3]").returncode, OK)
-        self.assertIn(f"=1@{name}:9093,2@10.0.0.2:7001,3@[fd00::3]:9093\n",
-                      (self.files / "node-2/roster.properties").read_text())
-        for i, kind, host, status in ((1, "hostname", name, 0), (2, "ip", "10.0.0.2", 0),
-                                      (3, "ip", "fd00::3", 0), (3, "hostname", name, 2)):
-            self.finish(self.spawn("openssl", "verify", "-x509_strict", "-purpose", "sslserver",
-                                   "-CAfile", self.files / "ca.pem", f"-verify_{kind}", host,
-                                   self.files / f"node-{i}/node.pem"), status)
+        self.assertIn(
+            f"=1@{name}:9093,2@10.0.0.2:7001,3@[fd00::3]:9093\n",
+            (self.files / "node-2/roster.properties").read_text(),
+        )
+        for i, kind, host, status in (
+            (1, "hostname", name, 0),
+            (2, "ip", "10.0.0.2", 0),
+            (3, "ip", "fd00::3", 0),
+            (3, "hostname", name, 2),
+        ):
+            self.finish(
+                self.spawn(
+                    "openssl",
+                    "verify",
+                    "-x509_strict",
+                    "-purpose",
+                    "sslserver",
+                    "-CAfile",
+                    self.files / "ca.pem",
+                    f"-verify_{kind}",
+                    host,
+                    self.files / f"node-{i}/node.pem",
+                ),
+                status,
+            )
 
     def test_bad_input_leaves_nothing(self):
-        for name, hosts, phrase in (("x", "", "give the hosts"), ("x", "a,,b", "clients reach"),
-                                    ("x", "0.0.0.0", "clients reach"), ("x", "a b", "neither"),
-                                    ("x", "a,A:7000", "twice"), ("x", "a,localhost", "for none"),
-                                    ("x/y", "a", "cannot create"), ("x y", "a", "cluster.id")):
+        for name, hosts, phrase in (
+            ("x", "", "give the hosts"),
+            ("x", "a,,b", "clients reach"),
+            ("x", "0.0.0.0", "clients reach"),
+            ("x", "a b", "neither"),
+            ("x", "a,A:7000", "twice"),
+            ("x", "a,localhost", "for none"),
+            ("x/y", "a", "cannot create"),
+            ("x y", "a", "cluster.id"),
+        ):
             self.assert_refused(name, hosts, phrase)
 
     def test_limits(self):
         for limit, arguments, phrase in (
-                (9, lambda n: ("x", ",".join("abcdefghij"[:n])), "at most 9"),
-                (63, lambda n: ("x" * n, "a"), "cluster.id"),
-                (65532, lambda n: ("x", f"a:{n}"), "lower"),
-                (9088, lambda n: ("x", f"localhost:9092,localhost:{n}"), "four ports")):
+            (9, lambda n: ("x", ",".join("abcdefghij"[:n])), "at most 9"),
+            (63, lambda n: ("x" * n, "a"), "cluster.id"),
+            (65532, lambda n: ("x", f"a:{n}"), "lower"),
+            (9088, lambda n: ("x", f"localhost:9092,localhost:{n}"), "four ports"),
+        ):
             self.assert_refused(*arguments(limit + 1), phrase)
             name, hosts = arguments(limit)
             self.files = self.top / name
             self.assertEqual(self.init(hosts).returncode, OK)
             config = self.files / "node-1/roster.properties"
-            config.write_text(re.sub(r"/(etc|var/\w+)/roster", str(config.parent),
-                                     config.read_text()))
-            self.finish(self.spawn(ROSTERD, "--config", config, "--check-config",
-                                   "--data.dir", self.files / "data"))
+            config.write_text(
+                re.sub(r"/(etc|var/\w+)/roster", str(config.parent), config.read_text())
+            )
+            self.finish(
+                self.spawn(
+                    ROSTERD, "--config", config, "--check-config", "--data.dir", self.files / "data"
+                )
+            )
             shutil.rmtree(self.files)
 
     def test_even_count_gets_a_warning(self):
@@ -132,10 +173,21 @@ class Init(base.ClusterTest):
             if i != leader:
                 (self.files / f"node-{i}/data").rename(self.top / f"lost-{i}")
         survivor = self.node(leader)
-        self.wait(lambda: self.spawn(
-            "curl", "--noproxy", "*", "--cacert", self.files / "ca.pem",
-            f"https://localhost:{self.ports.base + 4 * leader - 2}/readyz").wait() == 0,
-            20, "the survivor does not answer")
+        self.wait(
+            lambda: (
+                self.spawn(
+                    "curl",
+                    "--noproxy",
+                    "*",
+                    "--cacert",
+                    self.files / "ca.pem",
+                    f"https://localhost:{self.ports.base + 4 * leader - 2}/readyz",
+                ).wait()
+                == 0
+            ),
+            20,
+            "the survivor does not answer",
+        )
 
         recovery = self.admin(*token, "cluster", "recover", self.top / "saved.backup")
         setting = self.read_until(recovery, r"cluster\.id=trial\.restore\S+")[0]
@@ -153,15 +205,24 @@ class Init(base.ClusterTest):
         for options in [], ["--secure"]:
             local = self.spawn(*command, *options)
             pids = self.read_until(local, r"processes([ \d]+).*Ctrl-C")[1].split()
-            self.files, = self.top.glob("*/*")
+            (self.files,) = self.top.glob("*/*")
             if options:
                 self.assertNotEqual(self.admin("--user", "other", "topic", "list").wait(), OK)
             else:
                 self.assertIn("choose others with --port", self.finish(self.spawn(*command), 1))
             os.kill(int(pids[0]), signal.SIGKILL)
             self.finish(self.admin("topic", "list"))
-            worker = self.with_environment(ROSTERCTL, "work", "--single", "job", "--", "sh", "-c",
-                                           'touch "$0"; exec sleep 600', self.files / "started")
+            worker = self.with_environment(
+                ROSTERCTL,
+                "work",
+                "--single",
+                "job",
+                "--",
+                "sh",
+                "-c",
+                'touch "$0"; exec sleep 600',
+                self.files / "started",
+            )
             self.wait((self.files / "started").exists, 20, "the worker gets no shard")
             worker.terminate()
             self.finish(worker)

@@ -40,10 +40,12 @@ class Help(unittest.TestCase):
             self.assertGreater(len(list(pool.map(check, COMMANDS))), 50)
 
     def test_help_is_about_what_was_asked(self):
-        for words, shown, hidden in (("user", "user list", "acl"),
-                                     ("user delete", "--execute", "--generate"),
-                                     ("acl add", "rights are on these topics", "lists only"),
-                                     ("work", "--stop-timeout", "--output")):
+        for words, shown, hidden in (
+            ("user", "user list", "acl"),
+            ("user delete", "--execute", "--generate"),
+            ("acl add", "rights are on these topics", "lists only"),
+            ("work", "--stop-timeout", "--output"),
+        ):
             text = rosterctl("help", *words.split()).stdout
             self.assertIn(shown, text)
             self.assertNotIn(hidden, text)
@@ -59,8 +61,12 @@ class WithCluster(http_api.AdminTest):
         self.cluster = self.start(nodes)
         self.leader = self.cluster.wait_leader()
         self.node = f"127.0.0.1:{self.cluster.admin_ports[self.leader]}"
-        self.env = {**os.environ, "HOME": str(self.cluster.directory), "TERM": "xterm",
-                    "PATH": f"{pathlib.Path(ROSTERCTL).parent}:{os.environ['PATH']}"}
+        self.env = {
+            **os.environ,
+            "HOME": str(self.cluster.directory),
+            "TERM": "xterm",
+            "PATH": f"{pathlib.Path(ROSTERCTL).parent}:{os.environ['PATH']}",
+        }
         self.assertEqual(self.ctl("topic", "create", "orders").returncode, OK)
 
     def ctl(self, *words):
@@ -69,8 +75,14 @@ class WithCluster(http_api.AdminTest):
     def terminal(self, *command):
         """Starts a command on a terminal. Returns a function that types, and awaits a text."""
         ours, theirs = pty.openpty()
-        process = subprocess.Popen(command, stdin=theirs, stdout=theirs, stderr=theirs,
-                                   env=self.env, start_new_session=True)
+        process = subprocess.Popen(
+            command,
+            stdin=theirs,
+            stdout=theirs,
+            stderr=theirs,
+            env=self.env,
+            start_new_session=True,
+        )
         for end in ours, theirs:
             self.addCleanup(os.close, end)
         self.addCleanup(process.wait)
@@ -84,37 +96,50 @@ class WithCluster(http_api.AdminTest):
                 while select.select([ours], [], [], 0)[0]:
                     seen.extend(os.read(ours, 4096))
                 return text.encode() in seen
+
             self.wait(is_shown, 15, f"{command[0]} does not show {text}")
+
         return expect
 
     def test_completion_in_real_shells(self):
         self.begin()
-        cases = (("upg", "upgrade"), ("group hi", "history"), ("help shard cr", "create"),
-                 ("work --sto", "--stop-timeout"), ("group list -o j", "json"),
-                 ("group start g l", "latest"), (f"-b {self.node} topic describe or", "orders"),
-                 (f"backup verify {ROOT}/LIC", f"{ROOT}/LICENSE"))
+        cases = (
+            ("upg", "upgrade"),
+            ("group hi", "history"),
+            ("help shard cr", "create"),
+            ("work --sto", "--stop-timeout"),
+            ("group list -o j", "json"),
+            ("group start g l", "latest"),
+            (f"-b {self.node} topic describe or", "orders"),
+            (f"backup verify {ROOT}/LIC", f"{ROOT}/LICENSE"),
+        )
         for shell, setup in (
-                ("bash --norc", "source <(rosterctl completion bash)"),
-                ("zsh -f", f"bindkey -e; fpath+={SHELLS}; autoload compinit; compinit -uD")):
+            ("bash --norc", "source <(rosterctl completion bash)"),
+            ("zsh -f", f"bindkey -e; fpath+={SHELLS}; autoload compinit; compinit -uD"),
+        ):
             expect = self.terminal(*shell.split(), "-i")
             expect("<ready>", f"{setup}; printf '<%s>' ready\n")
             for typed, word in cases:  # Ctrl-A goes to the beginning of the line
                 expect(f"<{word}>", f"rosterctl {typed}\t\x01printf '<%s>' \n")
         script = "".join(f"; complete -C 'rosterctl {typed}'" for typed, _ in cases)
         found = subprocess.check_output(
-            ["fish", "-Nc", "rosterctl completion fish | source" + script], env=self.env, text=True)
+            ["fish", "-Nc", "rosterctl completion fish | source" + script], env=self.env, text=True
+        )
         self.assertEqual(re.findall(r"^\S+", found, re.M), [word for _, word in cases])
 
     def test_errors_are_json(self):
         self.begin()
-        for line, status, code in (("group describe no", REFUSED, "GROUP_ID_NOT_FOUND"),
-                                   ("groups", USAGE, "USAGE"), ("\udcff", USAGE, "USAGE"),
-                                   ("group list --wrong", USAGE, "USAGE"),
-                                   ("group list -b 127.0.0.1:1 --timeout 1", UNREACHABLE,
-                                    "UNREACHABLE")):
+        for line, status, code in (
+            ("group describe no", REFUSED, "GROUP_ID_NOT_FOUND"),
+            ("groups", USAGE, "USAGE"),
+            ("\udcff", USAGE, "USAGE"),
+            ("group list --wrong", USAGE, "USAGE"),
+            ("group list -b 127.0.0.1:1 --timeout 1", UNREACHABLE, "UNREACHABLE"),
+        ):
             done = self.ctl(*line.split(), "-o", "json")
-            self.assertEqual((done.returncode, done.stdout, json.loads(done.stderr)["error"]),
-                             (status, "", code))
+            self.assertEqual(
+                (done.returncode, done.stdout, json.loads(done.stderr)["error"]), (status, "", code)
+            )
 
     def test_watch_outlasts_an_error(self):
         self.begin()
@@ -134,5 +159,11 @@ class WithCluster(http_api.AdminTest):
         self.wait(lambda: self.ctl("cluster", "health").returncode == OK, 20, "not healthy")
         down = self.leader % 3 + 1
         self.cluster.kill(down)
-        self.wait(lambda: (done := self.ctl("cluster", "health")).returncode == REFUSED
-                  and f"node {down} is down" in done.stderr, 20, "still healthy")
+        self.wait(
+            lambda: (
+                (done := self.ctl("cluster", "health")).returncode == REFUSED
+                and f"node {down} is down" in done.stderr
+            ),
+            20,
+            "still healthy",
+        )

@@ -20,60 +20,69 @@ class Alone(unittest.TestCase):
     """What needs no cluster."""
 
     def test_usage(self):
-        for words, phrase in (((), "a command is missing"),
-                              (("nothing",), "there is no command nothing;"),
-                              (("group",), "there is no command group;"),
-                              (("group", "describe"), "usage: rosterctl group describe GROUP"),
-                              (("cluster", "status", "x"), "usage: rosterctl cluster status\n"),
-                              (("cluster", "ad", "4"), "You may mean:\n  rosterctl cluster"),
-                              (("cluster", "status", "--prefix", "x"),
-                               "status has no option --prefix"),
-                              (("group", "list", "--prefix", "x", "--partitions", "3"),
-                               "group list has no option --partitions"),
-                              (("group", "list", *["--prefix", "x"] * 2),
-                               "give --prefix only once"),
-                              (("-b", "a", "work", "--group", "g"), "after that word"),
-                              (("group", "list", "--wrong"), "--wrong"),
-                              (("-o", "xml", "cluster", "status"), "xml"),
-                              (("--timeout", "0", "cluster", "status"), "from 1"),
-                              (("-b", "a b", "cluster", "status"), "separated by commas"),
-                              (("-b", "a,,b", "cluster", "status"), "separated by commas"),
-                              (("-b", "http://a/v1", "cluster", "status"), "separated by commas"),
-                              (("-b", "http:///", "cluster", "status"), "separated by commas"),
-                              (("-b", ",".join(["h"] * 65), "cluster", "status"), "more than 64"),
-                              (("topic", "create", "t", "--partitions", "0"), "above 0"),
-                              (("topic", "split", "t", "x/y"), "PARTITION=END"),
-                              (("topic", "split", "t", "1="), "PARTITION=END"),
-                              (("topic", "split", "t", "=1"), "PARTITION=END"),
-                              (("topic", "merge", "t", "1"), "usage"),
-                              (("topic", "end", "t", "1"), "write PARTITION=END, not 1"),
-                              (("shard", "create", "t", "a b"), "cannot be a shard's name"),
-                              (("shard", "create", "t", "a", "--weight", "x"), "from 0 to"),
-                              (("shard", "delete", "t/a", "u/b"), "u/b does not begin with t/"),
-                              (("shard", "delete", "t/a", "b"), "b does not begin with t/"),
-                              (("shard", "delete", "t", "tt/a"), "cannot be a shard's name"),
-                              (("topic", "merge", "t/a"), "usage"),
-                              (("group", "start", "g", "now"), "latest or earliest"),
-                              (("topic", "holders", "t", "x/y"), "partition must be a number")):
+        for words, phrase in (
+            ((), "a command is missing"),
+            (("nothing",), "there is no command nothing;"),
+            (("group",), "there is no command group;"),
+            (("group", "describe"), "usage: rosterctl group describe GROUP"),
+            (("cluster", "status", "x"), "usage: rosterctl cluster status\n"),
+            (("cluster", "ad", "4"), "You may mean:\n  rosterctl cluster"),
+            (("cluster", "status", "--prefix", "x"), "status has no option --prefix"),
+            (
+                ("group", "list", "--prefix", "x", "--partitions", "3"),
+                "group list has no option --partitions",
+            ),
+            (("group", "list", *["--prefix", "x"] * 2), "give --prefix only once"),
+            (("-b", "a", "work", "--group", "g"), "after that word"),
+            (("group", "list", "--wrong"), "--wrong"),
+            (("-o", "xml", "cluster", "status"), "xml"),
+            (("--timeout", "0", "cluster", "status"), "from 1"),
+            (("-b", "a b", "cluster", "status"), "separated by commas"),
+            (("-b", "a,,b", "cluster", "status"), "separated by commas"),
+            (("-b", "http://a/v1", "cluster", "status"), "separated by commas"),
+            (("-b", "http:///", "cluster", "status"), "separated by commas"),
+            (("-b", ",".join(["h"] * 65), "cluster", "status"), "more than 64"),
+            (("topic", "create", "t", "--partitions", "0"), "above 0"),
+            (("topic", "split", "t", "x/y"), "PARTITION=END"),
+            (("topic", "split", "t", "1="), "PARTITION=END"),
+            (("topic", "split", "t", "=1"), "PARTITION=END"),
+            (("topic", "merge", "t", "1"), "usage"),
+            (("topic", "end", "t", "1"), "write PARTITION=END, not 1"),
+            (("shard", "create", "t", "a b"), "cannot be a shard's name"),
+            (("shard", "create", "t", "a", "--weight", "x"), "from 0 to"),
+            (("shard", "delete", "t/a", "u/b"), "u/b does not begin with t/"),
+            (("shard", "delete", "t/a", "b"), "b does not begin with t/"),
+            (("shard", "delete", "t", "tt/a"), "cannot be a shard's name"),
+            (("topic", "merge", "t/a"), "usage"),
+            (("group", "start", "g", "now"), "latest or earliest"),
+            (("topic", "holders", "t", "x/y"), "partition must be a number"),
+        ):
             done = rosterctl(*words)
             self.assertEqual(done.returncode, USAGE, (words, done))
             self.assertIn(phrase, done.stderr, words)
             self.assertEqual(done.stdout, "", words)
 
     def test_suggestions(self):
-        for words, meant in (("topics", "topic list"), ("groups", "group list"),
-                             ("list groups", "group list"), ("shards t", "shard list TOPIC"),
-                             ("verify f", "backup verify FILE"), ("cron g", "cron status GROUP"),
-                             ("restore f", "backup restore FILE"),
-                             ("recover f", "cluster recover FILE"),
-                             ("group descibe g", "group describe GROUP"),
-                             ("shard unpin g", "group unpin GROUP TOPIC/SHARD"),
-                             ("member drain g", "group drain GROUP [MEMBER]"),
-                             ("shard rm t", "shard delete TOPIC NAME..."),
-                             ("group health", "group doctor [GROUP]"),
-                             ("topic rm t", "topic delete TOPIC")):
-            self.assertEqual(rosterctl(*words.split()).stderr.splitlines()[1:],
-                             ["You may mean:", f"  rosterctl {meant}"])
+        for words, meant in (
+            ("topics", "topic list"),
+            ("groups", "group list"),
+            ("list groups", "group list"),
+            ("shards t", "shard list TOPIC"),
+            ("verify f", "backup verify FILE"),
+            ("cron g", "cron status GROUP"),
+            ("restore f", "backup restore FILE"),
+            ("recover f", "cluster recover FILE"),
+            ("group descibe g", "group describe GROUP"),
+            ("shard unpin g", "group unpin GROUP TOPIC/SHARD"),
+            ("member drain g", "group drain GROUP [MEMBER]"),
+            ("shard rm t", "shard delete TOPIC NAME..."),
+            ("group health", "group doctor [GROUP]"),
+            ("topic rm t", "topic delete TOPIC"),
+        ):
+            self.assertEqual(
+                rosterctl(*words.split()).stderr.splitlines()[1:],
+                ["You may mean:", f"  rosterctl {meant}"],
+            )
         self.assertNotIn("You may mean", rosterctl("nothing").stderr)
 
     def test_nobody_there(self):
@@ -84,9 +93,12 @@ class Alone(unittest.TestCase):
         took_s = time.monotonic() - began
         self.assertGreater(took_s, 1.5)
         timing.at_most(self, "nobody there", took_s, 6)
-        self.assertEqual(rosterctl("-b", "127.0.0.1:1", "--timeout", "1", "topic", "delete",
-                                   "--execute",
-                                   "t").returncode, UNREACHABLE)
+        self.assertEqual(
+            rosterctl(
+                "-b", "127.0.0.1:1", "--timeout", "1", "topic", "delete", "--execute", "t"
+            ).returncode,
+            UNREACHABLE,
+        )
 
 
 class Ctl(http_api.AdminTest):
@@ -107,89 +119,149 @@ class Ctl(http_api.AdminTest):
 
     def test_cluster(self):
         for i in self.cluster.ids:  # any node will do
-            done = self.ctl("cluster", "status",
-                            bootstrap=f"127.0.0.1:{self.cluster.admin_ports[i]}")
-            self.assertRegex(done.stdout,
-                             rf"^CLUSTER roster-test  LEADER {self.leader}  TERM \d+  ")
+            done = self.ctl(
+                "cluster", "status", bootstrap=f"127.0.0.1:{self.cluster.admin_ports[i]}"
+            )
+            self.assertRegex(
+                done.stdout, rf"^CLUSTER roster-test  LEADER {self.leader}  TERM \d+  "
+            )
             table = rows(done.stdout.split("\n\n")[1])
-            self.assertEqual(table[0], ["NODE", "ROLE", "UP", "VOTES", "INDEX", "CLIENTS", "ADMIN",
-                                        "RACK", "CONFIG-EPOCH", "DISK-FREE", "CLOCK", "PEER-TLS",
-                                        "CERTIFICATE", "VERSION"])
+            self.assertEqual(
+                table[0],
+                [
+                    "NODE",
+                    "ROLE",
+                    "UP",
+                    "VOTES",
+                    "INDEX",
+                    "CLIENTS",
+                    "ADMIN",
+                    "RACK",
+                    "CONFIG-EPOCH",
+                    "DISK-FREE",
+                    "CLOCK",
+                    "PEER-TLS",
+                    "CERTIFICATE",
+                    "VERSION",
+                ],
+            )
             self.assertEqual([r[1] for r in table[1:]].count("leader"), 1)
-            self.assertEqual(table[i], [str(i), "leader" if i == self.leader else "follower", "yes",
-                                        "yes", table[i][4],
-                                        f"127.0.0.1:{self.cluster.ports[i]}",
-                                        f"127.0.0.1:{self.cluster.admin_ports[i]}", "-",
-                                        *table[i][8:]])
+            self.assertEqual(
+                table[i],
+                [
+                    str(i),
+                    "leader" if i == self.leader else "follower",
+                    "yes",
+                    "yes",
+                    table[i][4],
+                    f"127.0.0.1:{self.cluster.ports[i]}",
+                    f"127.0.0.1:{self.cluster.admin_ports[i]}",
+                    "-",
+                    *table[i][8:],
+                ],
+            )
         self.assertRegex(done.stdout, r" 0 +[\d.]+GiB +[+-]\d+ms +secret +- +\d+\.\d+")
         self.assertEqual(self.json("cluster", "status")["leader"], self.leader)
 
     def test_a_url_may_end_with_a_slash(self):
-        self.ctl("cluster", "status", bootstrap=",".join(f"http://127.0.0.1:{port}/"
-                                               for port in self.cluster.admin_ports.values()))
+        self.ctl(
+            "cluster",
+            "status",
+            bootstrap=",".join(
+                f"http://127.0.0.1:{port}/" for port in self.cluster.admin_ports.values()
+            ),
+        )
 
     def test_mistakes_of_a_new_user(self):
         kafka = f"127.0.0.1:{self.cluster.ports[self.leader]}"
         work = ("--group", "g", "--topic", "jobs", "--", "true")
         for words in (("cluster", "status"), ("topic", "create", "t")):
-            self.assertIn(f"{kafka} is a port for Kafka clients",
-                          self.ctl(*words, status=USAGE, bootstrap=kafka).stderr)
+            self.assertIn(
+                f"{kafka} is a port for Kafka clients",
+                self.ctl(*words, status=USAGE, bootstrap=kafka).stderr,
+            )
         for port in (kafka, self.bootstrap):
-            self.assertIn("work needs the port for workers",
-                          self.ctl("work", "-b", port, *work, status=USAGE).stderr)
+            self.assertIn(
+                "work needs the port for workers",
+                self.ctl("work", "-b", port, *work, status=USAGE).stderr,
+            )
 
     def test_topics_and_shards(self):
-        self.assertEqual(self.ctl("topic", "create", "jobs", "--partitions", "2").stdout,
-                         "topic jobs created with 2 partitions\n")
+        self.assertEqual(
+            self.ctl("topic", "create", "jobs", "--partitions", "2").stdout,
+            "topic jobs created with 2 partitions\n",
+        )
         self.assertIn("already exists", self.ctl("topic", "create", "jobs", status=REFUSED).stderr)
         self.assertEqual(self.json("topic", "create", "other")["partition_count"], 1)
-        self.assertEqual([r[:2] for r in rows(self.ctl("topic", "list").stdout)],
-                         [["TOPIC", "PARTITIONS"], ["jobs", "2"], ["other", "1"]])
-        self.assertEqual([t["topic"] for t in self.json("topic", "list", "--prefix",
-                                                        "o")["topics"]],
-                         ["other"])
-        self.assertEqual(self.ctl("topic", "end", "jobs", "0=10", "1=20").stdout,
-                         "topic jobs: end reported\n")
-        self.assertEqual(self.ctl("topic", "split", "jobs", "0").stdout,
-                         "topic jobs: split, children 2 and 3\n")
-        self.assertEqual(self.ctl("topic", "merge", "jobs", "1=25", "2=5").stdout,
-                         "topic jobs: merged, children 4\n")
+        self.assertEqual(
+            [r[:2] for r in rows(self.ctl("topic", "list").stdout)],
+            [["TOPIC", "PARTITIONS"], ["jobs", "2"], ["other", "1"]],
+        )
+        self.assertEqual(
+            [t["topic"] for t in self.json("topic", "list", "--prefix", "o")["topics"]], ["other"]
+        )
+        self.assertEqual(
+            self.ctl("topic", "end", "jobs", "0=10", "1=20").stdout, "topic jobs: end reported\n"
+        )
+        self.assertEqual(
+            self.ctl("topic", "split", "jobs", "0").stdout, "topic jobs: split, children 2 and 3\n"
+        )
+        self.assertEqual(
+            self.ctl("topic", "merge", "jobs", "1=25", "2=5").stdout,
+            "topic jobs: merged, children 4\n",
+        )
         self.assertEqual(self.ctl("topic", "seal", "jobs", "3=7").stdout, "topic jobs: sealed\n")
         table = rows(self.ctl("topic", "describe", "jobs").stdout.split("\n\n")[1])
-        self.assertEqual(table, [["PARTITION", "STATE", "LOG-END-OFFSET", "PARENTS", "CHILDREN"],
-                                 ["0", "sealed", "10", "-", "2,3"], ["1", "sealed", "25", "-", "4"],
-                                 ["2", "sealed", "5", "0", "4"], ["3", "sealed", "7", "0", "-"],
-                                 ["4", "active", "-", "1,2", "-"]])
-        self.assertEqual(self.json("topic", "split", "jobs", "4=1"),
-                         {"topic": "jobs", "children": [5, 6]})
+        self.assertEqual(
+            table,
+            [
+                ["PARTITION", "STATE", "LOG-END-OFFSET", "PARENTS", "CHILDREN"],
+                ["0", "sealed", "10", "-", "2,3"],
+                ["1", "sealed", "25", "-", "4"],
+                ["2", "sealed", "5", "0", "4"],
+                ["3", "sealed", "7", "0", "-"],
+                ["4", "active", "-", "1,2", "-"],
+            ],
+        )
+        self.assertEqual(
+            self.json("topic", "split", "jobs", "4=1"), {"topic": "jobs", "children": [5, 6]}
+        )
         with groups.connect(self.cluster, self.leader) as client:
             client.commit("slow", {("jobs", 0): 3})
             client.commit("far", {("other", 0): 50})
-        self.assertRegex(self.ctl("topic", "holders", "jobs", "0").stdout,
-                         r"STATE sealed  END 10  GROUPS 1\n\nGROUP +CURRENT-OFFSET\nslow +3\n")
+        self.assertRegex(
+            self.ctl("topic", "holders", "jobs", "0").stdout,
+            r"STATE sealed  END 10  GROUPS 1\n\nGROUP +CURRENT-OFFSET\nslow +3\n",
+        )
         self.ctl("topic", "seal", "other", "0=1")
-        self.assertRegex(self.ctl("topic", "describe", "other").stdout,
-                         r"\n0 +(sealed|retired) +1 ")
+        self.assertRegex(
+            self.ctl("topic", "describe", "other").stdout, r"\n0 +(sealed|retired) +1 "
+        )
         self.ctl("topic", "split", "jobs", "0=10", status=REFUSED)
         self.ctl("topic", "split", "none", "0=10", status=REFUSED)
-        self.assertEqual(self.ctl("topic", "delete", "--execute", "jobs").stdout,
-                         "topic jobs deleted\n")
-        self.assertEqual(self.json("topic", "delete", "--execute", "other"),
-                         {"topic": "other", "deleted": True})
+        self.assertEqual(
+            self.ctl("topic", "delete", "--execute", "jobs").stdout, "topic jobs deleted\n"
+        )
+        self.assertEqual(
+            self.json("topic", "delete", "--execute", "other"), {"topic": "other", "deleted": True}
+        )
         self.assertIn("no topic", self.ctl("topic", "describe", "jobs", status=REFUSED).stderr)
 
     def test_a_shard_may_be_written_as_workers_write_it(self):
-        self.assertIn("topic bots: 4 shards created",
-                      self.ctl("shard", "create", *(f"bots/{name}" for name in "abcd")).stdout)
+        self.assertIn(
+            "topic bots: 4 shards created",
+            self.ctl("shard", "create", *(f"bots/{name}" for name in "abcd")).stdout,
+        )
         self.ctl("shard", "create", "bots", "bots/e", "f")
         self.ctl("topic", "end", "bots/a=1", "bots/f=6")
         self.ctl("topic", "split", "bots/a", "--children", "g,h")
         self.ctl("topic", "merge", "bots/b=2", "bots/c=3", "--children", "i")
         self.ctl("topic", "seal", "bots", "bots/d=4")
         self.assertIn("END 4", self.ctl("topic", "holders", "bots/d").stdout)
-        self.assertEqual([(s["name"], s["end"]) for s in self.json("shard", "list",
-                                                                   "bots")["shards"]][:6],
-                         [("a", 1), ("b", 2), ("c", 3), ("d", 4), ("e", None), ("f", 6)])
+        self.assertEqual(
+            [(s["name"], s["end"]) for s in self.json("shard", "list", "bots")["shards"]][:6],
+            [("a", 1), ("b", 2), ("c", 3), ("d", 4), ("e", None), ("f", 6)],
+        )
         self.assertIn("1 shard deleted", self.ctl("shard", "delete", "--execute", "bots/e").stdout)
 
     def test_groups(self):
@@ -201,55 +273,72 @@ class Ctl(http_api.AdminTest):
             client.commit("ahead", {("jobs", 0): 50, ("jobs", 1): 50, ("jobs", 4): 9})
             client.commit("b é/%", {("jobs", 4): 3})
         table = rows(self.ctl("group", "list").stdout)
-        self.assertEqual(table[0],
-                         ["GROUP", "TYPE", "STATE", "EPOCH", "MEMBERS", "OFFSETS", "HEALTHY"])
+        self.assertEqual(
+            table[0], ["GROUP", "TYPE", "STATE", "EPOCH", "MEMBERS", "OFFSETS", "HEALTHY"]
+        )
         self.assertEqual([r[0] for r in table[1:]], ["ahead", "b", "team"])
         self.assertEqual(table[3][:3] + table[3][4:6], ["team", "classic", "Stable", "3", "1"])
-        self.assertEqual([g["group"] for g in self.json("group", "list", "--state",
-                                                        "stable")["groups"]],
-                         ["team"])
+        self.assertEqual(
+            [g["group"] for g in self.json("group", "list", "--state", "stable")["groups"]],
+            ["team"],
+        )
         classic = self.json("group", "list", "--prefix", "b é/", "--type", "classic")
         self.assertEqual(len(classic["groups"]), 1)
-        self.assertIn("one of Empty, ",
-                      self.ctl("group", "list", "--state", "bogus", status=REFUSED).stderr)
+        self.assertIn(
+            "one of Empty, ", self.ctl("group", "list", "--state", "bogus", status=REFUSED).stderr
+        )
 
         self.ctl("topic", "end", "jobs", "0=40", "1=40")
         done = self.ctl("group", "describe", "team")
         table = rows(done.stdout)
-        self.assertEqual(" ".join(table[0]),
-                         "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG "
-                         "CONSUMER-ID HOST CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE MEMBER-STATE")
+        self.assertEqual(
+            " ".join(table[0]),
+            "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG "
+            "CONSUMER-ID HOST CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE MEMBER-STATE",
+        )
         self.assertEqual(done.stderr, "")
         for p in (0, 1):
             owner = next(m for m in members if ("jobs", p) in m.owned)
             offset = ["7", "40", "33"] if owner is members[0] else ["-", "40", "-"]
-            self.assertEqual(table[1 + p][:-2], ["team", "jobs", str(p), *offset, owner.id,
-                                                 "/127.0.0.1", owner.name, "-", "-"])
+            self.assertEqual(
+                table[1 + p][:-2],
+                ["team", "jobs", str(p), *offset, owner.id, "/127.0.0.1", owner.name, "-", "-"],
+            )
             self.assertRegex(table[1 + p][-2], r"^\d+\.\ds$" if owner is members[0] else "^-$")
         idle = next(m for m in members if not m.owned)
-        self.assertEqual(table[3:], [*(["team", "jobs", p, *"-" * 10] for p in "234"),
-                                     ["team", *"-" * 5, idle.id, "/127.0.0.1", idle.name, *"----"]])
+        self.assertEqual(
+            table[3:],
+            [
+                *(["team", "jobs", p, *"-" * 10] for p in "234"),
+                ["team", *"-" * 5, idle.id, "/127.0.0.1", idle.name, *"----"],
+            ],
+        )
         found = self.json("group", "describe", "team")
         self.assertEqual((len(found["members"]), len(found["offsets"])), (3, 5))
 
         done = self.ctl("group", "describe", "b é/%")
         self.assertIn("has no active members", done.stderr)
-        self.assertRegex(done.stdout.splitlines()[5],
-                         r"^b é/%  jobs   4  +3(  +-){7}  +\S+s +-$")
+        self.assertRegex(done.stdout.splitlines()[5], r"^b é/%  jobs   4  +3(  +-){7}  +\S+s +-$")
         self.ctl("group", "describe", "none", status=REFUSED)
         self.assertEqual(self.json("group", "start", "g", "latest"), {"group": "g", "at": "latest"})
-        self.assertEqual(self.ctl("group", "start", "new one", "latest").stdout,
-                         "group new one starts at the latest\n")
-        self.assertIn("has members",
-                      self.ctl("group", "delete", "--execute", "team", status=REFUSED).stderr)
-        self.assertEqual(self.ctl("group", "delete", "--execute", "b é/%").stdout,
-                         "group b é/% deleted\n")
+        self.assertEqual(
+            self.ctl("group", "start", "new one", "latest").stdout,
+            "group new one starts at the latest\n",
+        )
+        self.assertIn(
+            "has members", self.ctl("group", "delete", "--execute", "team", status=REFUSED).stderr
+        )
+        self.assertEqual(
+            self.ctl("group", "delete", "--execute", "b é/%").stdout, "group b é/% deleted\n"
+        )
         self.ctl("group", "delete", "--execute", "b é/%", status=REFUSED)
 
     def test_a_server_assigned_group(self):
         self.cluster.create_topic("jobs", 4)
-        members = [consumers.Member(self.cluster, "team", f"w-{i}", asks_owner_epochs=True)
-                   for i in range(5)]
+        members = [
+            consumers.Member(self.cluster, "team", f"w-{i}", asks_owner_epochs=True)
+            for i in range(5)
+        ]
         for member in members:
             self.addCleanup(member.close)
         consumers.settle(members, 4)
@@ -260,16 +349,29 @@ class Ctl(http_api.AdminTest):
             owner = next(m for m in members if p in {q for _, q in m.owned})
             (number,) = [n for (_, q), n in owner.numbers.items() if q == p]
             offsets = ["7" if owner is busy else "-", "-", "-"]
-            self.assertEqual(table[1 + p][:-2],
-                             ["team", "jobs", str(p), *offsets, owner.id, "/127.0.0.1",
-                                            owner.name, str(number), "-"])
+            self.assertEqual(
+                table[1 + p][:-2],
+                [
+                    "team",
+                    "jobs",
+                    str(p),
+                    *offsets,
+                    owner.id,
+                    "/127.0.0.1",
+                    owner.name,
+                    str(number),
+                    "-",
+                ],
+            )
         idle = next(m for m in members if not m.owned)
         self.assertEqual(table[5][6], idle.id)
-        self.assertEqual(rows(self.ctl("group", "list").stdout)[1][:3],
-                         ["team", "consumer", "Stable"])
+        self.assertEqual(
+            rows(self.ctl("group", "list").stdout)[1][:3], ["team", "consumer", "Stable"]
+        )
         self.assertEqual(len(self.json("group", "describe", "team")["owners"]), 4)
-        self.assertIn("has members",
-                      self.ctl("group", "delete", "--execute", "team", status=REFUSED).stderr)
+        self.assertIn(
+            "has members", self.ctl("group", "delete", "--execute", "team", status=REFUSED).stderr
+        )
 
     def test_a_fenced_member_is_leaving(self):
         self.cluster.create_topic("jobs", 1)
@@ -300,15 +402,19 @@ class Ctl(http_api.AdminTest):
         other = next(i for i in left if i != now)
         self.cluster.kill(other, signal.SIGSTOP)
         where = f"127.0.0.1:{self.cluster.admin_ports[now]}"
-        self.wait(lambda: http_api.get(self.cluster, now, "/v1/cluster").status == 503, 20,
-                  "it still leads")
+        self.wait(
+            lambda: http_api.get(self.cluster, now, "/v1/cluster").status == 503,
+            20,
+            "it still leads",
+        )
         for words in (("topic", "create", "t"), ("topic", "list")):
             done = rosterctl("-b", where, *words, "--timeout", "2")
             self.assertEqual(done.returncode, UNREACHABLE, done)
         self.cluster.kill(other, signal.SIGCONT)
         self.cluster.wait_leader()
-        self.assertEqual(rows(self.ctl("topic", "list", bootstrap=where).stdout),
-                         [["TOPIC", "PARTITIONS", "ID"]])
+        self.assertEqual(
+            rows(self.ctl("topic", "list", bootstrap=where).stdout), [["TOPIC", "PARTITIONS", "ID"]]
+        )
 
 
 if __name__ == "__main__":

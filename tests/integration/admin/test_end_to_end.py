@@ -21,8 +21,10 @@ SHARDS, AHEAD = 10, 20  # the parent ends this many items ahead
 class EndToEnd(Copies, http_api.AdminTest):
     def assignments(self):
         """Returns {member: its shards} as the cluster has them, or nothing while they change."""
+
         def get(target):
             return http_api.get(self.cluster, self.cluster.wait_leader(), target).json
+
         group, assignments = get("/v1/groups/g"), {}
         if group.get("state") == "Stable" and group["member_count"] == len(self.copies):
             for owner in get("/v1/groups/g/owners").get("owners", ()):
@@ -33,24 +35,33 @@ class EndToEnd(Copies, http_api.AdminTest):
         """Waits until the copies work on this many shards each, largest first. Returns the shards
         of each copy. The journal still shows the old owner of a shard that is on its way, so the
         cluster has to agree."""
+
         def settled():
             assignments, owned = self.assignments(), self.owned()
-            is_same = sorted(map(sorted, assignments.values())) == sorted(map(sorted,
-                                                                              owned.values()))
+            is_same = sorted(map(sorted, assignments.values())) == sorted(
+                map(sorted, owned.values())
+            )
             sizes = sorted(map(len, owned.values()), reverse=True)
             return is_same and sizes == list(wanted) and owned
+
         return self.wait(settled, 30, f"not {wanted}")
 
     def split(self, shard):
         """Splits the shard at an end that is still ahead. Returns the end."""
+
         def furthest():
             return max(run.done or 0 for run in journal.read(self.text())[0][shard])
 
         end = self.wait(furthest, 30, "no item of the shard gets done") + AHEAD
         bootstrap = f"127.0.0.1:{self.cluster.admin_ports[self.cluster.wait_leader()]}"
-        done = subprocess.run([ROSTERCTL, "topic", "split", "jobs", f"{shard}={end}"], timeout=40,
-                              env={**os.environ, "ROSTER_BOOTSTRAP": bootstrap}, check=False,
-                              capture_output=True, text=True)
+        done = subprocess.run(
+            [ROSTERCTL, "topic", "split", "jobs", f"{shard}={end}"],
+            timeout=40,
+            env={**os.environ, "ROSTER_BOOTSTRAP": bootstrap},
+            check=False,
+            capture_output=True,
+            text=True,
+        )
         self.assertEqual(done.returncode, 0, done)
         return end
 
@@ -67,10 +78,22 @@ class EndToEnd(Copies, http_api.AdminTest):
         (self.place / "shard").write_text("#!/bin/sh\nexit 3\n")
         name = self.start_copy("--cron=@every 2s", work=("--single", "one"))
         self.wait(lambda: " started " in self.said(name), 10, "no start")
-        command = [ROSTERCTL, "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "cron", "status",
-                   "one"]
-        self.wait(lambda: re.search(r"single.one +leader +\S+Z +status=3 +\S+Z",
-                                    subprocess.check_output(command, text=True)), 10, "no result")
+        command = [
+            ROSTERCTL,
+            "-b",
+            f"127.0.0.1:{self.cluster.admin_ports[1]}",
+            "cron",
+            "status",
+            "one",
+        ]
+        self.wait(
+            lambda: re.search(
+                r"single.one +leader +\S+Z +status=3 +\S+Z",
+                subprocess.check_output(command, text=True),
+            ),
+            10,
+            "no result",
+        )
 
     def test_ten_shards(self):
         self.cluster = self.start(3)
@@ -85,8 +108,14 @@ class EndToEnd(Copies, http_api.AdminTest):
         parent = min(max(before.values(), key=len))
         end = self.split(parent)
         # The parent counts as owned for a moment after its last item, and may pass for a child.
-        self.wait(lambda: parent not in set().union(*self.owned().values()) and
-                  {SHARDS, SHARDS + 1} <= journal.read(self.text())[0].keys(), 30, "no children")
+        self.wait(
+            lambda: (
+                parent not in set().union(*self.owned().values())
+                and {SHARDS, SHARDS + 1} <= journal.read(self.text())[0].keys()
+            ),
+            30,
+            "no children",
+        )
         after = self.settle(4, 4, 3)
         self.check_children(parent, end)
         for name, shards in before.items():
@@ -98,8 +127,9 @@ class EndToEnd(Copies, http_api.AdminTest):
         last = self.settle(6, 5)
         for name, shards in last.items():
             self.assertLessEqual(after[name], shards)
-        found = journal.evaluate(self.text(), set(range(SHARDS + 2)) - {parent}, {}, now(),
-                                 ALONE_S, 0)
+        found = journal.evaluate(
+            self.text(), set(range(SHARDS + 2)) - {parent}, {}, now(), ALONE_S, 0
+        )
         self.assertEqual(found, [])
 
 

@@ -13,8 +13,13 @@ import groups
 import http_api
 import timing
 
-TARGETS = ("/v1/cluster", "/v1/groups?limit=5&prefix=a%2F", "/v1/groups/a%2Fb", "/v1/topics",
-           "/v1/groups/a%2Fb/offsets?after=1.2")
+TARGETS = (
+    "/v1/cluster",
+    "/v1/groups?limit=5&prefix=a%2F",
+    "/v1/groups/a%2Fb",
+    "/v1/topics",
+    "/v1/groups/a%2Fb/offsets?after=1.2",
+)
 
 
 class Follow(http_api.AdminTest):
@@ -31,14 +36,16 @@ class Follow(http_api.AdminTest):
                 answer = http_api.get(cluster, node, target)
                 direct = http_api.get(cluster, leader, target)
                 self.assertIn(answer.status, (200, 404), answer)
-                self.assertEqual((answer.status, answer.json.keys()),
-                                 (direct.status, direct.json.keys()))
+                self.assertEqual(
+                    (answer.status, answer.json.keys()), (direct.status, direct.json.keys())
+                )
             followed = http_api.get(cluster, node, "/v1/cluster")
             self.assertEqual((followed.status, followed.json["leader"]), (200, leader))
             self.assertEqual(self.probe(cluster, node, "/livez"), (200, "live: the loop runs\n"))
             role = "leads" if node == leader else "follows"
-            self.assertEqual(self.probe(cluster, node, "/readyz"),
-                             (200, f"ready: this node {role}\n"))
+            self.assertEqual(
+                self.probe(cluster, node, "/readyz"), (200, f"ready: this node {role}\n")
+            )
 
     def test_started_is_not_ready(self):
         """Nodes are started one after the other. Each says that it has started, and whom it waits
@@ -46,17 +53,31 @@ class Follow(http_api.AdminTest):
         cluster = self.make(3)
         for i in (1, 2):
             cluster.spawn(i)
-            self.wait(lambda node=i: "listener=admin" in base.log_text(cluster, node), 20,
-                      "its admin port is not open")
+            self.wait(
+                lambda node=i: "listener=admin" in base.log_text(cluster, node),
+                20,
+                "its admin port is not open",
+            )
             missing = ", ".join(str(k) for k in cluster.ids if k > i)
             lonely = f"this node knows of no leader, and does not hear these nodes: {missing}\n"
-            self.wait(lambda text=lonely: self.probe(cluster, 1, "/startedz") ==
-                      (200, "started, not ready: " + text), 10, "it has not started")
+            self.wait(
+                lambda text=lonely: (
+                    self.probe(cluster, 1, "/startedz") == (200, "started, not ready: " + text)
+                ),
+                10,
+                "it has not started",
+            )
             self.assertEqual(self.probe(cluster, 1, "/readyz"), (503, "not ready: " + lonely))
         cluster.spawn(3)
         cluster.wait_leader()
-        self.wait(lambda: all(self.probe(cluster, i, "/startedz")[1].startswith("started and ready")
-                              for i in cluster.ids), 10, "not all are ready")
+        self.wait(
+            lambda: all(
+                self.probe(cluster, i, "/startedz")[1].startswith("started and ready")
+                for i in cluster.ids
+            ),
+            10,
+            "not all are ready",
+        )
 
     def test_another_address_is_told(self):
         cluster = self.make(3)
@@ -68,8 +89,10 @@ class Follow(http_api.AdminTest):
         base.settled(cluster)
         other = next(i for i in cluster.ids if i != leader)
         nodes = http_api.get(cluster, other, "/v1/cluster").json["nodes"]
-        self.assertEqual([node["admin"] for node in nodes],
-                         [{"host": f"fd00::{i}", "port": 9000 + i} for i in cluster.ids])
+        self.assertEqual(
+            [node["admin"] for node in nodes],
+            [{"host": f"fd00::{i}", "port": 9000 + i} for i in cluster.ids],
+        )
 
     def test_a_leader_without_a_port(self):
         cluster = self.make(3)
@@ -110,9 +133,9 @@ class Follow(http_api.AdminTest):
         for i in others:
             cluster.kill(i, signal.SIGCONT)
         cluster.wait_leader()
-        self.wait(lambda: http_api.get(cluster, leader, "/v1/cluster").status == 200,
-                  10,
-                  "nobody answers")
+        self.wait(
+            lambda: http_api.get(cluster, leader, "/v1/cluster").status == 200, 10, "nobody answers"
+        )
 
     def test_the_leader_dies(self):
         cluster = self.start(3)
@@ -140,8 +163,9 @@ class Follow(http_api.AdminTest):
             client.commit("g", {("jobs", 0): 1})
         cluster.kill(first, signal.SIGSTOP)
         answers = []
-        asked = threading.Thread(target=lambda: answers.append(
-            http_api.get(cluster, first, "/v1/groups/g/offsets")))
+        asked = threading.Thread(
+            target=lambda: answers.append(http_api.get(cluster, first, "/v1/groups/g/offsets"))
+        )
         asked.start()
         second = cluster.wait_leader(other_than=first)
         with groups.connect(cluster, second) as client:
@@ -161,16 +185,21 @@ class Follow(http_api.AdminTest):
         port = cluster.admin_ports[leader]
         idle = [socket.create_connection(("127.0.0.1", port)) for _ in range(3)]
         idle[1].sendall(b"GET /livez HT")
-        idle[2].sendall(b"POST /v1/topics HTTP/1.1\r\nHost: x\r\nContent-Length: 50\r\n"
-                        b"Content-Type: application/json\r\n\r\n{")
+        idle[2].sendall(
+            b"POST /v1/topics HTTP/1.1\r\nHost: x\r\nContent-Length: 50\r\n"
+            b"Content-Type: application/json\r\n\r\n{"
+        )
         with groups.connect(cluster, leader) as client:  # somebody to linger for
             client.api_versions()
             cluster.processes[leader].send_signal(signal.SIGTERM)
             self.wait(lambda: self.probe(cluster, leader, "/readyz")[0] == 503, 5, "it is ready")
             self.assertIn("about to stop", self.probe(cluster, leader, "/readyz")[1])
             self.assertEqual(self.probe(cluster, leader, "/livez")[0], 200)
-            self.wait(lambda: http_api.get(cluster, leader, "/v1/topics").status == 200, 5,
-                      "it does not forward")
+            self.wait(
+                lambda: http_api.get(cluster, leader, "/v1/topics").status == 200,
+                5,
+                "it does not forward",
+            )
             self.assertEqual(cluster.processes[leader].wait(15 * timing.TIMEOUT_FACTOR), 0)
         for one in idle:
             one.close()
@@ -182,8 +211,9 @@ class Follow(http_api.AdminTest):
         for i in cluster.ids:
             if i != leader:
                 cluster.kill(i, signal.SIGSTOP)
-        waiting = [socket.create_connection(("127.0.0.1", cluster.admin_ports[leader]))
-                   for _ in range(5)]
+        waiting = [
+            socket.create_connection(("127.0.0.1", cluster.admin_ports[leader])) for _ in range(5)
+        ]
         for one in waiting:
             one.sendall(b"GET /v1/cluster HTTP/1.1\r\nHost: x\r\n\r\n")
         self.wait_delayed(cluster, leader, len(waiting))

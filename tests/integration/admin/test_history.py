@@ -11,8 +11,11 @@ from lifecycle import LifecycleTest
 
 
 def moves(rebalance):
-    return {partition: (move["from"], move["to"]) for move in rebalance["moves"]
-            for partition in range(move["partition"], move["partition"] + move["count"])}
+    return {
+        partition: (move["from"], move["to"])
+        for move in rebalance["moves"]
+        for partition in range(move["partition"], move["partition"] + move["count"])
+    }
 
 
 class Classic(http_api.SingleNodeTest):
@@ -22,14 +25,19 @@ class Classic(http_api.SingleNodeTest):
     def test_a_rebalance_is_shown_while_it_waits_and_keeps_its_beginning(self):
         self.begin()
         partitions = [("jobs", p) for p in range(4)]
-        a, b = (groups.Member(self.cluster, "g", name, session_ms=600_000, rebalance_ms=600_000)
-                for name in "ab")
+        a, b = (
+            groups.Member(self.cluster, "g", name, session_ms=600_000, rebalance_ms=600_000)
+            for name in "ab"
+        )
         for member in (a, b):
             self.addCleanup(member.open().close)
         groups.rebalance([a], partitions)
         b.join_begin()
-        self.wait(lambda: (r := self.newest())["outcome"] == "running" and r["took_ms"] > 200, 10,
-                  "no rebalance waits for a")
+        self.wait(
+            lambda: (r := self.newest())["outcome"] == "running" and r["took_ms"] > 200,
+            10,
+            "no rebalance waits for a",
+        )
         self.assertEqual(self.newest()["waited_for"], {"member": a.id, "shard": None})
         a.join_begin()
         self.assertEqual((a.join_end(), b.join_end()), (0, 0))
@@ -46,8 +54,10 @@ class Classic(http_api.SingleNodeTest):
         self.assertEqual(moves(self.newest()), {0: (a.id, b.id), 2: (a.id, b.id)})
         b.leave()
         found = self.newest()
-        self.assertEqual((found["cause"], found["member"]["client_id"], found["members_after"]),
-                         ("leave", "b", 0))
+        self.assertEqual(
+            (found["cause"], found["member"]["client_id"], found["members_after"]),
+            ("leave", "b", 0),
+        )
 
     def test_the_reason_of_a_join_is_kept_up_to_its_limit(self):
         self.begin(partitions=1)
@@ -55,10 +65,18 @@ class Classic(http_api.SingleNodeTest):
         self.addCleanup(consumer.close)
         consumers.settle([consumer], 1)
         for group, length in ("g", 255), ("h", 256), ("mixed", 256):
-            apis.call(self.client, "JoinGroup", 8, group_id=group, group_instance_id="i",
-                      session_timeout_ms=600_000, rebalance_timeout_ms=600_000,
-                      protocol_type="consumer", reason="x" * length,
-                      protocols=[{"name": "range", "metadata": groups.subscription(["jobs"])}])
+            apis.call(
+                self.client,
+                "JoinGroup",
+                8,
+                group_id=group,
+                group_instance_id="i",
+                session_timeout_ms=600_000,
+                rebalance_timeout_ms=600_000,
+                protocol_type="consumer",
+                reason="x" * length,
+                protocols=[{"name": "range", "metadata": groups.subscription(["jobs"])}],
+            )
             self.assertEqual(self.newest(group)["reason"], "x" * 255, group)
 
 
@@ -97,8 +115,13 @@ class Workers(worker_api.Case):
             old.leave()
             old = new
             expected += [("join", f"w{i + 1}", 2), ("leave", f"w{i}", 1)]
-        self.assertEqual([(r["cause"], r["member"]["instance_id"], r["members_after"])
-                          for r in reversed(self.history())], expected)
+        self.assertEqual(
+            [
+                (r["cause"], r["member"]["instance_id"], r["members_after"])
+                for r in reversed(self.history())
+            ],
+            expected,
+        )
         self.assertEqual(len(self.history("?limit=3")), 3)
 
 
@@ -107,13 +130,16 @@ class Assigned(LifecycleTest):
         cluster = self.start(3, {"group.consumer.assignment.interval.ms": 0})
         cluster.create_topic("jobs", 4)
         self.ctl("upgrade", "finish")
-        a, b = (consumers.Member(cluster, "g", name, instance=name, rebalance_ms=600_000)
-                for name in ("first", "second"))
+        a, b = (
+            consumers.Member(cluster, "g", name, instance=name, rebalance_ms=600_000)
+            for name in ("first", "second")
+        )
         for member in (a, b):
             self.addCleanup(member.close)
         consumers.settle([a], 4)
-        self.wait(lambda: (b.send_heartbeat(), b.epoch > 0)[1], 10,
-                  "the second member does not join")
+        self.wait(
+            lambda: (b.send_heartbeat(), b.epoch > 0)[1], 10, "the second member does not join"
+        )
         cluster.kill(cluster.wait_leader())
         consumers.settle([a, b], 4)
         told = self.ctl("group", "history", "g")

@@ -67,14 +67,18 @@ class Alone(http_api.SingleNodeTest):
             self.assertEqual(used - {*names, *scraped.series}, set(), path)
         for counter in scraped.by("roster_limit_hits_total", "limit"):
             self.assertTrue(f"`{counter}`" in operating.read_text(), counter)
-        self.assertEqual(re.findall(r"alert: (\w+)", (MONITORING / "alerts.yml").read_text()),
-                         re.findall(r"^\| `(Roster\w+)`", operating.read_text(), re.M))
+        self.assertEqual(
+            re.findall(r"alert: (\w+)", (MONITORING / "alerts.yml").read_text()),
+            re.findall(r"^\| `(Roster\w+)`", operating.read_text(), re.M),
+        )
 
     def test_four_scrapes_at_once(self):
         def statuses(count):
             os.kill(self.cluster.pid(1), signal.SIGSTOP)  # so that the requests arrive together
-            clients = [socket.create_connection(("127.0.0.1", self.cluster.admin_ports[1]))
-                       for _ in range(count)]
+            clients = [
+                socket.create_connection(("127.0.0.1", self.cluster.admin_ports[1]))
+                for _ in range(count)
+            ]
             for client in clients:
                 client.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
             os.kill(self.cluster.pid(1), signal.SIGCONT)
@@ -97,10 +101,14 @@ class Alone(http_api.SingleNodeTest):
         self.commit("done", {0: 100})
         self.commit("unknown", {3: 1})
         scraped = self.scrape()
-        self.assertEqual(scraped.by("roster_partition_lag", "topic", "partition", group="g"),
-                         {"jobs 0": 60, "jobs 1": 5, "jobs 2": 0})
-        self.assertEqual(scraped.by("roster_partition_committed_offset", "partition", group="g"),
-                         {"0": 40, "1": 45, "2": 7, "3": 1})
+        self.assertEqual(
+            scraped.by("roster_partition_lag", "topic", "partition", group="g"),
+            {"jobs 0": 60, "jobs 1": 5, "jobs 2": 0},
+        )
+        self.assertEqual(
+            scraped.by("roster_partition_committed_offset", "partition", group="g"),
+            {"0": 40, "1": 45, "2": 7, "3": 1},
+        )
         self.assertEqual(scraped.by("roster_group_lag", "group"), {"g": 65, "done": 0})
         for name in "roster_group_time_lag_seconds", "roster_partition_time_lag_seconds":
             self.assertTrue(3600 <= scraped(name) <= 3600 + time.time() - began, scraped(name))
@@ -111,9 +119,11 @@ class Alone(http_api.SingleNodeTest):
     def test_what_is_left_out_is_counted(self):
         def shown():
             scraped = self.scrape()
-            return (set(scraped.by("roster_group_members", "group")),
-                    set(scraped.by("roster_partition_committed_offset", "group")),
-                    *(scraped("roster_omitted_" + x) for x in ("groups", "partitions", "lag")))
+            return (
+                set(scraped.by("roster_group_members", "group")),
+                set(scraped.by("roster_partition_committed_offset", "group")),
+                *(scraped("roster_omitted_" + x) for x in ("groups", "partitions", "lag")),
+            )
 
         self.begin({"metrics.max.groups": 2, "metrics.max.partitions": 3})
         self.change("end", {0: 5000})
@@ -133,16 +143,23 @@ class Alone(http_api.SingleNodeTest):
     def test_any_name_and_any_lag(self):
         self.begin()
         self.change("end", dict.fromkeys(range(4), 1 << 62))
-        names = {'a"\\\n\0': "a%22%5C%0A%00", "é{,}": "é{,}", "%FF": "%25FF", "": "",
-                 "\1" * 249: "%01" * 249}
+        names = {
+            'a"\\\n\0': "a%22%5C%0A%00",
+            "é{,}": "é{,}",
+            "%FF": "%25FF",
+            "": "",
+            "\1" * 249: "%01" * 249,
+        }
         for name in names:
             self.commit(name, dict.fromkeys(range(4), 0))
         for path in "%FF", "%FE":
-            http_api.send(self.cluster.admin_ports[1], "PUT", f"/v1/groups/{path}/start",
-                          {"at": "latest"})
+            http_api.send(
+                self.cluster.admin_ports[1], "PUT", f"/v1/groups/{path}/start", {"at": "latest"}
+            )
         scraped = self.scrape()
-        self.assertEqual(set(scraped.by("roster_group_members", "group")),
-                         {*names.values(), "%FF", "%FE"})
+        self.assertEqual(
+            set(scraped.by("roster_group_members", "group")), {*names.values(), "%FF", "%FE"}
+        )
         self.assertEqual(scraped("roster_group_lag", group=""), float(1 << 63))
 
     def test_replies_limits_and_the_line_of_status(self):
@@ -154,17 +171,34 @@ class Alone(http_api.SingleNodeTest):
         self.client.api_versions()
         scraped = self.scrape()
         for api, errors in (
-                ("OffsetCommit", "NONE OFFSET_METADATA_TOO_LARGE UNKNOWN_TOPIC_OR_PARTITION"),
-                ("Heartbeat", "UNKNOWN_MEMBER_ID"), ("ApiVersions", "NONE")):
-            self.assertEqual(nonzero(scraped.by("roster_api_replies_total", "error", api=api)),
-                             dict.fromkeys(errors.split(), 1))
+            ("OffsetCommit", "NONE OFFSET_METADATA_TOO_LARGE UNKNOWN_TOPIC_OR_PARTITION"),
+            ("Heartbeat", "UNKNOWN_MEMBER_ID"),
+            ("ApiVersions", "NONE"),
+        ):
+            self.assertEqual(
+                nonzero(scraped.by("roster_api_replies_total", "error", api=api)),
+                dict.fromkeys(errors.split(), 1),
+            )
         self.assertEqual(scraped("roster_api_wait_seconds_count", api="OffsetCommit"), 3)
-        self.assertEqual(nonzero(scraped.by("roster_limit_hits_total", "limit")),
-                         {"core_limit_offset_metadata": 1})
-        self.assertEqual([scraped("roster_" + name, limit="coordinator.max.groups")
-                          for name in ("limit_max", "limit_used", "quota_used_ratio")], [4, 1, 0.5])
-        self.assertEqual((scraped("roster_commits_total"), scraped(KAFKA + "offset_commit_count"),
-                          base.status(self.cluster, 1)["core_commits"]), (2, 2, "2"))
+        self.assertEqual(
+            nonzero(scraped.by("roster_limit_hits_total", "limit")),
+            {"core_limit_offset_metadata": 1},
+        )
+        self.assertEqual(
+            [
+                scraped("roster_" + name, limit="coordinator.max.groups")
+                for name in ("limit_max", "limit_used", "quota_used_ratio")
+            ],
+            [4, 1, 0.5],
+        )
+        self.assertEqual(
+            (
+                scraped("roster_commits_total"),
+                scraped(KAFKA + "offset_commit_count"),
+                base.status(self.cluster, 1)["core_commits"],
+            ),
+            (2, 2, "2"),
+        )
         self.assertEqual(scraped("roster_takeover_seconds_count"), 1)
         for name in "roster_log_commit_seconds", "roster_disk_write_seconds":
             self.assertGreaterEqual(scraped(name + "_count"), 3)
@@ -172,8 +206,10 @@ class Alone(http_api.SingleNodeTest):
 
     def test_rebalances_by_cause(self):
         self.begin()
-        old = [self.member(self.cluster, "old", name, session_ms=600_000, rebalance_ms=600_000)
-               for name in "ab"]
+        old = [
+            self.member(self.cluster, "old", name, session_ms=600_000, rebalance_ms=600_000)
+            for name in "ab"
+        ]
         groups.rebalance(old, [("jobs", 0)])
         old[0].leave()
         new = consumers.Member(self.cluster, "new", "a")
@@ -181,21 +217,34 @@ class Alone(http_api.SingleNodeTest):
         consumers.settle([new], 4)
         new.subscribe(["jobs", "later"])
         new.send_heartbeat()
-        self.wait(lambda: http_api.get(self.cluster, 1,
-                                       "/v1/groups/new").json["state"] != "Assigning",
-                  10, "no target")
+        self.wait(
+            lambda: http_api.get(self.cluster, 1, "/v1/groups/new").json["state"] != "Assigning",
+            10,
+            "no target",
+        )
         self.cluster.create_topic("later", 1)
         consumers.settle([new], 5)
         new.leave()
         scraped = self.scrape()
-        self.assertEqual(nonzero(scraped.by("roster_rebalances_total", "protocol", "cause")),
-                         {"classic join": 1, "classic leave": 1, "consumer join": 1,
-                          "consumer change": 1, "consumer topics": 1, "consumer leave": 1})
+        self.assertEqual(
+            nonzero(scraped.by("roster_rebalances_total", "protocol", "cause")),
+            {
+                "classic join": 1,
+                "classic leave": 1,
+                "consumer join": 1,
+                "consumer change": 1,
+                "consumer topics": 1,
+                "consumer leave": 1,
+            },
+        )
         self.assertEqual(scraped(KAFKA + "consumer_group_rebalance_count"), 4)
-        self.assertEqual(nonzero(scraped.by("roster_groups_by_state", "protocol", "state")),
-                         {"classic PreparingRebalance": 1, "consumer Empty": 1})
-        self.assertEqual(scraped.by(KAFKA + "group_count", "protocol"),
-                         {"classic": 1, "consumer": 1})
+        self.assertEqual(
+            nonzero(scraped.by("roster_groups_by_state", "protocol", "state")),
+            {"classic PreparingRebalance": 1, "consumer Empty": 1},
+        )
+        self.assertEqual(
+            scraped.by(KAFKA + "group_count", "protocol"), {"classic": 1, "consumer": 1}
+        )
         self.assertEqual(scraped.by("roster_group_rebalancing", "group"), {"old": 1, "new": 0})
 
 
@@ -210,15 +259,30 @@ class WithoutLeader(http_api.AdminTest):
         with groups.Coordinator(cluster) as coordinator:
             coordinator.ask(lambda client: client.commit("g", {("jobs", 0): 1}))
         self.wait(lambda: Metrics(cluster, 1)("roster_groups") == 1, 10, "no group")
-        self.wait(lambda: Metrics(cluster, 1).by("roster_peer_up", "peer") == {"2": 1, "3": 1},
-                  10, "no peers")
+        self.wait(
+            lambda: Metrics(cluster, 1).by("roster_peer_up", "peer") == {"2": 1, "3": 1},
+            10,
+            "no peers",
+        )
         cluster.kill(2)
         cluster.kill(3)
-        scraped = self.wait(lambda: (f := Metrics(cluster, 1))("roster_leader_id") == 0 and f,
-                            10, "it knows a leader")
-        self.assertEqual([scraped(name) for name in ("roster_leading", "roster_offsets",
-                                                     KAFKA + "offset_count",
-                                                     "roster_group_members")], [0, 1, 0, None])
+        scraped = self.wait(
+            lambda: (f := Metrics(cluster, 1))("roster_leader_id") == 0 and f,
+            10,
+            "it knows a leader",
+        )
+        self.assertEqual(
+            [
+                scraped(name)
+                for name in (
+                    "roster_leading",
+                    "roster_offsets",
+                    KAFKA + "offset_count",
+                    "roster_group_members",
+                )
+            ],
+            [0, 1, 0, None],
+        )
 
 
 if __name__ == "__main__":

@@ -136,10 +136,23 @@ class FormerCluster(MistakeTest):
 
     def test_its_clients_go_on_with_higher_owner_epochs(self):
         cluster = self.start(1, workers_base=self.ports.base + WORKERS_PORTS)
-        worker = self.enterContext(subprocess.Popen(
-            [ROSTERCTL, "work", "-b", cluster.workers(1), "--single", "job", "--",
-             "sh", "-c", "echo $ROSTER_OWNER_EPOCH > epoch; exec sleep 3600"],
-            cwd=cluster.directory))
+        worker = self.enterContext(
+            subprocess.Popen(
+                [
+                    ROSTERCTL,
+                    "work",
+                    "-b",
+                    cluster.workers(1),
+                    "--single",
+                    "job",
+                    "--",
+                    "sh",
+                    "-c",
+                    "echo $ROSTER_OWNER_EPOCH > epoch; exec sleep 3600",
+                ],
+                cwd=cluster.directory,
+            )
+        )
         self.addCleanup(worker.terminate)
         watch = roster.Client([cluster.workers(1)]).watch("job")
         file, last = cluster.directory / "epoch", 0

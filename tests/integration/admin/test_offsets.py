@@ -22,8 +22,9 @@ class Offsets(http_api.AdminTest):
         """Asks a follower first, if there is one."""
         leader = self.cluster.wait_leader()
         order = sorted(self.cluster.alive(), key=lambda i: i == leader)
-        done = rosterctl("-b", ",".join(f"127.0.0.1:{self.cluster.admin_ports[i]}" for i in order),
-                         *words)
+        done = rosterctl(
+            "-b", ",".join(f"127.0.0.1:{self.cluster.admin_ports[i]}" for i in order), *words
+        )
         self.assertEqual(done.returncode, status, done)
         self.assertIn(warning, done.stderr)
         return done.stdout if status == OK else done.stderr
@@ -54,16 +55,26 @@ class Offsets(http_api.AdminTest):
         self.assertEqual(rows(self.ctl("group", "list"))[1:], [])
         self.seek(1700, "jobs")
         self.assertEqual(rows(self.seek("earliest", "jobs:1"))[1], ["g", "jobs", "1", "1700", "0"])
-        self.assertIn("offset_set_back group=g topic=jobs partition=1 from=1700 to=0",
-                      base.log_text(self.cluster, 1))
+        self.assertIn(
+            "offset_set_back group=g topic=jobs partition=1 from=1700 to=0",
+            base.log_text(self.cluster, 1),
+        )
         self.ctl("topic", "end", "jobs", "0=900")
         self.assertIn("jobs/1: no end was reported", self.seek("end", status=REFUSED))
-        self.assertIn("no partition jobs:2; the topic's partitions are 0 to 1",
-                      self.seek(5, "jobs:0", "jobs:2", status=REFUSED))
+        self.assertIn(
+            "no partition jobs:2; the topic's partitions are 0 to 1",
+            self.seek(5, "jobs:0", "jobs:2", status=REFUSED),
+        )
         for wrong in ("5x", 2**63, "2026-02-30T00:00Z", "2026-02-03T00:00", "2999-01-01T00:00Z"):
             self.assertIn("cannot seek to", self.seek(wrong, status=USAGE))
-        for wrong in ("end", "2026-02-03T00:00:00.5", "2026-02-03T00:00:61", "2026-02-03T00:00.000",
-                      "2026-02-03T00:00:00.0000", "2026-02-03T00:00:00Zulu"):
+        for wrong in (
+            "end",
+            "2026-02-03T00:00:00.5",
+            "2026-02-03T00:00:61",
+            "2026-02-03T00:00.000",
+            "2026-02-03T00:00:00.0000",
+            "2026-02-03T00:00:00Zulu",
+        ):
             self.assertIn("cannot seek to", self.seek("--to-datetime", wrong, status=USAGE))
         self.assertIn("--to-datetime", self.seek(status=USAGE))
         self.assertEqual(self.stored(), {0: 1700, 1: 0})
@@ -73,13 +84,21 @@ class Offsets(http_api.AdminTest):
     def test_seek_takes_and_shows_the_names_of_shards(self):
         self.begin()
         self.ctl("shard", "create", "bots", "alice", "0", "a:b")
-        self.assertEqual(rows(self.seek(5, "bots/alice", "bots/0", "bots/a:b", "jobs/1"))[:5], [
-            ["GROUP", "TOPIC", "SHARD", "OLD-OFFSET", "NEW-OFFSET"],
-            ["g", "bots", "alice", "-", "5"], ["g", "bots", "0", "-", "5"],
-            ["g", "bots", "a:b", "-", "5"], ["g", "jobs", "1", "-", "5"]])
+        self.assertEqual(
+            rows(self.seek(5, "bots/alice", "bots/0", "bots/a:b", "jobs/1"))[:5],
+            [
+                ["GROUP", "TOPIC", "SHARD", "OLD-OFFSET", "NEW-OFFSET"],
+                ["g", "bots", "alice", "-", "5"],
+                ["g", "bots", "0", "-", "5"],
+                ["g", "bots", "a:b", "-", "5"],
+                ["g", "jobs", "1", "-", "5"],
+            ],
+        )
         self.assertEqual(rows(self.seek(6, "bots:a:b"))[1], ["g", "bots", "a:b", "5", "6"])
-        self.assertIn("no shard bots/1; rosterctl shard list bots lists",
-                      self.seek(5, "bots/1", status=REFUSED))
+        self.assertIn(
+            "no shard bots/1; rosterctl shard list bots lists",
+            self.seek(5, "bots/1", status=REFUSED),
+        )
         self.assertIn("bots/alice: no end was reported", self.seek("end", "bots", status=REFUSED))
 
     def test_csv_has_numbers_and_json_goes_by_names(self):
@@ -99,46 +118,64 @@ class Offsets(http_api.AdminTest):
         self.assertIn('no shard "alice"', self.load("json", full, REFUSED))
         self.assertEqual(self.stored("json"), {})
         self.ctl("shard", "create", "bots", "alice")
-        shown = json.loads(self.ctl("group", "import", "json", self.cluster.node_dir(1) / "export",
-                                    "-o", "json"))["offsets"]
+        shown = json.loads(
+            self.ctl("group", "import", "json", self.cluster.node_dir(1) / "export", "-o", "json")
+        )["offsets"]
         self.assertEqual([row["name"] for row in shown], ["alice", "bob"])
         self.load("json", full)
         self.assertEqual(self.stored("json"), {2: 5, 1: 6})
 
     def test_a_shard_gets_only_one_offset_however_it_is_named(self):
         def plan(*items):
-            return json.dumps({"offsets": [{"topic": "bots", "offset": 7 + i, **item}
-                                           for i, item in enumerate(items)]})
+            return json.dumps(
+                {
+                    "offsets": [
+                        {"topic": "bots", "offset": 7 + i, **item} for i, item in enumerate(items)
+                    ]
+                }
+            )
 
         self.begin()
         others = [f"s{i}" for i in range(500)]
         self.ctl("shard", "create", "bots", "alice", "0", *others)
         alice, first = {"name": "alice"}, {"partition": 0}
-        answer = http_api.post(self.cluster, 1, "/v1/groups/g/offsets",
-                               json.loads(plan(alice, alice)))
+        answer = http_api.post(
+            self.cluster, 1, "/v1/groups/g/offsets", json.loads(plan(alice, alice))
+        )
         self.assertEqual(answer.status, 400)
-        self.assertIn("Two offsets are for the shard bots/alice",
-                      self.load("g", plan(alice, first), REFUSED))
+        self.assertIn(
+            "Two offsets are for the shard bots/alice", self.load("g", plan(alice, first), REFUSED)
+        )
         far_apart = plan(alice, *({"name": name} for name in others), first)
-        self.assertIn("bots/alice has a row with its name and one with its number",
-                      self.load("g", far_apart, USAGE))
+        self.assertIn(
+            "bots/alice has a row with its name and one with its number",
+            self.load("g", far_apart, USAGE),
+        )
         self.assertEqual(self.stored(), {})
         self.load("g", plan({"name": "0"}, first))
         self.assertEqual(self.stored(), {1: 7, 0: 8})
 
     def test_a_group_that_does_not_exist(self):
         self.begin()
-        for words in (("export", "g"), ("describe", "g"), ("history", "g"), ("delete", "g"),
-                      ("seek", "g", 5)):
+        for words in (
+            ("export", "g"),
+            ("describe", "g"),
+            ("history", "g"),
+            ("delete", "g"),
+            ("seek", "g", 5),
+        ):
             self.assertIn("rosterctl group list", self.ctl("group", *words, status=REFUSED), words)
         self.assertIn("no group g yet", self.ctl("group", "seek", "g", 5, "jobs"))
-        self.assertIs(json.loads(self.ctl("group", "seek", "g", 5, "jobs", "-o", "json"))["is_new"],
-                      True)
+        self.assertIs(
+            json.loads(self.ctl("group", "seek", "g", 5, "jobs", "-o", "json"))["is_new"], True
+        )
         self.assertIn("The group g is new", self.seek(5, "jobs"))
         self.assertNotIn("group g", self.ctl("group", "seek", "g", 6) + self.seek(6))
         self.worker()
-        self.assertIn("rosterctl group describe",
-                      self.ctl("group", "delete", "--execute", "g", status=REFUSED))
+        self.assertIn(
+            "rosterctl group describe",
+            self.ctl("group", "delete", "--execute", "g", status=REFUSED),
+        )
 
     def test_seek_to_a_time_after_a_failover(self):
         def minute(n):
@@ -147,13 +184,27 @@ class Offsets(http_api.AdminTest):
         self.begin(3)
         began_s = int(time.time()) // 60 * 60 - 600
         with self.connect() as client:  # OffsetCommit v1 names its time
-            for partition, offset, s in ((1, 7, 5), (0, 10, 5), (0, 20, 59), (0, 30, 61),
-                                         (0, 40, 200)):
-                row = (groups.int32(partition) + groups.int64(offset) +
-                       groups.int64((began_s + s) * 1000) + groups.string(""))
-                client.send(groups.OFFSET_COMMIT, 1,
-                            groups.string("g") + groups.int32(-1) + groups.string("") +
-                            groups.array([groups.string("jobs") + groups.array([row])]))
+            for partition, offset, s in (
+                (1, 7, 5),
+                (0, 10, 5),
+                (0, 20, 59),
+                (0, 30, 61),
+                (0, 40, 200),
+            ):
+                row = (
+                    groups.int32(partition)
+                    + groups.int64(offset)
+                    + groups.int64((began_s + s) * 1000)
+                    + groups.string("")
+                )
+                client.send(
+                    groups.OFFSET_COMMIT,
+                    1,
+                    groups.string("g")
+                    + groups.int32(-1)
+                    + groups.string("")
+                    + groups.array([groups.string("jobs") + groups.array([row])]),
+                )
                 client.receive()
         self.assertRegex(rows(self.ctl("group", "describe", "g"))[2][-2], r"^(9|1\d)\.\dm$")
         self.cluster.kill(self.cluster.wait_leader())
@@ -172,11 +223,13 @@ class Offsets(http_api.AdminTest):
         self.assertEqual(text.splitlines()[0], f"wide,1,{1 + 2**60}")
         self.assertIn("no partition 700", self.load("csv", text + "wide,700,1\n", REFUSED))
         self.assertIn('no topic "none"', self.load("csv", text + "none,0,1\n", REFUSED))
-        for line, problem in (("wide,0", "export:700: write"),
-                              ("wide,0,-1", "export:700: the offset"),
-                              (f"wide,0,{UNBOUNDED}", f"from 0 to {UNBOUNDED - 1}"),
-                              (f"wide,{2**31},1", "export:700: the partition"),
-                              ("wide,1,7", "wide/1 has two rows that differ")):
+        for line, problem in (
+            ("wide,0", "export:700: write"),
+            ("wide,0,-1", "export:700: the offset"),
+            (f"wide,0,{UNBOUNDED}", f"from 0 to {UNBOUNDED - 1}"),
+            (f"wide,{2**31},1", "export:700: the partition"),
+            ("wide,1,7", "wide/1 has two rows that differ"),
+        ):
             self.assertIn(problem, self.load("csv", f"{text}{line}\n", USAGE))
         self.assertIn("none/0 is named more than once", self.load("csv", "none,0,1\n" * 2, REFUSED))
         path = self.cluster.node_dir(1) / "dry"
@@ -201,43 +254,54 @@ class Offsets(http_api.AdminTest):
         self.begin()
         path = self.cluster.node_dir(1) / "export"
         self.ctl("topic", "split", "jobs", "1=10")
-        grown = http_api.send(self.cluster.admin_ports[1], "PUT", "/v1/topics/jobs/partitions",
-                              {"partitions": 600})
+        grown = http_api.send(
+            self.cluster.admin_ports[1], "PUT", "/v1/topics/jobs/partitions", {"partitions": 600}
+        )
         self.assertEqual(grown.status, 204, grown)
         self.ctl("topic", "merge", "jobs", "5=20", "2=30")
         self.ctl("topic", "seal", "jobs", "600=40")
         self.ctl("topic", "end", "jobs", *(f"{p}={p}" for p in range(300, 600)))
         text = self.ctl("topic", "export", "jobs")
-        for wrong, problem in (("{}", "not an export"),
-                               (text.replace('"sealed"', '"active"'), "partition 2 of"),
-                               (text.replace('"end": 40,', '"end": null,'), "needs an end")):
+        for wrong, problem in (
+            ("{}", "not an export"),
+            (text.replace('"sealed"', '"active"'), "partition 2 of"),
+            (text.replace('"end": 40,', '"end": null,'), "needs an end"),
+        ):
             self.assertIn(problem, load(wrong, "--execute", status=USAGE))
         self.assertIn("Add --execute", load(text))
         self.assertNotIn("copy", self.ctl("topic", "list"))
         self.assertIn("import.copy", load(text, "--execute"))
-        self.assertEqual(json.loads(self.ctl("topic", "export", "copy"))["shards"],
-                         json.loads(text)["shards"])
+        self.assertEqual(
+            json.loads(self.ctl("topic", "export", "copy"))["shards"], json.loads(text)["shards"]
+        )
         self.assertEqual(self.stored("import.copy"), {1: 0, 2: 0, 5: 0, 600: 0})
         self.assertIn("exists", load(text, "--execute", status=REFUSED))
 
     def test_a_request_is_carried_out_as_a_whole(self):
         def post(*offsets):
-            return http_api.post(self.cluster, 1, "/v1/groups/g/offsets",
-                                 {"offsets": offsets}).status
+            return http_api.post(
+                self.cluster, 1, "/v1/groups/g/offsets", {"offsets": offsets}
+            ).status
 
         self.begin()
         good = {"topic": "jobs", "partition": 0, "offset": UNBOUNDED - 1, "metadata": "m" * 4096}
         short = {"topic": "jobs", "partition": 1, "offset": 1}
-        for wrong, status in (({"partition": 2}, 404), ({"topic": "none"}, 404),
-                              ({"name": "alice"}, 404), ({"name": 1}, 400),
-                              ({"metadata": "m" * 4097}, 400), ({"offset": UNBOUNDED}, 400)):
+        for wrong, status in (
+            ({"partition": 2}, 404),
+            ({"topic": "none"}, 404),
+            ({"name": "alice"}, 404),
+            ({"name": 1}, 400),
+            ({"metadata": "m" * 4097}, 400),
+            ({"offset": UNBOUNDED}, 400),
+        ):
             self.assertEqual(post(good, {**short, **wrong}), status, wrong)
         self.cluster.create_topic("wide", 500)
         wide = [{**short, "topic": "wide", "partition": p} for p in range(500)]
         self.assertEqual(post(good, *wide), 400)
         with self.connect() as client:
-            self.assertEqual(client.commit("g", {("jobs", 0): UNBOUNDED}),
-                             {("jobs", 0): OFFSET_OUT_OF_RANGE})
+            self.assertEqual(
+                client.commit("g", {("jobs", 0): UNBOUNDED}), {("jobs", 0): OFFSET_OUT_OF_RANGE}
+            )
         self.assertEqual(self.stored(), {})
         self.assertEqual(post(good, *wide[1:]), 200)
         self.assertEqual(self.stored(), {0: UNBOUNDED - 1} | dict.fromkeys(range(1, 500), 1))
@@ -258,10 +322,13 @@ class Offsets(http_api.AdminTest):
         self.ctl("shard", "create", "bots", "a")
         self.ctl("user", "add", "ann", "--generate", "--role", "monitor")
         self.ctl("group", "seek", "stopped", 5, "jobs:1", "bots/a", "--execute")
-        self.assertRegex(self.ctl("topic", "delete", "jobs"),
-                         r'"g" .*members: 1.*\n.*"stopped" .*members: 0')
-        self.assertRegex(self.ctl("shard", "delete", "bots/a", "bots/b"),
-                         r'bots/a: this would delete.*\n.*bots/b: unknown.*\n.*"stopped"')
+        self.assertRegex(
+            self.ctl("topic", "delete", "jobs"), r'"g" .*members: 1.*\n.*"stopped" .*members: 0'
+        )
+        self.assertRegex(
+            self.ctl("shard", "delete", "bots/a", "bots/b"),
+            r'bots/a: this would delete.*\n.*bots/b: unknown.*\n.*"stopped"',
+        )
         for force in [], ["--force"]:
             self.assertIn("has members", self.ctl("group", "delete", "g", *force, status=REFUSED))
         self.assertIn("also at Kafka", self.ctl("group", "delete", "missing", "--force"))
@@ -270,17 +337,30 @@ class Offsets(http_api.AdminTest):
         self.assertIn("no ACL of bob matches", self.ctl("acl", "remove", "bob", status=REFUSED))
 
         def state():
-            return [self.ctl(*line.split())
-                    for line in ("topic list", "shard list bots", "group list --prefix s",
-                                 "user list",
-                                 "acl list")]
-        for line in ("acl remove ann", "user delete ann", "group delete stopped",
-                     "shard delete bots a", "topic delete unused"):
+            return [
+                self.ctl(*line.split())
+                for line in (
+                    "topic list",
+                    "shard list bots",
+                    "group list --prefix s",
+                    "user list",
+                    "acl list",
+                )
+            ]
+
+        for line in (
+            "acl remove ann",
+            "user delete ann",
+            "group delete stopped",
+            "shard delete bots a",
+            "topic delete unused",
+        ):
             before = state()
             warning = "Nothing was changed. Add --execute"
             self.ctl(*line.split(), warning=warning)
-            self.assertIn('"executed": false',
-                          self.ctl("-o", "json", *line.split(), warning=warning))
+            self.assertIn(
+                '"executed": false', self.ctl("-o", "json", *line.split(), warning=warning)
+            )
             self.assertEqual(state(), before, line)
             self.ctl(*line.split(), "--execute")
             self.assertNotEqual(state(), before, line)
@@ -296,20 +376,26 @@ class Offsets(http_api.AdminTest):
         self.assertEqual(self.stored(), {0: 100, 1: 100})
         self.assertEqual(int(base.status(self.cluster, 1)["core_offsets_rewound"]), 2)
         (line,) = [x for x in base.log_text(self.cluster, 1).splitlines() if "went_back" in x]
-        self.assertRegex(line, "WARN offset_went_back group=g topic=jobs partition=0 from=1700 "
-                               "to=100 client_id=worker host=/127.0.0.1 .*enable.auto.commit=false")
+        self.assertRegex(
+            line,
+            "WARN offset_went_back group=g topic=jobs partition=0 from=1700 "
+            "to=100 client_id=worker host=/127.0.0.1 .*enable.auto.commit=false",
+        )
 
     def test_it_can_be_refused_also_right_behind_the_higher_commit(self):
         self.begin(1, {"offsets.rewind.policy": "refuse"})
         member = self.worker()
         for offset in (1700, 1699, 1700):
             member.client.commit_begin("g", {("jobs", 0): offset}, member.generation, member.id)
-        self.assertEqual([member.client.commit_end()["jobs", 0] for _ in range(3)],
-                         [0, POLICY_VIOLATION, 0])
+        self.assertEqual(
+            [member.client.commit_end()["jobs", 0] for _ in range(3)], [0, POLICY_VIOLATION, 0]
+        )
         member.commit({("jobs", 1): 5, ("jobs", 0): 0})
         self.assertEqual(int(base.status(self.cluster, 1)["core_rewinds_refused"]), 2)
-        self.assertIn("commit_refused group=g limit=offsets.rewind.policy client_id=worker",
-                      base.log_text(self.cluster, 1))
+        self.assertIn(
+            "commit_refused group=g limit=offsets.rewind.policy client_id=worker",
+            base.log_text(self.cluster, 1),
+        )
         member.leave()
         for offset in (9, 3):  # an operator may go back
             self.seek(offset, "jobs:1")

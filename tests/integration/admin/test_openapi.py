@@ -19,15 +19,24 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
 
     DOCUMENT, TABLE = "docs/openapi.json", "server/admin/routes.def"
 
-    def ask(self, cluster, node, method, path, body=None, query="", headers=None,
-            **names):
+    def ask(self, cluster, node, method, path, body=None, query="", headers=None, **names):
         target = path
-        for name, value in {"group": "g", "topic": "jobs", "partition": "0", "name": "a",
-                            "file": "app.js", "cluster": "none",
-                            "user": "jobs", **names}.items():
+        for name, value in {
+            "group": "g",
+            "topic": "jobs",
+            "partition": "0",
+            "name": "a",
+            "file": "app.js",
+            "cluster": "none",
+            "user": "jobs",
+            **names,
+        }.items():
             target = target.replace("{%s}" % name, http_api.quote(value))
-        return self.check(http_api.send(cluster.admin_ports[node], method, target + query, body,
-                                        headers), method, path)
+        return self.check(
+            http_api.send(cluster.admin_ports[node], method, target + query, body, headers),
+            method,
+            path,
+        )
 
     def test_all(self):
         cluster = self.start(3)
@@ -44,23 +53,50 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             if "400" in operation["responses"]:
                 query = "?limit=0" if operation.get("parameters") else "?x=1"
                 query = "" if method in ("POST", "PUT") else query
-                self.ask(cluster, leader, method, path, b"[" if method in ("POST", "PUT") else None,
-                         query)
+                self.ask(
+                    cluster,
+                    leader,
+                    method,
+                    path,
+                    b"[" if method in ("POST", "PUT") else None,
+                    query,
+                )
             if "421" in operation["responses"]:
                 self.ask(cluster, leader, method, path, headers={"Host": "other.example"})
             if "403" in operation["responses"] and method != "GET":
-                self.ask(cluster, leader, method, path, body_for(method, path),
-                         headers={"Origin": "http://other.example"})
+                self.ask(
+                    cluster,
+                    leader,
+                    method,
+                    path,
+                    body_for(method, path),
+                    headers={"Origin": "http://other.example"},
+                )
             if "415" in operation["responses"]:
-                self.ask(cluster, leader, method, path, body_for(method, path),
-                         headers={"Content-Type": "text/plain"})
+                self.ask(
+                    cluster,
+                    leader,
+                    method,
+                    path,
+                    body_for(method, path),
+                    headers={"Content-Type": "text/plain"},
+                )
             if "413" in operation["responses"] and path != "/node/backup":
                 self.ask(cluster, leader, method, path, b"x" * 65537)
             if "409" in operation["responses"] and (method, path, 409) not in self.seen:
                 self.ask(cluster, leader, method, path, body_for(method, path))
             if "404" in operation["responses"]:
-                self.ask(cluster, leader, method, path, body_for(method, path, "none"),
-                         group="none", topic="none", file="none", user="none")
+                self.ask(
+                    cluster,
+                    leader,
+                    method,
+                    path,
+                    body_for(method, path, "none"),
+                    group="none",
+                    topic="none",
+                    file="none",
+                    user="none",
+                )
         leader = self.changes(cluster, leader, follower)
         for i in cluster.ids:
             if i != leader:
@@ -73,29 +109,52 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         for i in cluster.ids:
             if i != leader:
                 cluster.kill(i, signal.SIGCONT)
-        described = {(m, p, int(status)) for m, p, o, _ in operations(self.api)
-                     for status in o["responses"] if not needs_security(m, status)}
+        described = {
+            (m, p, int(status))
+            for m, p, o, _ in operations(self.api)
+            for status in o["responses"]
+            if not needs_security(m, status)
+        }
         self.assertEqual(described - self.seen, self.NOT_BROUGHT_ABOUT)
 
     # (method, path, status) that a test cannot cause with this cluster. test_backup.py,
     # test_metrics.py and the tests of tests/integration/security and tests/integration/gateway
     # cause them.
-    NOT_BROUGHT_ABOUT = {("GET", "/node/backup", 503), ("GET", "/metrics", 503),
-                         ("POST", "/v1/quotas", 409),
-                         ("DELETE", "/v1/gateway/clusters/{cluster}", 204),
-                         *(("POST", "/v1/gateway/groups/{group}/move", s) for s in (200, 202)),
-                         *(("PUT", "/node/backup", status) for status in (204, 400, 413, 503))}
+    NOT_BROUGHT_ABOUT = {
+        ("GET", "/node/backup", 503),
+        ("GET", "/metrics", 503),
+        ("POST", "/v1/quotas", 409),
+        ("DELETE", "/v1/gateway/clusters/{cluster}", 204),
+        *(("POST", "/v1/gateway/groups/{group}/move", s) for s in (200, 202)),
+        *(("PUT", "/node/backup", status) for status in (204, 400, 413, 503)),
+    }
 
     def changes(self, cluster, leader, follower):
         """Returns the new leader."""
-        for body, status in (({"add": [1]}, 200), ({"add": [4, 5, 6, 7, 8, 9]}, 202),
-                             ({"remove": [9] * 63}, 200), ({"remove": [9] * 64}, 400),
-                             ({"add": [0]}, 400), ({"add": [2 ** 31]}, 400), ({"add": 4}, 400),
-                             ({"add": ["4"]}, 400), ({"force": 1}, 400), ({"drop": []}, 400)):
+        for body, status in (
+            ({"add": [1]}, 200),
+            ({"add": [4, 5, 6, 7, 8, 9]}, 202),
+            ({"remove": [9] * 63}, 200),
+            ({"remove": [9] * 64}, 400),
+            ({"add": [0]}, 400),
+            ({"add": [2**31]}, 400),
+            ({"add": 4}, 400),
+            ({"add": ["4"]}, 400),
+            ({"force": 1}, 400),
+            ({"drop": []}, 400),
+        ):
             found = self.ask(cluster, leader, "POST", "/v1/cluster/nodes", body)
             self.assertEqual(found.status, status, body)
-        self.wait(lambda: self.ask(cluster, cluster.wait_leader(), "POST", "/v1/cluster/leader",
-                                   {"node": follower}).status == 200, 15, "it does not lead")
+        self.wait(
+            lambda: (
+                self.ask(
+                    cluster, cluster.wait_leader(), "POST", "/v1/cluster/leader", {"node": follower}
+                ).status
+                == 200
+            ),
+            15,
+            "it does not lead",
+        )
         return cluster.wait_agreed()
 
     def lose_writes(self, cluster, leader):
@@ -105,15 +164,18 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
 
         def lose(method, path):
             try:
-                answer = self.ask(cluster, leader, method, path, body_for(method, path, "new"),
-                                  group="idle")
+                answer = self.ask(
+                    cluster, leader, method, path, body_for(method, path, "new"), group="idle"
+                )
                 self.assertEqual(answer.status, 504, (method, path, answer))
             except Exception as e:  # pylint: disable=broad-except
                 problems.append(e)
 
-        threads = [threading.Thread(target=lose, args=(method, path))
-                   for method, path, operation, _ in operations(self.api)
-                   if "504" in operation["responses"]]
+        threads = [
+            threading.Thread(target=lose, args=(method, path))
+            for method, path, operation, _ in operations(self.api)
+            if "504" in operation["responses"]
+        ]
         for thread in threads:
             thread.start()
         for thread in threads:
@@ -124,8 +186,9 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         cluster.create_topic("jobs", 4)
         cluster.create_topic("old", 1)
         cluster.create_topic("story", 4)
-        http_api.post(cluster, cluster.wait_leader(), "/v1/users",
-                      {"user": "jobs", "password": "p"})
+        http_api.post(
+            cluster, cluster.wait_leader(), "/v1/users", {"user": "jobs", "password": "p"}
+        )
         members = [self.member(cluster, "g", f"m-{i}") for i in range(2)]
         groups.rebalance(members, [("jobs", p) for p in range(4)])
         members[0].commit({("jobs", 0): 5})
@@ -142,52 +205,94 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             self.addCleanup(member.close)
             member.send_heartbeat()
             consumers.settle([member], partitions)
-            found = self.ask(cluster, leader, "POST", "/v1/groups/{group}/remove-member",
-                             {"member": member.id}, group=topic)
+            found = self.ask(
+                cluster,
+                leader,
+                "POST",
+                "/v1/groups/{group}/remove-member",
+                {"member": member.id},
+                group=topic,
+            )
             self.assertEqual(found.status, status, found)
 
     def policies(self, cluster, leader):
         def ask(method, route, body, group="steered"):
-            return self.ask(cluster, leader, method, "/v1/groups/{group}/" + route, body,
-                            group=group, topic="old", name="0").status
+            return self.ask(
+                cluster,
+                leader,
+                method,
+                "/v1/groups/{group}/" + route,
+                body,
+                group=group,
+                topic="old",
+                name="0",
+            ).status
 
         member = consumers.Member(cluster, "steered", "m", ("old",))
         self.addCleanup(member.close)
         consumers.settle([member], 1)
         with groups.connect(cluster, leader) as client:
-            client.join("streams", instance=member.id, session_ms=600_000,
-                        protocols=[("stream", groups.subscription(["old"]))])
+            client.join(
+                "streams",
+                instance=member.id,
+                session_ms=600_000,
+                protocols=[("stream", groups.subscription(["old"]))],
+            )
         named, pin = {"member": member.id}, "pins/{topic}/{name}"
-        for *request, status in (("PUT", "settings", {"crash_backoff": True}, 204),
-                                 ("PUT", pin, named, 204), ("POST", "pause", {"all": True}, 202),
-                                 ("POST", "drain", named, 202)):
+        for *request, status in (
+            ("PUT", "settings", {"crash_backoff": True}, 204),
+            ("PUT", pin, named, 204),
+            ("POST", "pause", {"all": True}, 202),
+            ("POST", "drain", named, 202),
+        ):
             self.assertEqual((ask(*request), ask(*request, "streams")), (status, 409), request)
         seek = body_for("POST", "/offsets", "old")
-        self.assertEqual([ask("POST", "offsets", seek), ask("GET", "seek", None),
-                          ask("DELETE", "seek", None), ask("POST", "offsets", seek, "streams"),
-                          ask("POST", "offsets", seek, "seeded"),
-                          ask("DELETE", "seek", None, "seeded")], [202, 200, 200, 409, 200, 409])
+        self.assertEqual(
+            [
+                ask("POST", "offsets", seek),
+                ask("GET", "seek", None),
+                ask("DELETE", "seek", None),
+                ask("POST", "offsets", seek, "streams"),
+                ask("POST", "offsets", seek, "seeded"),
+                ask("DELETE", "seek", None, "seeded"),
+            ],
+            [202, 200, 200, 409, 200, 409],
+        )
         successor = consumers.Member(cluster, "steered", "successor", ("old",))
         self.addCleanup(successor.close)
         consumers.settle([member, successor], 0)
-        for *request, status in (("GET", "policy", None, 200), ("POST", "drain", named, 200),
-                                 ("POST", "pause", {"all": True}, 200),
-                                 ("POST", "resume", {"topics": ["old"]}, 409),
-                                 ("POST", "resume", {"all": True}, 204),
-                                 ("POST", "undrain", named, 204), ("DELETE", pin, None, 204)):
+        for *request, status in (
+            ("GET", "policy", None, 200),
+            ("POST", "drain", named, 200),
+            ("POST", "pause", {"all": True}, 200),
+            ("POST", "resume", {"topics": ["old"]}, 409),
+            ("POST", "resume", {"all": True}, 204),
+            ("POST", "undrain", named, 204),
+            ("DELETE", pin, None, 204),
+        ):
             self.wait(lambda: (member.send_heartbeat(), ask(*request))[1] == status, 20, request)
 
     def names(self, cluster, leader):
         ends = [{"name": name, "end": 1} for name in "ab"]
         for method, path, body, query, status in (
-                ("PUT", "/{name}", {}, "", 201), ("PUT", "/{name}", {"weight": 2}, "", 200),
-                ("POST", "", {"create": ["b"]}, "", 200),
-                ("POST", "/split", {"shards": ends[:1], "children": ["b", "c"]}, "", 409),
-                ("POST", "/merge", {"shards": ends, "children": ["b"]}, "", 409),
-                ("DELETE", "/{name}", None, "?wait_ms=0", 202),
-                ("DELETE", "/{name}", None, "", 204), ("GET", "", None, "", 200)):
-            found = self.ask(cluster, leader, method, "/v1/topics/{topic}/shards" + path, body,
-                             query, topic="named")
+            ("PUT", "/{name}", {}, "", 201),
+            ("PUT", "/{name}", {"weight": 2}, "", 200),
+            ("POST", "", {"create": ["b"]}, "", 200),
+            ("POST", "/split", {"shards": ends[:1], "children": ["b", "c"]}, "", 409),
+            ("POST", "/merge", {"shards": ends, "children": ["b"]}, "", 409),
+            ("DELETE", "/{name}", None, "?wait_ms=0", 202),
+            ("DELETE", "/{name}", None, "", 204),
+            ("GET", "", None, "", 200),
+        ):
+            found = self.ask(
+                cluster,
+                leader,
+                method,
+                "/v1/topics/{topic}/shards" + path,
+                body,
+                query,
+                topic="named",
+            )
             self.assertEqual(found.status, status, found)
 
     def successes(self, cluster, leader):
@@ -198,36 +303,48 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                 self.assertEqual(found.status, errors.get(path, 200))
                 self.ask(cluster, leader, method, path, group="idle", topic="old")
                 self.ask(cluster, leader, method, path, group="assigned")
-        for change, shards in (("end", [(0, 1), (1, 2), (2, 3)]), ("split", [(0, 100)]),
-                               ("merge", [(1, None), (2, 200)]), ("seal", [(4, 7)])):
-            shards = [{"partition": p, **({} if end is None else {"end": end})}
-                      for p, end in shards]
-            found = self.ask(cluster, leader, "POST", "/v1/topics/{topic}/shards/" + change,
-                             {"shards": shards}, topic="story")
+        for change, shards in (
+            ("end", [(0, 1), (1, 2), (2, 3)]),
+            ("split", [(0, 100)]),
+            ("merge", [(1, None), (2, 200)]),
+            ("seal", [(4, 7)]),
+        ):
+            shards = [
+                {"partition": p, **({} if end is None else {"end": end})} for p, end in shards
+            ]
+            found = self.ask(
+                cluster,
+                leader,
+                "POST",
+                "/v1/topics/{topic}/shards/" + change,
+                {"shards": shards},
+                topic="story",
+            )
             self.assertEqual(found.status, 200, found)
         for path in ("/v1/topics/{topic}/shards", "/v1/topics/{topic}/shards/{partition}/holders"):
             self.assertEqual(self.ask(cluster, leader, "GET", path, topic="story").status, 200)
         self.ask(cluster, leader, "POST", "/v1/groups/{group}/plan", {}, group="assigned")
         path = "/v1/groups/{group}/offsets"
         self.ask(cluster, leader, "GET", path, query="?at=0")
-        self.ask(cluster, leader, "POST", path, {**body_for("POST", path), "dry_run": True},
-                 group="idle")
+        self.ask(
+            cluster, leader, "POST", path, {**body_for("POST", path), "dry_run": True}, group="idle"
+        )
         for method, path, status, names in (
-                ("PUT", "/v1/cluster/feature-level", 204, {}),
-                ("PUT", "/v1/cluster/owner-epoch", 200, {}),
-                ("POST", "/v1/topics", 201, {}),
-                ("POST", "/v1/acls", 200, {}),
-                ("POST", "/v1/acls/delete", 200, {}),
-                ("POST", "/v1/users", 201, {}),
-                ("PUT", "/v1/users/{user}/password", 204, {"user": "new"}),
-                ("DELETE", "/v1/users/{user}", 204, {"user": "new"}),
-                ("POST", "/v1/groups/{group}/offsets", 200, {"group": "gone"}),
-                ("PUT", "/v1/topics/{topic}/partitions", 204, {"topic": "new"}),
-                ("DELETE", "/v1/topics/{topic}", 204, {"topic": "new"}),
-                ("PUT", "/v1/groups/{group}/start", 204, {"group": "to come"}),
-                ("DELETE", "/v1/groups/{group}", 204, {"group": "gone"})):
-            found = self.ask(cluster, leader, method, path, body_for(method, path, "new"),
-                             **names)
+            ("PUT", "/v1/cluster/feature-level", 204, {}),
+            ("PUT", "/v1/cluster/owner-epoch", 200, {}),
+            ("POST", "/v1/topics", 201, {}),
+            ("POST", "/v1/acls", 200, {}),
+            ("POST", "/v1/acls/delete", 200, {}),
+            ("POST", "/v1/users", 201, {}),
+            ("PUT", "/v1/users/{user}/password", 204, {"user": "new"}),
+            ("DELETE", "/v1/users/{user}", 204, {"user": "new"}),
+            ("POST", "/v1/groups/{group}/offsets", 200, {"group": "gone"}),
+            ("PUT", "/v1/topics/{topic}/partitions", 204, {"topic": "new"}),
+            ("DELETE", "/v1/topics/{topic}", 204, {"topic": "new"}),
+            ("PUT", "/v1/groups/{group}/start", 204, {"group": "to come"}),
+            ("DELETE", "/v1/groups/{group}", 204, {"group": "gone"}),
+        ):
+            found = self.ask(cluster, leader, method, path, body_for(method, path, "new"), **names)
             self.assertEqual(found.status, status, found)
 
 

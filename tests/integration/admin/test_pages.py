@@ -13,8 +13,14 @@ import http_api
 
 PAGE_BYTES = 512 << 10  # ADMIN_PAGE_BYTES
 WIDTH = 6000
-READS = ("/metrics", "/v1/groups?topic=other", "/v1/groups/g", "/v1/groups/g/offsets?at=1",
-         "/v1/groups/g/owners?limit=500", "/v1/topics/jobs/shards?limit=500")
+READS = (
+    "/metrics",
+    "/v1/groups?topic=other",
+    "/v1/groups/g",
+    "/v1/groups/g/offsets?at=1",
+    "/v1/groups/g/owners?limit=500",
+    "/v1/topics/jobs/shards?limit=500",
+)
 
 
 class Pages(http_api.SingleNodeTest):
@@ -41,6 +47,7 @@ class Pages(http_api.SingleNodeTest):
 
     def test_what_is_read_is_deleted_and_the_node_ends(self):
         """The sanitizers check this, when the test ends."""
+
         def read(target):
             while not is_over.is_set():
                 with contextlib.suppress(OSError, http.client.HTTPException):
@@ -75,8 +82,10 @@ class Pages(http_api.SingleNodeTest):
     def test_large_members_end_a_page(self):
         self.begin()
         topics = [f"{i:0200}" for i in range(1400)]
-        members = [self.member(self.cluster, "g", name, topics, session_ms=600_000,
-                               rebalance_ms=600_000) for name in "abc"]
+        members = [
+            self.member(self.cluster, "g", name, topics, session_ms=600_000, rebalance_ms=600_000)
+            for name in "abc"
+        ]
         groups.rebalance(members, [("jobs", 0)])
         found, count = http_api.pages(self.cluster, 1, "/v1/groups/g", "members", 500)
         self.assertEqual(([m["subscribed_topics"] for m in found], count), ([topics] * 3, 2))

@@ -24,27 +24,44 @@ class Policy(worker_api.Case):
 
     def test_settings_create_the_group_and_change_one_by_one(self):
         self.begin()
-        for body in ({"rebalance_delay_ms": 3_600_001}, {"max_shards": -1}, {"crash_backoff": 1},
-                     {"max_shards": 1, "other": 1}):
+        for body in (
+            {"rebalance_delay_ms": 3_600_001},
+            {"max_shards": -1},
+            {"crash_backoff": 1},
+            {"max_shards": 1, "other": 1},
+        ):
             self.ask("PUT", "settings", body, 400)
         self.ask("PUT", "settings", {"max_shards": None})
         self.ask("POST", "pause", {"all": True}, 404)
         self.ask("PUT", "settings", {"rebalance_delay_ms": 3_600_000, "max_shards": 3})
         self.ask("PUT", "settings", {"max_shards": None, "crash_backoff": False})
-        self.assertEqual(self.ask("GET", "policy")["settings"], {
-            "rebalance_delay_ms": 3_600_000, "max_shards": None, "crash_backoff": False,
-            "session_timeout_ms": None, "heartbeat_interval_ms": None})
+        self.assertEqual(
+            self.ask("GET", "policy")["settings"],
+            {
+                "rebalance_delay_ms": 3_600_000,
+                "max_shards": None,
+                "crash_backoff": False,
+                "session_timeout_ms": None,
+                "heartbeat_interval_ms": None,
+            },
+        )
 
     def test_a_refused_request_changes_nothing(self):
         self.begin()
         self.join()
         before = self.ask("GET", "policy")
         for path, body, status in (
-                ("pause", {"shards": ["jobs/0", "jobs/4"]}, 404), ("pause", {"shards": [""]}, 404),
-                ("pause", {"topics": ["jobs", "none"]}, 404), ("pause", {}, 400),
-                ("pause", {"all": True, "reason": "r" * 257}, 400), ("drain", {}, 400),
-                ("drain", {"member": "a", "rack": "r"}, 400), ("drain", {"member": "b"}, 404),
-                ("drain", {"host": "127.0.0"}, 404), ("undrain", {"rack": "r"}, 404)):
+            ("pause", {"shards": ["jobs/0", "jobs/4"]}, 404),
+            ("pause", {"shards": [""]}, 404),
+            ("pause", {"topics": ["jobs", "none"]}, 404),
+            ("pause", {}, 400),
+            ("pause", {"all": True, "reason": "r" * 257}, 400),
+            ("drain", {}, 400),
+            ("drain", {"member": "a", "rack": "r"}, 400),
+            ("drain", {"member": "b"}, 404),
+            ("drain", {"host": "127.0.0"}, 404),
+            ("undrain", {"rack": "r"}, 404),
+        ):
             self.ask("POST", path, body, status)
         self.ask("PUT", "pins/jobs/0", {"member": "b"}, 404)
         self.assertEqual(self.ask("GET", "policy"), before)
@@ -53,12 +70,14 @@ class Policy(worker_api.Case):
         self.begin()
         self.join()
         for cause, *request in (
-                ("settings", "PUT", "settings", {"max_shards": 9}),
-                ("pause", "POST", "pause", {"shards": ["jobs/1", "jobs/1"]}),
-                ("resume", "POST", "resume", {"all": True}),
-                ("pin", "PUT", "pins/jobs/0", {"member": "a"}), ("unpin", "DELETE", "pins/jobs/0"),
-                ("drain", "POST", "drain", {"host": "127.0.0.1"}),
-                ("undrain", "POST", "undrain", {"member": "a"})):
+            ("settings", "PUT", "settings", {"max_shards": 9}),
+            ("pause", "POST", "pause", {"shards": ["jobs/1", "jobs/1"]}),
+            ("resume", "POST", "resume", {"all": True}),
+            ("pin", "PUT", "pins/jobs/0", {"member": "a"}),
+            ("unpin", "DELETE", "pins/jobs/0"),
+            ("drain", "POST", "drain", {"host": "127.0.0.1"}),
+            ("undrain", "POST", "undrain", {"member": "a"}),
+        ):
             self.ask(*request)
             self.ask(*request)
             causes = [entry["cause"] for entry in self.ask("GET", "history")["rebalances"]]
@@ -69,8 +88,9 @@ class Policy(worker_api.Case):
         self.join()
         for p in range(1001):
             self.ask("PUT", f"pins/jobs/{p}", {"member": "a"}, 204 if p < 1000 else 409)
-        self.ask("POST", "pause", {"shards": [f"jobs/{p}" for p in range(1000)],
-                                   "reason": "r" * 256})
+        self.ask(
+            "POST", "pause", {"shards": [f"jobs/{p}" for p in range(1000)], "reason": "r" * 256}
+        )
         self.ask("POST", "pause", {"shards": ["jobs/1000"]}, 409)
         before = self.ask("GET", "policy")
         self.cluster.kill(1)

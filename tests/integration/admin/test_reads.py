@@ -29,22 +29,38 @@ class Reads(http_api.AdminTest):
         self.cluster.create_topic("jobs", 6)
         with groups.connect(self.cluster, self.leader) as client:
             client.commit("g", {("jobs", 0): 1, ("jobs", 5): 2})
-        found = self.wait(lambda: (lambda c: c if len(c["nodes"]) == NODES else None)(
-            self.get("/v1/cluster")), 10, "not all nodes are registered")
+        found = self.wait(
+            lambda: (lambda c: c if len(c["nodes"]) == NODES else None)(self.get("/v1/cluster")),
+            10,
+            "not all nodes are registered",
+        )
         self.assertEqual((found["cluster_id"], found["leader"]), ("roster-test", self.leader))
         self.assertGreater(found["term"], 0)
         self.assertGreater(found["index"], 0)
-        self.assertEqual(found["totals"], {"groups": 1, "members": 0, "offsets": 2, "topics": 1,
-                                           "partitions": 6, "state_bytes": 1061,
-                                           "state_bytes_max": 512 << 20})
+        self.assertEqual(
+            found["totals"],
+            {
+                "groups": 1,
+                "members": 0,
+                "offsets": 2,
+                "topics": 1,
+                "partitions": 6,
+                "state_bytes": 1061,
+                "state_bytes_max": 512 << 20,
+            },
+        )
         for node in found["nodes"]:
             i = node["id"]
-            self.assertEqual((node["is_leader"], node["is_up"], node["may_vote"]),
-                             (i == self.leader, True, True))
-            self.assertEqual(node["admin"], {"host": "127.0.0.1",
-                                             "port": self.cluster.admin_ports[i]})
-            self.assertEqual(node["listeners"], [{"name": "PLAINTEXT", "host": "127.0.0.1",
-                                                  "port": self.cluster.ports[i]}])
+            self.assertEqual(
+                (node["is_leader"], node["is_up"], node["may_vote"]), (i == self.leader, True, True)
+            )
+            self.assertEqual(
+                node["admin"], {"host": "127.0.0.1", "port": self.cluster.admin_ports[i]}
+            )
+            self.assertEqual(
+                node["listeners"],
+                [{"name": "PLAINTEXT", "host": "127.0.0.1", "port": self.cluster.ports[i]}],
+            )
 
     def test_how_far_each_node_has_got(self):
         """A node that stalls stays behind, and gets as far as the others afterwards."""
@@ -65,63 +81,96 @@ class Reads(http_api.AdminTest):
     def test_a_node_that_is_down(self):
         other = next(i for i in self.cluster.ids if i != self.leader)
         self.cluster.kill(other)
-        self.wait(lambda: {n["id"] for n in self.get("/v1/cluster")["nodes"] if not n["is_up"]} ==
-                  {other}, 15, "it is not shown as down")
+        self.wait(
+            lambda: (
+                {n["id"] for n in self.get("/v1/cluster")["nodes"] if not n["is_up"]} == {other}
+            ),
+            15,
+            "it is not shown as down",
+        )
 
     def test_a_group_and_its_members(self):
         self.cluster.create_topic("jobs", 6)
         members = [self.member(self.cluster, "team", f"worker-{i}") for i in range(2)]
         groups.rebalance(members, [("jobs", p) for p in range(6)])
         found = self.get("/v1/groups/team")
-        self.assertEqual((found["group"], found["type"], found["state"], found["protocol_type"]),
-                         ("team", "classic", "Stable", "consumer"))
-        self.assertEqual((found["assignor"], found["member_count"], found["next"]),
-                         ("range", 2, None))
+        self.assertEqual(
+            (found["group"], found["type"], found["state"], found["protocol_type"]),
+            ("team", "classic", "Stable", "consumer"),
+        )
+        self.assertEqual(
+            (found["assignor"], found["member_count"], found["next"]), ("range", 2, None)
+        )
         self.assertGreater(found["epoch"], 0)
         owned = []
         for member in found["members"]:
             self.assertRegex(member["host"], r"^/127\.0\.0\.1$")
             self.assertIn(member["client_id"], ("worker-0", "worker-1"))
-            self.assertEqual((member["subscribed_topics"], member["subscribed_regex"],
-                              member["rack"]),
-                             (["jobs"], None, None))
+            self.assertEqual(
+                (member["subscribed_topics"], member["subscribed_regex"], member["rack"]),
+                (["jobs"], None, None),
+            )
             (topic,) = member["assignment"]
             self.assertEqual(topic["topic"], "jobs")
             owned += topic["partitions"]
         self.assertEqual(sorted(owned), list(range(6)))
         self.assertEqual([m["is_leader"] for m in found["members"]].count(True), 1)
-        one_by_one, pages = http_api.pages(self.cluster, self.leader, "/v1/groups/team", "members",
-                                           1)
+        one_by_one, pages = http_api.pages(
+            self.cluster, self.leader, "/v1/groups/team", "members", 1
+        )
         self.assertEqual((one_by_one, pages), (found["members"], 2))
         # Members of a generation without an assignment have no partitions.
-        self.assertEqual(self.get("/v1/groups/team/owners"),
-                         {"group": "team", "type": "classic", "epoch": found["epoch"], "owners": [],
-                          "next": None})
+        self.assertEqual(
+            self.get("/v1/groups/team/owners"),
+            {
+                "group": "team",
+                "type": "classic",
+                "epoch": found["epoch"],
+                "owners": [],
+                "next": None,
+            },
+        )
         another = self.member(self.cluster, "team", "worker-2")
         another.join_begin()
-        self.wait(lambda: self.get("/v1/groups/team")["state"] == "PreparingRebalance", 5,
-                  "the join is not seen")
+        self.wait(
+            lambda: self.get("/v1/groups/team")["state"] == "PreparingRebalance",
+            5,
+            "the join is not seen",
+        )
 
     def test_a_server_assigned_group(self):
         """Members with the partitions that they own, have to give up, and will own. Also owners
         with their owner epochs, which rise with each new owner and survive a failover."""
         self.cluster.create_topic("jobs", 6)
-        one = consumers.Member(self.cluster, "team", "one", asks_owner_epochs=True, regex="x.*",
-                               rack="r")
+        one = consumers.Member(
+            self.cluster, "team", "one", asks_owner_epochs=True, regex="x.*", rack="r"
+        )
         two = consumers.Member(self.cluster, "team", "two", asks_owner_epochs=True)
         for member in (one, two):
             self.addCleanup(member.close)
         consumers.settle([one], 6)
         found = self.get("/v1/groups/team")
-        self.assertEqual((found["type"], found["state"], found["assignor"], found["member_count"]),
-                         ("consumer", "Stable", "uniform", 1))
+        self.assertEqual(
+            (found["type"], found["state"], found["assignor"], found["member_count"]),
+            ("consumer", "Stable", "uniform", 1),
+        )
         self.assertEqual(found["epoch"], found["assignment_epoch"])
         (member,) = found["members"]
-        self.assertEqual((member["member_id"], member["client_id"], member["protocol"],
-                          member["epoch"], member["state"], member["revoking"]),
-                         (one.id, "one", "consumer", one.epoch, "stable", []))
-        self.assertEqual((member["subscribed_topics"], member["subscribed_regex"], member["rack"]),
-                         (["jobs"], "x.*", "r"))
+        self.assertEqual(
+            (
+                member["member_id"],
+                member["client_id"],
+                member["protocol"],
+                member["epoch"],
+                member["state"],
+                member["revoking"],
+            ),
+            (one.id, "one", "consumer", one.epoch, "stable", []),
+        )
+        self.assertEqual(
+            (member["subscribed_topics"], member["subscribed_regex"], member["rack"]),
+            (["jobs"], "x.*", "r"),
+        )
         all_six = [{"topic": "jobs", "partitions": list(range(6))}]
         self.assertEqual((member["assignment"], member["target"]), (all_six, all_six))
         before = self.owners("team")
@@ -129,8 +178,9 @@ class Reads(http_api.AdminTest):
         self.assertEqual({who for who, _ in before.values()}, {one.id})
 
         two.send_heartbeat()
-        self.wait(lambda: self.get("/v1/groups/team")["members"][-1]["target"] != [], 5,
-                  "no target")
+        self.wait(
+            lambda: self.get("/v1/groups/team")["members"][-1]["target"] != [], 5, "no target"
+        )
         # the reply says what to give up, and the member keeps it
         one.client().send_heartbeat("team", one.id, one.epoch)
         one.reported = None  # its next heartbeat has all fields, as after a lost reply
@@ -146,19 +196,24 @@ class Reads(http_api.AdminTest):
         consumers.settle([one, two], 6)
         after = self.owners("team")
         for partition, (who, number) in after.items():
-            owner, told = next((m, n) for m in (one, two) for (_, p), n in m.numbers.items()
-                               if p == partition[1] and p in {q for _, q in m.owned})
+            owner, told = next(
+                (m, n)
+                for m in (one, two)
+                for (_, p), n in m.numbers.items()
+                if p == partition[1] and p in {q for _, q in m.owned}
+            )
             self.assertEqual((who, number), (owner.id, told))
             if owner is one:
                 self.assertEqual(number, before[partition][1])
             else:
                 self.assertGreater(number, before[partition][1])
-        self.assertEqual([g["group"] for g in self.get("/v1/groups?type=consumer")["groups"]],
-                         ["team"])
+        self.assertEqual(
+            [g["group"] for g in self.get("/v1/groups?type=consumer")["groups"]], ["team"]
+        )
         for limit, pages in ((1, 6), (4, 2), (6, 1)):
-            rows, count = http_api.pages(self.cluster, self.leader, "/v1/groups/team/owners",
-                                         "owners",
-                                         limit)
+            rows, count = http_api.pages(
+                self.cluster, self.leader, "/v1/groups/team/owners", "owners", limit
+            )
             self.assertEqual([r["partition"] for r in rows], list(range(6)))
             self.assertEqual(count, pages)
         self.cluster.kill(self.leader)
@@ -166,8 +221,10 @@ class Reads(http_api.AdminTest):
         self.assertEqual(self.owners("team"), after)
 
     def owners(self, group):
-        return {(r["topic"], r["partition"]): (r["member_id"], r["owner_epoch"])
-                for r in self.get(f"/v1/groups/{group}/owners")["owners"]}
+        return {
+            (r["topic"], r["partition"]): (r["member_id"], r["owner_epoch"])
+            for r in self.get(f"/v1/groups/{group}/owners")["owners"]
+        }
 
     def test_offsets(self):
         self.cluster.create_topic("jobs", 3)
@@ -178,36 +235,55 @@ class Reads(http_api.AdminTest):
             client.commit("g", {("other", 0): 7, ("jobs", 2): 5, ("jobs", 1): 40})
             found = self.get("/v1/groups/g/offsets")  # at once, because the read is linearizable
         self.assertEqual(found["group"], "g")
-        rows = [(r["topic"], r["partition"], r["committed"], r["end"], r["lag"])
-                for r in found["offsets"]]
-        self.assertEqual(rows, [("jobs", 0, None, None, None), ("jobs", 1, 40, None, None),
-                                ("jobs", 2, 5, None, None), ("other", 0, 7, None, None)])
+        rows = [
+            (r["topic"], r["partition"], r["committed"], r["end"], r["lag"])
+            for r in found["offsets"]
+        ]
+        self.assertEqual(
+            rows,
+            [
+                ("jobs", 0, None, None, None),
+                ("jobs", 1, 40, None, None),
+                ("jobs", 2, 5, None, None),
+                ("other", 0, 7, None, None),
+            ],
+        )
         for row in found["offsets"][1:]:
             self.assertRegex(row["committed_at"], r"^20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
             self.assertEqual((row["metadata"], row["time_lag_ms"]), ("", None))
         for limit, pages in ((1, 4), (3, 2), (4, 1)):
-            items, count = http_api.pages(self.cluster, self.leader, "/v1/groups/g/offsets",
-                                          "offsets",
-                                          limit)
-            self.assertEqual([(r["topic"], r["partition"], r["committed"]) for r in items],
-                             [row[:3] for row in rows])
+            items, count = http_api.pages(
+                self.cluster, self.leader, "/v1/groups/g/offsets", "offsets", limit
+            )
+            self.assertEqual(
+                [(r["topic"], r["partition"], r["committed"]) for r in items],
+                [row[:3] for row in rows],
+            )
             self.assertEqual(count, pages)
-        for text, low, high in ((f"ts={now_ms - 5000}", 5000, 30000),
-                                (f"a=1,ts={now_ms + 60000}", 0, 0), ("xts=5", None, None),
-                                ("ts=", None, None), ("ts=5x", None, None)):
+        for text, low, high in (
+            (f"ts={now_ms - 5000}", 5000, 30000),
+            (f"a=1,ts={now_ms + 60000}", 0, 0),
+            ("xts=5", None, None),
+            ("ts=", None, None),
+            ("ts=5x", None, None),
+        ):
             with groups.connect(self.cluster, self.leader) as client:
                 client.send(groups.OFFSET_COMMIT, 2, commit_with("g", "jobs", 0, 9, text))
                 client.receive()
-            lag = [r for r in self.get("/v1/groups/g/offsets")["offsets"]
-                   if (r["topic"], r["partition"]) == ("jobs", 0)][0]["time_lag_ms"]
+            lag = [
+                r
+                for r in self.get("/v1/groups/g/offsets")["offsets"]
+                if (r["topic"], r["partition"]) == ("jobs", 0)
+            ][0]["time_lag_ms"]
             if low is None:
                 self.assertIsNone(lag, text)
             else:
                 self.assertTrue(low <= lag <= high, (text, lag))
         with groups.connect(self.cluster, self.leader) as client:
             client.delete_topics(["jobs"])
-        self.assertEqual([r["topic"] for r in self.get("/v1/groups/g/offsets")["offsets"]],
-                         ["other"])
+        self.assertEqual(
+            [r["topic"] for r in self.get("/v1/groups/g/offsets")["offsets"]], ["other"]
+        )
 
     def test_lists(self):
         names = [f"g-{i:02}" for i in range(25)] + ["other", "a/b c%é"]
@@ -221,13 +297,15 @@ class Reads(http_api.AdminTest):
         found = self.get("/v1/groups")["groups"]
         self.assertEqual([g["group"] for g in found], names + ["live"])
         for limit, count in ((1, 28), (7, 4), (28, 1), (500, 1)):
-            self.assertEqual(http_api.pages(self.cluster, self.leader, "/v1/groups", "groups",
-                                            limit),
-                             (found, count))
+            self.assertEqual(
+                http_api.pages(self.cluster, self.leader, "/v1/groups", "groups", limit),
+                (found, count),
+            )
         some, _ = http_api.pages(self.cluster, self.leader, "/v1/groups?prefix=g-1", "groups", 3)
         self.assertEqual([g["group"] for g in some], names[10:20])
-        self.assertEqual([g["group"] for g in self.get("/v1/groups?state=stable")["groups"]],
-                         ["live"])
+        self.assertEqual(
+            [g["group"] for g in self.get("/v1/groups?state=stable")["groups"]], ["live"]
+        )
         self.assertEqual(len(self.get("/v1/groups?state=Empty&type=Classic")["groups"]), 27)
         # Any name has a path, whatever bytes are in it.
         strange = found[26]
@@ -253,23 +331,32 @@ class Reads(http_api.AdminTest):
         with groups.connect(self.cluster, self.leader) as client:
             client.commit("g", {("t-1", 2): 17})
         found = self.get("/v1/topics")["topics"]
-        self.assertEqual([(t["topic"], t["partition_count"]) for t in found],
-                         [(f"t-{i}", 3 + i) for i in range(5)])
+        self.assertEqual(
+            [(t["topic"], t["partition_count"]) for t in found],
+            [(f"t-{i}", 3 + i) for i in range(5)],
+        )
         self.assertTrue(all(re.fullmatch(r"[\w-]{22}", t["id"]) for t in found))
-        self.assertEqual(http_api.pages(self.cluster, self.leader, "/v1/topics", "topics", 2),
-                         (found, 3))
+        self.assertEqual(
+            http_api.pages(self.cluster, self.leader, "/v1/topics", "topics", 2), (found, 3)
+        )
         self.assertEqual(len(self.get("/v1/topics?prefix=t-4")["topics"]), 1)
         one = self.get("/v1/topics/t-1")
-        self.assertEqual([(p["partition"], p["end"]) for p in one["partitions"]],
-                         [(p, None) for p in range(4)], "a commit is no end")
-        self.assertEqual(http_api.pages(self.cluster, self.leader, "/v1/topics/t-1", "partitions",
-                                        3),
-                         (one["partitions"], 2))
+        self.assertEqual(
+            [(p["partition"], p["end"]) for p in one["partitions"]],
+            [(p, None) for p in range(4)],
+            "a commit is no end",
+        )
+        self.assertEqual(
+            http_api.pages(self.cluster, self.leader, "/v1/topics/t-1", "partitions", 3),
+            (one["partitions"], 2),
+        )
 
     def test_what_is_not_there(self):
-        for target, name, code in (("/v1/groups/none", "GROUP_ID_NOT_FOUND", 69),
-                                   ("/v1/groups/none/offsets", "GROUP_ID_NOT_FOUND", 69),
-                                   ("/v1/topics/none", "UNKNOWN_TOPIC_OR_PARTITION", 3)):
+        for target, name, code in (
+            ("/v1/groups/none", "GROUP_ID_NOT_FOUND", 69),
+            ("/v1/groups/none/offsets", "GROUP_ID_NOT_FOUND", 69),
+            ("/v1/topics/none", "UNKNOWN_TOPIC_OR_PARTITION", 3),
+        ):
             found = self.get(target, 404)
             self.assertEqual((found["error"], found["code"]), (name, code))
             self.assertIn('"none"', found["message"])
@@ -277,12 +364,19 @@ class Reads(http_api.AdminTest):
 
 def commit_with(group, topic, partition, offset, metadata):
     """The body of an OffsetCommit v2 with metadata. Texts may be bytes."""
+
     def text(value):
         raw = value if isinstance(value, bytes) else value.encode()
         return groups.int16(len(raw)) + raw
+
     row = groups.int32(partition) + groups.int64(offset) + text(metadata)
-    return (text(group) + groups.int32(-1) + text("") + groups.int64(-1) +
-            groups.array([text(topic) + groups.array([row])]))
+    return (
+        text(group)
+        + groups.int32(-1)
+        + text("")
+        + groups.int64(-1)
+        + groups.array([text(topic) + groups.array([row])])
+    )
 
 
 if __name__ == "__main__":

@@ -21,9 +21,15 @@ class Consumer(threading.Thread):
 
     def run(self):
         consumer = kafka.KafkaConsumer(
-            "jobs", bootstrap_servers=self.servers, group_id="g", api_version=(2, 1, 0),
-            auto_commit_interval_ms=50, heartbeat_interval_ms=100, session_timeout_ms=60000,
-            fetch_max_wait_ms=50)
+            "jobs",
+            bootstrap_servers=self.servers,
+            group_id="g",
+            api_version=(2, 1, 0),
+            auto_commit_interval_ms=50,
+            heartbeat_interval_ms=100,
+            session_timeout_ms=60000,
+            fetch_max_wait_ms=50,
+        )
         while not self.is_stopping:
             consumer.poll(50)
             self.positions = {at.partition: consumer.position(at) for at in consumer.assignment()}
@@ -46,8 +52,9 @@ class Seek(http_api.AdminTest):
         super().tearDown()
 
     def ctl(self, verb, *words, status=OK):
-        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g",
-                         *words)
+        done = rosterctl(
+            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g", *words
+        )
         self.assertEqual(done.returncode, status, done)
         return done.stderr + done.stdout
 
@@ -68,8 +75,14 @@ class Seek(http_api.AdminTest):
         self.expect(dict.fromkeys(range(partitions), 50))
 
     def expect(self, positions):
-        self.wait(lambda: sorted(item for each in self.consumers for item in each.positions.items())
-                  == sorted(positions.items()), WAIT_S, f"the positions are not {positions}")
+        self.wait(
+            lambda: (
+                sorted(item for each in self.consumers for item in each.positions.items())
+                == sorted(positions.items())
+            ),
+            WAIT_S,
+            f"the positions are not {positions}",
+        )
 
     def test_consumers_follow_a_seek_and_its_undo(self):
         self.consume(partitions=3, consumers=3)
@@ -102,19 +115,25 @@ class Seek(http_api.AdminTest):
         self.cluster.create_topic("jobs", 2)
         before = {"offsets": [{"topic": "jobs", "partition": 0, "offset": 5, "metadata": "it's"}]}
         self.load(json.dumps(before))
-        self.assertEqual(json.loads(self.ctl("seek", 7, "jobs", "--execute", "-o", "json"))["undo"],
-                         before)
+        self.assertEqual(
+            json.loads(self.ctl("seek", 7, "jobs", "--execute", "-o", "json"))["undo"], before
+        )
 
     def test_consumers_that_use_assign_must_be_stopped(self):
         def is_rejected(verb, *words):
             consumer.commit()
-            done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g",
-                             *words)
+            done = rosterctl(
+                "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g", *words
+            )
             return done.returncode == REFUSED and "must be stopped" in done.stderr
 
         self.cluster.create_topic("jobs", 1)
-        consumer = kafka.KafkaConsumer(bootstrap_servers=self.cluster.bootstrap(), group_id="g",
-                                       api_version=(2, 1, 0), enable_auto_commit=False)
+        consumer = kafka.KafkaConsumer(
+            bootstrap_servers=self.cluster.bootstrap(),
+            group_id="g",
+            api_version=(2, 1, 0),
+            enable_auto_commit=False,
+        )
         consumer.assign([kafka.TopicPartition("jobs", 0)])
         consumer.seek(kafka.TopicPartition("jobs", 0), 50)
         for words in ("seek", 7, "jobs", "--execute"), ("pause", "jobs"):

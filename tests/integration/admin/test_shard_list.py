@@ -27,8 +27,14 @@ class ShardList(LifecycleTest):
         numbers = [n * 17 % 40 for n in range(40)]
         for topic in "b", "a":
             self.post(f"topics/{topic}/shards", {"create": [f"Bot-{n}" for n in numbers]})
-            self.post("groups/g/offsets", {"offsets": [
-                {"topic": topic, "name": f"Bot-{n}", "offset": n % 5 << 60} for n in numbers]})
+            self.post(
+                "groups/g/offsets",
+                {
+                    "offsets": [
+                        {"topic": topic, "name": f"Bot-{n}", "offset": n % 5 << 60} for n in numbers
+                    ]
+                },
+            )
         offsets = {f"{topic}/Bot-{n}": n % 5 for topic in "ab" for n in range(40)}
         self.assertEqual(self.shards("sort=name"), list(offsets))
         self.assertEqual(self.shards("sort=-name"), list(offsets)[::-1])
@@ -46,13 +52,17 @@ class ShardList(LifecycleTest):
 
     def test_the_one_bad_shard_among_100000_comes_first(self):
         self.start(1).create_topic("jobs", 100_000)
-        members = [groups.Member(self.cluster, "g", name, ["jobs"], session_ms=1_800_000).open()
-                   for name in ("xx", "yy")]
+        members = [
+            groups.Member(self.cluster, "g", name, ["jobs"], session_ms=1_800_000).open()
+            for name in ("xx", "yy")
+        ]
         self.addCleanup(lambda: [member.close() for member in members])
         groups.rebalance(members, [("jobs", p) for p in range(100_000) if p != 98_765])
         members[0].commit({("jobs", 70_000): 3, ("jobs", 80_000): 4})
-        self.post("topics/jobs/shards/end", {"shards": [{"partition": 70_000, "end": 9},
-                                                        {"partition": 80_000, "end": 20}]})
+        self.post(
+            "topics/jobs/shards/end",
+            {"shards": [{"partition": 70_000, "end": 9}, {"partition": 80_000, "end": 20}]},
+        )
         page = self.get("groups/g/shards?limit=2&sort=-lag").json
         self.assertEqual([row["lag"] for row in page["shards"]], [16, 6])
         self.assertEqual(page["totals"], {"lag": 22, "committed": 7, "offsets": 2})
@@ -61,8 +71,10 @@ class ShardList(LifecycleTest):
         self.assertEqual(self.get("groups/g/shards?search=5").json["shards"][0]["partition"], 98765)
         [owner] = self.all("groups/g?search=YY", "members", "member_id", 1)
         [member] = self.get(f"groups/g?member={owner}").json["members"]
-        self.assertEqual(self.shards(f"member={owner}&search=9999"), [
-            f"jobs/{p}" for p in member["assignment"][0]["partitions"] if "9999" in str(p)])
+        self.assertEqual(
+            self.shards(f"member={owner}&search=9999"),
+            [f"jobs/{p}" for p in member["assignment"][0]["partitions"] if "9999" in str(p)],
+        )
 
 
 if __name__ == "__main__":

@@ -34,9 +34,12 @@ class Shards(http_api.AdminTest):
         return sorted((len(member.owned) for member in members), reverse=True)
 
     def split(self, partition, end):
-        answer = http_api.post(self.cluster, self.cluster.wait_leader(),
-                               "/v1/topics/jobs/shards/split",
-                               {"shards": [{"partition": partition, "end": end}]})
+        answer = http_api.post(
+            self.cluster,
+            self.cluster.wait_leader(),
+            "/v1/topics/jobs/shards/split",
+            {"shards": [{"partition": partition, "end": end}]},
+        )
         self.assertEqual(answer.status, 200, answer)
 
     def finish_shard(self, member, partition, end):
@@ -62,8 +65,10 @@ class Shards(http_api.AdminTest):
         for member in self.members:
             kept = before[member.name] - {(topic, partition)}
             self.assertLessEqual(kept, member.owned, f"{member.name} keeps what it has")
-        self.assertEqual({number for member in self.members for _, number in member.owned},
-                         set(range(12)) - {partition})
+        self.assertEqual(
+            {number for member in self.members for _, number in member.owned},
+            set(range(12)) - {partition},
+        )
         gone = next(m for m in self.members if len(m.owned) == 3)
         rest = [member for member in self.members if member is not gone]
         before = {member.name: set(member.owned) for member in rest}

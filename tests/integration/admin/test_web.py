@@ -17,8 +17,11 @@ class Web(LifecycleTest):
         def get(target):
             return http_api.get(cluster, 1, target)
 
-        self.wait(lambda: len(get("/v1/groups/g/owners?stale=true").json.get("owners", [])) == 4,
-                  10, "node 1 has no owners")
+        self.wait(
+            lambda: len(get("/v1/groups/g/owners?stale=true").json.get("owners", [])) == 4,
+            10,
+            "node 1 has no owners",
+        )
         cluster.kill(2)
         cluster.kill(3)
         self.wait_probe(1, "/v1/groups?stale=false", 503)

@@ -12,15 +12,19 @@ import http_api
 
 
 class Writes(http_api.AdminTest):
-
     def setUp(self):
         super().setUp()
         self.cluster = self.start(3)
         self.leader = self.cluster.wait_leader()
 
     def send(self, method, target, status, body=None, node=None):
-        answer = http_api.send(self.cluster.admin_ports[node or self.leader], method, target, body,
-                               headers={"User-Agent": "the-test"})
+        answer = http_api.send(
+            self.cluster.admin_ports[node or self.leader],
+            method,
+            target,
+            body,
+            headers={"User-Agent": "the-test"},
+        )
         self.assertEqual(answer.status, status, answer)
         return answer.json
 
@@ -30,8 +34,10 @@ class Writes(http_api.AdminTest):
         self.assertIn(phrase, found["message"])
 
     def shards(self, topic):
-        return {s["partition"]: (s["state"], s["end"], s["parents"], s["children"])
-                for s in self.send("GET", f"/v1/topics/{topic}/shards", 200)["shards"]}
+        return {
+            s["partition"]: (s["state"], s["end"], s["parents"], s["children"])
+            for s in self.send("GET", f"/v1/topics/{topic}/shards", 200)["shards"]
+        }
 
     def test_topics(self):
         made = self.send("POST", "/v1/topics", 201, {"topic": "jobs", "partitions": 3})
@@ -40,12 +46,20 @@ class Writes(http_api.AdminTest):
         self.assertEqual((shown["id"], len(shown["partitions"])), (made["id"], 3))
         made = self.send("POST", "/v1/topics", 201, {"topic": "one"})
         self.assertEqual(made["partition_count"], 1)
-        self.refused("POST", "/v1/topics", 409, "TOPIC_ALREADY_EXISTS", "already exists",
-                     {"topic": "jobs"})
-        self.refused("POST", "/v1/topics", 400, "INVALID_TOPIC_EXCEPTION", "name has",
-                     {"topic": "a b"})
-        self.refused("POST", "/v1/topics", 400, "INVALID_PARTITIONS", "100000",
-                     {"topic": "big", "partitions": 100001})
+        self.refused(
+            "POST", "/v1/topics", 409, "TOPIC_ALREADY_EXISTS", "already exists", {"topic": "jobs"}
+        )
+        self.refused(
+            "POST", "/v1/topics", 400, "INVALID_TOPIC_EXCEPTION", "name has", {"topic": "a b"}
+        )
+        self.refused(
+            "POST",
+            "/v1/topics",
+            400,
+            "INVALID_PARTITIONS",
+            "100000",
+            {"topic": "big", "partitions": 100001},
+        )
         with groups.connect(self.cluster, self.leader) as client:
             client.commit("g", {("jobs", 0): 5})
         self.assertIsNone(self.send("DELETE", "/v1/topics/jobs", 204))
@@ -53,46 +67,63 @@ class Writes(http_api.AdminTest):
         self.assertEqual(self.send("GET", "/v1/groups/g/offsets", 200)["offsets"], [])
         self.refused("DELETE", "/v1/topics/jobs", 404, "UNKNOWN_TOPIC_OR_PARTITION", "no topic")
         log = base.log_text(self.cluster, self.leader)
-        for pattern in (r'admin_request method=POST target=/v1/topics body="{\\x22topic\\x22:\\x20'
-                        r'\\x22jobs\\x22,\\x20\\x22partitions\\x22:\\x203}" status=201 error=NONE '
-                        r'client=/127\.0\.0\.1 agent="the-test" ms=\d+\n',
-                        r"admin_request method=POST target=/v1/topics .* status=409 "
-                        r"error=TOPIC_ALREADY_EXISTS ",
-                        r"topic_created topic=jobs .*client=the-test host=/127\.0\.0\.1",
-                        r"topic_deleted topic=jobs .*client=the-test host=/127\.0\.0\.1",
-                        r"admin_request method=DELETE target=/v1/topics/jobs body=\"\" "
-                        r"status=204 "):
+        for pattern in (
+            r'admin_request method=POST target=/v1/topics body="{\\x22topic\\x22:\\x20'
+            r'\\x22jobs\\x22,\\x20\\x22partitions\\x22:\\x203}" status=201 error=NONE '
+            r'client=/127\.0\.0\.1 agent="the-test" ms=\d+\n',
+            r"admin_request method=POST target=/v1/topics .* status=409 "
+            r"error=TOPIC_ALREADY_EXISTS ",
+            r"topic_created topic=jobs .*client=the-test host=/127\.0\.0\.1",
+            r"topic_deleted topic=jobs .*client=the-test host=/127\.0\.0\.1",
+            r"admin_request method=DELETE target=/v1/topics/jobs body=\"\" "
+            r"status=204 ",
+        ):
             self.assertRegex(log, pattern)
 
     def test_bodies(self):
-        for body, phrase in ((b"", "must be a text"), (b"{", "not a JSON object"),
-                             (b"[]", "not a JSON object"), (b"null", "not a JSON object"),
-                             (b'{"topic": "a"} x', "not a JSON object"),
-                             (b'{"topic": "a", "topic": "b"}', "duplicate"),
-                             (b'{"topic": "\xff"}', "0xff"), (b'{"\\u0000": "t"}', "JSON"),
-                             (b"[" * 5000, "JSON"), ({}, '"topic" must be a text'),
-                             ({"topic": 5}, "must be a text"),
-                             ({"topic": "a", "x": 1}, 'no field "x"'),
-                             ({"topic": "a", "partitions": "3"}, "whole number"),
-                             ({"topic": "a", "partitions": 1.5}, "whole number"),
-                             ({"topic": "a", "partitions": 0}, "from 1"),
-                             ({"topic": "a", "partitions": 2 ** 31}, "to 2147483647")):
+        for body, phrase in (
+            (b"", "must be a text"),
+            (b"{", "not a JSON object"),
+            (b"[]", "not a JSON object"),
+            (b"null", "not a JSON object"),
+            (b'{"topic": "a"} x', "not a JSON object"),
+            (b'{"topic": "a", "topic": "b"}', "duplicate"),
+            (b'{"topic": "\xff"}', "0xff"),
+            (b'{"\\u0000": "t"}', "JSON"),
+            (b"[" * 5000, "JSON"),
+            ({}, '"topic" must be a text'),
+            ({"topic": 5}, "must be a text"),
+            ({"topic": "a", "x": 1}, 'no field "x"'),
+            ({"topic": "a", "partitions": "3"}, "whole number"),
+            ({"topic": "a", "partitions": 1.5}, "whole number"),
+            ({"topic": "a", "partitions": 0}, "from 1"),
+            ({"topic": "a", "partitions": 2**31}, "to 2147483647"),
+        ):
             self.refused("POST", "/v1/topics", 400, "INVALID_REQUEST", phrase, body)
         self.send("POST", "/v1/topics", 201, {"topic": "jobs", "partitions": 2})
         split = "/v1/topics/jobs/shards/split"
-        for body, phrase in (({}, '"shards" must be a list'),
-                             ({"shards": []}, "at least one shard"),
-                             ({"shards": [1]}, "must be a JSON object"),
-                             ({"shards": {}}, "must be a list"),
-                             ({"shards": [{"partition": -1}]}, "from 0"),
-                             ({"shards": [{}]}, "partition"),
-                             ({"shards": [{"partition": 0, "end": -1}]}, "from 0"),
-                             ({"shards": [{"partition": 0, "ends": 1}]}, '"ends"')):
+        for body, phrase in (
+            ({}, '"shards" must be a list'),
+            ({"shards": []}, "at least one shard"),
+            ({"shards": [1]}, "must be a JSON object"),
+            ({"shards": {}}, "must be a list"),
+            ({"shards": [{"partition": -1}]}, "from 0"),
+            ({"shards": [{}]}, "partition"),
+            ({"shards": [{"partition": 0, "end": -1}]}, "from 0"),
+            ({"shards": [{"partition": 0, "ends": 1}]}, '"ends"'),
+        ):
             self.refused("POST", split, 400, "INVALID_REQUEST", phrase, body)
-        self.refused("POST", "/v1/topics/jobs/shards/end", 400, "INVALID_REQUEST", '"end"',
-                     {"shards": [{"partition": 0}]})
-        self.refused("DELETE", "/v1/topics/jobs", 400, "INVALID_REQUEST", "must not have a body",
-                     {"x": 1})
+        self.refused(
+            "POST",
+            "/v1/topics/jobs/shards/end",
+            400,
+            "INVALID_REQUEST",
+            '"end"',
+            {"shards": [{"partition": 0}]},
+        )
+        self.refused(
+            "DELETE", "/v1/topics/jobs", 400, "INVALID_REQUEST", "must not have a body", {"x": 1}
+        )
         self.assertEqual(self.send("GET", "/v1/topics", 200)["topics"][0]["partition_count"], 2)
 
     def test_shards(self):
@@ -103,10 +134,18 @@ class Writes(http_api.AdminTest):
             client.commit("slow", {("jobs", 0): 5})
         found = self.send("POST", shards + "/split", 200, {"shards": [{"partition": 0, "end": 10}]})
         self.assertEqual(found, {"topic": "jobs", "children": [3, 4]})
-        self.send("POST", shards + "/end", 200, {"shards": [{"partition": 1, "end": 20},
-                                                            {"partition": 2, "end": 30}]})
-        found = self.send("POST", shards + "/merge", 200,
-                          {"shards": [{"partition": 1}, {"partition": 2, "end": 31}]})
+        self.send(
+            "POST",
+            shards + "/end",
+            200,
+            {"shards": [{"partition": 1, "end": 20}, {"partition": 2, "end": 30}]},
+        )
+        found = self.send(
+            "POST",
+            shards + "/merge",
+            200,
+            {"shards": [{"partition": 1}, {"partition": 2, "end": 31}]},
+        )
         self.assertEqual(found["children"], [5])
         found = self.send("POST", shards + "/seal", 200, {"shards": [{"partition": 5, "end": 0}]})
         self.assertEqual(found["children"], [])
@@ -117,21 +156,38 @@ class Writes(http_api.AdminTest):
         self.assertEqual((shown[3], shown[4]), (("active", None, [0], []),) * 2)
         self.assertEqual(shown[5], ("sealed", 0, [1, 2], []))
         holders = self.send("GET", shards + "/0/holders", 200)
-        self.assertEqual(holders, {"state": "sealed", "end": 10, "group_count": 1,
-                                   "groups": [{"group": "slow", "committed": 5}]})
+        self.assertEqual(
+            holders,
+            {
+                "state": "sealed",
+                "end": 10,
+                "group_count": 1,
+                "groups": [{"group": "slow", "committed": 5}],
+            },
+        )
         self.assertEqual(self.send("GET", shards + "/3/holders", 200)["group_count"], 0)
         # The lag follows from the end that was reported.
-        (row,) = [row for row in self.send("GET", "/v1/groups/slow/offsets", 200)["offsets"]
-                  if row["committed"] is not None]
+        (row,) = [
+            row
+            for row in self.send("GET", "/v1/groups/slow/offsets", 200)["offsets"]
+            if row["committed"] is not None
+        ]
         self.assertEqual((row["committed"], row["end"], row["lag"]), (5, 10, 5))
         self.assertEqual(http_api.pages(self.cluster, self.leader, shards, "shards", 4)[1], 2)
-        for change, sent, status in (("split", [(0, 10)], 400), ("split", [(3, 1), (4, 1)], 400),
-                                     ("merge", [(3, 1)], 400), ("seal", [(3, None)], 400),
-                                     ("split", [(99, 1)], 404)):
+        for change, sent, status in (
+            ("split", [(0, 10)], 400),
+            ("split", [(3, 1), (4, 1)], 400),
+            ("merge", [(3, 1)], 400),
+            ("seal", [(3, None)], 400),
+            ("split", [(99, 1)], 404),
+        ):
             body = {"shards": [{"partition": p, "end": e} for p, e in sent]}
             self.assertTrue(self.send("POST", f"{shards}/{change}", status, body)["message"])
-        for target in ("/v1/topics/jobs/shards/99/holders", "/v1/topics/none/shards/0/holders",
-                       "/v1/topics/none/shards"):
+        for target in (
+            "/v1/topics/jobs/shards/99/holders",
+            "/v1/topics/none/shards/0/holders",
+            "/v1/topics/none/shards",
+        ):
             self.send("GET", target, 404)
         for number in ("-1", "x", "9999999999", "%00"):
             self.send("GET", f"/v1/topics/jobs/shards/{number}/holders", 400)
@@ -148,14 +204,19 @@ class Writes(http_api.AdminTest):
         member.leave()
         self.send("DELETE", "/v1/groups/live%2Fone", 204)
         self.send("GET", "/v1/groups/live%2Fone", 404)
-        self.assertRegex(base.log_text(self.cluster, self.leader),
-                         r"group_deleted group=live/one .*client=the-test host=/127\.0\.0\.1")
+        self.assertRegex(
+            base.log_text(self.cluster, self.leader),
+            r"group_deleted group=live/one .*client=the-test host=/127\.0\.0\.1",
+        )
 
     def test_where_a_group_starts(self):
         start = "/v1/groups/to%20come/start"
-        for body, phrase in (({}, '"at" must be a text'), ({"at": "x"}, '"latest" or "earliest"'),
-                             ({"at": "latest", "x": 1}, 'no field "x"'),
-                             (b"", "must be a text")):
+        for body, phrase in (
+            ({}, '"at" must be a text'),
+            ({"at": "x"}, '"latest" or "earliest"'),
+            ({"at": "latest", "x": 1}, 'no field "x"'),
+            (b"", "must be a text"),
+        ):
             self.refused("PUT", start, 400, "INVALID_REQUEST", phrase, body)
         self.send("PUT", "/v1/groups/" + "g" * 250 + "/start", 400, {"at": "latest"})
         self.send("GET", "/v1/groups/to%20come", 404)
@@ -163,9 +224,11 @@ class Writes(http_api.AdminTest):
             self.send("PUT", start, 204, {"at": at})
             if at == "latest":  # the group exists because of this setting
                 self.assertEqual(self.send("GET", "/v1/groups/to%20come", 200)["start"], at)
-        self.assertRegex(base.log_text(self.cluster, self.leader),
-                         r'group_start group="?to.*come"? at=latest .*client=the-test '
-                         r'host=/127\.0\.0\.1')
+        self.assertRegex(
+            base.log_text(self.cluster, self.leader),
+            r'group_start group="?to.*come"? at=latest .*client=the-test '
+            r"host=/127\.0\.0\.1",
+        )
 
     def test_followers_forward(self):
         base.settled(self.cluster)
@@ -186,8 +249,9 @@ class Writes(http_api.AdminTest):
         answers = []
 
         def create(i):
-            answers.append(http_api.post(self.cluster, self.leader, "/v1/topics",
-                                         {"topic": f"t-{i}"}))
+            answers.append(
+                http_api.post(self.cluster, self.leader, "/v1/topics", {"topic": f"t-{i}"})
+            )
 
         threads = [threading.Thread(target=create, args=(i,)) for i in range(3)]
         for thread in threads:

@@ -13,17 +13,22 @@ import membership
 import timing
 from programs import ROSTERCTL, ROSTERD
 
-SETTINGS = {**base.QUICK, "raft.snapshot.threshold.bytes": 65536,
-            "raft.snapshot.trailing.bytes": 4096, "shutdown.linger.ms": 0,
-            "raft.election.timeout.ms": timing.ELECTION_MS}
+SETTINGS = {
+    **base.QUICK,
+    "raft.snapshot.threshold.bytes": 65536,
+    "raft.snapshot.trailing.bytes": 4096,
+    "shutdown.linger.ms": 0,
+    "raft.election.timeout.ms": timing.ELECTION_MS,
+}
 PARTITIONS = [("jobs", p) for p in range(100)]
 
 
 class ConfigEpochs(base.ClusterTest):
     def form(self, n, count=1):
         """Starts n nodes with [count] groups of offsets."""
-        self.cluster = membership.DynamicCluster(n, ROSTERD, self.ports.base, ROSTERCTL,
-                                                 settings=SETTINGS, keep=True)
+        self.cluster = membership.DynamicCluster(
+            n, ROSTERD, self.ports.base, ROSTERCTL, settings=SETTINGS, keep=True
+        )
         self.cluster.expected_exits = {0, -9}
         self.clusters.append(self.cluster)
         self.cluster.start()
@@ -37,8 +42,13 @@ class ConfigEpochs(base.ClusterTest):
         with groups.Coordinator(self.cluster) as coordinator:
             for n in range(len(self.committed), len(self.committed) + count):
                 rows = {place: n + place[1] for place in PARTITIONS}
-                self.wait(lambda g=f"g{n}", o=rows: groups.error_of(
-                    coordinator.ask(lambda c: c.commit(g, o))) == 0, 15, "no commit")
+                self.wait(
+                    lambda g=f"g{n}", o=rows: (
+                        groups.error_of(coordinator.ask(lambda c: c.commit(g, o))) == 0
+                    ),
+                    15,
+                    "no commit",
+                )
                 self.committed[f"g{n}"] = rows
 
     def assert_all_is_there(self):
@@ -49,6 +59,7 @@ class ConfigEpochs(base.ClusterTest):
 
     def assert_nodes(self, ids):
         """They vote, have equal states, and are the brokers that clients are told."""
+
         def brokers():
             with self.cluster.connect(ids[0], timeout_s=60) as connection:
                 return sorted(connection.metadata([])["brokers"])
@@ -83,8 +94,9 @@ class ConfigEpochs(base.ClusterTest):
         self.launch(1, named=[1, 2, 3], strict=False)
         self.launch(2, 3, named=[1, 2, 3])
         self.assert_refused("two nodes", "add", 2)
-        self.assertIn("cluster.nodes=" + cluster.settings["cluster.nodes"],
-                      cluster.ctl("add", 2, 3)[0])
+        self.assertIn(
+            "cluster.nodes=" + cluster.settings["cluster.nodes"], cluster.ctl("add", 2, 3)[0]
+        )
         self.lose(1)
         self.assert_all_is_there()
         self.launch(1, named=[1, 2, 3])
@@ -110,8 +122,11 @@ class ConfigEpochs(base.ClusterTest):
         self.assertIn(" leading term=", base.log_text(cluster, 5))
         cluster.ctl("remove", 4, 5)
         self.assert_nodes([1, 2, 3])
-        self.wait(lambda: (cluster.view(5) or {}).get("leader") in (1, 2, 3), 10,
-                  "a removed node cannot name the leader")
+        self.wait(
+            lambda: (cluster.view(5) or {}).get("leader") in (1, 2, 3),
+            10,
+            "a removed node cannot name the leader",
+        )
         with self.assertRaises(urllib.error.HTTPError) as probe:
             membership.OPENER.open(f"http://127.0.0.1:{cluster.admin_ports[5]}/readyz")
         self.assertIn(b"does not belong", probe.exception.read())
@@ -142,9 +157,12 @@ class ConfigEpochs(base.ClusterTest):
 
     def test_a_replacement_at_another_address_connects_before_the_first_change(self):
         """It has its control and Raft connections, so no hello follows the change."""
+
         def is_connected(i):
-            sockets = subprocess.check_output(["ss", "-tnp", "state", "established", "dst",
-                                               f"127.0.0.1:{cluster.peer_ports[i]}"], text=True)
+            sockets = subprocess.check_output(
+                ["ss", "-tnp", "state", "established", "dst", f"127.0.0.1:{cluster.peer_ports[i]}"],
+                text=True,
+            )
             return sum(f"pid={cluster.pid(3)}," in line for line in sockets.splitlines()) >= 2
 
         cluster = self.form(3)
@@ -189,9 +207,12 @@ class ConfigEpochs(base.ClusterTest):
         cluster.spawn(survivor)
         self.wait(lambda: cluster.view(survivor), 10, "it does not start")
         nodes = ",".join(f"127.0.0.1:{cluster.admin_ports[i]}" for i in (1, survivor))
-        command = subprocess.Popen([ROSTERCTL, "-b", nodes, "cluster", "recover",
-                                    cluster.directory / "saved"],
-                                   text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        command = subprocess.Popen(
+            [ROSTERCTL, "-b", nodes, "cluster", "recover", cluster.directory / "saved"],
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
         self.addCleanup(command.kill)
         line = next(line for line in command.stdout if "cluster.id=" in line)
         cluster.settings["cluster.id"] = line.split("=")[1].strip()

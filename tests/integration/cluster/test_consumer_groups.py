@@ -67,8 +67,9 @@ class ConsumerGroupsTest(base.ClusterTest):
 
     def numbers(self, members):
         """Returns {partition: owner epoch} of all partitions that the members hold."""
-        return {partition: member.numbers[partition] for member in members
-                for partition in member.owned}
+        return {
+            partition: member.numbers[partition] for member in members for partition in member.owned
+        }
 
     def named(self, partitions):
         names = {found: name for name, found in self.ids.items()}
@@ -87,8 +88,11 @@ class ConsumerGroupsTest(base.ClusterTest):
                     raise runner.fault
             return consumers.is_settled(members, count)
 
-        self.wait(check, timeout_s, "not settled: " + str(
-            {m.name: (m.epoch, len(m.owned)) for m in members}))
+        self.wait(
+            check,
+            timeout_s,
+            "not settled: " + str({m.name: (m.epoch, len(m.owned)) for m in members}),
+        )
 
 
 class ConsumerGroups(ConsumerGroupsTest):
@@ -97,8 +101,9 @@ class ConsumerGroups(ConsumerGroupsTest):
         self.begin(1, **{"group.consumer.session.timeout.ms": 60000})
         self.cluster.kill(1, signal.SIGSTOP)
         with consumers.Client("127.0.0.1", self.cluster.ports[1]) as client:
-            client.consumer_heartbeat_begin("g", "gone", 0, rebalance_ms=60000, names=["jobs"],
-                                            owned=set())
+            client.consumer_heartbeat_begin(
+                "g", "gone", 0, rebalance_ms=60000, names=["jobs"], owned=set()
+            )
             client.socket.shutdown(socket.SHUT_WR)
             self.cluster.kill(1, signal.SIGCONT)
             client.socket.settimeout(60)
@@ -115,12 +120,16 @@ class ConsumerGroups(ConsumerGroupsTest):
         consumers.settle([one, two, three], PARTITIONS)
         self.assertGreater(one.epoch, first)
         group = self.described()
-        self.assertEqual((group["state"], group["epoch"], group["assignment_epoch"]),
-                         ("Stable", one.epoch, one.epoch))
+        self.assertEqual(
+            (group["state"], group["epoch"], group["assignment_epoch"]),
+            ("Stable", one.epoch, one.epoch),
+        )
         for row in group["members"]:
             member = next(m for m in (one, two, three) if m.id == row["member_id"])
-            self.assertEqual((row["epoch"], row["type"], row["names"], row["client_id"]),
-                             (member.epoch, 1, ["jobs"], member.name))
+            self.assertEqual(
+                (row["epoch"], row["type"], row["names"], row["client_id"]),
+                (member.epoch, 1, ["jobs"], member.name),
+            )
             self.assertEqual(row["assigned"], self.named(member.owned))
             self.assertEqual(row["target"], row["assigned"])
         kept = set(one.owned)
@@ -146,8 +155,9 @@ class ConsumerGroups(ConsumerGroupsTest):
         self.assertEqual(one.commit({kept: 1}), {kept: 0})
         self.assertEqual(one.commit({kept: 2}, epoch=old), {kept: 0})
         self.assertEqual(one.commit({given: 3}, epoch=old), {given: consumers.STALE_MEMBER_EPOCH})
-        self.assertEqual(one.commit({kept: 4}, epoch=one.epoch + 1),
-                         {kept: consumers.STALE_MEMBER_EPOCH})
+        self.assertEqual(
+            one.commit({kept: 4}, epoch=one.epoch + 1), {kept: consumers.STALE_MEMBER_EPOCH}
+        )
         self.assertEqual(two.commit({given: 5}), {given: 0})
         self.assertEqual(self.operator.ask(lambda c: c.fetch("g")), (0, {kept: 2, given: 5}))
         self.finish()
@@ -251,8 +261,9 @@ class ConsumerGroups(ConsumerGroupsTest):
             worker.start()
 
         def assignments(*wanted):
-            return sorted(len(m.owned) for m in old) == list(wanted) and \
-                all(w.is_settled for w in workers)
+            return sorted(len(m.owned) for m in old) == list(wanted) and all(
+                w.is_settled for w in workers
+            )
 
         self.wait(lambda: assignments(6, 6), 15, "the classic group does not settle")
         new = self.join("new")
@@ -264,14 +275,18 @@ class ConsumerGroups(ConsumerGroupsTest):
         self.assertEqual(set.union(*(m.owned for m in old), self.named(new.owned)), set(every))
         for member in old:
             where = min(member.owned)
-            self.assertEqual(self.operator.ask(lambda c, m=member, w=where: m.commit({w: 3}, c)),
-                             {where: 0})
+            self.assertEqual(
+                self.operator.ask(lambda c, m=member, w=where: m.commit({w: 3}, c)), {where: 0}
+            )
         runner.stop()
         self.runners.remove(runner)
         self.assertEqual(new.leave(), 0)
         self.wait(lambda: assignments(6, 6), 20, "not downgraded")
-        self.wait(lambda: self.operator.ask(lambda c: c.describe_group("g"))[1] == "Stable", 10,
-                  "not a stable classic group")
+        self.wait(
+            lambda: self.operator.ask(lambda c: c.describe_group("g"))[1] == "Stable",
+            10,
+            "not a stable classic group",
+        )
         for worker in workers:
             worker.stop()
             self.assertEqual({e for e in worker.errors if e in (22, 25, 82)}, set())
@@ -317,9 +332,9 @@ class Worker(consumers.Member):
 
     def commit_again(self, partition):
         member, epoch, number = self.past[partition]
-        errors = self.client().commit_at(self.group, member, epoch,
-                                         {("jobs", partition[1]): number},
-                                         self.instance)
+        errors = self.client().commit_at(
+            self.group, member, epoch, {("jobs", partition[1]): number}, self.instance
+        )
         if list(errors.values()) == [0]:
             self.committed += 1
         else:
@@ -393,8 +408,9 @@ class Churn(ConsumerGroupsTest):
     def speak_after_leaving(self, gone, *others):
         """Commits for a partition that another member owns by now. The random test above may not
         have done this."""
-        held = {partition: (gone.id, gone.epoch, gone.numbers[partition])
-                for partition in gone.owned}
+        held = {
+            partition: (gone.id, gone.epoch, gone.numbers[partition]) for partition in gone.owned
+        }
         self.assertTrue(held)
         self.assertEqual(gone.leave(), 0)
         consumers.settle(others, PARTITIONS)

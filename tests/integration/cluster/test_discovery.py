@@ -21,8 +21,16 @@ def fetch(client, topic, partition, wait_ms):
     """Sends Fetch v4 for one partition at offset 5. Returns (error, high watermark, bytes of
     records)."""
     row = int32(partition) + groups.int64(5) + int32(1 << 20)
-    client.send(FETCH, 4, int32(-1) + int32(wait_ms) + int32(1) + int32(1 << 20) + b"\0" +
-                array([string(topic) + array([row])]))
+    client.send(
+        FETCH,
+        4,
+        int32(-1)
+        + int32(wait_ms)
+        + int32(1)
+        + int32(1 << 20)
+        + b"\0"
+        + array([string(topic) + array([row])]),
+    )
     reply = client.receive()
     reply.int32()
 
@@ -61,12 +69,14 @@ class Followers(base.ClusterTest):
         base.settled(cluster)
         for node in cluster.ids:
             with groups.connect(cluster, node) as client:
-                self.assertEqual(client.find_coordinator("g"),
-                                 (0, leader, "127.0.0.1", cluster.ports[leader]))
+                self.assertEqual(
+                    client.find_coordinator("g"), (0, leader, "127.0.0.1", cluster.ports[leader])
+                )
                 found = client.metadata(["jobs"])
                 self.assertEqual(found["topics"], {"jobs": (0, {0: leader, 1: leader})})
-                self.assertEqual(found["brokers"],
-                                 {i: ("127.0.0.1", cluster.ports[i]) for i in cluster.ids})
+                self.assertEqual(
+                    found["brokers"], {i: ("127.0.0.1", cluster.ports[i]) for i in cluster.ids}
+                )
                 self.assertEqual(found["controller"], leader)
                 began = time.monotonic()
                 self.assertEqual(fetch(client, "jobs", 0, 300), (0, 5, b""))
@@ -114,8 +124,11 @@ class Followers(base.ClusterTest):
             topic = f"new-{turn}"
             cluster.create_topic(topic, 1)
             cluster.spawn(gone)
-            found = self.wait(lambda n=gone, t=topic: self.look_for(cluster, n, t), 15,
-                              "it does not know the topic")
+            found = self.wait(
+                lambda n=gone, t=topic: self.look_for(cluster, n, t),
+                15,
+                "it does not know the topic",
+            )
             self.assertEqual(found, "error 0")
             base.settled(cluster)
 
@@ -132,9 +145,12 @@ class Followers(base.ClusterTest):
         secret.write_text("with this secret a node never reaches its peers\n")
         cluster.reconfigure({"peer.secret.file": secret})
         cluster.restart(behind)
-        consumers = [confluent_kafka.Consumer({"bootstrap.servers": cluster.bootstrap(),
-                                               "group.id": f"g{i}", "log_level": 0})
-                     for i in range(36)]
+        consumers = [
+            confluent_kafka.Consumer(
+                {"bootstrap.servers": cluster.bootstrap(), "group.id": f"g{i}", "log_level": 0}
+            )
+            for i in range(36)
+        ]
 
         def are_assigned():
             for consumer in consumers:
@@ -172,11 +188,11 @@ class Followers(base.ClusterTest):
         for node in cluster.alive():
             for name, shift in (("inside", 0), ("outside", 30)):
                 with groups.Client("127.0.0.1", cluster.ports[node] + shift) as client:
-                    expected = {i: (f"{name}-{i}.test", cluster.ports[i] + shift)
-                                for i in cluster.ids}
+                    expected = {
+                        i: (f"{name}-{i}.test", cluster.ports[i] + shift) for i in cluster.ids
+                    }
                     self.assertEqual(client.metadata([])["brokers"], expected)
-                    self.assertEqual(client.find_coordinator("g")[1:],
-                                     (leader, *expected[leader]))
+                    self.assertEqual(client.find_coordinator("g")[1:], (leader, *expected[leader]))
 
     @staticmethod
     def configure(cluster):
@@ -186,9 +202,11 @@ class Followers(base.ClusterTest):
             port = cluster.ports[i]
             text = cluster.config(i).read_text()
             kept = [line for line in text.splitlines() if "listeners=" not in line]
-            kept += [f"listeners=INSIDE://127.0.0.1:{port},OUTSIDE://127.0.0.1:{port + 30}",
-                     f"advertised.listeners=INSIDE://inside-{i}.test:{port},"
-                     f"OUTSIDE://outside-{i}.test:{port + 30}"]
+            kept += [
+                f"listeners=INSIDE://127.0.0.1:{port},OUTSIDE://127.0.0.1:{port + 30}",
+                f"advertised.listeners=INSIDE://inside-{i}.test:{port},"
+                f"OUTSIDE://outside-{i}.test:{port + 30}",
+            ]
             cluster.config(i).write_text("\n".join(kept) + "\n")
 
 
@@ -200,8 +218,10 @@ class NoQuorum(base.ClusterTest):
         cluster.create_topic("jobs", 2)
         member = self.member(cluster, "g", "m", session_ms=30_000)
         groups.rebalance([member], [("jobs", 0)])
-        pair = [self.member(cluster, "pair", name, session_ms=30_000, rebalance_ms=60_000)
-                for name in "ab"]
+        pair = [
+            self.member(cluster, "pair", name, session_ms=30_000, rebalance_ms=60_000)
+            for name in "ab"
+        ]
         groups.rebalance(pair, [("jobs", 0)])
         parked = next(m for m in pair if m.is_leader())
         parked.join_begin()  # waits for the other one
@@ -223,8 +243,7 @@ class NoQuorum(base.ClusterTest):
         self.assertIn(parked.join_end(), groups.RETRIABLE)
         timing.at_most(self, "all answered", time.monotonic() - began, 5 + 1)
         self.wait(lambda: clients[2].find_coordinator("g")[0] == 15, 3, "a leader is still named")
-        self.assertEqual(set(group_calls(clients[0]).values()),
-                         {groups.COORDINATOR_NOT_AVAILABLE})
+        self.assertEqual(set(group_calls(clients[0]).values()), {groups.COORDINATOR_NOT_AVAILABLE})
         self.assertEqual(clients[0].metadata(["jobs"])["topics"]["jobs"][1], {0: -1, 1: -1})
         timing.at_most(self, "all know it", time.monotonic() - began, 10)
         # The outcome of the unanswered commit is unknown. Everything else goes on where it was.
@@ -240,9 +259,11 @@ class NoQuorum(base.ClusterTest):
         cluster.wait_serving(1)
         with groups.connect(cluster, 1) as client:
             self.assertEqual(client.find_coordinator("g")[0], 15)
-            self.assertEqual(client.metadata([])["brokers"],
-                             # some clients end if the list is empty
-                             {1: ("127.0.0.1", cluster.ports[1])})
+            self.assertEqual(
+                client.metadata([])["brokers"],
+                # some clients end if the list is empty
+                {1: ("127.0.0.1", cluster.ports[1])},
+            )
             self.assertEqual(client.heartbeat("g", 1, "m"), groups.COORDINATOR_NOT_AVAILABLE)
             self.assertEqual(client.api_versions()[0], 0)
 
@@ -265,12 +286,19 @@ class Stopped(base.ClusterTest):
                 cluster.kill(old, signal.SIGCONT)
                 reply = client.receive()
                 reply.int32()
-                offsets = reply.array(lambda r=reply: (
-                    r.string(), r.array(lambda: (r.int32(), r.int64(), r.int32(), r.string(),
-                                                 r.int16()))[0][1])[1])
+                offsets = reply.array(
+                    lambda r=reply: (
+                        r.string(),
+                        r.array(lambda: (r.int32(), r.int64(), r.int32(), r.string(), r.int16()))[
+                            0
+                        ][1],
+                    )[1]
+                )
                 error = reply.int16()
-                self.assertTrue(error in groups.RETRIABLE or offsets == [2 * turn + 1],
-                                f"answered {error} {offsets} after {2 * turn + 1} was committed")
+                self.assertTrue(
+                    error in groups.RETRIABLE or offsets == [2 * turn + 1],
+                    f"answered {error} {offsets} after {2 * turn + 1} was committed",
+                )
 
     def test_end_while_the_log_is_truncated(self):
         """A leader that stood still has proposals that no other node has. When it goes on, it drops
@@ -287,8 +315,9 @@ class Stopped(base.ClusterTest):
                     self.assertEqual(other.commit("g", {("jobs", 0): 2})["jobs", 0], 0)
                 seen = self.depositions(cluster, old)
                 cluster.kill(old, signal.SIGCONT)
-                self.wait(lambda o=old, n=seen: self.depositions(cluster, o) > n, 5,
-                          "it did not go on")
+                self.wait(
+                    lambda o=old, n=seen: self.depositions(cluster, o) > n, 5, "it did not go on"
+                )
                 time.sleep(pause_s)
                 self.assertEqual(cluster.kill(old, signal.SIGTERM), 0)
             cluster.log(old).rename(cluster.log(old).with_suffix(f".{pause_s}"))

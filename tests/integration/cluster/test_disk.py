@@ -30,8 +30,11 @@ def mounted(where, options, kind="tmpfs"):
     """Mounts a file system in memory there. Returns an error message if that is not possible."""
     if os.geteuid() != 0:
         return "needs root, to mount a file system"
-    done = subprocess.run(["mount", "-t", kind, "-o", options, "roster-test", str(where)],
-                          capture_output=True, text=True)
+    done = subprocess.run(
+        ["mount", "-t", kind, "-o", options, "roster-test", str(where)],
+        capture_output=True,
+        text=True,
+    )
     return None if done.returncode == 0 else "cannot mount: " + done.stderr.strip()
 
 
@@ -49,15 +52,22 @@ class SingleNode(base.ClusterTest):
         self.port = self.ports.base + 90
 
     def command(self, **settings):
-        values = {"node.id": 1, "cluster.id": "disk", "data.dir": self.data,
-                  "listeners": f"PLAINTEXT://127.0.0.1:{self.port}", "admin.listen": "",
-                  **settings}
-        return [ROSTERD, "--config", "/dev/null"] + [f"--{k.replace('_', '.')}={v}"
-                                                         for k, v in values.items()]
+        values = {
+            "node.id": 1,
+            "cluster.id": "disk",
+            "data.dir": self.data,
+            "listeners": f"PLAINTEXT://127.0.0.1:{self.port}",
+            "admin.listen": "",
+            **settings,
+        }
+        return [ROSTERD, "--config", "/dev/null"] + [
+            f"--{k.replace('_', '.')}={v}" for k, v in values.items()
+        ]
 
     def refused(self, *phrases, user=None, status=EXIT_CANNOT_START, **settings):
-        done = subprocess.run(self.command(**settings), capture_output=True, text=True, timeout=20,
-                              user=user)
+        done = subprocess.run(
+            self.command(**settings), capture_output=True, text=True, timeout=20, user=user
+        )
         self.assertEqual(done.returncode, status, done.stderr)
         for phrase in phrases:
             self.assertIn(phrase, done.stderr)
@@ -74,8 +84,9 @@ class SingleNode(base.ClusterTest):
     def commits(self):
         try:
             with groups.Client("127.0.0.1", self.port) as client:
-                return client.create_topic("jobs", 4) in (0, 36) and \
-                    client.commit("g", {("jobs", 0): 1}) == {("jobs", 0): 0}
+                return client.create_topic("jobs", 4) in (0, 36) and client.commit(
+                    "g", {("jobs", 0): 1}
+                ) == {("jobs", 0): 0}
         except OSError:
             return False
 
@@ -105,8 +116,11 @@ class Refusals(SingleNode):
         process = subprocess.Popen(self.command(), stderr=subprocess.DEVNULL)
         try:
             self.wait(self.commits, 15, "the node does not serve")
-            self.refused("another rosterd uses this directory", "data.dir of its own",
-                         listeners=f"PLAINTEXT://127.0.0.1:{self.port + 1}")
+            self.refused(
+                "another rosterd uses this directory",
+                "data.dir of its own",
+                listeners=f"PLAINTEXT://127.0.0.1:{self.port + 1}",
+            )
         finally:
             process.terminate()
             self.assertEqual(process.wait(20), 0)
@@ -178,8 +192,15 @@ class Environment(SingleNode):
 
     def failing(self, call, error, *options):
         """A prefix for a command, in which a system call then fails."""
-        return ["strace", "-Df", "-o", self.home / "trace", f"--trace={call}",
-                f"--inject={call}:error={error}", *options]
+        return [
+            "strace",
+            "-Df",
+            "-o",
+            self.home / "trace",
+            f"--trace={call}",
+            f"--inject={call}:error={error}",
+            *options,
+        ]
 
     def commit_until(self, condition):
         """Returns the last offsets."""
@@ -213,8 +234,9 @@ class Environment(SingleNode):
 
     def test_aio_runs_out_while_the_node_serves(self):
         """The first two calls are for the library's probe and for the first segment."""
-        self.assert_falls_back(self.failing("io_setup", "EAGAIN:when=3+"), "fs.aio-max-nr",
-                               **self.SNAPSHOTS)
+        self.assert_falls_back(
+            self.failing("io_setup", "EAGAIN:when=3+"), "fs.aio-max-nr", **self.SNAPSHOTS
+        )
 
     def test_a_file_system_without_direct_io_and_size(self):
         problem = mounted(self.home, "rw", "ramfs")
@@ -230,10 +252,15 @@ class Environment(SingleNode):
             rows = self.commit_until(lambda: any(self.data.rglob("snapshot-*[0-9]")))
         intact = shutil.copytree(self.data, self.home / "intact")
         errors = itertools.cycle(["EACCES", "EMFILE", "ENOMEM", "ENOSPC", "EROFS", "EIO", "EDQUOT"])
-        faults = [(call, next(errors), "-P", path) for path in sorted(self.data.rglob("*"))
-                  for call in ("openat", "read" if path.is_file() else "getdents64")]
-        faults += [(call, next(errors))
-                   for call in ("fallocate", "fsync", "ftruncate", "/^rename", "/^unlink")]
+        faults = [
+            (call, next(errors), "-P", path)
+            for path in sorted(self.data.rglob("*"))
+            for call in ("openat", "read" if path.is_file() else "getdents64")
+        ]
+        faults += [
+            (call, next(errors))
+            for call in ("fallocate", "fsync", "ftruncate", "/^rename", "/^unlink")
+        ]
         refusals = 0
         for fault in faults:
             with self.subTest(fault=fault):
@@ -243,8 +270,9 @@ class Environment(SingleNode):
                     self.wait(lambda: process.poll() is not None or self.commits(), 15, "it hangs")
                 refusals += "cannot_start" in self.log()
                 self.assertNotRegex(self.log(), f"restore a backup|damaged|{REMEDY}")
-                self.assertIn(process.returncode, (EXIT_CANNOT_START, EXIT_LOG_FAILED, -9),
-                              self.log())
+                self.assertIn(
+                    process.returncode, (EXIT_CANNOT_START, EXIT_LOG_FAILED, -9), self.log()
+                )
                 self.assert_stored(rows)
         self.assertGreater(refusals, len(faults) // 2)
 
@@ -259,8 +287,9 @@ class Environment(SingleNode):
         options = b"fd=%d,rootmode=40000,user_id=0,group_id=0" % fd
         if libc.mount(b"roster-test", bytes(folder), b"fuse", 0, options) != 0:
             self.skipTest("cannot mount")
-        return lambda process: b"fuse" in subprocess.check_output(
-            ["ps", "-Lo", "wchan:40", str(process.pid)])
+        return lambda process: (
+            b"fuse" in subprocess.check_output(["ps", "-Lo", "wchan:40", str(process.pid)])
+        )
 
     def test_a_hung_backup_dir_does_not_block_the_shutdown(self):
         def assert_stops(process):
@@ -323,12 +352,16 @@ class Damage(base.ClusterTest):
         self.assert_remedy_works(cluster, node)
 
     def test_snapshot(self):
-        cluster, node = self.start_filled(**{"raft.snapshot.threshold.bytes": 65536,
-                                             "raft.snapshot.trailing.bytes": 4096})
+        cluster, node = self.start_filled(
+            **{"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
+        )
         self.wait_log(cluster, node, "raftlog_snapshot_taken")
         cluster.kill(node)
-        snapshots = [f for f in raft_files(self.data(cluster, node))
-                     if f.name.startswith("snapshot-") and not f.name.endswith(".meta")]
+        snapshots = [
+            f
+            for f in raft_files(self.data(cluster, node))
+            if f.name.startswith("snapshot-") and not f.name.endswith(".meta")
+        ]
         self.assertTrue(snapshots, "no snapshot was taken: the test shows nothing")
         for path in snapshots:
             flip(path, path.stat().st_size // 2)
@@ -378,7 +411,7 @@ class Damage(base.ClusterTest):
         self.assertGreater(written, 0)
         with open(path, "r+b") as file:
             file.seek(end)
-            file.write(content[start:start + written])
+            file.write(content[start : start + written])
         cluster.restart(node)
         self.assert_equal_replicas(cluster)
         self.assertNotIn("raftlog_entries_damaged", base.log_text(cluster, node))

@@ -72,8 +72,9 @@ class Durability(base.ClusterTest):
             for committer in committers:
                 committer.start()
             time.sleep(1.0)
-            self.wait(lambda: sum(len(c.acked) for c in committers) > 20, 5,
-                      "too little was acknowledged")
+            self.wait(
+                lambda: sum(len(c.acked) for c in committers) > 20, 5, "too little was acknowledged"
+            )
             for i in cluster.ids:
                 os.kill(cluster.pid(i), signal.SIGKILL)
             for i in cluster.ids:
@@ -101,8 +102,7 @@ class Durability(base.ClusterTest):
                     cluster.kill(i)
                 cluster.start()
                 with groups.Coordinator(cluster) as coordinator:
-                    self.assertEqual(coordinator.ask(lambda c: c.fetch("g")),
-                                     (0, {("jobs", 0): 7}))
+                    self.assertEqual(coordinator.ask(lambda c: c.fetch("g")), (0, {("jobs", 0): 7}))
                     # The member and its generation survive as well.
                     self.assertEqual(coordinator.ask(member.send_heartbeat), 0)
                     self.assertEqual(coordinator.ask(lambda c: c.create_topic("jobs", 1)), 36)
@@ -114,14 +114,12 @@ class OrderlyEnd(base.ClusterTest):
     def park(self, cluster):
         """Makes a member whose JoinGroup waits for the rest of its group, and one whose SyncGroup
         waits for the group's leader."""
-        pair = [self.member(cluster, "joining", name, rebalance_ms=60_000)
-                for name in "ab"]
+        pair = [self.member(cluster, "joining", name, rebalance_ms=60_000) for name in "ab"]
         groups.rebalance(pair, [("jobs", 0), ("jobs", 1)])
         # when the group's leader joins again, it waits for all members
         joining = next(m for m in pair if m.is_leader())
         joining.join_begin()
-        others = [self.member(cluster, "syncing", name, rebalance_ms=60_000)
-                  for name in "ab"]
+        others = [self.member(cluster, "syncing", name, rebalance_ms=60_000) for name in "ab"]
         for member in others:
             member.obtain_id()
         for member in others:

@@ -55,8 +55,7 @@ class Committer(threading.Thread):
             while not self.stopping.wait(0.01):
                 began = time.monotonic()
                 self.count += 1
-                errors = coordinator.ask(
-                    lambda c: self.member.commit({("jobs", 0): self.count}, c))
+                errors = coordinator.ask(lambda c: self.member.commit({("jobs", 0): self.count}, c))
                 self.slowest_s = max(self.slowest_s, time.monotonic() - began)
                 if groups.error_of(errors) != 0:
                     self.wrong.append(errors)
@@ -94,8 +93,9 @@ class Heartbeating(base.ClusterTest):
         clients retry."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 4)
-        many_members = form(cluster, 30, 2, [("jobs", n) for n in range(4)],
-                            session_ms=timing.SESSION_MS)
+        many_members = form(
+            cluster, 30, 2, [("jobs", n) for n in range(4)], session_ms=timing.SESSION_MS
+        )
         everybody = [member for members in many_members.values() for member in members]
         heartbeater, committer = Heartbeater(cluster, everybody), Committer(cluster, everybody[0])
         heartbeater.start()
@@ -135,8 +135,9 @@ class Heartbeating(base.ClusterTest):
         cluster.kill(leader)
         cluster.wait_leader(other_than=leader)
         self.assertEqual(describe(cluster, "g")[1], "Stable")
-        self.wait(lambda: describe(cluster, "g")[1] == "Empty", SESSION_S + 2.5,
-                  "the group is not Empty")
+        self.wait(
+            lambda: describe(cluster, "g")[1] == "Empty", SESSION_S + 2.5, "the group is not Empty"
+        )
         self.assertGreater(time.monotonic() - killed, SESSION_S, "no full session was granted")
 
     def test_cut_sockets_empty_the_group(self):
@@ -146,12 +147,15 @@ class Heartbeating(base.ClusterTest):
         cluster.create_topic("jobs", 4)
         group_of(cluster, "stable", 3, [("jobs", 0)], session_ms=timing.SESSION_MS)
         began = time.monotonic()
-        members = [self.member(cluster, "joining", name, session_ms=timing.SESSION_MS,
-                               rebalance_ms=3000) for name in "abc"]
+        members = [
+            self.member(cluster, "joining", name, session_ms=timing.SESSION_MS, rebalance_ms=3000)
+            for name in "abc"
+        ]
         groups.rebalance(members, [("jobs", 0)])
         next(m for m in members if m.is_leader()).join_begin()
-        self.wait(lambda: describe(cluster, "joining")[1] == "PreparingRebalance", 2,
-                  "no rebalance")
+        self.wait(
+            lambda: describe(cluster, "joining")[1] == "PreparingRebalance", 2, "no rebalance"
+        )
         for member in members:
             member.close()
         cut = time.monotonic()
@@ -199,8 +203,11 @@ class Rounds(base.ClusterTest):
         following = self.kill_leader(cluster)
         for member in members:
             member.open(following)
-            member.sync_begin(groups.assignments_of(members, [("jobs", 0), ("jobs", 1)])
-                              if member.is_leader() else None)
+            member.sync_begin(
+                groups.assignments_of(members, [("jobs", 0), ("jobs", 1)])
+                if member.is_leader()
+                else None
+            )
         errors = [member.sync_end() for member in members]
         if errors != [0, 0]:
             self.assertLessEqual(set(errors), {0, groups.REBALANCE_IN_PROGRESS})
@@ -248,7 +255,8 @@ class Rounds(base.ClusterTest):
                 self.assertEqual(coordinator.ask(member.send_heartbeat), 0)
             self.assertEqual(
                 coordinator.ask(lambda c: c.heartbeat("g", members[1].generation, old, "i1")),
-                groups.FENCED_INSTANCE_ID)
+                groups.FENCED_INSTANCE_ID,
+            )
         self.assertEqual(describe(cluster, "g"), before)
 
 
@@ -273,14 +281,23 @@ class Discovery(base.ClusterTest):
                     last_named[i] = time.monotonic() - died
                 elif named[i] > 0 and self.denies(cluster, named[i]):
                     denied[i] = time.monotonic() - died
-            if agreed is None and len(set(named.values())) == 1 and leader not in named.values() \
-                    and -1 not in named.values():
+            if (
+                agreed is None
+                and len(set(named.values())) == 1
+                and leader not in named.values()
+                and -1 not in named.values()
+            ):
                 agreed = time.monotonic() - died
             time.sleep(0.05)
-        timing.at_most(self, "the dead leader was named", max(last_named.values(), default=0),
-                       ELECTION_S)
-        timing.at_most(self, "a node was named that denied it", max(denied.values(), default=0),
-                       ELECTION_S + 2 * timing.ELECTION_MS / 1000)
+        timing.at_most(
+            self, "the dead leader was named", max(last_named.values(), default=0), ELECTION_S
+        )
+        timing.at_most(
+            self,
+            "a node was named that denied it",
+            max(denied.values(), default=0),
+            ELECTION_S + 2 * timing.ELECTION_MS / 1000,
+        )
         self.assertIsNotNone(agreed, "the survivors never agreed")
 
     @staticmethod
@@ -301,8 +318,9 @@ class Discovery(base.ClusterTest):
                             commit = {("jobs", 0): 100 + offset}
                             errors = coordinator.ask(lambda c, g=name, o=commit: c.commit(g, o))
                             self.assertEqual(errors, {("jobs", 0): 0})
-                            self.assertEqual(coordinator.ask(lambda c, g=name: c.fetch(g)),
-                                             (0, commit))
+                            self.assertEqual(
+                                coordinator.ask(lambda c, g=name: c.fetch(g)), (0, commit)
+                            )
                         if offset < deaths:
                             cluster.kill(cluster.wait_leader())
                 error, listed = self.list_groups(cluster)
@@ -350,10 +368,13 @@ class Takeover(base.ClusterTest):
             ready = times_of(cluster, following, "leading")[-1]
             took[load] = ready - won
             if load:
-                self.assertEqual(int(base.status(cluster, following)["offsets"]),
-                                 load * self.PARTITIONS + 1)
-            print(f"\n{load * self.PARTITIONS} offsets: {1000 * took[load]:.0f} ms from election "
-                  f"to service, {time.monotonic() - killed:.2f} s from the death to a commit")
+                self.assertEqual(
+                    int(base.status(cluster, following)["offsets"]), load * self.PARTITIONS + 1
+                )
+            print(
+                f"\n{load * self.PARTITIONS} offsets: {1000 * took[load]:.0f} ms from election "
+                f"to service, {time.monotonic() - killed:.2f} s from the death to a commit"
+            )
             cluster.stop()
         timing.at_most(self, "more time with 60,000 offsets", took[self.GROUPS] - took[0], 0.25)
 

@@ -55,8 +55,12 @@ def record(cluster):
     for name in ("g", "h"):
         first = client.join(name)
         joined = client.join(name, first.member)
-        client.sync(name, joined.generation, joined.member,
-                    {joined.member: groups.assignment([("jobs", 0)])})
+        client.sync(
+            name,
+            joined.generation,
+            joined.member,
+            {joined.member: groups.assignment([("jobs", 0)])},
+        )
         client.heartbeat(name, joined.generation, joined.member)
         client.commit(name, {("jobs", 0): 7}, joined.generation, joined.member)
         static = client.join(f"static-{name}", instance="i")
@@ -122,16 +126,24 @@ class Mutator:
         elif kind == 2:
             del data[at:]
         elif kind == 3:
-            del data[at:at + r.randrange(1, 9)]
+            del data[at : at + r.randrange(1, 9)]
         elif kind == 4:
             data[at:at] = r.randbytes(r.randrange(1, 9))
         elif kind == 5:
-            data[at:at + 4] = r.choice((b"\x7f\xff\xff\xff", b"\xff\xff\xff\xff", b"\x80\0\0\0",
-                                        b"\0\0\0\0", b"\0\x10\0\0", b"\xff\xff\xff\x0f",
-                                        b"\0\0\0\1"))
+            data[at : at + 4] = r.choice(
+                (
+                    b"\x7f\xff\xff\xff",
+                    b"\xff\xff\xff\xff",
+                    b"\x80\0\0\0",
+                    b"\0\0\0\0",
+                    b"\0\x10\0\0",
+                    b"\xff\xff\xff\x0f",
+                    b"\0\0\0\1",
+                )
+            )
         else:
             other = r.choice(self.frames)
-            data[at:] = other[r.choice((at, r.randrange(len(other)))):]
+            data[at:] = other[r.choice((at, r.randrange(len(other)))) :]
 
     def next(self):
         """Returns bytes to send, mostly a frame whose length is right."""
@@ -229,8 +241,11 @@ class Hostile(base.ClusterTest):
             if early is None and sent >= count // 2:
                 early = base.rss_kib(cluster.pid(leader))
         pool.close()
-        self.wait(lambda: base.status(cluster, leader)["requests_in_use"] == "0", 20,
-                  "requests are not answered")
+        self.wait(
+            lambda: base.status(cluster, leader)["requests_in_use"] == "0",
+            20,
+            "requests are not answered",
+        )
         status = base.status(cluster, leader)
         read = int(status["conn_requests"]) + int(status["conn_limit_request_bytes"])
         growth = base.rss_kib(cluster.pid(leader)) - early
@@ -240,21 +255,36 @@ class Hostile(base.ClusterTest):
         return read
 
     def test_mutations_of_every_message_and_version(self):
-        cluster = self.start(1, {"group.initial.rebalance.delay.ms": 50,
-                                 "offsets.retention.check.interval.ms": 1000,
-                                 "coordinator.max.topics": 1000, "coordinator.max.groups": 2000,
-                                 "coordinator.max.offsets": 5000,
-                                 "coordinator.max.partitions": 5000})
-        self.assertGreater(self.attack(cluster, golden_frames(), FRAMES), FRAMES * 0.8,
-                           "most frames must reach the node")
+        cluster = self.start(
+            1,
+            {
+                "group.initial.rebalance.delay.ms": 50,
+                "offsets.retention.check.interval.ms": 1000,
+                "coordinator.max.topics": 1000,
+                "coordinator.max.groups": 2000,
+                "coordinator.max.offsets": 5000,
+                "coordinator.max.partitions": 5000,
+            },
+        )
+        self.assertGreater(
+            self.attack(cluster, golden_frames(), FRAMES),
+            FRAMES * 0.8,
+            "most frames must reach the node",
+        )
 
     def test_mutated_requests_of_real_members(self):
-        cluster = self.start(3, {"group.initial.rebalance.delay.ms": 50,
-                                 "raft.snapshot.threshold.bytes": 4 << 20,
-                                 "raft.snapshot.trailing.bytes": 1 << 20,
-                                 "coordinator.max.topics": 200, "coordinator.max.groups": 500,
-                                 "coordinator.max.offsets": 5000,
-                                 "coordinator.max.partitions": 5000})
+        cluster = self.start(
+            3,
+            {
+                "group.initial.rebalance.delay.ms": 50,
+                "raft.snapshot.threshold.bytes": 4 << 20,
+                "raft.snapshot.trailing.bytes": 1 << 20,
+                "coordinator.max.topics": 200,
+                "coordinator.max.groups": 500,
+                "coordinator.max.offsets": 5000,
+                "coordinator.max.partitions": 5000,
+            },
+        )
         cluster.create_topic("jobs", 4)
         heartbeats = self.heartbeating(cluster)
         self.attack(cluster, record(cluster), FRAMES // 2)
@@ -294,10 +324,14 @@ class Hostile(base.ClusterTest):
         # crashes the bare library
         append_entries = struct.pack("<QQ", 1, 40) + rng.randbytes(40)
         opening = b"RLP1\0\1\1\0" + bytes(32)
-        kinds = [lambda: rng.randbytes(rng.randrange(1, 400)), lambda: append_entries,
-                 lambda: opening + struct.pack(">I", 2**31 - 1), lambda: opening[:17],
-                 lambda: opening + struct.pack(">I", 200) + b"\0" + rng.randbytes(200),
-                 lambda: b""]
+        kinds = [
+            lambda: rng.randbytes(rng.randrange(1, 400)),
+            lambda: append_entries,
+            lambda: opening + struct.pack(">I", 2**31 - 1),
+            lambda: opening[:17],
+            lambda: opening + struct.pack(">I", 200) + b"\0" + rng.randbytes(200),
+            lambda: b"",
+        ]
         silent = []
         for _ in range(60):
             for port in cluster.peer_ports.values():

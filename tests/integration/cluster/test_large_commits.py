@@ -21,8 +21,9 @@ def offsets(topic, count, offset):
 class LargeCommits(base.ClusterTest):
     def setUp(self):
         super().setUp()
-        self.cluster = self.start(1, {"raft.election.timeout.ms": 10_000,
-                                      "group.min.session.timeout.ms": 40_000})
+        self.cluster = self.start(
+            1, {"raft.election.timeout.ms": 10_000, "group.min.session.timeout.ms": 40_000}
+        )
         self.cluster.create_topic("a", 3000)
         self.cluster.create_topic("b", 20_000)
         self.client = self.enterContext(groups.connect(self.cluster, 1, timeout_s=120))
@@ -43,18 +44,21 @@ class LargeCommits(base.ClusterTest):
 
     def test_a_commit_with_more_metadata_than_an_entry_holds(self):
         commit = {(topic, p): (p + 1, -1, "x" * 4000) for topic in "ab" for p in range(500)}
-        self.assertEqual(self.client.commit("g", commit),
-                         dict.fromkeys(commit, INVALID_COMMIT_OFFSET_SIZE))
+        self.assertEqual(
+            self.client.commit("g", commit), dict.fromkeys(commit, INVALID_COMMIT_OFFSET_SIZE)
+        )
         self.assertEqual(self.metric("offsets"), 0)
 
     def test_each_partition_has_its_answer(self):
         commit = offsets("a", 3001, 10) | offsets("absent", 999, 0) | offsets("b", 2500, 20)
         commit["b", 2000] = (1, -1, "x" * 5000)
-        refused = dict.fromkeys([("a", 3000), *offsets("absent", 999, 0)],
-                                UNKNOWN_TOPIC_OR_PARTITION)
+        refused = dict.fromkeys(
+            [("a", 3000), *offsets("absent", 999, 0)], UNKNOWN_TOPIC_OR_PARTITION
+        )
         errors = {key: refused.get(key, 0) for key in commit}
-        self.assertEqual(self.client.commit("g", commit),
-                         errors | {("b", 2000): OFFSET_METADATA_TOO_LARGE})
+        self.assertEqual(
+            self.client.commit("g", commit), errors | {("b", 2000): OFFSET_METADATA_TOO_LARGE}
+        )
         stored = {key: commit[key] for key in commit.keys() - refused.keys() - {("b", 2000)}}
         self.assertEqual(self.client.fetch("g"), (0, stored))
 
@@ -62,14 +66,16 @@ class LargeCommits(base.ClusterTest):
         self.assertEqual(self.client.delete_offsets_end(), (GROUP_ID_NOT_FOUND, []))
         del errors["a", 7]
         self.client.delete_offsets_begin("g", errors)
-        self.assertEqual(self.client.delete_offsets_end(),
-                         (0, [(*key, error) for key, error in errors.items()]))
+        self.assertEqual(
+            self.client.delete_offsets_end(), (0, [(*key, error) for key, error in errors.items()])
+        )
         self.assertEqual(self.client.fetch("g"), (0, {("a", 7): 17}))
 
     def test_topics_without_partitions(self):
         self.client.commit("g", {("a", 0): 1})
-        self.client.send(groups.OFFSET_DELETE, 0,
-                         string("g") + array([string("a") + int32(0)] * 1000))
+        self.client.send(
+            groups.OFFSET_DELETE, 0, string("g") + array([string("a") + int32(0)] * 1000)
+        )
         self.assertEqual(self.client.delete_offsets_end(), (0, []))
 
     def test_a_later_commit_does_not_overtake_a_large_one(self):
@@ -80,8 +86,10 @@ class LargeCommits(base.ClusterTest):
         self.assertEqual(self.client.fetch("g")[1]["b", 19_999], 5)
 
     def test_small_commits_keep_their_order_while_they_are_deferred(self):
-        clients = {f"g{i}": self.enterContext(groups.connect(self.cluster, 1, timeout_s=120))
-                   for i in range(60)}
+        clients = {
+            f"g{i}": self.enterContext(groups.connect(self.cluster, 1, timeout_s=120))
+            for i in range(60)
+        }
         for group, client in clients.items():
             client.commit(group, {("a", 0): 0})
         self.cluster.kill(1, signal.SIGSTOP)  # so that all come at once, and fill the log's queue
@@ -98,8 +106,9 @@ class LargeCommits(base.ClusterTest):
     def test_a_client_leaves_without_reading_the_response(self):
         for i in range(5):
             with groups.connect(self.cluster, 1, timeout_s=120) as client:
-                client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER,
-                                         struct.pack("ii", 1, 0))
+                client.socket.setsockopt(
+                    socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)
+                )
                 client.commit_begin(f"g{i}", offsets("b", 20_000, 1))
                 self.wait(lambda: self.metric("groups") > i, 20, "the commit is not applied")
         self.wait(lambda: self.metric("requests_in_use") == 0, 20, "requests are left over")

@@ -104,8 +104,15 @@ class MixedGroups(ConsumerGroupsTest):
         self.names = itertools.count()
         for _ in range(2):
             self.start_classic()
-        deeds = [self.start_classic, self.start_new, self.start_new, self.end_any, self.end_any,
-                 self.end_new, self.kill]
+        deeds = [
+            self.start_classic,
+            self.start_new,
+            self.start_new,
+            self.end_any,
+            self.end_any,
+            self.end_new,
+            self.kill,
+        ]
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
             few, many = len(self.alive) < 2, len(self.alive) > 6
@@ -150,6 +157,7 @@ class MixedGroups(ConsumerGroupsTest):
 
     def kind(self):
         """Returns the kind of the group, which may change right after the answer."""
+
         def describe(client):
             row = client.describe("g")[0]
             return row["error"], row
@@ -166,10 +174,12 @@ class MixedGroups(ConsumerGroupsTest):
             self.start_classic()
         if kind == "consumer":
             self.start_new()
-        self.wait(lambda: all(w.is_settled for w in self.alive)
-                  and self.owners() == [1] * PARTITIONS,
-                  40, f"not settled as {kind}: "
-                  + str([(type(w).__name__, len(w.owned)) for w in self.alive]))
+        self.wait(
+            lambda: all(w.is_settled for w in self.alive) and self.owners() == [1] * PARTITIONS,
+            40,
+            f"not settled as {kind}: "
+            + str([(type(w).__name__, len(w.owned)) for w in self.alive]),
+        )
 
     def owners(self):
         found = collections.Counter(p for worker in self.alive for p in worker.owned)

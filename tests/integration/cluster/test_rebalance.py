@@ -57,13 +57,17 @@ class Rebalance(base.ClusterTest):
         silent = next(m for m in members if not m.is_leader())
         rest = [m for m in members if m is not silent]
         for member in rest:
-            member.sync_begin(groups.assignments_of(members, [("jobs", 0)])
-                              if member.is_leader() else None)
+            member.sync_begin(
+                groups.assignments_of(members, [("jobs", 0)]) if member.is_leader() else None
+            )
         for member in rest:
             self.assertEqual(member.sync_end(), 0)
         # The others have what the leader assigned, until the deadline starts another rebalance.
-        self.wait(lambda: rest[0].send_heartbeat() == groups.REBALANCE_IN_PROGRESS, 5,
-                  "nobody was removed")
+        self.wait(
+            lambda: rest[0].send_heartbeat() == groups.REBALANCE_IN_PROGRESS,
+            5,
+            "nobody was removed",
+        )
         self.assertEqual(silent.send_heartbeat(), groups.UNKNOWN_MEMBER_ID)
         self.assertEqual(groups.rebalance(rest, [("jobs", 0)]), 2)
         self.assertEqual(self.state(), "Stable")
@@ -73,8 +77,11 @@ class Rebalance(base.ClusterTest):
         them leads the group at first. A third member gets its partitions all the same."""
         churners = self.many_members(2, session_ms=60_000, rebalance_ms=60_000)
         groups.rebalance(churners, [])
-        worker = groups.Worker(self.member(self.cluster, "g", "worker", session_ms=60_000),
-                               [("jobs", n) for n in range(20)], every_s=0.01)
+        worker = groups.Worker(
+            self.member(self.cluster, "g", "worker", session_ms=60_000),
+            [("jobs", n) for n in range(20)],
+            every_s=0.01,
+        )
 
         def churn(member):
             with contextlib.suppress(OSError):
@@ -89,8 +96,13 @@ class Rebalance(base.ClusterTest):
             thread.start()
         self.wait(lambda: worker.is_settled and worker.member.owned, 20, "the worker got nothing")
         for member in churners:
-            self.wait(lambda: f"rebalance_storm group=g member={member.id} " in
-                      base.log_text(self.cluster, 1), 20, f"{member.name} was not named")
+            self.wait(
+                lambda: (
+                    f"rebalance_storm group=g member={member.id} " in base.log_text(self.cluster, 1)
+                ),
+                20,
+                f"{member.name} was not named",
+            )
         worker.stop()
         for member, thread in zip(churners, threads):
             member.client.socket.shutdown(socket.SHUT_RDWR)
@@ -106,10 +118,12 @@ class Rebalance(base.ClusterTest):
         with one member. They send a heartbeat every two seconds; the clients' default is three."""
         for founders in (0, 1):
             with self.subTest(founders=founders):
-                members = self.many_members(founders + 20, f"g{founders}", session_ms=30_000,
-                                            rebalance_ms=30_000)
-                workers = [groups.Worker(m, [("jobs", n) for n in range(20)], every_s=2.0)
-                           for m in members]
+                members = self.many_members(
+                    founders + 20, f"g{founders}", session_ms=30_000, rebalance_ms=30_000
+                )
+                workers = [
+                    groups.Worker(m, [("jobs", n) for n in range(20)], every_s=2.0) for m in members
+                ]
                 for worker in workers[:founders]:
                     worker.start()
                     self.wait(lambda: workers[0].is_settled, 5, "the founder is not settled")
@@ -127,14 +141,16 @@ class Rebalance(base.ClusterTest):
                     worker.leaving.set()
                 for worker in workers:
                     worker.stop()
-                print(f"\ntwenty joins, {founders} there before: "
-                      f"{generation - founders} generations")
+                print(
+                    f"\ntwenty joins, {founders} there before: {generation - founders} generations"
+                )
                 self.assertLessEqual(generation - founders, 2)
 
     @staticmethod
     def is_common(workers):
-        return all(w.is_settled for w in workers) and \
-            len({w.member.generation for w in workers}) == 1
+        return (
+            all(w.is_settled for w in workers) and len({w.member.generation for w in workers}) == 1
+        )
 
     def test_scale_down_is_one_generation_and_no_interruption(self):
         """Behaviour 8: one of ten members leaves, which takes one generation. Until it begins, the
@@ -171,13 +187,21 @@ class Rebalance(base.ClusterTest):
         static = [self.member(self.cluster, "g", f"s{n}", instance=f"i{n}") for n in range(2)]
         dynamic = self.many_members(2, session_ms=30_000)
         groups.rebalance(static + dynamic, [("jobs", 0)])
-        error, errors = self.operator.leave("g", [("", "i0"), (static[1].id, "i1"),
-                                                  (dynamic[0].id, None), ("", "nobody"),
-                                                  ("nobody", None)])
+        error, errors = self.operator.leave(
+            "g",
+            [
+                ("", "i0"),
+                (static[1].id, "i1"),
+                (dynamic[0].id, None),
+                ("", "nobody"),
+                ("nobody", None),
+            ],
+        )
         self.assertEqual(error, 0)
         self.assertEqual(errors, [0, 0, 0, groups.UNKNOWN_MEMBER_ID, groups.UNKNOWN_MEMBER_ID])
-        self.assertEqual([m["member_id"] for m in self.operator.describe_group("g")[3]],
-                         [dynamic[1].id])
+        self.assertEqual(
+            [m["member_id"] for m in self.operator.describe_group("g")[3]], [dynamic[1].id]
+        )
         self.assertEqual(static[0].send_heartbeat(), groups.UNKNOWN_MEMBER_ID)
 
     def test_empty_groups_are_listed_and_deleted(self):
@@ -189,18 +213,24 @@ class Rebalance(base.ClusterTest):
             groups.rebalance([member], [("jobs", 0)])
             if name == "emptied":
                 self.assertEqual(member.leave(), (0, [0]))
-        self.assertEqual(self.operator.list_groups(), (0, {"offsets": "", "emptied": "consumer",
-                                                           "busy": "consumer"}))
-        self.assertEqual(self.operator.delete_groups(["offsets", "emptied", "busy", "none"]),
-                         {"offsets": 0, "emptied": 0, "busy": 68, "none": 69})
+        self.assertEqual(
+            self.operator.list_groups(),
+            (0, {"offsets": "", "emptied": "consumer", "busy": "consumer"}),
+        )
+        self.assertEqual(
+            self.operator.delete_groups(["offsets", "emptied", "busy", "none"]),
+            {"offsets": 0, "emptied": 0, "busy": 68, "none": 69},
+        )
         self.assertEqual(self.operator.list_groups(), (0, {"busy": "consumer"}))
         self.assertEqual(self.operator.fetch("offsets"), (0, {}))
 
     def test_rolling_restart_of_static_members(self):
         """Behaviour 73: ten static members restart one after the other. There is no new generation,
         and no partition moves."""
-        members = [self.member(self.cluster, "g", f"s{n}", instance=f"i{n}", session_ms=30_000)
-                   for n in range(10)]
+        members = [
+            self.member(self.cluster, "g", f"s{n}", instance=f"i{n}", session_ms=30_000)
+            for n in range(10)
+        ]
         partitions = [("jobs", n) for n in range(20)]
         self.assertEqual(self.form_static(members, partitions), 1)
         owned = {m.instance: m.owned for m in members}

@@ -36,8 +36,9 @@ class Rejoin(base.ClusterTest):
         rows = {("jobs", 0): (1, -1, os.urandom(2000).hex())}
         with groups.Coordinator(cluster) as coordinator:
             self.assertEqual(coordinator.ask(lambda c: c.commit("filler", rows)), {("jobs", 0): 0})
-        return all(base.log_text(cluster, i).count("raftlog_snapshot_taken") >= 2
-                   for i in cluster.ids)
+        return all(
+            base.log_text(cluster, i).count("raftlog_snapshot_taken") >= 2 for i in cluster.ids
+        )
 
     def assert_no_leader(self, cluster, for_s):
         until = time.monotonic() + for_s
@@ -57,8 +58,13 @@ class Rejoin(base.ClusterTest):
         """The node gets the state from the log, or through a snapshot, while the others serve."""
         for threshold, installed in ((67108864, 0), (65536, 1)):
             with self.subTest(snapshot=bool(installed)):
-                cluster = self.start(3, {"raft.snapshot.threshold.bytes": threshold,
-                                         "raft.snapshot.trailing.bytes": 4096})
+                cluster = self.start(
+                    3,
+                    {
+                        "raft.snapshot.threshold.bytes": threshold,
+                        "raft.snapshot.trailing.bytes": 4096,
+                    },
+                )
                 self.fill(cluster, 20 + 150 * installed)
                 if installed:
                     self.wait(lambda c=cluster: self.shorten_logs(c), 20, "a log is still whole")
@@ -98,8 +104,7 @@ class Rejoin(base.ClusterTest):
         cluster.spawn(leader)
         cluster.wait_leader()
         with groups.Coordinator(cluster) as coordinator:
-            self.assertEqual(coordinator.ask(lambda c: c.fetch("precious")),
-                             (0, {("jobs", 0): 42}))
+            self.assertEqual(coordinator.ask(lambda c: c.fetch("precious")), (0, {("jobs", 0): 42}))
         self.assert_equal_replicas(cluster)
         self.assert_one_bootstrap_each(cluster)
 
@@ -138,8 +143,9 @@ class Rejoin(base.ClusterTest):
             cluster.restart(i)
             self.commit(cluster, "after", i)
             with groups.Coordinator(cluster) as coordinator:
-                self.assertEqual(coordinator.ask(lambda c: c.fetch("before")),
-                                 (0, {("jobs", 0): 1}))
+                self.assertEqual(
+                    coordinator.ask(lambda c: c.fetch("before")), (0, {("jobs", 0): 1})
+                )
         self.assert_equal_replicas(cluster)
         self.assert_one_bootstrap_each(cluster)
 

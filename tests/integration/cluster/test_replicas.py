@@ -43,24 +43,34 @@ class Operator(threading.Thread):
     def choose(self):
         r = self.random
         group, topic = r.choice(GROUPS), r.choice(TOPICS)
-        rows = {(r.choice(TOPICS), r.randrange(8)): r.randrange(1 << 40)
-                for _ in range(r.randrange(1, 20))}
-        return r.choices([
-            ("commit", lambda c: c.commit(group, rows)),
-            ("pending", lambda c: c.join(group)),
-            ("create_topic", lambda c: c.create_topic(topic, r.randrange(1, 9))),
-            ("delete_topic", lambda c: c.delete_topics([topic])),
-            ("delete_group", lambda c: c.delete_groups([group])),
-        ], weights=[80, 6, 8, 2, 4])[0]
+        rows = {
+            (r.choice(TOPICS), r.randrange(8)): r.randrange(1 << 40)
+            for _ in range(r.randrange(1, 20))
+        }
+        return r.choices(
+            [
+                ("commit", lambda c: c.commit(group, rows)),
+                ("pending", lambda c: c.join(group)),
+                ("create_topic", lambda c: c.create_topic(topic, r.randrange(1, 9))),
+                ("delete_topic", lambda c: c.delete_topics([topic])),
+                ("delete_group", lambda c: c.delete_groups([group])),
+            ],
+            weights=[80, 6, 8, 2, 4],
+        )[0]
 
 
 class Replicas(base.ClusterTest):
     def test_equal_hashes_after_a_random_history(self):
         print(f"\nseed {SEED}, {SECONDS} s")
-        cluster = self.start(3, {"raft.snapshot.threshold.bytes": 65536,
-                                 "raft.snapshot.trailing.bytes": 4096,
-                                 "group.min.session.timeout.ms": 1200,
-                                 "group.initial.rebalance.delay.ms": 50})
+        cluster = self.start(
+            3,
+            {
+                "raft.snapshot.threshold.bytes": 65536,
+                "raft.snapshot.trailing.bytes": 4096,
+                "group.min.session.timeout.ms": 1200,
+                "group.initial.rebalance.delay.ms": 50,
+            },
+        )
         for topic in TOPICS:
             cluster.create_topic(topic, 8)
         operators = [Operator(cluster, SEED * 100 + n) for n in range(3)]
@@ -103,8 +113,15 @@ class Replicas(base.ClusterTest):
         workers = []
         for n in range(8):
             instance = f"i{n}" if n % 3 == 0 else None
-            member = groups.Member(cluster, f"w{n // 2}", f"w{n}", topics=TOPICS[:2],
-                                   instance=instance, session_ms=1500, rebalance_ms=3000)
+            member = groups.Member(
+                cluster,
+                f"w{n // 2}",
+                f"w{n}",
+                topics=TOPICS[:2],
+                instance=instance,
+                session_ms=1500,
+                rebalance_ms=3000,
+            )
             workers.append(groups.Worker(member, [(TOPICS[0], p) for p in range(8)], 0.2))
         return workers
 

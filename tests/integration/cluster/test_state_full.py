@@ -22,9 +22,14 @@ class StateFull(ClusterTest):
         return [name for name in errors if errors[name] == {0}]
 
     def test_a_full_cluster_serves_restarts_and_is_emptied(self):
-        cluster = self.start(3, {"coordinator.max.state.bytes": LIMIT,
-                                 "coordinator.max.percent.per.ip": 100,
-                                 "raft.snapshot.threshold.bytes": 65536})
+        cluster = self.start(
+            3,
+            {
+                "coordinator.max.state.bytes": LIMIT,
+                "coordinator.max.percent.per.ip": 100,
+                "raft.snapshot.threshold.bytes": 65536,
+            },
+        )
         cluster.create_topic("jobs", len(JOBS))
         old = self.member(cluster, "workers", "old", session_ms=300_000)
         groups.rebalance([old], JOBS)

@@ -55,12 +55,20 @@ class Work(Copies, base.ClusterTest):
 
     def wait_shared(self, timeout_s=20):
         """Waits until all shards are worked on, in equal shares."""
-        self.wait(lambda: sorted(self.assignments().values()) == [SHARDS // len(self.copies)]
-                  * len(self.copies), timeout_s, f"not shared: {self.assignments()}")
+        self.wait(
+            lambda: (
+                sorted(self.assignments().values())
+                == [SHARDS // len(self.copies)] * len(self.copies)
+            ),
+            timeout_s,
+            f"not shared: {self.assignments()}",
+        )
 
     def logs(self):
-        return "\n".join(f"--- {path.name}\n{path.read_text(errors='replace')[-3000:]}"
-                         for path in sorted(self.place.glob("*.err")))
+        return "\n".join(
+            f"--- {path.name}\n{path.read_text(errors='replace')[-3000:]}"
+            for path in sorted(self.place.glob("*.err"))
+        )
 
     def evaluate(self):
         found = self.problems()
@@ -109,12 +117,15 @@ class Work(Copies, base.ClusterTest):
         for name, process in self.copies.items():
             self.assertEqual(process.wait(20), 0, (self.place / f"{name}.err").read_text())
         ended = now()
-        found = journal.evaluate(self.text(), range(SHARDS), self.kills, ended, ALONE_S,
-                                 COMMITTED_S)
+        found = journal.evaluate(
+            self.text(), range(SHARDS), self.kills, ended, ALONE_S, COMMITTED_S
+        )
         self.assertEqual(found, [], self.logs())
         runs, _ = journal.read(self.text())
-        done = {("jobs", shard): max(run.done for run in history if run.done is not None)
-                for shard, history in runs.items()}
+        done = {
+            ("jobs", shard): max(run.done for run in history if run.done is not None)
+            for shard, history in runs.items()
+        }
         with groups.Coordinator(self.cluster) as coordinator:
             error, offsets = coordinator.ask(lambda client: client.fetch("g"))
         self.assertEqual((error, offsets), (0, done))
@@ -142,8 +153,11 @@ class Work(Copies, base.ClusterTest):
         for count in (1, 2):
             self.wait(lambda: self.said(removed).count(" joined ") == count, 10, "no join")
             self.wait_shared()
-            self.wait(lambda: self.running(removed) == self.running(other) == SHARDS // 2, 10,
-                      "shards still move")
+            self.wait(
+                lambda: self.running(removed) == self.running(other) == SHARDS // 2,
+                10,
+                "shards still move",
+            )
             linger.touch()
             member = re.findall(r" joined .* member=(\S+)", self.said(removed))[-1]
             who = ("", "i") if count == 1 else (member, None)

@@ -20,8 +20,15 @@ BEGAN = time.monotonic()
 
 def attempt(command, stdin=""):
     """Runs a line of the shell, which may fail."""
-    return subprocess.run(["bash", "-ec", command], input=stdin, capture_output=True, text=True,
-                          errors="replace", timeout=6 * WAIT_S, check=False)
+    return subprocess.run(
+        ["bash", "-ec", command],
+        input=stdin,
+        capture_output=True,
+        text=True,
+        errors="replace",
+        timeout=6 * WAIT_S,
+        check=False,
+    )
 
 
 def run(command, stdin=""):
@@ -39,8 +46,9 @@ def refused(command, reason, stdin=""):
 
 def spawn(command, log):
     with open(log, "ab") as file:
-        return subprocess.Popen(shlex.split(command), stdin=subprocess.DEVNULL, stdout=file,
-                                stderr=file)
+        return subprocess.Popen(
+            shlex.split(command), stdin=subprocess.DEVNULL, stdout=file, stderr=file
+        )
 
 
 def wait(what, probe):
@@ -72,8 +80,10 @@ def conda(*packages):
     if not stamp.exists():
         if shutil.which("micromamba") is None:
             sys.exit(f"This test gets {', '.join(packages)} from conda-forge. Install micromamba.")
-        run(f"rm -rf {home}; micromamba create -qy -p {home} --override-channels -c conda-forge "
-            + " ".join(packages))
+        run(
+            f"rm -rf {home}; micromamba create -qy -p {home} --override-channels -c conda-forge "
+            + " ".join(packages)
+        )
         stamp.touch()
     return home
 
@@ -82,10 +92,12 @@ def main(description, prepare, play, cgroups):
     """Calls prepare(build), which may download. Then calls play() in namespaces of its own, so that
     no process, address or mount outlives it. Both run in a temporary directory, which stays if they
     fail. [cgroups] are the names of the control groups that play() leaves empty."""
-    parser = argparse.ArgumentParser(description=description,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--build", type=pathlib.Path,
-                        help="a finished build; without it, deploy/build makes one")
+    parser = argparse.ArgumentParser(
+        description=description, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument(
+        "--build", type=pathlib.Path, help="a finished build; without it, deploy/build makes one"
+    )
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.inside:
@@ -103,8 +115,10 @@ def main(description, prepare, play, cgroups):
     os.chdir(work)
     say(f"files and logs are in {work}")
     prepare(build)
-    status = subprocess.call("unshare --mount --net --pid --ipc --uts --fork --kill-child "
-                             "--mount-proc tini --".split() + [program, "--inside"])
+    status = subprocess.call(
+        "unshare --mount --net --pid --ipc --uts --fork --kill-child --mount-proc tini --".split()
+        + [program, "--inside"]
+    )
     for name in cgroups:
         attempt(f"find /sys/fs/cgroup -depth -type d -path '*/{name}*' -delete")
     if status != 0:

@@ -47,12 +47,15 @@ class Machine:
         self.process = spawn(
             f"sh -c 'echo $$ >{cgroup}/cgroup.procs; exec systemd-nspawn --boot -D {self.name} "
             f"--register=no --keep-unit --link-journal=no --rlimit=NOFILE={files} "
-            f"--network-namespace-path=/run/netns/{self.name}'", f"{self.name}.log")
+            f"--network-namespace-path=/run/netns/{self.name}'",
+            f"{self.name}.log",
+        )
         first = pathlib.Path(cgroup) / "payload/init.scope/cgroup.procs"
 
         def systemd():
             assert self.process.poll() is None, run(f"cat {self.name}.log")
             return first.exists() and first.read_text().split()
+
         self.pid = min(wait("systemd runs", systemd), key=int)
         wait_for(self.line("systemctl is-active multi-user.target"))
 
@@ -62,8 +65,10 @@ class Machine:
 
     def line(self, command):
         """A line of the shell that runs [command] on this machine."""
-        return (f"nsenter --all --target {self.pid} env -i DEBIAN_FRONTEND=noninteractive "
-                f"PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin sh -ec {shlex.quote(command)}")
+        return (
+            f"nsenter --all --target {self.pid} env -i DEBIAN_FRONTEND=noninteractive "
+            f"PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin sh -ec {shlex.quote(command)}"
+        )
 
     def run(self, command, stdin=""):
         return run(self.line(command), stdin)

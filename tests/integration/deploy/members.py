@@ -22,11 +22,18 @@ class Members:
         self.stopping = threading.Event()
         run(f"{self.ctl} topic create jobs --partitions {PARTITIONS}")
         bootstrap = ",".join(f"{host}:9092" for host in hosts)
-        self.workers = [spawn(f"rosterctl work -b {','.join(hosts)} --group assigned --topic jobs "
-                              f"--session-timeout-ms 45000 -- sh -c '{COUNT}'", "workers.log")
-                        for _ in range(MEMBERS)]
-        self.threads = [threading.Thread(target=self.consume, args=[bootstrap], daemon=True)
-                        for _ in range(MEMBERS)]
+        self.workers = [
+            spawn(
+                f"rosterctl work -b {','.join(hosts)} --group assigned --topic jobs "
+                f"--session-timeout-ms 45000 -- sh -c '{COUNT}'",
+                "workers.log",
+            )
+            for _ in range(MEMBERS)
+        ]
+        self.threads = [
+            threading.Thread(target=self.consume, args=[bootstrap], daemon=True)
+            for _ in range(MEMBERS)
+        ]
         for thread in self.threads:
             thread.start()
         wait("the groups are stable", lambda: all(map(self.is_stable, GROUPS)))
@@ -35,8 +42,16 @@ class Members:
     def consume(self, bootstrap):
         """Reads each offset before it commits the next, which would hide a loss."""
         from confluent_kafka import Consumer, KafkaException  # main() has installed it by now
-        consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "classic",
-                             "enable.auto.commit": False, "log_level": 0, **self.login})
+
+        consumer = Consumer(
+            {
+                "bootstrap.servers": bootstrap,
+                "group.id": "classic",
+                "enable.auto.commit": False,
+                "log_level": 0,
+                **self.login,
+            }
+        )
         consumer.subscribe(["jobs"])
         while not self.stopping.wait(0.2):
             consumer.poll(0)
@@ -62,19 +77,29 @@ class Members:
         return found.get("state") == "Stable" and len(found["members"]) == MEMBERS
 
     def member_list(self):
-        return [(group["epoch"], sorted(member["member_id"] for member in group["members"]))
-                for group in map(self.describe, GROUPS)]
+        return [
+            (group["epoch"], sorted(member["member_id"] for member in group["members"]))
+            for group in map(self.describe, GROUPS)
+        ]
 
     def offsets(self):
-        rows = [(group, *line.split(",")) for group in GROUPS
-                for line in run(f"{self.ctl} -o table group export {group}").split()]
+        rows = [
+            (group, *line.split(","))
+            for group in GROUPS
+            for line in run(f"{self.ctl} -o table group export {group}").split()
+        ]
         return {(group, partition): int(offset) for group, _, partition, offset in rows}
 
     def check(self, what):
         """Every partition gets on, members and generations are the first, and no commit is lost."""
         before = self.offsets()
-        wait("all members commit", lambda: len(GROUPS) * PARTITIONS == sum(
-            offset > before.get(key, 0) for key, offset in self.offsets().items()))
+        wait(
+            "all members commit",
+            lambda: (
+                len(GROUPS) * PARTITIONS
+                == sum(offset > before.get(key, 0) for key, offset in self.offsets().items())
+            ),
+        )
         assert self.member_list() == self.first, (what, self.first, self.member_list())
         assert not self.lost, (what, self.lost)
         say(f"{what}; same members and generations, {sum(self.acknowledged.values())} commits kept")

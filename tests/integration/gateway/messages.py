@@ -14,23 +14,36 @@ import zipfile
 import brokers
 import wire
 
-NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i",
-           "int64": ">q", "float64": ">d"}
+NUMBERS = {
+    "bool": ">?",
+    "int8": ">b",
+    "int16": ">h",
+    "uint16": ">H",
+    "int32": ">i",
+    "int64": ">q",
+    "float64": ">d",
+}
 
 
 @functools.cache
 def definitions():
     """Maps names such as MetadataRequest to their definitions."""
     with zipfile.ZipFile(next(brokers.JARS.glob("kafka-clients-*.jar"))) as jar:
-        texts = [jar.read(name).decode() for name in jar.namelist()
-                 if re.fullmatch(r"common/message/\w+(Request|Response)\.json", name)]
+        texts = [
+            jar.read(name).decode()
+            for name in jar.namelist()
+            if re.fullmatch(r"common/message/\w+(Request|Response)\.json", name)
+        ]
     found = [json.loads(re.sub(r"(?m)^\s*//.*", "", text)) for text in texts]
     return {definition["name"]: definition for definition in found}
 
 
 def name_of(key):
-    return next(name.removesuffix("Request") for name, definition in definitions().items()
-                if definition["apiKey"] == key and name.endswith("Request"))
+    return next(
+        name.removesuffix("Request")
+        for name, definition in definitions().items()
+        if definition["apiKey"] == key and name.endswith("Request")
+    )
 
 
 def has(versions, version):
@@ -48,8 +61,12 @@ class Message:
 
     def _fields(self, of, is_tagged=False):
         fields = of.get("fields") or self.common.get(of["type"].lstrip("[]"), {}).get("fields", [])
-        return [field for field in fields if has(field["versions"], self.version)
-                and has(field.get("taggedVersions"), self.version) == is_tagged]
+        return [
+            field
+            for field in fields
+            if has(field["versions"], self.version)
+            and has(field.get("taggedVersions"), self.version) == is_tagged
+        ]
 
     def write(self, values, fill=None, of=None):
         """`fill` makes the value of a field that is left out, or returns None for the default."""
@@ -71,8 +88,13 @@ class Message:
         if kind.startswith("[]") or kind in ("string", "bytes", "records"):
             value = value.encode() if isinstance(value, str) else value
             count = -1 if value is None else len(value)
-            head = (wire.uvarint(count + 1) if self.is_flexible
-                    else wire.int16(count) if kind == "string" else wire.int32(count))
+            head = (
+                wire.uvarint(count + 1)
+                if self.is_flexible
+                else wire.int16(count)
+                if kind == "string"
+                else wire.int32(count)
+            )
             if kind.startswith("[]"):
                 value = b"".join(self._write(field, kind[2:], one, fill) for one in value or [])
             return head + (value or b"")
@@ -82,11 +104,15 @@ class Message:
 
     def read(self, reader, of=None):
         of = of or self.definition
-        values = {field["name"]: self._read(reader, field, field["type"])
-                  for field in self._fields(of)}
+        values = {
+            field["name"]: self._read(reader, field, field["type"]) for field in self._fields(of)
+        }
         tagged = reader.tags() if self.is_flexible else {}
-        return values | {field["name"]: self._read(tagged[int(field["tag"])], field, field["type"])
-                         for field in self._fields(of, True) if int(field["tag"]) in tagged}
+        return values | {
+            field["name"]: self._read(tagged[int(field["tag"])], field, field["type"])
+            for field in self._fields(of, True)
+            if int(field["tag"]) in tagged
+        }
 
     def _read(self, reader, field, kind):
         if kind in NUMBERS:
@@ -94,23 +120,32 @@ class Message:
         if kind == "uuid":
             return reader.uuid()
         if kind.startswith("[]") or kind in ("string", "bytes", "records"):
-            count = (reader.uvarint() - 1 if self.is_flexible
-                     else reader.int16() if kind == "string" else reader.int32())
+            count = (
+                reader.uvarint() - 1
+                if self.is_flexible
+                else reader.int16()
+                if kind == "string"
+                else reader.int32()
+            )
             if count < 0:
                 return None
             if kind.startswith("[]"):
                 return [self._read(reader, field, kind[2:]) for _ in range(count)]
             return reader.take(count).decode() if kind == "string" else reader.take(count)
-        if kind == field["type"] and has(field.get("nullableVersions"), self.version) \
-                and reader.int8() < 0:
+        if (
+            kind == field["type"]
+            and has(field.get("nullableVersions"), self.version)
+            and reader.int8() < 0
+        ):
             return None
         return self.read(reader, field)
 
 
 def call(connection, api, version, fields, fill=None):
     request = Message(f"{api}Request", version)
-    connection.send(request.definition["apiKey"], version, request.write(fields, fill),
-                    request.is_flexible)
+    connection.send(
+        request.definition["apiKey"], version, request.write(fields, fill), request.is_flexible
+    )
     reader = connection.receive(request.is_flexible and api != "ApiVersions")
     return Message(f"{api}Response", version).read(reader)
 

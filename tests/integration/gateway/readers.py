@@ -37,12 +37,29 @@ class Feed:
         self.topic, self.count = testbed.create_topic(what, PARTITIONS, replicas), 0
         self.bootstrap = bootstrap or testbed.bootstrap
         self.spawn = functools.partial(testbed.spawn, is_guarded=is_guarded)
-        self.process = self.spawn(f"{what}-producer", brokers.java(
-            brokers.TOOLS["console-producer"], "--bootstrap-server", self.bootstrap,
-            "--topic", self.topic, "--reader-property", "parse.key=true",
-            *(f"--command-property={setting}" for setting in (
-                "linger.ms=5", "retries=1000000", "request.timeout.ms=30000",
-                "delivery.timeout.ms=600000", "max.block.ms=600000"))), stdin=subprocess.PIPE)
+        self.process = self.spawn(
+            f"{what}-producer",
+            brokers.java(
+                brokers.TOOLS["console-producer"],
+                "--bootstrap-server",
+                self.bootstrap,
+                "--topic",
+                self.topic,
+                "--reader-property",
+                "parse.key=true",
+                *(
+                    f"--command-property={setting}"
+                    for setting in (
+                        "linger.ms=5",
+                        "retries=1000000",
+                        "request.timeout.ms=30000",
+                        "delivery.timeout.ms=600000",
+                        "max.block.ms=600000",
+                    )
+                ),
+            ),
+            stdin=subprocess.PIPE,
+        )
 
     def write(self):
         """Writes to every partition, and does not wait."""
@@ -57,9 +74,15 @@ class Group:
     def __init__(self, testbed, client, feed, session_ms=45_000, heartbeat_ms=1_000):
         self.testbed, self.client, self.feed = testbed, client, feed
         self.name = f"{feed.topic}-{client.name}"
-        self.words = {"bootstrap": feed.bootstrap, "group": self.name, "topics": feed.topic,
-                      "protocol": client.protocol, "session_ms": session_ms,
-                      "heartbeat_ms": heartbeat_ms, "set.auto.offset.reset": "earliest"}
+        self.words = {
+            "bootstrap": feed.bootstrap,
+            "group": self.name,
+            "topics": feed.topic,
+            "protocol": client.protocol,
+            "session_ms": session_ms,
+            "heartbeat_ms": heartbeat_ms,
+            "set.auto.offset.reset": "earliest",
+        }
         if client.name == "franz-go-new":  # as docs/guides/gateway.md advises, under "Limits"
             self.words["metadata_ms"] = 10_000
         self.members, self.owners, self.events, self.lock = {}, Owners(), [], threading.Lock()
@@ -71,7 +94,10 @@ class Group:
         self.members[member] = process = self.feed.spawn(
             f"{self.name}-{member}",
             [*self.client.command, *(f"{key}={value}" for key, value in words.items())],
-            self.client.environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+            self.client.environment,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        )
         threading.Thread(target=self._listen, args=(member, process), daemon=True).start()
 
     def _listen(self, member, process):
@@ -111,6 +137,7 @@ class Group:
             for member, process in self.members.items():
                 expect(process.poll() is None, f"{self}: the member {member} has ended.")
             return probe()
+
         self.testbed.until(look, f"{self} {what}")
 
     def is_shared(self):
@@ -131,8 +158,11 @@ class Group:
         with self.lock:
             call = next(self.calls)
             reply = self.replies[call]
-            offsets = [f"{partition}={self.ends[partition]}"
-                       for partition in self.owners.owned.get(member, ()) if partition in self.ends]
+            offsets = [
+                f"{partition}={self.ends[partition]}"
+                for partition in self.owners.owned.get(member, ())
+                if partition in self.ends
+            ]
         if not offsets:
             return False
         self._tell(member, "commit", call, *offsets)
@@ -140,27 +170,50 @@ class Group:
 
     def stored(self):
         """The group's offsets, as its coordinator tells them."""
-        found, = self.testbed.ask("FindCoordinator", 4, {"CoordinatorKeys": [self.name]},
-                                self.feed.bootstrap)["Coordinators"]
+        (found,) = self.testbed.ask(
+            "FindCoordinator", 4, {"CoordinatorKeys": [self.name]}, self.feed.bootstrap
+        )["Coordinators"]
         if found["ErrorCode"]:
             return None
-        group, = messages.ask(f"{found['Host']}:{found['Port']}", "OffsetFetch", 8, {
-            "Groups": [{"GroupId": self.name, "Topics": None}]})["Groups"]
-        return {f"{topic['Name']}:{row['PartitionIndex']}": row["CommittedOffset"]
-                for topic in group["Topics"] for row in topic["Partitions"]}
+        (group,) = messages.ask(
+            f"{found['Host']}:{found['Port']}",
+            "OffsetFetch",
+            8,
+            {"Groups": [{"GroupId": self.name, "Topics": None}]},
+        )["Groups"]
+        return {
+            f"{topic['Name']}:{row['PartitionIndex']}": row["CommittedOffset"]
+            for topic in group["Topics"]
+            for row in topic["Partitions"]
+        }
 
     def commit(self):
         """Waits until all that was read is committed. kcat commits by itself."""
+
         def is_committed():
-            return all([self.commit_one(member) for member in self.members
-                        if "commit" in self.client.can]) and self.stored() == self.ends
+            return (
+                all(
+                    [
+                        self.commit_one(member)
+                        for member in self.members
+                        if "commit" in self.client.can
+                    ]
+                )
+                and self.stored() == self.ends
+            )
+
         self._until(is_committed, "has committed")
 
     def rebalanced(self, since):
         """The members that have got or lost partitions since this time."""
         with self.lock:
-            return {event["member"] for event in self.events if event["t"] > since
-                    and event["event"] in ("assigned", "revoked", "lost") and event["partitions"]}
+            return {
+                event["member"]
+                for event in self.events
+                if event["t"] > since
+                and event["event"] in ("assigned", "revoked", "lost")
+                and event["partitions"]
+            }
 
 
 def work(feed, groups):

@@ -20,26 +20,45 @@ SHARE = "share.auto.offset.reset"
 
 def alter(connection, groups, api=INCREMENTAL, validates=False):
     """[groups] is {name: {key: value}}; None deletes. Returns (error, message) for each group."""
+
     def entry(key, value):
         return string(key) + bytes([value is None] * (api == INCREMENTAL)) + string(value)
-    reply = connection.call(api, 0, array([
-        bytes([GROUP]) + string(name) + array([entry(*item) for item in entries.items()])
-        for name, entries in groups.items()]) + bytes([validates]))
+
+    reply = connection.call(
+        api,
+        0,
+        array(
+            [
+                bytes([GROUP]) + string(name) + array([entry(*item) for item in entries.items()])
+                for name, entries in groups.items()
+            ]
+        )
+        + bytes([validates]),
+    )
     reply.int32()
     return reply.array(lambda: (reply.int16(), reply.string(), reply.int8(), reply.string())[:2])
 
 
 def results(connection, *names):
-    return apis.call(connection, "DescribeConfigs", 4, resources=[
-        {"resource_type": GROUP, "resource_name": name, "configuration_keys": None}
-        for name in names])["results"]
+    return apis.call(
+        connection,
+        "DescribeConfigs",
+        4,
+        resources=[
+            {"resource_type": GROUP, "resource_name": name, "configuration_keys": None}
+            for name in names
+        ],
+    )["results"]
 
 
 def describe(connection, name):
     """The settings that are not defaults, or an error."""
-    result, = results(connection, name)
-    return result["error_code"] or {row["name"]: row["value"] for row in result["configs"]
-                                    if row["config_source"] == GROUP_SOURCE}
+    (result,) = results(connection, name)
+    return result["error_code"] or {
+        row["name"]: row["value"]
+        for row in result["configs"]
+        if row["config_source"] == GROUP_SOURCE
+    }
 
 
 class Kafka(FakeKafka):
@@ -49,37 +68,67 @@ class Kafka(FakeKafka):
         super().__init__(1, KAFKA_PORT, **more)
         self.configs, self.errors = {}, {}
         self.versions |= {ALTER: (0, 2), INCREMENTAL: (0, 1), LIST: (0, 1)}
-        self.hooks = {ALTER: self.alter, INCREMENTAL: self.alter, LIST: self.list,
-                      "DescribeConfigs": self.describe}
+        self.hooks = {
+            ALTER: self.alter,
+            INCREMENTAL: self.alter,
+            LIST: self.list,
+            "DescribeConfigs": self.describe,
+        }
 
     def alter(self, call):
         body, error = Reader(call.body), self.errors.get(call.user, 0)
-        groups = body.array(lambda: (body.int8(), body.string(), body.array(
-            lambda: (body.string(), body.take(call.key == INCREMENTAL), body.string())[::2])))
+        groups = body.array(
+            lambda: (
+                body.int8(),
+                body.string(),
+                body.array(
+                    lambda: (body.string(), body.take(call.key == INCREMENTAL), body.string())[::2]
+                ),
+            )
+        )
         for _, name, entries in [] if error or body.int8() else groups:
             kept = self.configs.get(name, {}) if call.key == INCREMENTAL else {}
             self.configs[name] = kept | dict(entries)
-        return int32(0) + array([int16(error) + string(None) + bytes([GROUP]) + string(name)
-                                 for _, name, _ in groups])
+        return int32(0) + array(
+            [int16(error) + string(None) + bytes([GROUP]) + string(name) for _, name, _ in groups]
+        )
 
     def describe(self, call):
-        return {"results": [
-            {"error_code": self.errors.get(call.user, 0), "resource_type": GROUP,
-             "resource_name": name,
-             "configs": [{"name": key, "value": value, "config_source": GROUP_SOURCE}
-                         for key, value in self.configs.get(name, {}).items()]}
-            for name in (row["resource_name"] for row in call.request["resources"])]}
+        return {
+            "results": [
+                {
+                    "error_code": self.errors.get(call.user, 0),
+                    "resource_type": GROUP,
+                    "resource_name": name,
+                    "configs": [
+                        {"name": key, "value": value, "config_source": GROUP_SOURCE}
+                        for key, value in self.configs.get(name, {}).items()
+                    ],
+                }
+                for name in (row["resource_name"] for row in call.request["resources"])
+            ]
+        }
 
     def list(self, _):
-        return bytes(7) + compact_array([compact_string(name) + bytes([GROUP, 0])
-                                         for name in self.configs if self.configs[name]]) + b"\0"
+        return (
+            bytes(7)
+            + compact_array(
+                [
+                    compact_string(name) + bytes([GROUP, 0])
+                    for name in self.configs
+                    if self.configs[name]
+                ]
+            )
+            + b"\0"
+        )
 
 
 class GroupConfigs(unittest.TestCase):
     def start(self, count, settings, protocol="PLAINTEXT", **more):
         self.kafka = self.enterContext(Kafka(**more))
         self.nodes = self.enterContext(
-            GatewayCluster(self.kafka, count, ROSTERD, NODE_PORT, settings, protocol))
+            GatewayCluster(self.kafka, count, ROSTERD, NODE_PORT, settings, protocol)
+        )
 
     def tearDown(self):
         for i in self.nodes.alive():
@@ -91,6 +140,7 @@ class GroupConfigs(unittest.TestCase):
                 return self.enterContext(Connection("127.0.0.1", port))
             except OSError:
                 return None
+
         return wait(attempt, self.nodes.tails)
 
     def test_every_address_alters_and_describes(self):
@@ -110,9 +160,14 @@ class GroupConfigs(unittest.TestCase):
         self.kafka.configs["g"] = {SESSION: "55555"}
         kept = {SESSION: "45000", "roster.crash.backoff": "true"}
         alter(client, {"g": kept})
-        for key, value in (("colour", "1"), (SHARE, "earliest"), (HEARTBEAT, "soon"),
-                           ("roster.rebalance.delay.ms", "3600001"), ("roster.crash.backoff", "1")):
-            (error, message), = alter(client, {"g": {SESSION: "46000", key: value}})
+        for key, value in (
+            ("colour", "1"),
+            (SHARE, "earliest"),
+            (HEARTBEAT, "soon"),
+            ("roster.rebalance.delay.ms", "3600001"),
+            ("roster.crash.backoff", "1"),
+        ):
+            ((error, message),) = alter(client, {"g": {SESSION: "46000", key: value}})
             self.assertEqual(error, INVALID_CONFIG)
             self.assertIn(key, message)
         self.assertIn("must exceed", alter(client, {"g": {HEARTBEAT: "45000"}})[0][1])
@@ -128,11 +183,14 @@ class GroupConfigs(unittest.TestCase):
     def test_number_of_groups(self):
         self.start(1, {})
         client = self.connect(self.nodes.first_ports[1])
-        for count, errors in ((1000, (INVALID_CONFIG, 0)),
-                              (1001, (POLICY_VIOLATION, INVALID_REQUEST))):
+        for count, errors in (
+            (1000, (INVALID_CONFIG, 0)),
+            (1001, (POLICY_VIOLATION, INVALID_REQUEST)),
+        ):
             groups = {f"g{i}": {"colour": "1"} for i in range(count)}
             self.assertEqual(
-                (alter(client, groups)[-1][0], results(client, *groups)[-1]["error_code"]), errors)
+                (alter(client, groups)[-1][0], results(client, *groups)[-1]["error_code"]), errors
+            )
 
     def test_kafka_keeps_its_groups_and_keys(self):
         self.start(1, {"gateway.groups": "own-*"})
@@ -148,14 +206,22 @@ class GroupConfigs(unittest.TestCase):
         reply = client.receive(True)
         reply.take(6)
         self.assertCountEqual(
-            reply.compact_array(lambda: (reply.compact_string(), reply.take(2))[0]), groups)
+            reply.compact_array(lambda: (reply.compact_string(), reply.take(2))[0]), groups
+        )
 
     def test_kafka_authorizes_its_users(self):
-        self.start(1, {"gateway.security.protocol": "SASL_PLAINTEXT",
-                       "gateway.sasl.username": "gateway", "gateway.sasl.password": "x",
-                       "authorizer.class.name": "StandardAuthorizer",
-                       "super.users": "User:eve;User:ANONYMOUS"},
-                   "SASL_PLAINTEXT", users=dict.fromkeys(("gateway", "ann", "eve"), "x"))
+        self.start(
+            1,
+            {
+                "gateway.security.protocol": "SASL_PLAINTEXT",
+                "gateway.sasl.username": "gateway",
+                "gateway.sasl.password": "x",
+                "authorizer.class.name": "StandardAuthorizer",
+                "super.users": "User:eve;User:ANONYMOUS",
+            },
+            "SASL_PLAINTEXT",
+            users=dict.fromkeys(("gateway", "ann", "eve"), "x"),
+        )
         for port in (self.nodes.first_ports[1], self.nodes.ports[1]):
             ann, eve = self.connect(port), self.connect(port)
             logins.login(ann, "ann", "x", logins.SHA_256)
@@ -166,10 +232,13 @@ class GroupConfigs(unittest.TestCase):
                 self.assertEqual(alter(eve, {"g": {SESSION: "51000"}}), [(error, None)])
                 self.assertEqual(describe(eve, "g"), error)
             self.assertEqual(describe(ann, "g"), {SESSION: "50000"})
-            urllib.request.urlopen(urllib.request.Request(
-                f"http://127.0.0.1:{self.nodes.admin_ports[1]}/v1/acls",
-                json.dumps({"user": "kafka:ann", "deny": ["all"], "groups": ["h"]}).encode(),
-                {"Content-Type": "application/json"})).close()
+            urllib.request.urlopen(
+                urllib.request.Request(
+                    f"http://127.0.0.1:{self.nodes.admin_ports[1]}/v1/acls",
+                    json.dumps({"user": "kafka:ann", "deny": ["all"], "groups": ["h"]}).encode(),
+                    {"Content-Type": "application/json"},
+                )
+            ).close()
             self.assertEqual(alter(ann, {"h": {SESSION: "50000"}}), [(DENIED, None)])
             self.assertEqual(describe(ann, "h"), DENIED)
 

@@ -18,8 +18,11 @@ from programs import ROSTERD
 KAFKA_PORT, NODE_PORT, OTHER_PORT = 31400, 31410, 30400
 NAME = "gate,way="
 USERS = {NAME: "secret"}
-LOGIN = {"gateway.security.protocol": "SASL_PLAINTEXT", "gateway.sasl.username": NAME,
-         "gateway.sasl.password": "secret"}
+LOGIN = {
+    "gateway.security.protocol": "SASL_PLAINTEXT",
+    "gateway.sasl.username": NAME,
+    "gateway.sasl.password": "secret",
+}
 
 
 def broker(number, certificate=None, asks_certificate=False, users=None, host=HOST, **hooks):
@@ -31,9 +34,18 @@ def broker(number, certificate=None, asks_certificate=False, users=None, host=HO
 @contextlib.contextmanager
 def node_before(kafka, settings=None):
     """Does not wait for an election. A node that does not end well fails the test."""
-    cluster = GatewayCluster(kafka, 1, ROSTERD, NODE_PORT, settings, protocol=(
-        "SASL_PLAINTEXT" if "SASL" in (settings or {}).get("gateway.security.protocol", "")
-        else "PLAINTEXT"))
+    cluster = GatewayCluster(
+        kafka,
+        1,
+        ROSTERD,
+        NODE_PORT,
+        settings,
+        protocol=(
+            "SASL_PLAINTEXT"
+            if "SASL" in (settings or {}).get("gateway.security.protocol", "")
+            else "PLAINTEXT"
+        ),
+    )
     try:
         cluster.spawn(1)
         yield cluster
@@ -59,10 +71,15 @@ class Upstream(unittest.TestCase):
         """One node gets all these brokers as its first ones. A case is a fake, or an address,
         and the words of its line."""
         with contextlib.ExitStack() as stack:
-            addresses = [kafka if isinstance(kafka, str) else stack.enter_context(kafka).bootstrap()
-                         for kafka, *_ in cases]
-            node = stack.enter_context(node_before(FakeKafka(0, 0), {
-                **settings, "gateway.bootstrap.servers": ",".join(addresses)}))
+            addresses = [
+                kafka if isinstance(kafka, str) else stack.enter_context(kafka).bootstrap()
+                for kafka, *_ in cases
+            ]
+            node = stack.enter_context(
+                node_before(
+                    FakeKafka(0, 0), {**settings, "gateway.bootstrap.servers": ",".join(addresses)}
+                )
+            )
             for address, (_, *words) in zip(addresses, cases):
                 node.wait_logged(1, "upstream_error", f"broker={address} ", *words)
 
@@ -84,7 +101,8 @@ class Upstream(unittest.TestCase):
             (broker(2, ApiVersions=lambda call: SILENCE), "kind=timeout"),
             (broker(3, ApiVersions=says(b"\0\0\0\4junk")), "kind=protocol", "invalid response to"),
             (old, "kind=version"),
-            ("nobody.invalid:9092", "kind=dns"))
+            ("nobody.invalid:9092", "kind=dns"),
+        )
 
     def test_no_roster_is_taken_for_kafka(self):
         with Cluster(1, ROSTERD, OTHER_PORT) as other:
@@ -98,13 +116,15 @@ class Upstream(unittest.TestCase):
             (broker(2, self.local), "kind=tls", "IP address mismatch"),
             (broker(3, self.certificate, host="localhost"), "kind=tls", "hostname mismatch"),
             (broker(4, stranger), "kind=tls", "certificate verify failed"),
-            (broker(5), "kind=protocol", "in the TLS handshake"))
+            (broker(5), "kind=protocol", "in the TLS handshake"),
+        )
 
     def test_errors_with_its_login(self):
         def forged(old, new):
             def hook(call):
                 response = call.broker.kafka.answer(call)
                 return {**response, "auth_bytes": response["auth_bytes"].replace(old, new)}
+
             return hook
 
         plain = broker(2, users=USERS)
@@ -114,28 +134,45 @@ class Upstream(unittest.TestCase):
             (broker(1, users={NAME: "other"}), "kind=login", "Authentication failed"),
             (plain, "kind=login", "mechanisms: PLAIN GSSAPI"),
             (broker(3), "kind=protocol", "does not use SASL"),
-            (broker(4, users=USERS, SaslAuthenticate=forged(b"v=", b"v=A")),
-             "signature is invalid"),
-            (broker(5, users=USERS, SaslAuthenticate=forged(b"i=4096", b"i=4095")), "challenge"))
+            (
+                broker(4, users=USERS, SaslAuthenticate=forged(b"v=", b"v=A")),
+                "signature is invalid",
+            ),
+            (broker(5, users=USERS, SaslAuthenticate=forged(b"i=4096", b"i=4095")), "challenge"),
+        )
 
     def test_errors_with_requests(self):
         for kafka, *words in (
-                (f"{HOST}:{KAFKA_PORT}", "kind=connect", "Connection refused"),
-                (broker(1, users=USERS), "kind=closed"),
-                (broker(1, Metadata=lambda call: {**call.broker.kafka.answer(call), "topics": [
-                    {"name": "secret", "error_code": 29}]}), "kind=denied", "TOPIC_AUTHORIZATION")):
+            (f"{HOST}:{KAFKA_PORT}", "kind=connect", "Connection refused"),
+            (broker(1, users=USERS), "kind=closed"),
+            (
+                broker(
+                    1,
+                    Metadata=lambda call: {
+                        **call.broker.kafka.answer(call),
+                        "topics": [{"name": "secret", "error_code": 29}],
+                    },
+                ),
+                "kind=denied",
+                "TOPIC_AUTHORIZATION",
+            ),
+        ):
             self.assert_errors({}, (kafka, *words))
 
     def test_tls_by_name_and_with_a_certificate_of_its_own(self):
-        self.assert_served(broker(1, self.local, asks_certificate=True, host="localhost"),
-                           {**self.tls, **self.ca.client("gateway").settings("gateway.")})
-        self.assert_served(broker(1, self.local),
-                           {**self.tls, "gateway.ssl.endpoint.identification.algorithm": ""})
+        self.assert_served(
+            broker(1, self.local, asks_certificate=True, host="localhost"),
+            {**self.tls, **self.ca.client("gateway").settings("gateway.")},
+        )
+        self.assert_served(
+            broker(1, self.local), {**self.tls, "gateway.ssl.endpoint.identification.algorithm": ""}
+        )
 
     def test_passwords(self):
         for mechanism in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"):
-            self.assert_served(broker(1, users=USERS),
-                               {**LOGIN, "gateway.sasl.mechanism": mechanism})
+            self.assert_served(
+                broker(1, users=USERS), {**LOGIN, "gateway.sasl.mechanism": mechanism}
+            )
 
     def test_a_reload_brings_a_new_password(self):
         with broker(1, users={NAME: "new"}) as kafka, node_before(kafka, LOGIN) as node:
@@ -150,24 +187,38 @@ class Upstream(unittest.TestCase):
         write(path, token("first", "secret") + "\n")
         with broker(1, users={"first": "secret", "second": "secret"}) as kafka:
             kafka.lifetime_ms = 400
-            with node_before(kafka, {"gateway.security.protocol": "SASL_PLAINTEXT",
-                                     "gateway.sasl.mechanism": "OAUTHBEARER",
-                                     "gateway.sasl.token.file": path}) as node:
+            with node_before(
+                kafka,
+                {
+                    "gateway.security.protocol": "SASL_PLAINTEXT",
+                    "gateway.sasl.mechanism": "OAUTHBEARER",
+                    "gateway.sasl.token.file": path,
+                },
+            ) as node:
                 wait(lambda: kafka.calls("Metadata"), node.tails)
                 write(path, token("second", "secret"))
                 wait(lambda: kafka.calls("Metadata")[-1].user == "second", node.tails)
 
     def test_it_follows_a_coordinator_and_notices_a_broker_that_falls_silent(self):
         """The copies of a group's offsets show where the gateway's requests go."""
+
         def commit(offset):
             def is_taken():
                 with node.connect(1) as client:
-                    topic, = apis.call(client, "OffsetCommit", 8, group_id="readers", topics=[
-                        {"name": "jobs", "partitions": [{"committed_offset": offset}]}])["topics"]
+                    (topic,) = apis.call(
+                        client,
+                        "OffsetCommit",
+                        8,
+                        group_id="readers",
+                        topics=[{"name": "jobs", "partitions": [{"committed_offset": offset}]}],
+                    )["topics"]
                 return topic["partitions"][0]["error_code"] == 0
+
             wait(is_taken, node.tails)
-            wait(lambda: kafka.offsets.get("readers", {}).get(("jobs", 0), [0])[0] == offset,
-                 node.tails)
+            wait(
+                lambda: kafka.offsets.get("readers", {}).get(("jobs", 0), [0])[0] == offset,
+                node.tails,
+            )
 
         def is_lost():
             """Ends the connections that are past their greeting. If another one ended, the error
@@ -177,19 +228,28 @@ class Upstream(unittest.TestCase):
                 with contextlib.suppress(OSError):
                     sock.shutdown(socket.SHUT_RDWR)
             return "broker_unreachable id=2 error=timeout" in "".join(
-                node.logged(1, " broker_", " id=2 ")[-1:])
+                node.logged(1, " broker_", " id=2 ")[-1:]
+            )
 
-        with FakeKafka(2, KAFKA_PORT) as kafka, node_before(kafka, {
-                "gateway.offsets.mirror.interval.ms": 50,
-                "gateway.socket.connection.setup.timeout.ms": 200}) as node:
+        with (
+            FakeKafka(2, KAFKA_PORT) as kafka,
+            node_before(
+                kafka,
+                {
+                    "gateway.offsets.mirror.interval.ms": 50,
+                    "gateway.socket.connection.setup.timeout.ms": 200,
+                },
+            ) as node,
+        ):
             kafka.create_topic("jobs", 1)
             node.wait_leader()
             for offset, coordinator in enumerate((1, 1, 2), 1):
                 kafka.coordinators["readers"] = coordinator
                 commit(offset)
             warnings = node.logged(1, "mirror", "WARN")  # in a stall, brokers seem to be silent
-            self.assertEqual([line for line in warnings
-                              if not re.search("why=(silent|no-broker) ", line)], [])
+            self.assertEqual(
+                [line for line in warnings if not re.search("why=(silent|no-broker) ", line)], []
+            )
             kafka.brokers[2].hooks["ApiVersions"] = lambda call: SILENCE
             wait(is_lost, node.tails)
             kafka.coordinators["readers"] = 1
@@ -200,8 +260,10 @@ class Upstream(unittest.TestCase):
 
     def test_a_request_that_waits_does_not_hide_that_its_broker_is_gone(self):
         held = []
-        with broker(1) as kafka, \
-                node_before(kafka, {"gateway.request.timeout.ms": 3600000}) as node:
+        with (
+            broker(1) as kafka,
+            node_before(kafka, {"gateway.request.timeout.ms": 3600000}) as node,
+        ):
             wait(lambda: len(kafka.calls("Metadata")) > 3, node.tails)
             kafka.hooks["Metadata"] = lambda call: held.append(call) or SILENCE
             wait(lambda: held, node.tails)
@@ -210,6 +272,7 @@ class Upstream(unittest.TestCase):
 
     def test_the_largest_reply_in_pieces_and_one_byte_more(self):
         """gateway.response.max.bytes. Bytes behind a response do not count for its fields."""
+
         def padded(call):
             body = call.api.encode_response(call.version, kafka.answer(call))
             frame = call.frame(body + bytes(size + 4 - len(call.frame(body))))
@@ -218,8 +281,10 @@ class Upstream(unittest.TestCase):
             return SILENCE
 
         size = 1_000_000
-        with broker(1, self.certificate, Metadata=padded) as kafka, \
-                node_before(kafka, {**self.tls, "gateway.response.max.bytes": size}) as node:
+        with (
+            broker(1, self.certificate, Metadata=padded) as kafka,
+            node_before(kafka, {**self.tls, "gateway.response.max.bytes": size}) as node,
+        ):
             wait(lambda: len(kafka.calls("Metadata")) > 2, node.tails)
             self.assertEqual(node.logged(1, "upstream_error"), [])
             size += 1

@@ -33,8 +33,9 @@ class WithOwnListener(GatewayCluster):
 @contextlib.contextmanager
 def nodes_before(kafka, settings, count=1):
     """A node that does not end well fails the test."""
-    with WithOwnListener(kafka, count, ROSTERD, NODE_PORT,
-                         {"gateway.offsets.takeover": "false", **settings}) as cluster:
+    with WithOwnListener(
+        kafka, count, ROSTERD, NODE_PORT, {"gateway.offsets.takeover": "false", **settings}
+    ) as cluster:
         yield cluster
         for i in cluster.alive():
             assert cluster.kill(i, 15) == 0, cluster.tails()
@@ -81,8 +82,10 @@ class Listener(unittest.TestCase):
                     wait(lambda: commit(client, "orders") == 0, node.tails)
                     self.assertEqual([t["name"] for t in metadata(own)["topics"]], ["jobs"])
                 told = metadata(client, "jobs", "orders")
-                self.assertEqual([(t["name"], t["partitions"][0]["leader_id"])
-                                  for t in told["topics"]], [("orders", 1), ("jobs", BASE + 1)])
+                self.assertEqual(
+                    [(t["name"], t["partitions"][0]["leader_id"]) for t in told["topics"]],
+                    [("orders", 1), ("jobs", BASE + 1)],
+                )
                 self.assertEqual(told["cluster_id"], self.kafka.cluster_id)
                 self.assertNotIn(HOST, str(told))
 
@@ -111,8 +114,9 @@ class Listener(unittest.TestCase):
                 with node.connect(1) as other:
                     other.send(REASSIGNMENTS, 0, b"")
                     call = wait(lambda: self.of_clients(REASSIGNMENTS), node.tails)[0]
-                    other.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER,
-                                            struct.pack("ii", 1, 0))
+                    other.socket.setsockopt(
+                        socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)
+                    )
                 wait(lambda: call.socket not in call.broker.sockets, "the upstream stays open")
 
             with self.subTest("what has no route never reaches Kafka"):
@@ -138,8 +142,10 @@ class Listener(unittest.TestCase):
             with node.connect(1) as early:
                 self.assertEqual(versions(early)[ELECT_LEADERS], 2)
                 told = metadata(early, "orders")
-                self.assertEqual((told["cluster_id"], told["topics"][0]["error_code"]),
-                                 (None, LEADER_NOT_AVAILABLE))
+                self.assertEqual(
+                    (told["cluster_id"], told["topics"][0]["error_code"]),
+                    (None, LEADER_NOT_AVAILABLE),
+                )
                 for broker in self.kafka.brokers.values():
                     broker.start()
                 wait(lambda: 1 in addresses(node, 1) and commit(early, "orders") == 0, node.tails)
@@ -159,13 +165,25 @@ class Listener(unittest.TestCase):
         self.kafka.hooks["Metadata"] = lambda call: SILENCE
         with nodes_before(self.kafka, {}) as node, node.connect(1) as client:
             for node_id, is_accepted in (1000001, True), (1000002, False):
-                told = apis.call(client, "ApiVersions", 5, client_software_name="a",
-                                 client_software_version="1", cluster_id="kafka", node_id=node_id)
+                told = apis.call(
+                    client,
+                    "ApiVersions",
+                    5,
+                    client_software_name="a",
+                    client_software_version="1",
+                    cluster_id="kafka",
+                    node_id=node_id,
+                )
                 self.assertEqual(told["error_code"] == 0, is_accepted)
 
     def test_brokers_that_fail_a_client(self):
-        settings = {**PATIENT, "gateway.refresh.interval.ms": 3600000, "queued.max.bytes": 1 << 20,
-                    "socket.request.max.bytes": 1 << 20, "gateway.request.timeout.ms": 3600000}
+        settings = {
+            **PATIENT,
+            "gateway.refresh.interval.ms": 3600000,
+            "queued.max.bytes": 1 << 20,
+            "socket.request.max.bytes": 1 << 20,
+            "gateway.request.timeout.ms": 3600000,
+        }
         with nodes_before(self.kafka, settings) as node:
             with node.connect(1) as client:
                 wait(lambda: commit(client, "orders") == 0, node.tails)
@@ -177,6 +195,7 @@ class Listener(unittest.TestCase):
                 self.kafka.hooks = {api: lambda c: answer(c) if c.client_id == "test" else None}
 
             with self.subTest("a reply counts as memory before it is whole"):
+
                 def begin(call):
                     call.socket.sendall(wire.int32(8 << 20) + bytes(2 << 20))
                     return SILENCE
@@ -239,8 +258,13 @@ class Listener(unittest.TestCase):
         """A reply with 2,000 partitions is reckoned at 168 kB, so half a megabyte takes three."""
         limit, release = 100_000, threading.Event()
         self.kafka.create_topic("wide", 2000)
-        settings = {**PATIENT, "queued.max.bytes": 1 << 20, "socket.request.max.bytes": 1 << 20,
-                    "gateway.response.max.bytes": limit, "gateway.refresh.interval.ms": 3600000}
+        settings = {
+            **PATIENT,
+            "queued.max.bytes": 1 << 20,
+            "socket.request.max.bytes": 1 << 20,
+            "gateway.response.max.bytes": limit,
+            "gateway.refresh.interval.ms": 3600000,
+        }
         with nodes_before(self.kafka, settings) as node, contextlib.ExitStack() as stack:
             clients = [stack.enter_context(node.connect(1)) for _ in range(8)]
             wait(lambda: commit(clients[0], "wide") == 0, node.tails)
@@ -271,33 +295,50 @@ class Listener(unittest.TestCase):
     def test_the_queue_for_memory(self):
         """One reply with 7,000 partitions takes all that Metadata may have."""
         self.kafka.create_topic("wide", 7000)
-        settings = {"queued.max.bytes": 1 << 20, "socket.request.max.bytes": 1 << 20,
-                    "gateway.metadata.timeout.ms": 100, "gateway.request.timeout.ms": 3600000,
-                    "gateway.refresh.interval.ms": 3600000}
+        settings = {
+            "queued.max.bytes": 1 << 20,
+            "socket.request.max.bytes": 1 << 20,
+            "gateway.metadata.timeout.ms": 100,
+            "gateway.request.timeout.ms": 3600000,
+            "gateway.refresh.interval.ms": 3600000,
+        }
 
         def begin(call):
             call.socket.sendall(wire.int32(1000) + bytes(4))
             return SILENCE
 
-        with nodes_before(self.kafka, settings) as node, node.connect(1) as member, \
-                node.connect(1) as admin:
+        with (
+            nodes_before(self.kafka, settings) as node,
+            node.connect(1) as member,
+            node.connect(1) as admin,
+        ):
             wait(lambda: commit(member, "wide") == 0, node.tails)
             port = wait(lambda: addresses(node, 1).get(1), node.tails)
             self.kafka.hooks = {"DescribeConfigs": begin, "Metadata": begin}
-            apis.send(admin, "DescribeConfigs", 1,
-                      resources=[{"resource_type": 2, "resource_name": "orders"}] * 500)
+            apis.send(
+                admin,
+                "DescribeConfigs",
+                1,
+                resources=[{"resource_type": 2, "resource_name": "orders"}] * 500,
+            )
             wait(lambda: self.of_clients("DescribeConfigs"), node.tails)
             with wire.Connection("127.0.0.1", port, client_id="far") as other:
                 apis.send(other, "Metadata", 12, topics=None)
-                wait(lambda: [c for c in self.kafka.calls("Metadata") if c.client_id == "far"],
-                     "Metadata waits behind DescribeConfigs")
+                wait(
+                    lambda: [c for c in self.kafka.calls("Metadata") if c.client_id == "far"],
+                    "Metadata waits behind DescribeConfigs",
+                )
                 told = metadata(member, "wide")["topics"][0]["partitions"]
                 self.assertEqual([p["leader_id"] for p in told], [-1] * 7000)
                 self.assertFalse([c for c in self.of_clients("Metadata") if c.request["topics"]])
 
     def test_endpoints_leave_memory_to_the_listeners(self):
-        settings = {**PATIENT, "queued.max.bytes": 1 << 20, "socket.request.max.bytes": 1 << 20,
-                    "gateway.request.timeout.ms": 3600000}
+        settings = {
+            **PATIENT,
+            "queued.max.bytes": 1 << 20,
+            "socket.request.max.bytes": 1 << 20,
+            "gateway.request.timeout.ms": 3600000,
+        }
         self.kafka.hooks["DeleteTopics"] = lambda call: SILENCE
         with nodes_before(self.kafka, settings) as node, contextlib.ExitStack() as stack:
             member = stack.enter_context(node.connect(1))
@@ -306,8 +347,13 @@ class Listener(unittest.TestCase):
             for count in range(1, 50):
                 client = stack.enter_context(wire.Connection("127.0.0.1", port))
                 apis.send(client, "DeleteTopics", 1, topic_names=["x" * 30000])
-                wait(lambda: len(self.of_clients("DeleteTopics")) == count
-                     or select.select([client.socket], [], [], 0)[0], node.tails)
+                wait(
+                    lambda: (
+                        len(self.of_clients("DeleteTopics")) == count
+                        or select.select([client.socket], [], [], 0)[0]
+                    ),
+                    node.tails,
+                )
                 if len(self.of_clients("DeleteTopics")) < count:
                     break
             self.assertIn(count, range(2, 19))  # Half a megabyte takes 17 at most.
@@ -320,11 +366,15 @@ class Listener(unittest.TestCase):
         self.kafka.add_broker(3)
         settings = {**PATIENT, "raft.election.timeout.ms": 300}  # the leader may change
         with nodes_before(self.kafka, settings, 3) as cluster:
+
             def agreed(nodes):
                 told = [addresses(cluster, i) for i in nodes]
-                hosts = {i for i in cluster.ids for broker in (1, 2, 3)
-                         if 0 <= told[0].get(broker,
-                                             0) - cluster.first_ports[i] < GatewayCluster.SLOTS}
+                hosts = {
+                    i
+                    for i in cluster.ids
+                    for broker in (1, 2, 3)
+                    if 0 <= told[0].get(broker, 0) - cluster.first_ports[i] < GatewayCluster.SLOTS
+                }
                 return all(one == told[0] for one in told) and hosts == set(nodes) and told[0]
 
             before = wait(lambda: agreed(cluster.ids), cluster.tails)

@@ -19,8 +19,11 @@ from programs import ROSTERD
 KAFKA_PORT, NODE_PORT = 31470, 31480
 USERS = {"gateway": "own", "ann": "a", "b,o=b": "b", "eve": "e", "ANONYMOUS": "x"}
 MECHANISMS = (PLAIN, SHA_256, SHA_512, OAUTHBEARER)
-LOGIN = {"gateway.security.protocol": "SASL_PLAINTEXT", "gateway.sasl.username": "gateway",
-         "gateway.sasl.password": "own"}
+LOGIN = {
+    "gateway.security.protocol": "SASL_PLAINTEXT",
+    "gateway.sasl.username": "gateway",
+    "gateway.sasl.password": "own",
+}
 DENIED, UNSUPPORTED_MECHANISM, FAILED = 30, 33, 58
 
 
@@ -43,14 +46,26 @@ class Logins(unittest.TestCase):
         cls.kafka = cls.enterClassContext(FakeKafka(2, KAFKA_PORT, users=USERS))
         cls.kafka.allows = lambda user, *_: user != "eve"
         write(cls.directory / "users", "ann:of-roster\n")
-        cls.node = cls.enterClassContext(GatewayCluster(
-            cls.kafka, 1, ROSTERD, NODE_PORT, protocol="SASL_PLAINTEXT", settings={
-                **LOGIN, "sasl.enabled.mechanisms": ",".join(MECHANISMS),
-                "connection.failed.authentication.delay.ms": 0,
-                "authorizer.class.name": "StandardAuthorizer", "super.users": "User:eve",
-                "scram.bootstrap.file": cls.directory / "users",
-                "admin.security.protocol": "PLAINTEXT", "gateway.offsets.takeover": "false",
-                "audit.log.file": cls.directory / "audit"}))
+        cls.node = cls.enterClassContext(
+            GatewayCluster(
+                cls.kafka,
+                1,
+                ROSTERD,
+                NODE_PORT,
+                protocol="SASL_PLAINTEXT",
+                settings={
+                    **LOGIN,
+                    "sasl.enabled.mechanisms": ",".join(MECHANISMS),
+                    "connection.failed.authentication.delay.ms": 0,
+                    "authorizer.class.name": "StandardAuthorizer",
+                    "super.users": "User:eve",
+                    "scram.bootstrap.file": cls.directory / "users",
+                    "admin.security.protocol": "PLAINTEXT",
+                    "gateway.offsets.takeover": "false",
+                    "audit.log.file": cls.directory / "audit",
+                },
+            )
+        )
 
     @classmethod
     def tearDownClass(cls):
@@ -65,18 +80,25 @@ class Logins(unittest.TestCase):
 
     def logged_in(self, name="ann", **how):
         """Tries again after a login without an answer, as clients do."""
+
         def attempt():
             try:
                 log_in(connection := self.connect(), name, **how)
             except OSError:
                 return None
             return connection
+
         return wait(attempt, self.node.tails)
 
     def answer_clients(self, api, answer):
         """A hook for all but the gateway's own logins, which have SCRAM-SHA-512."""
-        self.kafka.hooks = {api: lambda request: None if SHA_512 in (
-            request.login.mechanism, request.request.get("mechanism")) else answer(request)}
+        self.kafka.hooks = {
+            api: lambda request: (
+                None
+                if SHA_512 in (request.login.mechanism, request.request.get("mechanism"))
+                else answer(request)
+            )
+        }
 
     def assert_refused(self, act, error=FAILED):
         connection = self.connect()
@@ -88,8 +110,12 @@ class Logins(unittest.TestCase):
     def asks_kafka_as(self, connection):
         name = os.urandom(4).hex()
         call(connection, "Metadata", 12, topics=[{"name": name}])
-        return [each.user for each in self.kafka.calls("Metadata") if each.client_id == "test" and
-                [topic["name"] for topic in each.request["topics"] or ()] == [name]]
+        return [
+            each.user
+            for each in self.kafka.calls("Metadata")
+            if each.client_id == "test"
+            and [topic["name"] for topic in each.request["topics"] or ()] == [name]
+        ]
 
     def test_each_mechanism_makes_the_same_user_in_both(self):
         for mechanism in MECHANISMS:
@@ -106,6 +132,7 @@ class Logins(unittest.TestCase):
         def is_audited():
             lines = map(json.loads, (self.directory / "audit").read_text().split("\n")[:-1])
             return any("kafka-rejected" in str(line) and "ann" in str(line) for line in lines)
+
         wait(is_audited, self.node.tails)
 
     def test_a_login_that_does_not_show_its_user_is_refused_even_if_kafka_accepts_it(self):
@@ -114,6 +141,7 @@ class Logins(unittest.TestCase):
                 logins.handshake(connection, mechanism)
                 if logins.step(connection, message)[0]:
                     logins.step(connection, "\x01")
+
             return act
 
         def bearer(claims, header="n,,", more=""):
@@ -124,13 +152,20 @@ class Logins(unittest.TestCase):
         bearer('{"sub":"ann"}')(connection := self.connect())
         for _ in range(2):  # without a login, the first request would end the connection
             call(connection, "ListOffsets", 1)
-        for act in (saying(PLAIN, "ann\0eve\0e"), saying(PLAIN, "\0ANONYMOUS\0x"),
-                    saying(PLAIN, "\0kafka:ann\0a"), saying(OAUTHBEARER, logins.bearer("opaque")),
-                    bearer('{"sub":"eve","sub":"ann"}'), bearer('{"sub":["ann"]}'),
-                    bearer('{"sub":"ann\\u0000"}'), bearer('{"sub":" eve"}'), bearer('{"sub":"*"}'),
-                    bearer('{"sub":"eve"}', header="n,a=ann,"),
-                    bearer('{"sub":"ann"}', more=".y.z"),
-                    bearer('{"sub":"ann"}', more="\x01auth=Bearer other")):
+        for act in (
+            saying(PLAIN, "ann\0eve\0e"),
+            saying(PLAIN, "\0ANONYMOUS\0x"),
+            saying(PLAIN, "\0kafka:ann\0a"),
+            saying(OAUTHBEARER, logins.bearer("opaque")),
+            bearer('{"sub":"eve","sub":"ann"}'),
+            bearer('{"sub":["ann"]}'),
+            bearer('{"sub":"ann\\u0000"}'),
+            bearer('{"sub":" eve"}'),
+            bearer('{"sub":"*"}'),
+            bearer('{"sub":"eve"}', header="n,a=ann,"),
+            bearer('{"sub":"ann"}', more=".y.z"),
+            bearer('{"sub":"ann"}', more="\x01auth=Bearer other"),
+        ):
             self.assert_refused(act)
 
     def test_a_delegation_token_stands_for_a_user_whom_the_login_does_not_name(self):
@@ -138,6 +173,7 @@ class Logins(unittest.TestCase):
             scram = Scram("ann", "a", more=",tokenauth=TRUE")
             logins.handshake(connection, SHA_256)
             logins.step(connection, scram.final(logins.step(connection, scram.first())[0]))
+
         self.assert_refused(act)
 
     def test_half_a_login_is_none(self):
@@ -150,17 +186,19 @@ class Logins(unittest.TestCase):
 
     def test_what_is_no_verdict_of_kafkas_gets_no_answer(self):
         for api, response, mechanism in (
-                ("SaslHandshake", {"error_code": 34}, PLAIN),  # a listener without SASL
-                ("SaslHandshake", HANG_UP, PLAIN),
-                ("SaslAuthenticate", HANG_UP, OAUTHBEARER),
-                ("SaslAuthenticate", b"", PLAIN),
-                ("SaslAuthenticate", {"error_code": -1}, PLAIN),
-                ("SaslAuthenticate", {"auth_bytes": b"more"}, PLAIN)):
+            ("SaslHandshake", {"error_code": 34}, PLAIN),  # a listener without SASL
+            ("SaslHandshake", HANG_UP, PLAIN),
+            ("SaslAuthenticate", HANG_UP, OAUTHBEARER),
+            ("SaslAuthenticate", b"", PLAIN),
+            ("SaslAuthenticate", {"error_code": -1}, PLAIN),
+            ("SaslAuthenticate", {"auth_bytes": b"more"}, PLAIN),
+        ):
             with self.subTest(api=api, response=response):
                 self.answer_clients(api, lambda _, response=response: response)
                 self.assertRaises(OSError, log_in, self.connect(), "ann", mechanism)
-        self.answer_clients("SaslAuthenticate", lambda request: {
-            **self.kafka.answer(request), "error_code": 0})
+        self.answer_clients(
+            "SaslAuthenticate", lambda request: {**self.kafka.answer(request), "error_code": 0}
+        )
         self.assertRaises(OSError, log_in, self.connect(), "ann", SHA_256, "wrong")
 
     def test_a_mechanism_that_kafka_lacks(self):
@@ -210,40 +248,58 @@ class Logins(unittest.TestCase):
 
 class SetUps(unittest.TestCase):
     def node(self, protocol, settings):
-        node = GatewayCluster(FakeKafka(1, KAFKA_PORT), 1, ROSTERD, NODE_PORT, settings,
-                              protocol)
+        node = GatewayCluster(FakeKafka(1, KAFKA_PORT), 1, ROSTERD, NODE_PORT, settings, protocol)
         self.addCleanup(node.stop)
         return node
 
     def test_logins_on_one_side_only_are_refused(self):
         for protocol, settings in (("PLAINTEXT", LOGIN), ("SASL_PLAINTEXT", {})):
-            done = subprocess.run([*self.node(protocol, settings).command(1), "--check-config"],
-                                  capture_output=True, text=True, check=False)
+            done = subprocess.run(
+                [*self.node(protocol, settings).command(1), "--check-config"],
+                capture_output=True,
+                text=True,
+                check=False,
+            )
             self.assertEqual(done.returncode, 78)
             self.assertIn("both need SASL, or neither", done.stderr)
 
     def test_wider_access_needs_a_setting(self):
         own = Authority(self.enterContext(tempfile.TemporaryDirectory())).node()
         sasl = "SASL_PLAINTEXT"
-        safe = {**LOGIN, "authorizer.class.name": "StandardAuthorizer",
-                "admin.security.protocol": sasl}
+        safe = {
+            **LOGIN,
+            "authorizer.class.name": "StandardAuthorizer",
+            "admin.security.protocol": sasl,
+        }
         two = f"{sasl}://127.0.0.1:{NODE_PORT + 1},PLAINTEXT://127.0.0.1:{NODE_PORT + 2}"
 
         def check(protocol, settings, allows):
             node = self.node(protocol, {**settings, "gateway.allow.wider.access": allows})
-            return subprocess.run([*node.command(1), "--check-config"], capture_output=True,
-                                  text=True, check=False)
+            return subprocess.run(
+                [*node.command(1), "--check-config"], capture_output=True, text=True, check=False
+            )
 
         self.assertEqual(check(sasl, safe, "false").returncode, 0)
         for protocol, settings, words in (
-                ("PLAINTEXT", {"gateway.security.protocol": "SSL", **own.settings("gateway.")},
-                 "certificate"),
-                (sasl, {**safe, "authorizer.class.name": ""}, "authorizer.class.name"),
-                (sasl, {**safe, "allow.everyone.if.no.acl.found": "true"}, "allow.everyone"),
-                (sasl, {**safe, "admin.security.protocol": "PLAINTEXT"}, "admin port"),
-                (sasl, {**safe, "workers.listen": f"127.0.0.1:{NODE_PORT + 2}",
-                        "workers.security.protocol": "PLAINTEXT"}, "workers' port"),
-                (sasl, {**safe, "listeners": two, "advertised.listeners": two}, "a listener")):
+            (
+                "PLAINTEXT",
+                {"gateway.security.protocol": "SSL", **own.settings("gateway.")},
+                "certificate",
+            ),
+            (sasl, {**safe, "authorizer.class.name": ""}, "authorizer.class.name"),
+            (sasl, {**safe, "allow.everyone.if.no.acl.found": "true"}, "allow.everyone"),
+            (sasl, {**safe, "admin.security.protocol": "PLAINTEXT"}, "admin port"),
+            (
+                sasl,
+                {
+                    **safe,
+                    "workers.listen": f"127.0.0.1:{NODE_PORT + 2}",
+                    "workers.security.protocol": "PLAINTEXT",
+                },
+                "workers' port",
+            ),
+            (sasl, {**safe, "listeners": two, "advertised.listeners": two}, "a listener"),
+        ):
             with self.subTest(words):
                 done = check(protocol, settings, "false")
                 self.assertEqual(done.returncode, 78)
@@ -252,8 +308,15 @@ class SetUps(unittest.TestCase):
 
     def test_logins_take_only_the_open_files_that_are_theirs(self):
         kafka = self.enterContext(FakeKafka(1, KAFKA_PORT, users=USERS))
-        node = self.node("SASL_PLAINTEXT", {**LOGIN, "sasl.enabled.mechanisms": PLAIN,
-                                            "max.connections": 100, "max.connections.per.ip": 100})
+        node = self.node(
+            "SASL_PLAINTEXT",
+            {
+                **LOGIN,
+                "sasl.enabled.mechanisms": PLAIN,
+                "max.connections": 100,
+                "max.connections.per.ip": 100,
+            },
+        )
         command = node.command(1)
         node.command = lambda _: ["prlimit", "--nofile=2048", *command]
         node.start()
@@ -268,9 +331,13 @@ class SetUps(unittest.TestCase):
     def test_warnings(self):
         own = Authority(self.enterContext(tempfile.TemporaryDirectory())).node()
         for protocol, settings, effects in (
-                ("PLAINTEXT", {"gateway.security.protocol": "SSL", **own.settings("gateway.")},
-                 ["rights of the gateway's certificate"]),
-                ("SASL_SSL", {**LOGIN, **own.settings()}, ["every group", "on to Kafka"])):
+            (
+                "PLAINTEXT",
+                {"gateway.security.protocol": "SSL", **own.settings("gateway.")},
+                ["rights of the gateway's certificate"],
+            ),
+            ("SASL_SSL", {**LOGIN, **own.settings()}, ["every group", "on to Kafka"]),
+        ):
             node = self.node(protocol, settings)
             node.spawn(1)
             for effect in effects:

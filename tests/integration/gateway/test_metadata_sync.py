@@ -19,18 +19,29 @@ from programs import ROOT, ROSTERCTL, ROSTERD
 KAFKA_PORT, NODE_PORT, WORKERS_PORT = 31600, 31620, 31680
 NEVER = 3_600_000
 API = json.loads((ROOT / "docs/openapi.json").read_text())
-SETTINGS = {"gateway.topic.drop.delay.ms": 100, "gateway.log.ends.interval.ms": 50,
-            "gateway.refresh.interval.ms": 50, "gateway.offsets.mirror.interval.ms": 50,
-            "group.consumer.assignment.interval.ms": 0}
+SETTINGS = {
+    "gateway.topic.drop.delay.ms": 100,
+    "gateway.log.ends.interval.ms": 50,
+    "gateway.refresh.interval.ms": 50,
+    "gateway.offsets.mirror.interval.ms": 50,
+    "group.consumer.assignment.interval.ms": 0,
+}
 
 
 class MetadataSync(unittest.TestCase):
     def begin(self, settings=None, nodes=1):
         self.kafka = self.enterContext(FakeKafka(3, KAFKA_PORT))
         self.jobs = self.kafka.create_topic("jobs", 3)
-        self.cluster = self.enterContext(GatewayCluster(
-            self.kafka, nodes, ROSTERD, NODE_PORT, {**SETTINGS, **(settings or {})},
-            workers_base=WORKERS_PORT))
+        self.cluster = self.enterContext(
+            GatewayCluster(
+                self.kafka,
+                nodes,
+                ROSTERD,
+                NODE_PORT,
+                {**SETTINGS, **(settings or {})},
+                workers_base=WORKERS_PORT,
+            )
+        )
         self.until(lambda: "jobs" in self.topics())
 
     def tearDown(self):
@@ -42,8 +53,12 @@ class MetadataSync(unittest.TestCase):
 
     def get(self, target, path=None):
         """Compares the answer with its schema."""
-        answer = self.until(lambda: (a := http_api.get(self.cluster, self.cluster.alive()[0],
-                                                       target)).status != 503 and a)
+        answer = self.until(
+            lambda: (
+                (a := http_api.get(self.cluster, self.cluster.alive()[0], target)).status != 503
+                and a
+            )
+        )
         described = API["paths"][path or target.split("?")[0]]["get"]["responses"]["200"]
         schema = described["content"]["application/json"]["schema"]
         self.assertEqual(list(Schemas(API).errors(schema, answer.json)), [])
@@ -64,8 +79,9 @@ class MetadataSync(unittest.TestCase):
 
     def ctl(self, *words, status=0):
         nodes = ",".join(f"127.0.0.1:{port}" for port in self.cluster.admin_ports.values())
-        done = subprocess.run([ROSTERCTL, "-b", nodes, *words], text=True,
-                              capture_output=True, check=False)
+        done = subprocess.run(
+            [ROSTERCTL, "-b", nodes, *words], text=True, capture_output=True, check=False
+        )
         self.assertIn(status, (done.returncode, None), done)
         return done.stdout + done.stderr
 
@@ -97,6 +113,7 @@ class MetadataSync(unittest.TestCase):
 
     def test_missing_topics_are_probed_while_refreshes_fail(self):
         """Else a time without Kafka would count as one in which all brokers lack the topic."""
+
         def inquiries():
             return sum(bool(call.request["topics"]) for call in self.kafka.calls("Metadata"))
 
@@ -113,8 +130,11 @@ class MetadataSync(unittest.TestCase):
         self.kafka = self.enterContext(FakeKafka(1, KAFKA_PORT))
         self.kafka.create_topic("jobs", 3)
         self.kafka.hooks["Metadata"] = lambda _: {"error_code": -1}
-        self.cluster = self.enterContext(GatewayCluster(
-            self.kafka, 1, ROSTERD, NODE_PORT, {"gateway.refresh.interval.ms": NEVER}))
+        self.cluster = self.enterContext(
+            GatewayCluster(
+                self.kafka, 1, ROSTERD, NODE_PORT, {"gateway.refresh.interval.ms": NEVER}
+            )
+        )
         self.until(lambda: Metrics(self.cluster, 1)("roster_kafka_refreshes_failed_total") >= 5)
         self.kafka.hooks.clear()
         self.until(lambda: "jobs" in self.topics())
@@ -135,8 +155,9 @@ class MetadataSync(unittest.TestCase):
 
         def send_heartbeat(**more):
             body = {"version": 0, "topics": ["work"], "session_ms": 600_000, "wait_ms": 0, **more}
-            return http_api.send(WORKERS_PORT + 1, "PUT", f"/v1/groups/w/members/{worker}",
-                                 body).json
+            return http_api.send(
+                WORKERS_PORT + 1, "PUT", f"/v1/groups/w/members/{worker}", body
+            ).json
 
         worker = uuid.uuid4()
         self.kafka.create_topic("work", 2)
@@ -146,9 +167,13 @@ class MetadataSync(unittest.TestCase):
     def test_what_does_not_fit_is_named_and_costs_no_entry(self):
         self.begin({"coordinator.max.topics": 260, "coordinator.max.percent.per.ip": 100})
         self.ctl("topic", "create", "own")
-        for words in (("topic", "create", "jobs"), ("topic", "delete", "--execute", "jobs"),
-                      ("topic", "split", "jobs", "0=5"), ("topic", "end", "jobs", "0=5"),
-                      ("shard", "create", "jobs", "a")):
+        for words in (
+            ("topic", "create", "jobs"),
+            ("topic", "delete", "--execute", "jobs"),
+            ("topic", "split", "jobs", "0=5"),
+            ("topic", "end", "jobs", "0=5"),
+            ("shard", "create", "jobs", "a"),
+        ):
             self.assertIn("Kafka", self.ctl(*words, status=1))
         for name in ("own", *map(str, range(259))):
             self.kafka.create_topic(name, 1)
@@ -156,11 +181,13 @@ class MetadataSync(unittest.TestCase):
         self.assertRegex(self.ctl("gateway", "status"), r"\n258 +over_limit +Raise")
         before = self.get("/node")["index"], len(self.cluster.logged(1, "kafka_topic_hidden"))
         self.refresh_again()
-        self.assertEqual((self.get("/node")["index"],
-                          len(self.cluster.logged(1, "kafka_topic_hidden"))), before)
+        self.assertEqual(
+            (self.get("/node")["index"], len(self.cluster.logged(1, "kafka_topic_hidden"))), before
+        )
         # Either hidden topic might get the room that becomes free, so only one is left to ask.
-        self.kafka.topics = {name: topic for name, topic in self.kafka.topics.items()
-                             if name != "258"}
+        self.kafka.topics = {
+            name: topic for name, topic in self.kafka.topics.items() if name != "258"
+        }
         self.until(lambda: self.hidden() == {"own": "own_topic"})
         self.ctl("topic", "delete", "--execute", "own")
         self.until(lambda: self.hidden() == {})
@@ -190,8 +217,9 @@ class MetadataSync(unittest.TestCase):
         for broker in self.kafka.brokers.values():
             broker.stop()
         self.until(problem)
-        self.assertRegex(self.ctl("gateway", "status", status=1),
-                         r"(?s)BROKER.*no_response.*Remedy")
+        self.assertRegex(
+            self.ctl("gateway", "status", status=1), r"(?s)BROKER.*no_response.*Remedy"
+        )
         self.ctl("-o", "json", "gateway", "status", status=1)
 
     def test_lag_and_seek_come_from_the_brokers(self):
@@ -205,23 +233,40 @@ class MetadataSync(unittest.TestCase):
 
         self.begin({"gateway.metadata.timeout.ms": 1500})
         self.kafka.hooks["ListOffsets"] = list_offsets
-        for to, wanted in (("2020-01-01T00:00Z", [5, 9, 9]), ("end", [9] * 3),
-                           ("earliest", [2] * 3)):
+        for to, wanted in (
+            ("2020-01-01T00:00Z", [5, 9, 9]),
+            ("end", [9] * 3),
+            ("earliest", [2] * 3),
+        ):
             self.ctl("group", "seek", "g", to, "jobs", "--execute")
             self.assertEqual(self.offsets("committed"), wanted)
-        for time, ms in (("00:00:07.089", 7089), ("01:00:07.089+01", 7089), ("00:00:07Z", 7000),
-                         ("01:30:00.001+01:30", 1), ("00:00:00.000-0100", 3_600_000)):
-            self.assertRegex(self.ctl("group", "seek", "g", "--to-datetime", "2020-01-01T" + time,
-                                      "jobs:0"), r"jobs +0 +2 +5\n")
-            self.assertEqual([part["timestamp"] for call in self.kafka.calls("ListOffsets")
-                              for part in call.request["topics"][0]["partitions"]
-                              if part["timestamp"] >= 0][-1], 1_577_836_800_000 + ms)
+        for time, ms in (
+            ("00:00:07.089", 7089),
+            ("01:00:07.089+01", 7089),
+            ("00:00:07Z", 7000),
+            ("01:30:00.001+01:30", 1),
+            ("00:00:00.000-0100", 3_600_000),
+        ):
+            self.assertRegex(
+                self.ctl("group", "seek", "g", "--to-datetime", "2020-01-01T" + time, "jobs:0"),
+                r"jobs +0 +2 +5\n",
+            )
+            self.assertEqual(
+                [
+                    part["timestamp"]
+                    for call in self.kafka.calls("ListOffsets")
+                    for part in call.request["topics"][0]["partitions"]
+                    if part["timestamp"] >= 0
+                ][-1],
+                1_577_836_800_000 + ms,
+            )
         self.until(lambda: self.offsets("lag") == [7] * 3 and self.offsets("start") == [2] * 3)
         self.until(lambda: Metrics(self.cluster, 1)("roster_group_lag") == 21)
         self.assertRegex(self.ctl("gateway", "groups"), r"\ng +roster +default +taken")
         self.kafka.brokers[2].hooks["ListOffsets"] = lambda call: HANG_UP
-        self.assertIn("Nothing was changed",
-                      self.ctl("group", "seek", "g", "end", "--execute", status=1))
+        self.assertIn(
+            "Nothing was changed", self.ctl("group", "seek", "g", "end", "--execute", status=1)
+        )
         self.until(lambda: self.offsets("lag") == [7, None, 7])
 
     def test_an_offset_outside_the_log_is_rejected(self):
@@ -234,8 +279,17 @@ class MetadataSync(unittest.TestCase):
             return response
 
         def seek(offset, *words, status=0):
-            return self.ctl("group", "seek", "g", str(offset), "jobs/2", "jobs/0", "--execute",
-                            *words, status=status)
+            return self.ctl(
+                "group",
+                "seek",
+                "g",
+                str(offset),
+                "jobs/2",
+                "jobs/0",
+                "--execute",
+                *words,
+                status=status,
+            )
 
         self.begin({"gateway.metadata.timeout.ms": 600_000})
         self.kafka.hooks["ListOffsets"] = list_offsets
@@ -300,20 +354,40 @@ class MetadataSync(unittest.TestCase):
         self.kafka.brokers[2].stop()
         self.until(lambda: [row["slot"] for row in self.brokers().values()] == [*range(8), None])
         self.until(lambda: self.brokers()[2]["unserved_by"] == [1, 2, 3])
-        self.until(lambda: any(self.cluster.logged(i, "kafka_broker_without_port", "broker=9")
-                               for i in self.cluster.ids))
-        self.until(lambda: {i for i, up in Metrics(self.cluster, self.cluster.wait_leader()).by(
-            "roster_kafka_broker_served", "broker").items() if not up} == {"2", "9"})
-        self.assertRegex(self.ctl("gateway", "status", status=None),
-                          # the last refresh may have met broker 2
-                         r"(?s)\n2 +\S+ +- +unserved .* 1,2,3\n.*no-port")
+        self.until(
+            lambda: any(
+                self.cluster.logged(i, "kafka_broker_without_port", "broker=9")
+                for i in self.cluster.ids
+            )
+        )
+        self.until(
+            lambda: (
+                {
+                    i
+                    for i, up in Metrics(self.cluster, self.cluster.wait_leader())
+                    .by("roster_kafka_broker_served", "broker")
+                    .items()
+                    if not up
+                }
+                == {"2", "9"}
+            )
+        )
+        self.assertRegex(
+            self.ctl("gateway", "status", status=None),
+            # the last refresh may have met broker 2
+            r"(?s)\n2 +\S+ +- +unserved .* 1,2,3\n.*no-port",
+        )
         self.kafka.listed.remove(2)
         self.until(lambda: self.brokers()[9]["slot"] == 1)
         self.commit({("jobs", 0): 0})
         leader = self.cluster.wait_leader()
         follower = next(i for i in self.cluster.ids if i != leader)
-        self.until(lambda: b'"lag":0' in http_api.get(self.cluster, follower,
-                                                      "/v1/groups/g/offsets?stale=true").body)
+        self.until(
+            lambda: (
+                b'"lag":0'
+                in http_api.get(self.cluster, follower, "/v1/groups/g/offsets?stale=true").body
+            )
+        )
         self.assertEqual(self.cluster.kill(leader, signal.SIGTERM), 0, self.cluster.tails())
         self.kafka.create_topic("later", 1)
         self.until(lambda: self.cluster.leader() and "later" in self.topics())

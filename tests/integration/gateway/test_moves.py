@@ -39,21 +39,29 @@ class Moves(Case):
             answer = self.step(to, **more)
             self.assertNotEqual(answer.status, 200)
             return answer.status == 409 and why in answer.json["message"]
+
         wait(is_refused, self.cluster.tails)
 
     def assert_kafkas(self, group=None):
         client = self.client(group)
         wait(lambda: client.fetch() == -NOT_COORDINATOR, self.cluster.tails)
-        errors = {client._write("OffsetCommit", 8, {0: 1}),
-                  client._write("TxnOffsetCommit", 4, {0: 1}, transactional_id="ann"),
-                  client.join(protocols=[{"name": "p"}])["error_code"],
-                  client.call("Heartbeat", 0, group_id=client.group, member_id="m")["error_code"]}
+        errors = {
+            client._write("OffsetCommit", 8, {0: 1}),
+            client._write("TxnOffsetCommit", 4, {0: 1}, transactional_id="ann"),
+            client.join(protocols=[{"name": "p"}])["error_code"],
+            client.call("Heartbeat", 0, group_id=client.group, member_id="m")["error_code"],
+        }
         self.assertEqual(errors, {NOT_COORDINATOR})
 
     def ctl(self, *words):
         node = f"127.0.0.1:{self.cluster.admin_ports[self.cluster.wait_leader()]}"
-        return subprocess.run([ROSTERCTL, "-b", node, "--timeout", "100", *words], text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False).stdout
+        return subprocess.run(
+            [ROSTERCTL, "-b", node, "--timeout", "100", *words],
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            check=False,
+        ).stdout
 
     def on_call(self, api, action, skip=0):
         """Runs [action] once, before Kafka handles a request for the group."""
@@ -64,18 +72,25 @@ class Moves(Case):
                 calls.append(call)
                 return action(call) if len(calls) == skip + 1 else None
             return None
+
         self.kafka.hooks[api] = hook
 
 
 class OneNode(Moves):
     def test_the_list_decides(self):
         self.assert_kafkas("exactly")
-        reply = self.client().call("OffsetFetch", 8, groups=[
-            {"group_id": name, "topics": None} for name in ("liste", "exact", "exac")])
-        self.assertEqual([g["error_code"] for g in reply["groups"]],
-                         [NOT_COORDINATOR, 0, NOT_COORDINATOR])
-        self.assertIn("Kafka coordinates this group",
-                      self.ctl("group", "seek", self.group, "3", "t", "--execute"))
+        reply = self.client().call(
+            "OffsetFetch",
+            8,
+            groups=[{"group_id": name, "topics": None} for name in ("liste", "exact", "exac")],
+        )
+        self.assertEqual(
+            [g["error_code"] for g in reply["groups"]], [NOT_COORDINATOR, 0, NOT_COORDINATOR]
+        )
+        self.assertIn(
+            "Kafka coordinates this group",
+            self.ctl("group", "seek", self.group, "3", "t", "--execute"),
+        )
         self.assertIn("leaves this name to Kafka", self.ctl("group", "describe", self.group))
         self.assertIn("name is empty", self.ctl("gateway", "move", "", "--to", "roster"))
 
@@ -128,8 +143,9 @@ class OneNode(Moves):
         self.assert_kafkas()
 
     def test_a_join_at_kafka_undoes_the_move(self):
-        self.on_call("OffsetFetch",
-                     lambda _: self.kafka.members.update({self.group: DIRECT_MEMBER}))
+        self.on_call(
+            "OffsetFetch", lambda _: self.kafka.members.update({self.group: DIRECT_MEMBER})
+        )
         self.assert_refused("roster", "old-billing")
         self.assert_kafkas()
 
@@ -145,7 +161,8 @@ class OneNode(Moves):
 
     def test_listed_streams_group_is_marked_while_kafka_has_it(self):
         self.kafka.hooks["ListGroups"] = lambda _: {
-            "groups": [{"group_id": self.group, "group_type": "streams"}]}
+            "groups": [{"group_id": self.group, "group_type": "streams"}]
+        }
         self.assert_kafkas()
         self.assert_refused("roster", "share-or-streams")
         del self.kafka.hooks["ListGroups"], self.kafka.offsets[self.group]
@@ -157,8 +174,9 @@ class OneNode(Moves):
         self.assertNotIn("Kafka", self.ctl(*setting, "3"))
         self.move("kafka")
         self.assertIn("Kafka coordinates this group", self.ctl(*setting, "4"))
-        self.assertIn("Kafka coordinates this group",
-                      self.ctl("group", "pause", self.group, "--all"))
+        self.assertIn(
+            "Kafka coordinates this group", self.ctl("group", "pause", self.group, "--all")
+        )
 
 
 class SlowKafka(Moves):
@@ -180,9 +198,22 @@ class SlowKafka(Moves):
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         silent.settimeout(timing.REPLY_S)
         began = time.monotonic()
-        ctl = self.enterContext(subprocess.Popen(
-            [ROSTERCTL, "-b", f"127.0.0.1:{silent.getsockname()[1]}", "--timeout", "100",
-             "gateway", "move", self.group, "--to", "roster"]))
+        ctl = self.enterContext(
+            subprocess.Popen(
+                [
+                    ROSTERCTL,
+                    "-b",
+                    f"127.0.0.1:{silent.getsockname()[1]}",
+                    "--timeout",
+                    "100",
+                    "gateway",
+                    "move",
+                    self.group,
+                    "--to",
+                    "roster",
+                ]
+            )
+        )
         self.addCleanup(ctl.kill)
         request = b""
         while not request.startswith(b"POST"):
@@ -195,6 +226,7 @@ class SlowKafka(Moves):
         def ask_slowly():
             answer = self.step("roster")
             return time.sleep(1) if answer.status == 202 else answer
+
         self.assertIn("old-billing", wait(ask_slowly, self.cluster.tails).json["message"])
         del self.kafka.members[self.group], self.kafka.hooks["DescribeGroups"]
         self.move("roster")
@@ -227,11 +259,20 @@ class Restored(Moves):
 
 class InvalidList(Moves):
     def test_it_is_refused(self):
-        for groups, status in (("a*b", 78), ("**", 78), ("a,,b", 78), ("a" * 4097, 78),
-                               ("a" * 4096, 0)):
+        for groups, status in (
+            ("a*b", 78),
+            ("**", 78),
+            ("a,,b", 78),
+            ("a" * 4097, 78),
+            ("a" * 4096, 0),
+        ):
             self.cluster.reconfigure({"gateway.groups": groups})
-            done = subprocess.run([*self.cluster.command(1), "--check-config"], text=True,
-                                  capture_output=True, check=False)
+            done = subprocess.run(
+                [*self.cluster.command(1), "--check-config"],
+                text=True,
+                capture_output=True,
+                check=False,
+            )
             self.assertEqual(done.returncode, status, done.stderr)
             self.assertTrue(status == 0 or "gateway.groups" in done.stderr, done.stderr)
 
@@ -258,6 +299,7 @@ class ThreeNodes(Moves):
         def stop(_):
             time.sleep(1.5)  # Its next status report lets the move pass the check before the route.
             self.cluster.kill(stale, signal.SIGSTOP)
+
         self.on_call("OffsetFetch", stop)
         self.addCleanup(self.cluster.kill, stale, signal.SIGCONT)
         self.assert_refused("roster", f"node-behind node={stale}")
@@ -265,9 +307,15 @@ class ThreeNodes(Moves):
         self.assert_kafkas()
 
     def test_a_failover_at_each_request_to_kafka(self):
-        for offset, (to, api, skip) in enumerate((
-                ("roster", "DescribeGroups", 1), ("kafka", "OffsetFetch", 0),
-                ("roster", "OffsetFetch", 3), ("kafka", "OffsetCommit", 0)), 10):
+        for offset, (to, api, skip) in enumerate(
+            (
+                ("roster", "DescribeGroups", 1),
+                ("kafka", "OffsetFetch", 0),
+                ("roster", "OffsetFetch", 3),
+                ("kafka", "OffsetCommit", 0),
+            ),
+            10,
+        ):
             if to == "roster":
                 self.kafka.offsets[self.group] = {("t", 0): (offset, -1, "")}
             else:
@@ -276,9 +324,18 @@ class ThreeNodes(Moves):
             leader, killed = self.cluster.wait_leader(), threading.Event()
             self.on_call(api, lambda _: (self.cluster.kill(leader), killed.set())[1], skip)
             with self.assertRaises(OSError):
-                wait(lambda: http_api.post(self.cluster, leader,
-                                           f"/v1/gateway/groups/{self.group}/move",
-                                           {"to": to}) is None, "the leader lives")
+                wait(
+                    lambda: (
+                        http_api.post(
+                            self.cluster,
+                            leader,
+                            f"/v1/gateway/groups/{self.group}/move",
+                            {"to": to},
+                        )
+                        is None
+                    ),
+                    "the leader lives",
+                )
             wait(killed.is_set, self.cluster.tails)
             self.cluster.restart(leader)
             self.move(to)

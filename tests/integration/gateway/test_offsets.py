@@ -11,8 +11,15 @@ import urllib.request
 
 import apis
 import logins
-from fake_kafka import (GROUP_ID_NOT_FOUND, HANG_UP, SILENCE, UNKNOWN_TOPIC, FakeKafka,
-                        GatewayCluster, wait)
+from fake_kafka import (
+    GROUP_ID_NOT_FOUND,
+    HANG_UP,
+    SILENCE,
+    UNKNOWN_TOPIC,
+    FakeKafka,
+    GatewayCluster,
+    wait,
+)
 from metrics import Metrics
 from programs import ROSTERD
 
@@ -53,13 +60,27 @@ class Kafka(FakeKafka):
                 return UNKNOWN_TOPIC
             assert request["generation_id_or_member_epoch"] == -1 and not request["member_id"]
             self.pending.setdefault(request["group_id"], {})[name, part["partition_index"]] = (
-                part["committed_offset"], part["committed_leader_epoch"],
-                part["committed_metadata"])
+                part["committed_offset"],
+                part["committed_leader_epoch"],
+                part["committed_metadata"],
+            )
             return 0
 
-        return {"topics": [{"name": t["name"], "partitions": [
-            {"partition_index": p["partition_index"], "error_code": commit(t["name"], p)}
-            for p in t["partitions"]]} for t in request["topics"]]}
+        return {
+            "topics": [
+                {
+                    "name": t["name"],
+                    "partitions": [
+                        {
+                            "partition_index": p["partition_index"],
+                            "error_code": commit(t["name"], p),
+                        }
+                        for p in t["partitions"]
+                    ],
+                }
+                for t in request["topics"]
+            ]
+        }
 
     def _offsets_of(self, call, asked):
         pending = dict(self.pending.get(asked["group_id"], {}))
@@ -78,14 +99,21 @@ class Kafka(FakeKafka):
     def _delete_topics(self, call, request):
         def delete(name):
             if name in self.denied:
-                return {"name": name, "topic_id": self.topics[name].id,
-                        "error_code": NO_TOPIC_RIGHT}
+                return {
+                    "name": name,
+                    "topic_id": self.topics[name].id,
+                    "error_code": NO_TOPIC_RIGHT,
+                }
             for group, stored in list(self.offsets.items()):
                 self.offsets[group] = {key: row for key, row in stored.items() if key[0] != name}
             return {"name": name, "topic_id": self.topics.pop(name).id}
 
-        return {"responses": [delete(name) for name in request["topic_names"]
-                              or [topic["name"] for topic in request["topics"]]]}
+        return {
+            "responses": [
+                delete(name)
+                for name in request["topic_names"] or [topic["name"] for topic in request["topics"]]
+            ]
+        }
 
     def _offset_commit(self, call, request):
         for named in request["topics"]:
@@ -96,9 +124,15 @@ class Kafka(FakeKafka):
         return super()._offset_commit(call, request)
 
     def _delete_groups(self, call, request):
-        return {"results": [
-            {"group_id": name, "error_code": 0 if self.offsets.pop(name, 0) else GROUP_ID_NOT_FOUND}
-            for name in request["groups_names"]]}
+        return {
+            "results": [
+                {
+                    "group_id": name,
+                    "error_code": 0 if self.offsets.pop(name, 0) else GROUP_ID_NOT_FOUND,
+                }
+                for name in request["groups_names"]
+            ]
+        }
 
     def _offset_delete(self, call, request):
         for topic in request["topics"]:
@@ -117,8 +151,14 @@ class Client:
         return apis.call(self.connection, name, version, **request)
 
     def begin_fetch(self, partition=0, stable=True):
-        apis.send(self.connection, "OffsetFetch", 7, group_id=self.group, require_stable=stable,
-                  topics=[{"name": "t", "partition_indexes": [partition]}])
+        apis.send(
+            self.connection,
+            "OffsetFetch",
+            7,
+            group_id=self.group,
+            require_stable=stable,
+            topics=[{"name": "t", "partition_indexes": [partition]}],
+        )
 
     def end_fetch(self):
         """The offset, or minus the error."""
@@ -131,27 +171,56 @@ class Client:
         return self.end_fetch()
 
     def fetched(self, partition=0):
-        return wait(lambda: [got] if -(got := self.fetch(partition)) not in (LOADING, 15, 16)
-                    else [], "no answer")[0]
+        return wait(
+            lambda: [got] if -(got := self.fetch(partition)) not in (LOADING, 15, 16) else [],
+            "no answer",
+        )[0]
 
     def _write(self, name, version, offsets, topic="t", **more):
-        reply = self.call(name, version, group_id=self.group, **more, topics=[
-            {"name": topic, "partitions": [{"partition_index": p, "committed_offset": offset}
-                                           for p, offset in offsets.items()]}])
+        reply = self.call(
+            name,
+            version,
+            group_id=self.group,
+            **more,
+            topics=[
+                {
+                    "name": topic,
+                    "partitions": [
+                        {"partition_index": p, "committed_offset": offset}
+                        for p, offset in offsets.items()
+                    ],
+                }
+            ],
+        )
         return reply["topics"][0]["partitions"][0]["error_code"]
 
     def commit(self, offset, partition=0, topic="t", **more):
-        wait(lambda: self._write("OffsetCommit", 8, {partition: offset}, topic, **more) == 0,
-             "no commit")
+        wait(
+            lambda: self._write("OffsetCommit", 8, {partition: offset}, topic, **more) == 0,
+            "no commit",
+        )
 
     def transact(self, offsets, **more):
         more = {"transactional_id": "ann", **more}
-        return wait(lambda: [] if (error := self._write("TxnOffsetCommit", 4, offsets, **more))
-                    in RETRIABLE else [error], "no answer")[0]
+        return wait(
+            lambda: (
+                []
+                if (error := self._write("TxnOffsetCommit", 4, offsets, **more)) in RETRIABLE
+                else [error]
+            ),
+            "no answer",
+        )[0]
 
     def join(self, **more):
-        return self.call("JoinGroup", 3, group_id=self.group, protocol_type="connect",
-                         session_timeout_ms=600000, rebalance_timeout_ms=600000, **more)
+        return self.call(
+            "JoinGroup",
+            3,
+            group_id=self.group,
+            protocol_type="connect",
+            session_timeout_ms=600000,
+            rebalance_timeout_ms=600000,
+            **more,
+        )
 
     def commit_as_member(self, *offsets):
         """Joins first. Further commits of this member name **self.member."""
@@ -163,8 +232,12 @@ class Client:
             self.commit(offset, **self.member)
 
     def try_delete(self, partition=0, topic="t"):
-        return self.call("OffsetDelete", 0, group_id=self.group, topics=[
-            {"name": topic, "partitions": [{"partition_index": partition}]}])["error_code"]
+        return self.call(
+            "OffsetDelete",
+            0,
+            group_id=self.group,
+            topics=[{"name": topic, "partitions": [{"partition_index": partition}]}],
+        )["error_code"]
 
     def delete(self, partition=0, topic="t"):
         wait(lambda: self.try_delete(partition, topic) == 0, "no deletion")
@@ -173,8 +246,16 @@ class Client:
         self.call("LeaveGroup", 0, group_id=self.group, member_id=self.member["member_id"])
 
     def joined(self, metadata=b"", **more):
-        return wait(lambda: (reply := self.join(protocols=[{"name": "p", "metadata": metadata}],
-                                                **more))["error_code"] == 0 and reply, "no join")
+        return wait(
+            lambda: (
+                (reply := self.join(protocols=[{"name": "p", "metadata": metadata}], **more))[
+                    "error_code"
+                ]
+                == 0
+                and reply
+            ),
+            "no join",
+        )
 
 
 class Case(unittest.TestCase):
@@ -184,10 +265,17 @@ class Case(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.kafka = cls.enterClassContext(Kafka(**cls.KAFKA))
-        cls.cluster = cls.enterClassContext(GatewayCluster(
-            cls.kafka, cls.NODES, ROSTERD, cls.NODE_PORT,
-            {**SETTINGS, "group.initial.rebalance.delay.ms": 0, **cls.MORE}, cls.PROTOCOL,
-            **cls.OPTIONS))
+        cls.cluster = cls.enterClassContext(
+            GatewayCluster(
+                cls.kafka,
+                cls.NODES,
+                ROSTERD,
+                cls.NODE_PORT,
+                {**SETTINGS, "group.initial.rebalance.delay.ms": 0, **cls.MORE},
+                cls.PROTOCOL,
+                **cls.OPTIONS,
+            )
+        )
 
     @classmethod
     def tearDownClass(cls):
@@ -199,8 +287,9 @@ class Case(unittest.TestCase):
         self.addCleanup(self.kafka.hooks.clear)
 
     def client(self, group=None):
-        return Client(self.enterContext(self.cluster.connect(self.cluster.wait_leader())),
-                      group or self.group)
+        return Client(
+            self.enterContext(self.cluster.connect(self.cluster.wait_leader())), group or self.group
+        )
 
     def wait_mirrored(self, offset, partition=0):
         wait(lambda: self.kafka.offset(self.group, partition) == offset, self.cluster.tails)
@@ -221,13 +310,23 @@ class NoCoordinator(Case):
     def test_groups_without_a_coordinator_keep_no_other_out(self):
         sick = [f"sick-{i}" for i in range(32)]
         self.kafka.hooks["DescribeGroups"] = lambda call: (
-            {"groups": [{"error_code": LOADING}]} if call.request["groups"][0] in sick else None)
+            {"groups": [{"error_code": LOADING}]} if call.request["groups"][0] in sick else None
+        )
         self.client().fetched()
         for name in sick:
-            apis.send(self.client().connection, "OffsetCommit", 8, group_id=name,
-                      topics=[{"name": "t", "partitions": [{}]}])
-        wait(lambda: {c.request["groups"][0] for c in self.kafka.calls("DescribeGroups")}
-             >= set(sick), self.cluster.tails)
+            apis.send(
+                self.client().connection,
+                "OffsetCommit",
+                8,
+                group_id=name,
+                topics=[{"name": "t", "partitions": [{}]}],
+            )
+        wait(
+            lambda: (
+                {c.request["groups"][0] for c in self.kafka.calls("DescribeGroups")} >= set(sick)
+            ),
+            self.cluster.tails,
+        )
         self.client().commit(1)
 
 
@@ -240,10 +339,17 @@ class SilentCoordinator(Case):
         self.client().fetched()
         self.kafka.brokers[2].hooks["DescribeGroups"] = lambda _: SILENCE
         for name in silent:
-            apis.send(self.client().connection, "OffsetCommit", 8, group_id=name,
-                      topics=[{"name": "t", "partitions": [{}]}])
-        wait(lambda: sum(call.broker.id == 2 for call in self.kafka.calls("DescribeGroups")) >= 4,
-             self.cluster.tails)
+            apis.send(
+                self.client().connection,
+                "OffsetCommit",
+                8,
+                group_id=name,
+                topics=[{"name": "t", "partitions": [{}]}],
+            )
+        wait(
+            lambda: sum(call.broker.id == 2 for call in self.kafka.calls("DescribeGroups")) >= 4,
+            self.cluster.tails,
+        )
         self.client().commit(1)
         for name in "abcd":  # One of these would look for its coordinator at the silent broker.
             self.kafka.coordinators[name] = 1
@@ -280,11 +386,17 @@ class ManyGroups(Case):
         connections = [self.enterContext(self.cluster.connect(1)) for _ in range(100)]
         asked = {}
         self.kafka.hooks["FindCoordinator"] = lambda call: (
-            asked.setdefault(call.request["key"], time.monotonic()) and None)
+            asked.setdefault(call.request["key"], time.monotonic()) and None
+        )
         began = time.monotonic()
         for i, connection in enumerate(connections):
-            apis.send(connection, "OffsetCommit", 8, group_id=f"{self.group}-{i}",
-                      topics=[{"name": "t", "partitions": [{}]}])
+            apis.send(
+                connection,
+                "OffsetCommit",
+                8,
+                group_id=f"{self.group}-{i}",
+                topics=[{"name": "t", "partitions": [{}]}],
+            )
         for i in range(100):
             Client(first.connection, f"{self.group}-{i}").commit(1)
         self.assertGreater(max(asked.values()) - began, 0.48)  # A stall only adds to the time.
@@ -301,12 +413,15 @@ class IndependentGroups(Case):
         wait(lambda: self.kafka.offset(other), self.cluster.tails)
 
         def errors(name, version, field, results):
-            return [result["error_code"]
-                    for result in client.call(name, version, **{field: names})[results]]
+            return [
+                result["error_code"]
+                for result in client.call(name, version, **{field: names})[results]
+            ]
 
         self.assertEqual(errors("DescribeGroups", 5, "groups", "groups"), [LOADING, 0])
-        self.assertEqual(errors("ConsumerGroupDescribe", 0, "group_ids", "groups"),
-                         [LOADING, GROUP_ID_NOT_FOUND])
+        self.assertEqual(
+            errors("ConsumerGroupDescribe", 0, "group_ids", "groups"), [LOADING, GROUP_ID_NOT_FOUND]
+        )
         self.assertEqual(errors("DeleteGroups", 2, "groups_names", "results"), [LOADING, 0])
 
     def test_a_deletion_of_several_groups_tells_the_truth_about_each(self):
@@ -347,9 +462,18 @@ class OneNode(Case):
         client = self.client()
         client.commit(6)
         reply = client.call("OffsetFetch", 7, group_id=self.group, topics=None)
-        self.assertEqual({(t["name"], p["partition_index"]): (
-            p["committed_offset"], p["committed_leader_epoch"], p["metadata"])
-            for t in reply["topics"] for p in t["partitions"]}, {**stored, ("t", 0): (6, -1, "")})
+        self.assertEqual(
+            {
+                (t["name"], p["partition_index"]): (
+                    p["committed_offset"],
+                    p["committed_leader_epoch"],
+                    p["metadata"],
+                )
+                for t in reply["topics"]
+                for p in t["partitions"]
+            },
+            {**stored, ("t", 0): (6, -1, "")},
+        )
         self.wait_mirrored(6)
         self.assertEqual(len(self.cluster.wait_logged(1, "group_taken_over", self.group)), 1)
 
@@ -368,15 +492,23 @@ class OneNode(Case):
         self.assertEqual(client.fetched(), 5)  # This copy must not be told later.
         self.kafka.members[names[1]] = DIRECT_MEMBER
         asked = [{"group_id": name, "topics": None} for name in names]
-        wait(lambda: [(group["error_code"], len(group["topics"])) for group in client.call(
-            "OffsetFetch", 8, groups=asked)["groups"]] == [(0, 1), (LOADING, 0), (0, 1)],
-            self.cluster.tails)
+        wait(
+            lambda: (
+                [
+                    (group["error_code"], len(group["topics"]))
+                    for group in client.call("OffsetFetch", 8, groups=asked)["groups"]
+                ]
+                == [(0, 1), (LOADING, 0), (0, 1)]
+            ),
+            self.cluster.tails,
+        )
 
     def test_the_admin_port_says_why_it_waits(self):
         self.kafka.members[self.group] = DIRECT_MEMBER
         with self.assertRaises(urllib.error.HTTPError) as refusal:
             urllib.request.urlopen(
-                f"http://127.0.0.1:{self.cluster.admin_ports[1]}/v1/groups/{self.group}/offsets")
+                f"http://127.0.0.1:{self.cluster.admin_ports[1]}/v1/groups/{self.group}/offsets"
+            )
         self.assertIn(b"members at Kafka", refusal.exception.read())
 
     def test_invented_names_leave_nothing(self):
@@ -403,7 +535,8 @@ class OneNode(Case):
         def delete(group, query=""):
             request = urllib.request.Request(
                 f"http://127.0.0.1:{self.cluster.admin_ports[1]}/v1/groups/{group}{query}",
-                method="DELETE")
+                method="DELETE",
+            )
             try:
                 return urllib.request.urlopen(request).status
             except urllib.error.HTTPError as refusal:
@@ -415,8 +548,9 @@ class OneNode(Case):
         self.wait_mirrored(1)
         for group, status in (at_home, 404), (self.group, 409):
             self.assertEqual((delete(group), self.kafka.offset(group, 0)), (status, 1))
-            self.assertEqual((delete(group, "?force=true"), self.kafka.offset(group, 0)),
-                             (204, None))
+            self.assertEqual(
+                (delete(group, "?force=true"), self.kafka.offset(group, 0)), (204, None)
+            )
 
     def test_a_copy_with_members_at_kafka_fails_no_description(self):
         self.kafka.offsets[self.group] = {("t", 0): (5, -1, "")}
@@ -475,15 +609,21 @@ class OneNode(Case):
             self.assertEqual(client.transact({0: 60}), 0)
             self.kafka.end(self.group, commits=False)
             self.assertEqual(client.fetched(), after)
-        self.assertEqual(client.call("OffsetFetch", 7, group_id=self.group, topics=None)["topics"],
-                         [])
+        self.assertEqual(
+            client.call("OffsetFetch", 7, group_id=self.group, topics=None)["topics"], []
+        )
 
     def test_a_transaction_keeps_epoch_and_metadata_here_and_in_kafka(self):
         client = self.client()
         client.commit(1)
         part = {"committed_offset": 4, "committed_leader_epoch": 3, "committed_metadata": "mine"}
-        client.call("TxnOffsetCommit", 4, group_id=self.group, transactional_id="ann",
-                    topics=[{"name": "t", "partitions": [part]}])
+        client.call(
+            "TxnOffsetCommit",
+            4,
+            group_id=self.group,
+            transactional_id="ann",
+            topics=[{"name": "t", "partitions": [part]}],
+        )
         self.kafka.end(self.group, commits=True)
         self.assertEqual(self.kafka.offsets[self.group]["t", 0], (4, 3, "mine"))
         reply = client.call("OffsetFetch", 7, group_id=self.group, topics=None)
@@ -510,9 +650,15 @@ class OneNode(Case):
         joiner.call("ListGroups", 0)  # By now the node has read what was sent before.
         apis.send(eraser.connection, "DeleteGroups", 2, groups_names=[LEDGER + self.group])
         joiner.call("ListGroups", 0)
-        joiner.call("JoinGroup", 3, group_id=LEDGER + self.group, protocol_type="consumer",
-                    session_timeout_ms=600000, rebalance_timeout_ms=600000,
-                    protocols=[{"name": "p", "metadata": bytes(10)}])
+        joiner.call(
+            "JoinGroup",
+            3,
+            group_id=LEDGER + self.group,
+            protocol_type="consumer",
+            session_timeout_ms=600000,
+            rebalance_timeout_ms=600000,
+            protocols=[{"name": "p", "metadata": bytes(10)}],
+        )
         apis.receive(eraser.connection, "DeleteGroups", 2)
         self.assertEqual(self.kafka.offset(LEDGER + self.group), 1)
 
@@ -560,10 +706,13 @@ class OneNode(Case):
     def test_a_member_that_loses_its_generation_during_the_relay_is_refused(self):
         client, other = self.client(), self.client()
         member = client.joined()["member_id"]
-        self.kafka.hooks["TxnOffsetCommit"] = (
-            lambda call: other.joined(b"new", member_id=member) and None)
-        self.assertEqual(client.transact({0: 1}, member_id=member, generation_id_or_member_epoch=1),
-                         ILLEGAL_GENERATION)
+        self.kafka.hooks["TxnOffsetCommit"] = lambda call: (
+            other.joined(b"new", member_id=member) and None
+        )
+        self.assertEqual(
+            client.transact({0: 1}, member_id=member, generation_id_or_member_epoch=1),
+            ILLEGAL_GENERATION,
+        )
 
     def test_limit_of_a_transactions_partitions(self):
         client = self.client()
@@ -577,9 +726,13 @@ class OneNode(Case):
         client = self.client()
         self.assertEqual(client.transact({0: 1}), 0)
         for length, error in (32755, 0), (32756, LONG_METADATA):
-            reply = client.call("TxnOffsetCommit", 4, group_id=self.group, transactional_id="ann",
-                                topics=[{"name": "t",
-                                         "partitions": [{"committed_metadata": "x" * length}]}])
+            reply = client.call(
+                "TxnOffsetCommit",
+                4,
+                group_id=self.group,
+                transactional_id="ann",
+                topics=[{"name": "t", "partitions": [{"committed_metadata": "x" * length}]}],
+            )
             self.assertEqual(reply["topics"][0]["partitions"][0]["error_code"], error)
         self.kafka.end(self.group, commits=False)
 
@@ -591,11 +744,16 @@ class Warnings(Case):
         for kind in "members", "consumers", "pending":
             client = self.client(group := self.group + kind)
             self.kafka.offsets[group] = {("t", 0): (5, -1, "")}
-            getattr(self.kafka,
-                    kind)[group] = {("t", 0): None} if kind == "pending" else DIRECT_MEMBER
+            getattr(self.kafka, kind)[group] = (
+                {("t", 0): None} if kind == "pending" else DIRECT_MEMBER
+            )
             self.assertEqual(client.fetch(), -LOADING)
-            self.cluster.wait_logged(1, "takeover_blocked", group, *(
-                ["open-transaction"] if kind == "pending" else ["old-billing", "192.0.2.7"]))
+            self.cluster.wait_logged(
+                1,
+                "takeover_blocked",
+                group,
+                *(["open-transaction"] if kind == "pending" else ["old-billing", "192.0.2.7"]),
+            )
             del getattr(self.kafka, kind)[group]
             self.assertEqual(client.fetched(), 5)
 
@@ -603,8 +761,9 @@ class Warnings(Case):
         client = self.client()
         member = client.joined()["member_id"]
         self.kafka.members[self.group] = DIRECT_MEMBER
-        self.cluster.wait_logged(1, "group_bypasses_gateway", self.group,
-                                 "old-billing", "192.0.2.7")
+        self.cluster.wait_logged(
+            1, "group_bypasses_gateway", self.group, "old-billing", "192.0.2.7"
+        )
         client.call("LeaveGroup", 0, group_id=self.group, member_id=member)
         self.cluster.wait_logged(1, "group_released", self.group)
         self.kafka.offsets[self.group] = {("t", 0): (9, -1, "")}
@@ -625,12 +784,16 @@ class EarlyMoveBack(Case):
         client.leave()
 
         def visits():
-            return sum(call.request["groups"] == [self.group]
-                       for call in self.kafka.calls("DescribeGroups"))
+            return sum(
+                call.request["groups"] == [self.group]
+                for call in self.kafka.calls("DescribeGroups")
+            )
 
         enough = visits() + 10  # more than the intervals for which the group must be quiet
-        wait(lambda: visits() >= enough or self.cluster.logged(1, "group_released", self.group),
-             self.cluster.tails)
+        wait(
+            lambda: visits() >= enough or self.cluster.logged(1, "group_released", self.group),
+            self.cluster.tails,
+        )
         self.assertEqual(client.fetched(), 5)
         self.kafka.offsets[self.group]["t", 0] = (900, -1, "")
         self.cluster.wait_logged(1, "group_released", self.group)
@@ -642,8 +805,9 @@ class RosterDowntime(Case):
     """Groups go on at Kafka while Roster is down."""
 
     def test_progress_at_kafka_is_not_overwritten(self):
-        left, busy, reset, back = clients = [self.client(name) for name in
-                                             ("left", "busy", "reset", "back")]
+        left, busy, reset, back = clients = [
+            self.client(name) for name in ("left", "busy", "reset", "back")
+        ]
         for client in clients:
             client.commit_as_member(3)
             wait(lambda: self.kafka.offset(client.group) == 3, self.cluster.tails)
@@ -658,8 +822,10 @@ class RosterDowntime(Case):
         self.cluster.start()
         self.cluster.wait_logged(1, "mirror_failed", "group=busy", "kafka-is-ahead")
         self.cluster.wait_logged(1, "group_released", "group=left")
-        wait(lambda: [self.kafka.offset(c.group) for c in clients] == [900, 900, 6, 2],
-             self.cluster.tails)
+        wait(
+            lambda: [self.kafka.offset(c.group) for c in clients] == [900, 900, 6, 2],
+            self.cluster.tails,
+        )
         self.cluster.wait_logged(1, "mirror_rewinds", "group=reset", "from=900 to=6")
         self.assertEqual(self.client("left").fetched(), 900)
         self.client("busy").commit(901, **busy.member)
@@ -718,11 +884,14 @@ class Restore(Case):
         self.client("commits").commit(7, partition=1)
         self.assertEqual(self.client("transacts").transact({1: 7}), 0)
         self.kafka.end("transacts", commits=True)
-        wait(lambda: self.kafka.offset("unmirrored") == 4 and self.kafka.offset("commits", 1),
-             self.cluster.tails)
+        wait(
+            lambda: self.kafka.offset("unmirrored") == 4 and self.kafka.offset("commits", 1),
+            self.cluster.tails,
+        )
         for name, offset in zip(names, (900, 900, 900, 1, 4)):
-            self.assertEqual((self.client(name).fetched(), self.kafka.offset(name)),
-                             (offset, offset), name)
+            self.assertEqual(
+                (self.client(name).fetched(), self.kafka.offset(name)), (offset, offset), name
+            )
         self.assertEqual(self.client("commits").fetched(2), 900)
 
 
@@ -746,8 +915,13 @@ class TopicDeletion(Case):
             index = applied(self.cluster.wait_leader())
             wait(lambda: applied(i) >= index, self.cluster.tails)
             with self.cluster.connect(i) as connection:
-                apis.call(connection, "DeleteTopics", version, topic_names=names,
-                          topics=[{"name": name} for name in names])
+                apis.call(
+                    connection,
+                    "DeleteTopics",
+                    version,
+                    topic_names=names,
+                    topics=[{"name": name} for name in names],
+                )
             wait(lambda: topics() == ["t"], self.cluster.tails)
 
 
@@ -776,8 +950,12 @@ class Logins(Case):
     """Each user may use the transactional id that is his name."""
 
     KAFKA, PROTOCOL = {"users": {"gateway": "own", "ann": "a"}}, "SASL_PLAINTEXT"
-    MORE = {"gateway.security.protocol": PROTOCOL, "gateway.sasl.username": "gateway",
-            "gateway.sasl.password": "own", "sasl.enabled.mechanisms": "PLAIN"}
+    MORE = {
+        "gateway.security.protocol": PROTOCOL,
+        "gateway.sasl.username": "gateway",
+        "gateway.sasl.password": "own",
+        "sasl.enabled.mechanisms": "PLAIN",
+    }
 
     def test_nobody_acts_for_anothers_transactional_id(self):
         wait(lambda: self.kafka.calls("Metadata"), self.cluster.tails)
@@ -793,7 +971,9 @@ class Logins(Case):
         logins.login(client.connection, "ann", "a", logins.PLAIN, 1)
         self.kafka.hooks["TxnOffsetCommit"] = lambda call: (
             {"topics": [{"partitions": [{"error_code": NO_GROUP_RIGHT}]}]}
-            if call.request["group_id"].startswith(LEDGER) else None)
+            if call.request["group_id"].startswith(LEDGER)
+            else None
+        )
         self.assertEqual(client.transact({0: 1}), NO_GROUP_RIGHT)
         self.assertNotIn(self.group, self.kafka.pending)
         self.cluster.wait_logged(1, "transaction_refused", self.group, "ledger")

@@ -26,14 +26,28 @@ class Case(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.kafka = cls.enterClassContext(
-            FakeKafka(2, KAFKA_PORT, users={"root": "x", "admin": "x"}))
+            FakeKafka(2, KAFKA_PORT, users={"root": "x", "admin": "x"})
+        )
         cls.ids = {name: cls.kafka.create_topic(name, 1).id for name in ("open", "closed")}
-        cls.node = cls.enterClassContext(GatewayCluster(
-            cls.kafka, 1, ROSTERD, NODE_PORT, protocol="SASL_PLAINTEXT", settings={
-                "gateway.security.protocol": "SASL_PLAINTEXT", "gateway.sasl.username": "root",
-                "gateway.sasl.password": "x", "sasl.enabled.mechanisms": "PLAIN",
-                "super.users": "User:admin;User:ANONYMOUS", "gateway.offsets.mirror": "false",
-                "gateway.acl.cache.ms": cls.CACHE_MS, **cls.MORE}))
+        cls.node = cls.enterClassContext(
+            GatewayCluster(
+                cls.kafka,
+                1,
+                ROSTERD,
+                NODE_PORT,
+                protocol="SASL_PLAINTEXT",
+                settings={
+                    "gateway.security.protocol": "SASL_PLAINTEXT",
+                    "gateway.sasl.username": "root",
+                    "gateway.sasl.password": "x",
+                    "sasl.enabled.mechanisms": "PLAIN",
+                    "super.users": "User:admin;User:ANONYMOUS",
+                    "gateway.offsets.mirror": "false",
+                    "gateway.acl.cache.ms": cls.CACHE_MS,
+                    **cls.MORE,
+                },
+            )
+        )
         wait(lambda: "closed" in cls.http("topics"), cls.node.tails)
 
     @classmethod
@@ -42,16 +56,22 @@ class Case(unittest.TestCase):
 
     @classmethod
     def http(cls, path, **body):
-        with urllib.request.urlopen(urllib.request.Request(
+        with urllib.request.urlopen(
+            urllib.request.Request(
                 f"http://127.0.0.1:{cls.node.admin_ports[1]}/v1/{path}",
                 json.dumps(body).encode() if body else None,
-                {"Content-Type": "application/json"})) as reply:
+                {"Content-Type": "application/json"},
+            )
+        ) as reply:
             return reply.read().decode()
 
     def setUp(self):
         self.group = self._testMethodName
-        self.rights = {(operation, *resource) for operation in (READ, DESCRIBE)
-                       for resource in ((GROUP, self.group), (TOPIC, "open"))}
+        self.rights = {
+            (operation, *resource)
+            for operation in (READ, DESCRIBE)
+            for resource in ((GROUP, self.group), (TOPIC, "open"))
+        }
         self.kafka.hooks = {}
         self.kafka.allows = lambda user, *right: user == "root" or right in self.rights
         self.client = self.log_in()
@@ -63,30 +83,47 @@ class Case(unittest.TestCase):
             except OSError:
                 return None
             return client
+
         return wait(attempt, self.node.tails)
 
     def heartbeat(self, group=None):
-        return call(self.client, "Heartbeat", 4, group_id=group or self.group,
-                    member_id="m")["error_code"]
+        return call(self.client, "Heartbeat", 4, group_id=group or self.group, member_id="m")[
+            "error_code"
+        ]
 
     def offsets(self, *topics, offset=1):
-        return [{"name": name, "topic_id": self.ids.get(name, bytes(16)),
-                 "partitions": [{"committed_offset": offset}]} for name in topics]
+        return [
+            {
+                "name": name,
+                "topic_id": self.ids.get(name, bytes(16)),
+                "partitions": [{"committed_offset": offset}],
+            }
+            for name in topics
+        ]
 
     def commit(self, *topics, version=8, group=None, client=None):
         def attempt():
-            reply = call(client or self.client, "OffsetCommit", version,
-                         group_id=group or self.group, topics=self.offsets(*topics))
+            reply = call(
+                client or self.client,
+                "OffsetCommit",
+                version,
+                group_id=group or self.group,
+                topics=self.offsets(*topics),
+            )
             errors = [topic["partitions"][0]["error_code"] for topic in reply["topics"]]
             return LOADING not in errors and errors
+
         return wait(attempt, self.node.tails)
 
     def fetch(self):
         def attempt():
             reply = call(self.client, "OffsetFetch", 7, group_id=self.group, topics=None)
             return reply["error_code"] != LOADING and reply
-        return {topic["name"]: topic["partitions"][0]["committed_offset"]
-                for topic in wait(attempt, self.node.tails)["topics"]}
+
+        return {
+            topic["name"]: topic["partitions"][0]["committed_offset"]
+            for topic in wait(attempt, self.node.tails)["topics"]
+        }
 
 
 class Decisions(Case):
@@ -142,8 +179,10 @@ class Decisions(Case):
         self.assertEqual(heartbeat(self.client, SHARE_HEARTBEAT, self.group), NOT_AVAILABLE)
         self.kafka.hooks = {}
         wait(lambda: describe(self.client, [self.group]) == GROUP_ID_NOT_FOUND, "it is marked")
-        wait(lambda: heartbeat(self.client, SHARE_HEARTBEAT, self.group) == NOT_COORDINATOR,
-             "no mark")
+        wait(
+            lambda: heartbeat(self.client, SHARE_HEARTBEAT, self.group) == NOT_COORDINATOR,
+            "no mark",
+        )
 
     def test_heartbeats_ask_kafka_once(self):
         before = len(self.kafka.calls("Heartbeat"))
@@ -172,7 +211,7 @@ class Decisions(Case):
     def test_the_cache_is_bounded(self):
         names = [f"{i:032640}" for i in range(1024)]  # each counts as 32 KiB
         for at in range(0, len(names), 16):
-            call(self.client, "DescribeGroups", 5, groups=names[at:at + 16])
+            call(self.client, "DescribeGroups", 5, groups=names[at : at + 16])
         self.assertRaises(OSError, self.heartbeat)
         self.node.wait_logged(1, "access_undecided", "too-many-names")
 
@@ -199,12 +238,20 @@ class Expiry(Case):
 
         def owns(*topics):
             first = {"subscribed_topic_regex": ".*", "rebalance_timeout_ms": 300_000}
-            reply = call(self.client, "ConsumerGroupHeartbeat", 1, group_id=self.group,
-                         member_id="m", **member, **({} if member["member_epoch"] else first))
+            reply = call(
+                self.client,
+                "ConsumerGroupHeartbeat",
+                1,
+                group_id=self.group,
+                member_id="m",
+                **member,
+                **({} if member["member_epoch"] else first),
+            )
             self.assertIn(reply["error_code"], (0, LOADING))
             member.update(reply["assignment"] or {}, member_epoch=reply["member_epoch"])
-            return ({topic["topic_id"] for topic in member["topic_partitions"]} ==
-                    {self.ids[name] for name in topics})
+            return {topic["topic_id"] for topic in member["topic_partitions"]} == {
+                self.ids[name] for name in topics
+            }
 
         wait(lambda: owns("open"), lambda: member)
         self.rights ^= {(READ, TOPIC, "open"), *((DESCRIBE, TOPIC, name) for name in self.ids)}
@@ -219,8 +266,13 @@ class Expiry(Case):
         try:
             for broker in self.kafka.brokers.values():
                 broker.stop()
-            wait(lambda: all(self.node.logged(1, "upstream_error", "kind=connect", str(each.port))
-                             for each in self.kafka.brokers.values()), self.node.tails)
+            wait(
+                lambda: all(
+                    self.node.logged(1, "upstream_error", "kind=connect", str(each.port))
+                    for each in self.kafka.brokers.values()
+                ),
+                self.node.tails,
+            )
             time.sleep(2 * self.CACHE_MS / 1000)
             self.assertEqual(self.commit("open", "closed"), [0, TOPIC_DENIED])
             self.assertEqual(self.heartbeat("other"), LOADING)

@@ -66,7 +66,7 @@ def fill(sockets, most, other):
             sock.setblocking(False)
             with contextlib.suppress(BlockingIOError, ssl.SSLWantWriteError):
                 while sent[i] < most:
-                    sent[i] += sock.send(zeros[:most - sent[i]])
+                    sent[i] += sock.send(zeros[: most - sent[i]])
             sock.setblocking(True)
     return sent
 
@@ -80,8 +80,10 @@ class Case(unittest.TestCase):
     def open(cls, settings, protocol="PLAINTEXT", **kafka):
         cls.kafka = cls.enterClassContext(FakeKafka(2, cls.KAFKA_PORT, **kafka))
         cls.node = cls.enterClassContext(
-            GatewayCluster(cls.kafka, 1, ROSTERD, cls.NODE_PORT,
-                           {"gateway.threads": 2, **settings}, protocol))
+            GatewayCluster(
+                cls.kafka, 1, ROSTERD, cls.NODE_PORT, {"gateway.threads": 2, **settings}, protocol
+            )
+        )
 
     @classmethod
     def tearDownClass(cls):
@@ -99,13 +101,27 @@ class Case(unittest.TestCase):
         return self.enterContext(wire.Connection("127.0.0.1", self.port(broker)))
 
     def produce(self, records, acks=1):
-        return {"acks": acks, "topic_data": [{
-            "name": self.topic.name, "topic_id": self.topic.id,
-            "partition_data": [{"index": 0, "records": records}]}]}
+        return {
+            "acks": acks,
+            "topic_data": [
+                {
+                    "name": self.topic.name,
+                    "topic_id": self.topic.id,
+                    "partition_data": [{"index": 0, "records": records}],
+                }
+            ],
+        }
 
     def fetch(self, offset=0):
-        return {"topics": [{"topic": self.topic.name, "topic_id": self.topic.id,
-                            "partitions": [{"partition": 0, "fetch_offset": offset}]}]}
+        return {
+            "topics": [
+                {
+                    "topic": self.topic.name,
+                    "topic_id": self.topic.id,
+                    "partitions": [{"partition": 0, "fetch_offset": offset}],
+                }
+            ]
+        }
 
     def records(self, client, version=16, offset=0):
         reply = apis.call(client, "Fetch", version, **self.fetch(offset))
@@ -120,8 +136,11 @@ class Case(unittest.TestCase):
 
     def thread(self, name):
         """The folder in /proc of the node's first thread with this name."""
-        return next(task for task in pathlib.Path(f"/proc/{self.node.pid(1)}/task").iterdir()
-                    if (task / "comm").read_text().strip() == name)
+        return next(
+            task
+            for task in pathlib.Path(f"/proc/{self.node.pid(1)}/task").iterdir()
+            if (task / "comm").read_text().strip() == name
+        )
 
     def hold(self, clients):
         """Lets the broker stall at a request of each client. Returns its calls, and the event
@@ -138,6 +157,7 @@ class Case(unittest.TestCase):
         """The end of a frame that waits for the timer takes GATHER_S in every try, so one quick try
         is proof. A call on the [other] connection ends the loop iteration of the node's only
         thread."""
+
         def is_quick(rest):
             head = client.frame(0, 7, b"\xff\xff\0\0" + bytes(10_000))[4:]  # Produce with acks=0
             began = time.monotonic()
@@ -168,9 +188,14 @@ class Case(unittest.TestCase):
 class Plain(Case):
     @classmethod
     def setUpClass(cls):
-        cls.open({"socket.request.max.bytes": 64 << 20, "gateway.ports": "31221-31223",
-                  "gateway.threads": 1,
-                  "gateway.topic.drop.delay.ms": 100})
+        cls.open(
+            {
+                "socket.request.max.bytes": 64 << 20,
+                "gateway.ports": "31221-31223",
+                "gateway.threads": 1,
+                "gateway.topic.drop.delay.ms": 100,
+            }
+        )
         cls.other_pipes = cls.pipes()
 
     @classmethod
@@ -221,8 +246,10 @@ class Plain(Case):
         call.socket.settimeout(client.socket.gettimeout())
         request = wire.int32(32 << 20) + client.frame(0, 7, b"\xff\xff\0\1")[4:]
         reply = wire.int32(32 << 20) + wire.int32(call.correlation_id)
-        for head, sender, reader in ((request, client.socket, call.socket),
-                                     (reply, call.socket, client.socket)):
+        for head, sender, reader in (
+            (request, client.socket, call.socket),
+            (reply, call.socket, client.socket),
+        ):
             sender.sendall(head)
             take(reader, len(head))
             before, began = sleeps(), time.monotonic()
@@ -251,7 +278,7 @@ class Plain(Case):
         frame = client.frame(0, 7, apis.APIS[0].encode_request(7, self.produce(b""))[:-4])
         size = (64 << 20) - len(frame)
         client.socket.sendall(wire.int32(64 << 20) + frame[4:] + wire.int32(size))
-        sent, = fill([client.socket], size, self.connect())
+        (sent,) = fill([client.socket], size, self.connect())
         goes_on.set()
         self.assertLess(sent, size)
         client.socket.sendall(bytes(size - sent))
@@ -263,18 +290,33 @@ class Plain(Case):
 
     def moved(self, name, version, size=0, is_torn=False):
         """Returns the NodeEndpoints that the client gets of a reply that has [size] bytes."""
+
         def reply(call, padding):
             brokers = [{"node_id": i, "host": HOST, "port": 7, "rack": "a"} for i in (2, 99)]
-            topic = ({"partitions": [{"records": NOISE[:padding], "aborted_transactions": [{}],
-                                      "current_leader": {"leader_id": 2}}, {}]} if name == "Fetch"
-                     else {"partition_responses": [{"error_message": "x" * padding,
-                                                    "current_leader": {"leader_id": 2}}]})
+            topic = (
+                {
+                    "partitions": [
+                        {
+                            "records": NOISE[:padding],
+                            "aborted_transactions": [{}],
+                            "current_leader": {"leader_id": 2},
+                        },
+                        {},
+                    ]
+                }
+                if name == "Fetch"
+                else {
+                    "partition_responses": [
+                        {"error_message": "x" * padding, "current_leader": {"leader_id": 2}}
+                    ]
+                }
+            )
             return call.frame({"responses": [topic], "node_endpoints": brokers})
 
         def answer(call):
             frame = reply(call, 2 * size + 4 - len(reply(call, size)) if size else 0)
             self.assertTrue(size in (0, len(frame) - 4))
-            for part in [frame[i:i + 1] for i in range(len(frame))] if is_torn else [frame]:
+            for part in [frame[i : i + 1] for i in range(len(frame))] if is_torn else [frame]:
                 call.socket.sendall(part)
             return SILENCE
 
@@ -299,20 +341,31 @@ class Plain(Case):
 
     def test_replies_keep_their_order(self):
         client = self.connect()
-        calls = [("Produce", 9, self.produce(b"a", acks=0)), ("Fetch", 16, self.fetch()),
-                 ("Metadata", 12, {"topics": []}), ("Produce", 3, self.produce(b"b", acks=0)),
-                 ("Heartbeat", 4, {"group_id": "g"}), ("Produce", 13, self.produce(b"c"))] * 10
+        calls = [
+            ("Produce", 9, self.produce(b"a", acks=0)),
+            ("Fetch", 16, self.fetch()),
+            ("Metadata", 12, {"topics": []}),
+            ("Produce", 3, self.produce(b"b", acks=0)),
+            ("Heartbeat", 4, {"group_id": "g"}),
+            ("Produce", 13, self.produce(b"c")),
+        ] * 10
         frames = []
         for name, version, request in calls:
             api = apis.APIS[name]
-            frames.append(client.frame(api.key, version, api.encode_request(version, request),
-                                       api.is_flexible(version)))
+            frames.append(
+                client.frame(
+                    api.key, version, api.encode_request(version, request), api.is_flexible(version)
+                )
+            )
             if request.get("acks") == 0:
                 client.awaited.pop()
         client.socket.sendall(b"".join(frames))
         client.socket.shutdown(socket.SHUT_WR)  # the replies come all the same
-        replies = [apis.receive(client, name, version) for name, version, request in calls
-                   if request.get("acks") != 0]
+        replies = [
+            apis.receive(client, name, version)
+            for name, version, request in calls
+            if request.get("acks") != 0
+        ]
         self.assertTrue(is_closed(client))
         self.assertEqual(b"".join(self.topic.log(0)), b"abc" * 10)
         self.assertEqual({broker["host"] for broker in replies[1]["brokers"]}, {"127.0.0.1"})
@@ -340,17 +393,20 @@ class Plain(Case):
 
     def test_a_wrong_reply_closes_the_connection(self):
         def long_reply(call, tail):
-            body = apis.APIS[1].encode_response(16, {"responses": [{"partitions": [
-                {"records": NOISE[:FETCH_HELD]}]}]})
+            body = apis.APIS[1].encode_response(
+                16, {"responses": [{"partitions": [{"records": NOISE[:FETCH_HELD]}]}]}
+            )
             return call.frame(body[:-1] + wire.tags([(5, bytes(tail - 5))]))
 
         for is_good, frame in (
-                (False, lambda call: wire.int32(4) + wire.int32(call.correlation_id + 1)),
-                (False, lambda call: call.frame(b"\xff" * 100)),
-                (False, lambda call: call.frame(b"\xff" * 100_000)),
-                (False, lambda call: call.frame({})[:-1]),
-                (True, lambda call: long_reply(call, TAIL_MAX)),
-                (False, lambda call: long_reply(call, TAIL_MAX + 1))):
+            (False, lambda call: wire.int32(4) + wire.int32(call.correlation_id + 1)),
+            (False, lambda call: call.frame(b"\xff" * 100)),
+            (False, lambda call: call.frame(b"\xff" * 100_000)),
+            (False, lambda call: call.frame({})[:-1]),
+            (True, lambda call: long_reply(call, TAIL_MAX)),
+            (False, lambda call: long_reply(call, TAIL_MAX + 1)),
+        ):
+
             def answer(call, frame=frame):
                 call.socket.sendall(frame(call))
                 return HANG_UP
@@ -381,8 +437,10 @@ class Plain(Case):
 
         for count, host in enumerate(("no..name", broker.host), 2):
             broker.host = host
-            wait(lambda n=count: len(self.node.logged(1, "endpoint_redirected broker=3")) == n,
-                 "the node does not notice the new host")
+            wait(
+                lambda n=count: len(self.node.logged(1, "endpoint_redirected broker=3")) == n,
+                "the node does not notice the new host",
+            )
             self.assert_reset(3)
 
         # The next broker gets its port, and none of its connections.
@@ -394,8 +452,14 @@ class Plain(Case):
         self.assert_closed(client, "endpoint_closed broker=3")
         self.assertEqual(self.port(5), self.port(3))
         apis.call(self.connect(5), "ListOffsets", 1, replica_id=55)
-        self.assertIn(5, [call.broker.id for call in self.kafka.calls("ListOffsets")
-                          if call.request["replica_id"] == 55])
+        self.assertIn(
+            5,
+            [
+                call.broker.id
+                for call in self.kafka.calls("ListOffsets")
+                if call.request["replica_id"] == 55
+            ],
+        )
 
 
 class Limited(Case):
@@ -403,8 +467,14 @@ class Limited(Case):
 
     @classmethod
     def setUpClass(cls):
-        cls.open({"gateway.max.connections": 5, "gateway.max.connections.per.ip": 3,
-                  "queued.max.bytes": 2 << 20, "socket.request.max.bytes": 2 << 20})
+        cls.open(
+            {
+                "gateway.max.connections": 5,
+                "gateway.max.connections.per.ip": 3,
+                "queued.max.bytes": 2 << 20,
+                "socket.request.max.bytes": 2 << 20,
+            }
+        )
 
     @classmethod
     def tearDownClass(cls):
@@ -504,7 +574,8 @@ class RequestTimeout(Case):
         apis.send(reader, "Fetch", 11)
         wait(lambda: seen, "the request does not pass")
         self.kafka.hooks["DescribeCluster"] = lambda call: (
-            call.socket.sendall(call.frame({})[:-1]) or SILENCE)
+            call.socket.sendall(call.frame({})[:-1]) or SILENCE
+        )
         apis.send(client, "DescribeCluster", 0)
         self.assert_closed(client, "upstream_error kind=timeout")
         seen[0].socket.sendall(seen[0].frame({}))
@@ -562,15 +633,25 @@ class Secured(Case):
         directory = cls.enterClassContext(tempfile.TemporaryDirectory())
         cls.ca, cls.audit = Authority(directory), pathlib.Path(directory, "audit")
         cls.own, cls.brokers = cls.ca.node(), cls.ca.node("broker", hosts=(HOST,))
-        cls.open({**cls.own.settings(), "gateway.security.protocol": "SASL_SSL",
-                  "gateway.ssl.truststore.location": cls.ca.ca, "gateway.sasl.username": "gateway",
-                  "gateway.sasl.password": "g", "ssl.reload.interval.ms": 50,
-                  "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,OAUTHBEARER",
-                  "max.connections.unauthenticated": cls.UNAUTHENTICATED,
-                  "sasl.server.max.receive.size": 1000, "audit.log.file": cls.audit,
-                  "gateway.threads": 1, "socket.request.max.bytes": FLOOD},
-                 "SASL_SSL", certificate=cls.brokers,
-                 users={"gateway": "g", "ann": "a", "bob": "b"})
+        cls.open(
+            {
+                **cls.own.settings(),
+                "gateway.security.protocol": "SASL_SSL",
+                "gateway.ssl.truststore.location": cls.ca.ca,
+                "gateway.sasl.username": "gateway",
+                "gateway.sasl.password": "g",
+                "ssl.reload.interval.ms": 50,
+                "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,OAUTHBEARER",
+                "max.connections.unauthenticated": cls.UNAUTHENTICATED,
+                "sasl.server.max.receive.size": 1000,
+                "audit.log.file": cls.audit,
+                "gateway.threads": 1,
+                "socket.request.max.bytes": FLOOD,
+            },
+            "SASL_SSL",
+            certificate=cls.brokers,
+            users={"gateway": "g", "ann": "a", "bob": "b"},
+        )
 
     def connect(self, broker=1):
         client = super().connect(broker)
@@ -607,8 +688,11 @@ class Secured(Case):
     def test_logins_are_in_the_audit_log(self):
         def told():
             events = map(json.loads, self.audit.read_text().split("\n")[:-1])
-            return {(e["user"]["name"], e["auth_protocol"], e["status"], e["src_endpoint"]["ip"])
-                    for e in events if "auth_protocol" in e}
+            return {
+                (e["user"]["name"], e["auth_protocol"], e["status"], e["src_endpoint"]["ip"])
+                for e in events
+                if "auth_protocol" in e
+            }
 
         logins.login(self.connect(), "bob", "b", logins.PLAIN)
         with self.assertRaises(logins.Refused):
@@ -616,14 +700,21 @@ class Secured(Case):
         with self.assertRaises((logins.Refused, OSError)):  # the broker refuses by closing
             logins.login(self.connect(), "eve", "wrong", logins.PLAIN, 0)
         Case.connect(self).socket.sendall(b"\x16\x03\x01\x00\x04\x01\x00\x00\x00")
-        wanted = {(*event, "127.0.0.1") for event in (
-            ("kafka:bob", "PLAIN", "Success"), ("bob", "SCRAM-SHA-256", "Failure"),
-            ("eve", "PLAIN", "Failure"), ("ANONYMOUS", "TLS", "Failure"))}
+        wanted = {
+            (*event, "127.0.0.1")
+            for event in (
+                ("kafka:bob", "PLAIN", "Success"),
+                ("bob", "SCRAM-SHA-256", "Failure"),
+                ("eve", "PLAIN", "Failure"),
+                ("ANONYMOUS", "TLS", "Failure"),
+            )
+        }
         wait(lambda: wanted <= told(), told)
 
     def test_a_login_that_shows_no_user_is_refused(self):
         self.kafka.hooks["SaslAuthenticate"] = lambda call: (
-            {} if b"opaque" in call.request["auth_bytes"] else None)
+            {} if b"opaque" in call.request["auth_bytes"] else None
+        )
         with self.assertRaises(OSError):
             logins.login(self.connect(), "ann", "opaque", logins.OAUTHBEARER)
         self.node.wait_logged(1, "endpoint_login_refused", "why=user-name-unknown")
@@ -637,7 +728,9 @@ class Secured(Case):
 
         self.kafka.hooks["SaslAuthenticate"] = lambda call: (
             {**self.kafka.answer(call), "session_lifetime_ms": 1}
-            if b"\0ann" in call.request["auth_bytes"] else None)
+            if b"\0ann" in call.request["auth_bytes"]
+            else None
+        )
         client = self.logged_in(logins.PLAIN)
         wait(is_refused, "the session has no end")
 
@@ -649,7 +742,8 @@ class Secured(Case):
 
         # This broker leaves the connection open, where a real one closes it soon.
         self.kafka.hooks["SaslAuthenticate"] = lambda call: (
-            {"error_code": 58} if b"ann" in call.request["auth_bytes"] else None)
+            {"error_code": 58} if b"ann" in call.request["auth_bytes"] else None
+        )
         client = self.connect()
         with self.assertRaises(logins.Refused):
             logins.login(client, "ann", "a", logins.PLAIN)
@@ -658,8 +752,9 @@ class Secured(Case):
         self.assertEqual(self.kafka.calls(DELETE_RECORDS), [])
 
         client = self.connect()
-        self.assertEqual(logins.handshake(client, "GSSAPI"),
-                         (33, ["SCRAM-SHA-256", "PLAIN", "OAUTHBEARER"]))
+        self.assertEqual(
+            logins.handshake(client, "GSSAPI"), (33, ["SCRAM-SHA-256", "PLAIN", "OAUTHBEARER"])
+        )
         client = self.connect()
         client.call(18, 0, bytes(1000 - 10 - len(client.client_id)))
         client.socket.sendall(wire.int32(1001))
@@ -702,9 +797,16 @@ class UserLimit(Case):
 
     @classmethod
     def setUpClass(cls):
-        cls.open({"gateway.security.protocol": "SASL_PLAINTEXT", "gateway.sasl.username": "gateway",
-                  "gateway.sasl.password": "g", "max.connections.per.user": 2},
-                 "SASL_PLAINTEXT", users={"gateway": "g", "ann": "a", "bob": "b"})
+        cls.open(
+            {
+                "gateway.security.protocol": "SASL_PLAINTEXT",
+                "gateway.sasl.username": "gateway",
+                "gateway.sasl.password": "g",
+                "max.connections.per.user": 2,
+            },
+            "SASL_PLAINTEXT",
+            users={"gateway": "g", "ann": "a", "bob": "b"},
+        )
 
     def is_served(self, client, user):
         with contextlib.suppress(wire.WireError, ConnectionError):
@@ -722,7 +824,8 @@ class UserLimit(Case):
         apis.call(listener, "Heartbeat", 4)
         self.assertFalse(self.is_served(self.connect(2), "ann"))
         self.node.wait_logged(
-            1, 'limit key=max.connections.per.user effect=closed user="kafka:ann"')
+            1, 'limit key=max.connections.per.user effect=closed user="kafka:ann"'
+        )
         self.assertTrue(self.is_served(self.connect(2), "bob"))
         first.socket.close()
         wait(lambda: self.is_served(self.connect(2), "ann"), "a closed connection still counts")
@@ -739,9 +842,13 @@ class RateLimit(Case):
 
     def test_the_connection_rate_of_an_address_holds(self):
         quota = json.dumps({"ip": "127.0.0.5", "connection_creation_rate": 1}).encode()
-        urllib.request.urlopen(urllib.request.Request(
-            f"http://127.0.0.1:{self.node.admin_ports[1]}/v1/quotas", quota,
-            {"Content-Type": "application/json"})).close()
+        urllib.request.urlopen(
+            urllib.request.Request(
+                f"http://127.0.0.1:{self.node.admin_ports[1]}/v1/quotas",
+                quota,
+                {"Content-Type": "application/json"},
+            )
+        ).close()
         self.assertTrue(self.is_served_from("127.0.0.5"))
         wait(lambda: not self.is_served_from("127.0.0.5"), "the quota does not hold")
         self.assertTrue(self.is_served_from("127.0.0.6"))
@@ -753,9 +860,16 @@ class LoginTimeout(Case):
 
     @classmethod
     def setUpClass(cls):
-        cls.open({"gateway.security.protocol": "SASL_PLAINTEXT", "gateway.sasl.username": "gateway",
-                  "gateway.sasl.password": "g", "connections.max.unauthenticated.ms": 300},
-                 "SASL_PLAINTEXT", users={"gateway": "g", "ann": "a"})
+        cls.open(
+            {
+                "gateway.security.protocol": "SASL_PLAINTEXT",
+                "gateway.sasl.username": "gateway",
+                "gateway.sasl.password": "g",
+                "connections.max.unauthenticated.ms": 300,
+            },
+            "SASL_PLAINTEXT",
+            users={"gateway": "g", "ann": "a"},
+        )
 
     def test_only_unauthenticated_connections_have_a_deadline(self):
         def logged_in():  # a stall may let the login miss the deadline
@@ -773,13 +887,15 @@ class ThreeNodes(unittest.TestCase):
     def test_all_but_records_go_first_in_the_queue_of_the_host(self):
         def priorities(end, port):
             listed = subprocess.check_output(
-                ["ss", "-tn", "--tos", "state", "established", end, f"127.0.0.1:{port}"], text=True)
+                ["ss", "-tn", "--tos", "state", "established", end, f"127.0.0.1:{port}"], text=True
+            )
             return {int(found, 0) for found in re.findall(r"class_id:(\w+)", listed)}
 
         kafka = self.enterContext(FakeKafka(1, 31200))
         cluster = self.enterContext(GatewayCluster(kafka, 3, ROSTERD, 31270))
         cluster.wait_logged(1, "endpoint_opened broker=1 ")
         for port in cluster.ports[1], cluster.admin_ports[1]:
+
             def is_urgent():  # the node closes a connection that is silent for long
                 self.enterContext(socket.create_connection(("127.0.0.1", port)))
                 return URGENT in priorities("src", port)
@@ -798,14 +914,19 @@ class ThreeNodes(unittest.TestCase):
             """The nodes that [asked] names for the new brokers; None: it does not name all yet."""
             with cluster.connect(asked) as client:
                 told = apis.call(client, "Metadata", 12, topics=[])["brokers"]
-            found = [i for broker in told for i, first in cluster.first_ports.items()
-                     if broker["node_id"] in new
-                     and 0 <= broker["port"] - first < GatewayCluster.SLOTS]
+            found = [
+                i
+                for broker in told
+                for i, first in cluster.first_ports.items()
+                if broker["node_id"] in new and 0 <= broker["port"] - first < GatewayCluster.SLOTS
+            ]
             return set(found) if len(found) == len(new) else None
 
         kafka, new, seen = self.enterContext(FakeKafka(1, 31200)), range(2, 7), []
-        settings = {"shutdown.timeout.ms": 600_000,
-                    "raft.election.timeout.ms": 300}  # the leader may change
+        settings = {
+            "shutdown.timeout.ms": 600_000,
+            "raft.election.timeout.ms": 300,
+        }  # the leader may change
         cluster = self.enterContext(GatewayCluster(kafka, 3, ROSTERD, 31270, settings))
         leader = cluster.wait_leader()
         crowded, third = (i for i in cluster.ids if i != leader)

@@ -7,8 +7,15 @@ import unittest
 
 import apis
 import wire
-from fake_kafka import (GROUP_ID_NOT_FOUND, HOST, NOT_COORDINATOR, SILENCE, FakeKafka,
-                        GatewayCluster, wait)
+from fake_kafka import (
+    GROUP_ID_NOT_FOUND,
+    HOST,
+    NOT_COORDINATOR,
+    SILENCE,
+    FakeKafka,
+    GatewayCluster,
+    wait,
+)
 from programs import ROSTERD
 from wire import compact_array, compact_string, int32
 
@@ -36,8 +43,13 @@ def describe(connection, groups):
 
 
 def commit(connection, group, offset):
-    reply = apis.call(connection, "OffsetCommit", 8, group_id=group, topics=[
-        {"name": "t", "partitions": [{"committed_offset": offset}]}])
+    reply = apis.call(
+        connection,
+        "OffsetCommit",
+        8,
+        group_id=group,
+        topics=[{"name": "t", "partitions": [{"committed_offset": offset}]}],
+    )
     return reply["topics"][0]["partitions"][0]["error_code"]
 
 
@@ -47,8 +59,15 @@ class Routing(unittest.TestCase):
         self.kafka.create_topic("t", 1)
         for key in (SHARE_HEARTBEAT, STREAMS_HEARTBEAT):
             self.kafka.hooks[key] = lambda call: bytes(7)
-        node = self.enterContext(GatewayCluster(self.kafka, 1, ROSTERD, NODE_PORT, {
-            "gateway.groups": "ours*", "group.initial.rebalance.delay.ms": 0, **settings}))
+        node = self.enterContext(
+            GatewayCluster(
+                self.kafka,
+                1,
+                ROSTERD,
+                NODE_PORT,
+                {"gateway.groups": "ours*", "group.initial.rebalance.delay.ms": 0, **settings},
+            )
+        )
         self.addCleanup(lambda: self.assertEqual(node.kill(1, signal.SIGTERM), 0))
         self.port = int(re.search(r"port=(\d+)", node.wait_logged(1, "endpoint_opened")[0])[1])
         self.leader, self.endpoint = self.enterContext(node.connect(1)), self.connect()
@@ -65,25 +84,36 @@ class Routing(unittest.TestCase):
             found = apis.call(connection, "FindCoordinator", 4, coordinator_keys=["ours", "other"])
             self.assertCountEqual(
                 [(row["key"], row["host"], row["port"]) for row in found["coordinators"]],
-                [("ours", "127.0.0.1", NODE_PORT + 1), ("other", "127.0.0.1", self.port)])
+                [("ours", "127.0.0.1", NODE_PORT + 1), ("other", "127.0.0.1", self.port)],
+            )
         self.assertEqual(commit(self.endpoint, "other", 1), 0)
         self.assertEqual(commit(self.endpoint, "ours", 1), NOT_COORDINATOR)
         self.assertEqual(commit(self.leader, "other", 1), NOT_COORDINATOR)
         for names, error in ((["other"], 0), (["other", "ours"], NOT_COORDINATOR)):
-            for api, version, groups in (("DescribeGroups", 5, names),
-                                         ("OffsetFetch", 8, [{"group_id": n} for n in names])):
+            for api, version, groups in (
+                ("DescribeGroups", 5, names),
+                ("OffsetFetch", 8, [{"group_id": n} for n in names]),
+            ):
                 reply = apis.call(self.endpoint, api, version, groups=groups)
                 self.assertEqual({group["error_code"] for group in reply["groups"]}, {error})
 
     def test_lists_have_no_mirrors_or_ledgers(self):
         self.open()
         wait(lambda: commit(self.leader, "ours", 1) == 0, "no commit")
-        self.kafka.hooks["ListGroups"] = lambda call: {"groups": [
-            *({"group_id": name} for name in ("ours", "other", "__roster-ledger-azpasza.ours")),
-            {"group_id": "ours-share", "protocol_type": "share"}]}
-        self.assertEqual([group["group_id"] for connection in (self.leader, self.endpoint)
-                          for group in apis.call(connection, "ListGroups", 5)["groups"]],
-                         ["ours", "other", "ours-share"])
+        self.kafka.hooks["ListGroups"] = lambda call: {
+            "groups": [
+                *({"group_id": name} for name in ("ours", "other", "__roster-ledger-azpasza.ours")),
+                {"group_id": "ours-share", "protocol_type": "share"},
+            ]
+        }
+        self.assertEqual(
+            [
+                group["group_id"]
+                for connection in (self.leader, self.endpoint)
+                for group in apis.call(connection, "ListGroups", 5)["groups"]
+            ],
+            ["ours", "other", "ours-share"],
+        )
 
     def test_no_client_reaches_a_ledger(self):
         self.open()
@@ -124,13 +154,21 @@ class Routing(unittest.TestCase):
         self.open(**{"gateway.offsets.mirror.interval.ms": 600000})
         wait(lambda: commit(self.leader, "ours", 5) == 0, "no commit")
         self.assertEqual(heartbeat(self.leader, SHARE_HEARTBEAT, "ours"), GROUP_ID_NOT_FOUND)
-        member = apis.call(self.leader, "JoinGroup", 3, group_id="ours", protocol_type="p",
-                           session_timeout_ms=600000, rebalance_timeout_ms=600000,
-                           protocols=[{"name": "p"}])["member_id"]
+        member = apis.call(
+            self.leader,
+            "JoinGroup",
+            3,
+            group_id="ours",
+            protocol_type="p",
+            session_timeout_ms=600000,
+            rebalance_timeout_ms=600000,
+            protocols=[{"name": "p"}],
+        )["member_id"]
         self.assertEqual(heartbeat(self.leader, STREAMS_HEARTBEAT, "ours"), LOADING)
         apis.call(self.leader, "LeaveGroup", 0, group_id="ours", member_id=member)
-        wait(lambda: heartbeat(self.leader, STREAMS_HEARTBEAT, "ours") == NOT_COORDINATOR,
-             "no mark")
+        wait(
+            lambda: heartbeat(self.leader, STREAMS_HEARTBEAT, "ours") == NOT_COORDINATOR, "no mark"
+        )
         self.assertEqual(self.kafka.offsets["ours"]["t", 0][0], 5)
         self.assertEqual(commit(self.leader, "ours", 6), NOT_COORDINATOR)
         self.assertEqual(commit(self.endpoint, "ours", 6), 0)
@@ -150,10 +188,11 @@ class Routing(unittest.TestCase):
         self.open()
         mapped = endpoints("127.0.0.1", self.port)
         for key, version, head, partition, tail in (
-                (SHARE_ACKNOWLEDGE, 1, 8, bytes(17), mapped),
-                (SHARE_ACKNOWLEDGE, 2, 12, bytes(17), mapped),
-                (SHARE_FETCH, 1, 12, fetched(10), mapped),
-                (SHARE_FETCH, 2, 12, fetched(1 << 20), b"\1\1\x7f\x13" + bytes(0x13))):
+            (SHARE_ACKNOWLEDGE, 1, 8, bytes(17), mapped),
+            (SHARE_ACKNOWLEDGE, 2, 12, bytes(17), mapped),
+            (SHARE_FETCH, 1, 12, fetched(10), mapped),
+            (SHARE_FETCH, 2, 12, fetched(1 << 20), b"\1\1\x7f\x13" + bytes(0x13)),
+        ):
             body = bytes(head) + compact_array([bytes(16) + compact_array([partition] * 2) + b"\0"])
             self.kafka.canned[key, version] = body + endpoints(HOST, KAFKA_PORT + 1)
             self.endpoint.send(key, version, b"", True)

@@ -62,8 +62,19 @@ def install(options):
     brokers.install()
     sources = list(HERE.glob("java/*.java"))
     if not CLASSES.exists() or CLASSES.stat().st_mtime < max(p.stat().st_mtime for p in sources):
-        subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", CLASSES,
-                        "-cp", f"{brokers.JARS}/*", *sources], check=True)
+        subprocess.run(
+            [
+                "javac",
+                "-J-XX:TieredStopAtLevel=1",
+                "-proc:none",
+                "-d",
+                CLASSES,
+                "-cp",
+                f"{brokers.JARS}/*",
+                *sources,
+            ],
+            check=True,
+        )
         CLASSES.touch()
     if not options.binary and not options.direct:
         options.binary = subprocess.check_output([ROOT / "deploy/build"], text=True).strip()
@@ -72,8 +83,11 @@ def install(options):
 class Place(collections.namedtuple("Place", "base_port directory")):
     def for_kafka(self):
         """Kafka gets a host of its own, so that a search can tell its address from the nodes'."""
-        return {"base_port": KAFKA_PORTS, "directory": self.directory,
-                "host": f"127.0.77.{100 + BASE_PORTS.index(self.base_port)}"}
+        return {
+            "base_port": KAFKA_PORTS,
+            "directory": self.directory,
+            "host": f"127.0.77.{100 + BASE_PORTS.index(self.base_port)}",
+        }
 
 
 @contextlib.contextmanager
@@ -129,21 +143,36 @@ class Testbed(contextlib.ExitStack):
             self.bootstrap = self.kafka.bootstrap(protocol)  # its listener has this name
         if self.options.direct:
             return
-        settings = {"gateway.refresh.interval.ms": 5000, "group.initial.rebalance.delay.ms": 0,
-                    **settings}
-        self.roster = self.enter_context(Nodes(
-            types.SimpleNamespace(bootstrap=lambda: self.bootstrap), 3, self.options.binary,
-            where.base_port, settings, protocol, directory=where.directory))
+        settings = {
+            "gateway.refresh.interval.ms": 5000,
+            "group.initial.rebalance.delay.ms": 0,
+            **settings,
+        }
+        self.roster = self.enter_context(
+            Nodes(
+                types.SimpleNamespace(bootstrap=lambda: self.bootstrap),
+                3,
+                self.options.binary,
+                where.base_port,
+                settings,
+                protocol,
+                directory=where.directory,
+            )
+        )
         self.bootstrap = self.roster.bootstrap()
         self.push(self._check_nodes)
         if firewall.is_possible(self.kafka_host):
             self.enter_context(self._guarded())
         else:
-            self.say("Nothing keeps the clients from Kafka: this needs root, and a Kafka that is"
-                     " not on 127.0.0.1.")
+            self.say(
+                "Nothing keeps the clients from Kafka: this needs root, and a Kafka that is"
+                " not on 127.0.0.1."
+            )
         if protocol == "PLAINTEXT":
-            self.until(lambda: all(self.shows_kafka(i) for i in self.roster.ids),
-                       "the nodes show Kafka's brokers")
+            self.until(
+                lambda: all(self.shows_kafka(i) for i in self.roster.ids),
+                "the nodes show Kafka's brokers",
+            )
 
     def shows_kafka(self, i):
         """Whether node i names brokers of Kafka, and has their ports open."""
@@ -156,20 +185,26 @@ class Testbed(contextlib.ExitStack):
     @contextlib.contextmanager
     def _guarded(self):
         ports = set(range(self.mark, self.mark + FREE_PORTS)) - {*self.roster.admin_ports.values()}
-        with firewall.Rule(self.mark, f"ip daddr {self.kafka_host} counter reject") as barrier, \
-                firewall.Scan(ports, self.kafka_host) as scan:
+        with (
+            firewall.Rule(self.mark, f"ip daddr {self.kafka_host} counter reject") as barrier,
+            firewall.Scan(ports, self.kafka_host) as scan,
+        ):
             yield
             expect(not (count := barrier.count()), f"Clients have sent {count} packets to Kafka.")
         expect(not scan.found, f"A reply names Kafka's host: {scan.found[:1]}")
         expect(scan.bytes, "The scan has seen no reply.")
-        self.say(f"no packet went to Kafka, and {scan.bytes:,} bytes of replies do not name it"
-                 + (f"; the scan has missed {scan.missed} packets" if scan.missed else ""))
+        self.say(
+            f"no packet went to Kafka, and {scan.bytes:,} bytes of replies do not name it"
+            + (f"; the scan has missed {scan.missed} packets" if scan.missed else "")
+        )
 
     def _check_nodes(self, *_):
         """A node may have been killed, but must not have ended by itself."""
         for i, status in self.roster.stop().items():
-            expect(status in (0, -signal.SIGKILL),
-                   f"Node {i} has ended with {status}.\n{self.roster.tails()}")
+            expect(
+                status in (0, -signal.SIGKILL),
+                f"Node {i} has ended with {status}.\n{self.roster.tails()}",
+            )
 
     def say(self, text):
         print(f"{self.scenario}: {text}\n", end="")
@@ -196,8 +231,11 @@ class Testbed(contextlib.ExitStack):
         with open(self.directory / f"{name}.log", "ab") as log:
             process = subprocess.Popen(
                 firewall.marked(self.mark, command) if is_guarded else command,
-                env={**os.environ, **(environment or {})}, text=True, process_group=0,
-                **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **streams})
+                env={**os.environ, **(environment or {})},
+                text=True,
+                process_group=0,
+                **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **streams},
+            )
         self.callback(self.kill, process)
         return process
 
@@ -228,36 +266,63 @@ class Testbed(contextlib.ExitStack):
 
     def ask(self, api, version, fields, address=None):
         """Sends a request to one of these addresses, and returns the reply."""
-        return self.until(lambda: messages.ask(address or self.bootstrap, api, version, fields),
-                          f"{api} is answered")
+        return self.until(
+            lambda: messages.ask(address or self.bootstrap, api, version, fields),
+            f"{api} is answered",
+        )
 
     def partitions(self, topic, address=None):
         """The rows of Metadata for this topic."""
-        return self.ask("Metadata", 12, {"Topics": [{"Name": topic}],
-                                         "AllowAutoTopicCreation": False},
-                        address)["Topics"][0]["Partitions"]
+        return self.ask(
+            "Metadata", 12, {"Topics": [{"Name": topic}], "AllowAutoTopicCreation": False}, address
+        )["Topics"][0]["Partitions"]
 
     def create_topic(self, what, partitions, replicas=1):
         """Makes a topic, waits until all brokers know its leaders, and returns its name."""
         topic = self.name(what)
-        made, = self.ask("CreateTopics", 7, {"Topics": [
-            {"Name": topic, "NumPartitions": partitions, "ReplicationFactor": replicas}]})["Topics"]
+        (made,) = self.ask(
+            "CreateTopics",
+            7,
+            {
+                "Topics": [
+                    {"Name": topic, "NumPartitions": partitions, "ReplicationFactor": replicas}
+                ]
+            },
+        )["Topics"]
         expect(made["ErrorCode"] == 0, f"CreateTopics: {made}")
         for broker in self.upstream.split(","):
-            self.until(lambda at=broker: partitions == sum(
-                row["LeaderId"] >= 0 for row in self.partitions(topic, at)), f"{topic} has leaders")
+            self.until(
+                lambda at=broker: (
+                    partitions == sum(row["LeaderId"] >= 0 for row in self.partitions(topic, at))
+                ),
+                f"{topic} has leaders",
+            )
         return topic
 
     def produce(self, topic, pairs):
         """Writes (key, value) pairs with kcat."""
-        self.run("kcat", ["kcat", "-P", "-b", self.bootstrap, "-t", topic, "-K", " ",
-                          "-X", "enable.idempotence=true"],
-                 "".join(f"{key} {value}\n" for key, value in pairs))
+        self.run(
+            "kcat",
+            [
+                "kcat",
+                "-P",
+                "-b",
+                self.bootstrap,
+                "-t",
+                topic,
+                "-K",
+                " ",
+                "-X",
+                "enable.idempotence=true",
+            ],
+            "".join(f"{key} {value}\n" for key, value in pairs),
+        )
 
     def read(self, topic):
         """Returns the (key, value) pairs of a topic, without those of open transactions."""
-        output = self.run("kcat", ["kcat", "-C", "-b", self.bootstrap, "-t", topic, "-K", " ",
-                                   "-e", "-q"])
+        output = self.run(
+            "kcat", ["kcat", "-C", "-b", self.bootstrap, "-t", topic, "-K", " ", "-e", "-q"]
+        )
         return [tuple(line.split(" ", 1)) for line in output.splitlines()]
 
     # Faults

@@ -1,6 +1,6 @@
 """Runs a library's example, and does to its watchdog what the conformance suite cannot know of.
 
-    example.py COMMAND...
+example.py COMMAND...
 """
 
 import contextlib

@@ -32,8 +32,9 @@ class Node(http.server.BaseHTTPRequestHandler):
         assignment = {"bots/alice": {"owner_epoch": 1, "offset": 0, "text": ""}}
         self.send_response(200)
         self.end_headers()
-        self.wfile.write(json.dumps(
-            {"version": 1, "valid_ms": VALID_S * 1000, "shards": assignment}).encode())
+        self.wfile.write(
+            json.dumps({"version": 1, "valid_ms": VALID_S * 1000, "shards": assignment}).encode()
+        )
 
     def log_message(self, *_):
         pass
@@ -45,8 +46,9 @@ if subprocess.run([*CONTAINER, "true"]).returncode:
 node = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Node)
 threading.Thread(target=node.serve_forever, daemon=True).start()
 arguments = [f"127.0.0.1:{node.server_port}", "crew", "bots", "2000", "stubborn"]
-with subprocess.Popen([*CONTAINER, *sys.argv[1:], *arguments], stdout=subprocess.PIPE,
-                      stderr=subprocess.DEVNULL) as worker:
+with subprocess.Popen(
+    [*CONTAINER, *sys.argv[1:], *arguments], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+) as worker:
     late_s = max(time.monotonic() for _ in worker.stdout) - leases[0]
 print(f"As a first process it stopped {late_s * 1000:.0f} ms after the lease.")
 assert worker.returncode == 1, "the worker ends by itself"

@@ -1,6 +1,6 @@
 """A watchdog that has stalled reads the pending deadlines before it kills anybody.
 
-    late_watchdog.py COMMAND...       the library's program for the conformance suite
+late_watchdog.py COMMAND...       the library's program for the conformance suite
 """
 
 import os

@@ -19,8 +19,12 @@ VARYING = {"version", "owner_epoch", "behind_ms", "member"}
 
 
 def essence(text):
-    return json.loads(text or "{}", object_hook=lambda fields: {
-        key: None if key in VARYING else value for key, value in fields.items()})
+    return json.loads(
+        text or "{}",
+        object_hook=lambda fields: {
+            key: None if key in VARYING else value for key, value in fields.items()
+        },
+    )
 
 
 assert set(re.findall(r"^\| \*\*(\w+)\*\* \|", PAGE, re.M)) == RULES.keys() - {"contract"}
@@ -28,9 +32,16 @@ for name, scenario in SCENARIOS.items():
     assert f"| `{name}` | {scenario.__doc__} |" in PAGE, f"the page must describe {name}"
 
 session = "".join(re.findall(r"```console\n(.*?)```", PAGE, re.S))
-with roster.Throwaway() as node, subprocess.Popen(
-        ["bash"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-        env={**os.environ, "ROSTER": node.workers, "no_proxy": "*"}) as shell:
+with (
+    roster.Throwaway() as node,
+    subprocess.Popen(
+        ["bash"],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+        env={**os.environ, "ROSTER": node.workers, "no_proxy": "*"},
+    ) as shell,
+):
     epoch = None
     for entry in re.split(r"^\$ ", session, flags=re.M)[1:]:
         command, shown = entry.split("\n", 1)

@@ -22,15 +22,24 @@ class Prometheus:
         directory = cluster.directory / "prometheus"
         directory.mkdir()
         (directory / "alerts.yml").write_text(
-            re.sub(r"(\[|for: )(\d+)([mhd])", lambda found: found[1] + shortened(found), RULES))
+            re.sub(r"(\[|for: )(\d+)([mhd])", lambda found: found[1] + shortened(found), RULES)
+        )
         targets = json.dumps([f"127.0.0.1:{port}" for port in cluster.admin_ports.values()])
         example = (MONITORING / "prometheus.yml").read_text()
         (directory / "prometheus.yml").write_text(
-            re.sub(r"\[.*\]", targets, example).replace("15s", interval))
+            re.sub(r"\[.*\]", targets, example).replace("15s", interval)
+        )
         with open(directory / "log", "wb") as log:
             self.process = subprocess.Popen(
-                ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data",
-                 f"--web.listen-address=127.0.0.1:{port}"], cwd=directory, stderr=log)
+                [
+                    "prometheus",
+                    "--config.file=prometheus.yml",
+                    "--storage.tsdb.path=data",
+                    f"--web.listen-address=127.0.0.1:{port}",
+                ],
+                cwd=directory,
+                stderr=log,
+            )
 
     def close(self):
         self.process.kill()

@@ -20,9 +20,15 @@ from test_protocol import fetch_v4, heartbeat_v1
 
 
 def rosterd(*arguments, environment=None):
-    done = subprocess.run([ROSTERD, *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True, timeout=20, check=False,
-                          env={**os.environ, **(environment or {})})
+    done = subprocess.run(
+        [ROSTERD, *arguments],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=20,
+        check=False,
+        env={**os.environ, **(environment or {})},
+    )
     return done.returncode, done.stdout
 
 
@@ -55,39 +61,53 @@ class CommandLine(NodeTest):
 
     def test_check_config(self):
         path = self.config("node.id=1\n")
-        self.assertEqual(rosterd("--config", path, "--check-config"),
-                         (0, "the configuration is valid\n"))
+        self.assertEqual(
+            rosterd("--config", path, "--check-config"), (0, "the configuration is valid\n")
+        )
         path = self.config("node.id=x\nlisteners=PLAINTEXT\nclusterid=7\n")
         status, text = rosterd("--config", path, "--check-config")
         self.assertEqual(status, 78)
         self.assertIn(f"{path}:1: node.id=x: must be a whole number", text)
-        self.assertIn(f"{path}:3: unknown key \"clusterid\"; did you mean cluster.id?", text)
-        self.assertIn("listeners: \"PLAINTEXT\": write NAME://host:port", text)
+        self.assertIn(f'{path}:3: unknown key "clusterid"; did you mean cluster.id?', text)
+        self.assertIn('listeners: "PLAINTEXT": write NAME://host:port', text)
 
     def test_check_config_looks_at_the_machine(self):
         """What a start would refuse here, the check refuses, and it changes nothing."""
         data = pathlib.Path(self.directory) / "data"
-        cases = (("listeners=PLAINTEXT://192.0.2.1:9092", "listener PLAINTEXT: this machine cannot "
-                  "listen on 192.0.2.1: Cannot assign requested address"),
-                 ("listeners=PLAINTEXT://no-such.invalid:9092", "cannot listen on no-such.invalid"),
-                 ("admin.listen=192.0.2.1:9094", "admin.listen: this machine cannot listen on"),
-                 (f"data.dir={data}/x/y", "No such file or directory; its parent must exist"),
-                 (f"audit.log.file={data}/audit", "cannot be opened: No such file or directory"),
-                 (f"data.dir={ROSTERD}", "a file is in the way"),
-                 (f"data.dir={pathlib.Path(ROSTERD).parent}", "choose an empty directory"),
-                 (f"data.dir={data}{'x' * 800}", "the path is longer than 800 bytes"))
+        cases = (
+            (
+                "listeners=PLAINTEXT://192.0.2.1:9092",
+                "listener PLAINTEXT: this machine cannot "
+                "listen on 192.0.2.1: Cannot assign requested address",
+            ),
+            ("listeners=PLAINTEXT://no-such.invalid:9092", "cannot listen on no-such.invalid"),
+            ("admin.listen=192.0.2.1:9094", "admin.listen: this machine cannot listen on"),
+            (f"data.dir={data}/x/y", "No such file or directory; its parent must exist"),
+            (f"audit.log.file={data}/audit", "cannot be opened: No such file or directory"),
+            (f"data.dir={ROSTERD}", "a file is in the way"),
+            (f"data.dir={pathlib.Path(ROSTERD).parent}", "choose an empty directory"),
+            (f"data.dir={data}{'x' * 800}", "the path is longer than 800 bytes"),
+        )
         for line, problem in cases:
             status, text = rosterd("--config", self.config(line), "--check-config")
             self.assertIn(problem, text)
             self.assertEqual(status, 78, line)
         self.assertEqual(rosterd(f"--data.dir={data}", "--check-config")[0], 0)
         self.assertEqual(rosterd(f"--audit.log.file={data}", "--check-config")[0], 0)
-        for folder, warning in ((data, None), (self.directory, None), (data / "x", "No such file"),
-                                (ROSTERD, "Not a directory")):
+        for folder, warning in (
+            (data, None),
+            (self.directory, None),
+            (data / "x", "No such file"),
+            (ROSTERD, "Not a directory"),
+        ):
             status, text = rosterd(f"--backup.dir={folder}", "--check-config")
             self.assertEqual(status, 0)
-            self.assertRegex(text, f"^warning: backups .* will fail: {warning}" if warning else
-                             "^the configuration is valid")
+            self.assertRegex(
+                text,
+                f"^warning: backups .* will fail: {warning}"
+                if warning
+                else "^the configuration is valid",
+            )
         self.assertFalse(data.exists())
         node = self.make()
         node.start()  # the check may run beside the node, and knows whose directory it is
@@ -112,8 +132,7 @@ class CommandLine(NodeTest):
     def test_secret(self):
         secret = pathlib.Path(self.directory) / "secret"
         secret.write_text("0123456789abcdef")
-        lines = (f"cluster.nodes=1@127.0.0.1:23801,2@127.0.0.1:23802\n"
-                 f"peer.secret.file={secret}\n")
+        lines = f"cluster.nodes=1@127.0.0.1:23801,2@127.0.0.1:23802\npeer.secret.file={secret}\n"
         secret.chmod(0o600)
         self.assertEqual(rosterd("--config", self.config(lines), "--check-config")[0], 0)
         secret.chmod(0o644)
@@ -133,8 +152,7 @@ class DataDirectory(NodeTest):
         second.settings["listeners"] = f"PLAINTEXT://127.0.0.1:{self.port + 2}"
         status, text = second.run()
         self.assertEqual(status, 1)
-        self.assertIn(f"data.dir {node.directory}/data: another rosterd uses this ",
-                      text)
+        self.assertIn(f"data.dir {node.directory}/data: another rosterd uses this ", text)
 
     def test_newer_format(self):
         node = self.start()
@@ -159,8 +177,11 @@ class DataDirectory(NodeTest):
         second.settings["cluster.nodes"] = f"1@127.0.0.1:{self.port + 3}"
         status, text = second.run()
         self.assertEqual(status, 1)
-        self.assertIn(f"listener PLAINTEXT://127.0.0.1:{self.port}: address already in use; "
-                      "another process uses this port", text)
+        self.assertIn(
+            f"listener PLAINTEXT://127.0.0.1:{self.port}: address already in use; "
+            "another process uses this port",
+            text,
+        )
 
     def test_commits_survive_the_process(self):
         node = self.start()
@@ -181,8 +202,9 @@ class Listeners(NodeTest):
 
     def test_each_tells_its_own_addresses(self):
         node = self.make()
-        node.settings["listeners"] = (f"INTERNAL://127.0.0.1:{self.port},"
-                                      f"EXTERNAL://[::1]:{self.port + 5}")
+        node.settings["listeners"] = (
+            f"INTERNAL://127.0.0.1:{self.port},EXTERNAL://[::1]:{self.port + 5}"
+        )
         node.settings["advertised.listeners"] = "EXTERNAL://roster.example:19094"
         node.start()
         with self.dial("127.0.0.1", self.port) as client:
@@ -297,9 +319,17 @@ class Signals(NodeTest):
         fifo = pathlib.Path(self.directory) / "priorities"
         os.mkfifo(fifo)
         with open(node.log_path, "ab") as log:
-            node.process = subprocess.Popen(node.arguments(), stderr=log, env={
-                **os.environ, "LD_PRELOAD": "libgnutls.so.30", "GNUTLS_SYSTEM_PRIORITY_FILE": fifo,
-                "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"})
+            node.process = subprocess.Popen(
+                node.arguments(),
+                stderr=log,
+                env={
+                    **os.environ,
+                    "LD_PRELOAD": "libgnutls.so.30",
+                    "GNUTLS_SYSTEM_PRIORITY_FILE": fifo,
+                    "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "")
+                    + ":verify_asan_link_order=0",
+                },
+            )
         with open(fifo, "wb"):  # the node has opened it, too
             node.process.send_signal(signal.SIGUSR1)
             fifo.unlink()
@@ -313,8 +343,10 @@ class Signals(NodeTest):
             for name in names:
                 self.assertEqual(client.create_topic(name, 1), 0)
             client.call(20, 1, wire.array(map(wire.string, names)) + wire.int32(0))
-        self.assertEqual(re.findall(r"^\S+Z INFO topic_deleted topic=(\w+)(?: \S+=\S*)*$",
-                                    node.text(), re.M), names)
+        self.assertEqual(
+            re.findall(r"^\S+Z INFO topic_deleted topic=(\w+)(?: \S+=\S*)*$", node.text(), re.M),
+            names,
+        )
 
     def test_hangup_and_broken_pipe_change_nothing(self):
         node = self.start()
@@ -340,8 +372,10 @@ class Signals(NodeTest):
         """If nobody reads the pipe for the log, lines are lost. The node does not wait."""
         node = self.make()
         reader, writer = os.pipe()
-        with open(reader, "rb", buffering=0) as log, subprocess.Popen(
-                node.arguments(), stdin=subprocess.DEVNULL, stderr=writer) as process:
+        with (
+            open(reader, "rb", buffering=0) as log,
+            subprocess.Popen(node.arguments(), stdin=subprocess.DEVNULL, stderr=writer) as process,
+        ):
             os.close(writer)
             node.process = process
             got = b""
@@ -400,8 +434,9 @@ class Signals(NodeTest):
         status = node.status()
         self.assertRegex(node.text(), "node_paused ms=[0-9]{3,4} ")
         self.assertEqual(status["core_suspensions"], "1")
-        barriers = [int(x["core_takeovers"]) + int(x["log_applied_index"])
-                    for x in (before, status)]
+        barriers = [
+            int(x["core_takeovers"]) + int(x["log_applied_index"]) for x in (before, status)
+        ]
         self.assertGreater(barriers[1], barriers[0])
 
     def test_status(self):
@@ -410,9 +445,19 @@ class Signals(NodeTest):
         self.assertEqual(status["role"], "leading")
         self.assertEqual(status["leader"], "1")
         self.assertRegex(status["state_hash"], "^[0-9a-f]{16}$")
-        for name in ("term", "index", "groups", "members", "offsets", "delayed", "connections",
-                     "longest_iteration_ms", "longest_iteration_cpu_us", "core_heartbeats",
-                     "conn_accepted"):
+        for name in (
+            "term",
+            "index",
+            "groups",
+            "members",
+            "offsets",
+            "delayed",
+            "connections",
+            "longest_iteration_ms",
+            "longest_iteration_cpu_us",
+            "core_heartbeats",
+            "conn_accepted",
+        ):
             self.assertGreaterEqual(int(status[name]), 0)
 
 

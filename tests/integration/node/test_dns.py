@@ -33,8 +33,12 @@ class HangingLookups(NodeTest):
         secret.touch(0o600)
         secret.write_text("s" * 32)
         own = f"127.0.0.1:{self.port + 1}"
-        return {"node_id": 1, "cluster_id": "test", "peer_secret_file": secret,
-                "cluster_nodes": ",".join(f"{i}@{at}" for i, at in enumerate((own, *addresses), 1))}
+        return {
+            "node_id": 1,
+            "cluster_id": "test",
+            "peer_secret_file": secret,
+            "cluster_nodes": ",".join(f"{i}@{at}" for i, at in enumerate((own, *addresses), 1)),
+        }
 
     def assert_stops_without_the_lookup(self, node):
         node.process.send_signal(signal.SIGTERM)

@@ -19,9 +19,10 @@ from programs import ROSTERD
 from test_protocol import heartbeat_v1
 
 CLAIM_2_GB = struct.pack(">i", 2_000_000_000)
-IS_SANITIZED = "asan" in subprocess.run(
-    ["ldd", ROSTERD], stdout=subprocess.PIPE, text=True,
-    check=False).stdout
+IS_SANITIZED = (
+    "asan"
+    in subprocess.run(["ldd", ROSTERD], stdout=subprocess.PIPE, text=True, check=False).stdout
+)
 
 
 class Limits(NodeTest):
@@ -52,8 +53,10 @@ class Limits(NodeTest):
             self.assertTrue(raw.is_closed())
         self.heartbeats(node)
         self.assertEqual(node.metric("conn_limit_request_bytes"), 1000)
-        self.assertIn("limit key=socket.request.max.bytes effect=closed client=/127.0.0.1 "
-                      "claimed=2000000000", node.text())
+        self.assertIn(
+            "limit key=socket.request.max.bytes effect=closed client=/127.0.0.1 claimed=2000000000",
+            node.text(),
+        )
         self.assertLess(node.text().count("limit key=socket.request.max.bytes"), 20)
         self.assertLess(node.resident_bytes() - before, 64 << 20)
 
@@ -103,8 +106,9 @@ class Limits(NodeTest):
         raws = [node.dial() for _ in range(3)]
         self.assertTrue(node.dial().is_closed())
         self.assertEqual(node.metric("conn_limit_per_ip"), 1)
-        self.assertIn("limit key=max.connections.per.ip effect=refused client=/127.0.0.1",
-                      node.text())
+        self.assertIn(
+            "limit key=max.connections.per.ip effect=refused client=/127.0.0.1", node.text()
+        )
         other = socket.create_connection(("127.0.0.1", port), source_address=("127.0.0.2", 0))
         other.sendall(heartbeat_v1(1))
         self.assertEqual(len(other.recv(100)), 14, "another address is not affected")
@@ -118,9 +122,14 @@ class Limits(NodeTest):
             self.assertEqual(client.create_topic("wide", 20000), 0)
         flood = 200
         with contextlib.ExitStack() as stack, select.epoll() as answers:
-            clients = [stack.enter_context(socket.create_connection(
-                ("127.0.0.1", node.port), SECONDS, source_address=(f"127.0.0.{host}", 0)))
-                       for host in [2] * flood + [3, 4, 5, 6]]
+            clients = [
+                stack.enter_context(
+                    socket.create_connection(
+                        ("127.0.0.1", node.port), SECONDS, source_address=(f"127.0.0.{host}", 0)
+                    )
+                )
+                for host in [2] * flood + [3, 4, 5, 6]
+            ]
             for client in clients:
                 client.sendall(heartbeat_v1(1))
                 client.recv(14, socket.MSG_WAITALL)
@@ -135,8 +144,9 @@ class Limits(NodeTest):
         self.assertLess(min(i for i, fd in enumerate(order) if fd in others), flood // 2)
 
     def test_pipelined_requests(self):
-        node = self.start(connection_max_pipelined_requests=4,
-                          group_initial_rebalance_delay_ms=4000)
+        node = self.start(
+            connection_max_pipelined_requests=4, group_initial_rebalance_delay_ms=4000
+        )
         with node.client() as client:
             client.join_begin("g", version=0)
             for _ in range(3):
@@ -163,7 +173,7 @@ class Limits(NodeTest):
         while time.monotonic() < deadline and not closed:
             for i, raw in enumerate(raws):
                 try:
-                    sent[i] += raw.socket.send(part[sent[i]:]) if sent[i] < len(part) else 0
+                    sent[i] += raw.socket.send(part[sent[i] :]) if sent[i] < len(part) else 0
                     raw.socket.recv(1)
                     closed.add(i)
                 except BlockingIOError:
@@ -218,8 +228,11 @@ class Limits(NodeTest):
         """Connections are closed, the node does not use CPU time in vain, and it recovers."""
         node = self.start(max_connections=200, coordinator_max_percent_per_ip=100)
         used = self.descriptors_at_rest(node)
-        limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE,
-                                  (used + 20, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
+        limits = resource.prlimit(
+            node.process.pid,
+            resource.RLIMIT_NOFILE,
+            (used + 20, resource.getrlimit(resource.RLIMIT_NOFILE)[1]),
+        )
         raws = [node.dial() for _ in range(60)]
         time.sleep(0.3)
         before_s = node.cpu_seconds()
@@ -246,8 +259,9 @@ class Limits(NodeTest):
 
         status, text = node.run(preexec_fn=lower)
         self.assertEqual(status, 1)
-        self.assertIn("max.connections=1000 needs 1128 open files, but the limit is 1000; raise",
-                      text)
+        self.assertIn(
+            "max.connections=1000 needs 1128 open files, but the limit is 1000; raise", text
+        )
 
     def test_a_soft_limit_is_raised(self):
         node = self.make(max_connections=1000)

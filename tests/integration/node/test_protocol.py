@@ -11,14 +11,15 @@ UNSUPPORTED_VERSION, INVALID_REQUEST, REBOOTSTRAP_REQUIRED = 35, 42, 129
 
 
 def api_versions_v3(correlation_id, name, version, api_version=3):
-    return request(API_VERSIONS, api_version, correlation_id,
-                   b"\0" + compact(name) + compact(version) + b"\0")
+    return request(
+        API_VERSIONS, api_version, correlation_id, b"\0" + compact(name) + compact(version) + b"\0"
+    )
 
 
 def ranges_v0(content):
     """Reads a reply in version 0 with its header. Returns (error, {key: (min, max)})."""
     _, error, count = struct.unpack(">ihi", content[:10])
-    rows = [struct.unpack(">hhh", content[10 + 6 * i:16 + 6 * i]) for i in range(count)]
+    rows = [struct.unpack(">hhh", content[10 + 6 * i : 16 + 6 * i]) for i in range(count)]
     assert len(content) == 10 + 6 * count
     return error, {key: (low, high) for key, low, high in rows}
 
@@ -65,7 +66,7 @@ class Protocol(NodeTest):
         with node.dial() as raw:
             raw.put(request(API_VERSIONS, 0, 0x01020304))
             self.assertEqual(raw.frame()[:6], b"\x01\x02\x03\x04\0\0")
-            raw.put(api_versions_v3(0x0a0b0c0d, "x", "1"))
+            raw.put(api_versions_v3(0x0A0B0C0D, "x", "1"))
             content = raw.frame()
             # After correlation id and error the array begins at once, without the tagged fields of
             # a header v1.
@@ -77,15 +78,29 @@ class Protocol(NodeTest):
     def test_row_4_version_5_names_whom_the_client_believes_to_talk_to(self):
         node = self.start()
         with node.dial() as raw:
-            for cluster, number, error in (("roster", 1, 0), (None, -1, 0),
-                                           ("another", 1, REBOOTSTRAP_REQUIRED),
-                                           ("roster", 2, REBOOTSTRAP_REQUIRED),
-                                           ("roster", -1, INVALID_REQUEST),
-                                           (None, 1, INVALID_REQUEST)):
+            for cluster, number, error in (
+                ("roster", 1, 0),
+                (None, -1, 0),
+                ("another", 1, REBOOTSTRAP_REQUIRED),
+                ("roster", 2, REBOOTSTRAP_REQUIRED),
+                ("roster", -1, INVALID_REQUEST),
+                (None, 1, INVALID_REQUEST),
+            ):
                 with self.subTest(cluster=cluster, node=number):
                     name = b"\0" if cluster is None else compact(cluster)
-                    raw.put(request(API_VERSIONS, 5, 1, b"\0" + compact("x") + compact("1") + name
-                                    + struct.pack(">i", number) + b"\0"))
+                    raw.put(
+                        request(
+                            API_VERSIONS,
+                            5,
+                            1,
+                            b"\0"
+                            + compact("x")
+                            + compact("1")
+                            + name
+                            + struct.pack(">i", number)
+                            + b"\0",
+                        )
+                    )
                     self.assertEqual(struct.unpack(">h", raw.frame()[4:6])[0], error)
 
     def test_row_5_what_is_not_served_closes_without_a_byte(self):
@@ -114,8 +129,9 @@ class Protocol(NodeTest):
     def test_row_5_bytes_behind_a_body_are_ignored(self):
         node = self.start()
         with node.dial() as raw:
-            raw.put(heartbeat_v1(1)[4:].join([struct.pack(">i", len(heartbeat_v1(1)) - 4 + 3),
-                                              b"xyz"]))
+            raw.put(
+                heartbeat_v1(1)[4:].join([struct.pack(">i", len(heartbeat_v1(1)) - 4 + 3), b"xyz"])
+            )
             self.assertEqual(len(raw.frame()), 10)
 
     def test_row_5_earlier_replies_leave_first(self):

@@ -23,14 +23,18 @@ class ServiceTest(NodeTest):
     def spawn(self, node, **environment):
         """Starts a node without waiting for it to lead."""
         with open(node.log_path, "ab") as log:
-            node.process = subprocess.Popen(node.arguments(), stderr=log,
-                                            env={**os.environ, **environment})
+            node.process = subprocess.Popen(
+                node.arguments(), stderr=log, env={**os.environ, **environment}
+            )
 
 
 class Reload(ServiceTest):
     def make_with(self, text, **settings):
-        return self.make(config=self.file("roster.properties", text),
-                         coordinator_max_percent_per_ip=100, **settings)
+        return self.make(
+            config=self.file("roster.properties", text),
+            coordinator_max_percent_per_ip=100,
+            **settings,
+        )
 
     def reload(self, node, text, answer="INFO reloaded"):
         before = node.text().count(answer)
@@ -73,7 +77,8 @@ class Reload(ServiceTest):
 
     def test_a_mistake_changes_nothing(self):
         node = self.make_with("max.connections=10\ncoordinator.max.state.bytes=70000").start(
-            preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (200, 200)))
+            preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (200, 200))
+        )
         self.reload(node, "max.connections=10\nlog.levl=warn", "did you mean log.level?")
         self.reload(node, "max.connections=73", 'reload_refused reason="max.connections=73 needs')
         self.assertEqual(node.metric("state_bytes_max"), 70000)

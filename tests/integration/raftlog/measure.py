@@ -29,8 +29,11 @@ def throughput(binary):
         leader = nodes.wait_leader()
         for outstanding, size in ((1, 100), (64, 100), (256, 100), (1024, 100), (256, 1024)):
             batches, proposals = rates(leader, outstanding, size)
-            print(f"outstanding={outstanding} bytes={size} batches_per_s={batches:.0f} "
-                  f"proposals_per_s={proposals:.0f}", flush=True)
+            print(
+                f"outstanding={outstanding} bytes={size} batches_per_s={batches:.0f} "
+                f"proposals_per_s={proposals:.0f}",
+                flush=True,
+            )
         nodes.wait_equal(count=3)
 
 
@@ -49,20 +52,24 @@ def failovers(binary, count):
             found = None
             while found is None:
                 for node in nodes.alive():
-                    lines = node.lines[marks[node.number][0]:]
-                    if any(text.startswith("elected") for _, text in lines) and \
-                            len(node.acks) > marks[node.number][1]:
+                    lines = node.lines[marks[node.number][0] :]
+                    if (
+                        any(text.startswith("elected") for _, text in lines)
+                        and len(node.acks) > marks[node.number][1]
+                    ):
                         found = node
                 time.sleep(0.005)
-            lines = found.lines[marks[found.number][0]:]
+            lines = found.lines[marks[found.number][0] :]
             elected.append(next(s for s, text in lines if text.startswith("elected")) - killed_ms)
             applied.append(found.acks[marks[found.number][1]][0] - killed_ms)
             leader.start()
     for name, values in (("elected", elected), ("first_applied", applied)):
         values.sort()
-        print(f"failover {name}_ms n={len(values)} min={values[0]:.0f} "
-              f"median={statistics.median(values):.0f} "
-              f"p95={values[int(len(values) * 0.95) - 1]:.0f} max={values[-1]:.0f}")
+        print(
+            f"failover {name}_ms n={len(values)} min={values[0]:.0f} "
+            f"median={statistics.median(values):.0f} "
+            f"p95={values[int(len(values) * 0.95) - 1]:.0f} max={values[-1]:.0f}"
+        )
 
 
 def main():

@@ -26,8 +26,8 @@ class Node:
         self.directory = directory
         self.arguments = arguments
         self.process = None
-        self.lines = []          # lines of stdout, from all its processes
-        self.acks = []           # (wall ms, id)
+        self.lines = []  # lines of stdout, from all its processes
+        self.acks = []  # (wall ms, id)
         self.changed = threading.Condition()
         self.log_path = os.path.join(directory, f"log{number}")
         self.data = os.path.join(directory, f"node{number}")
@@ -36,8 +36,13 @@ class Node:
         log = open(self.log_path, "ab")
         self.process = subprocess.Popen(
             [self.binary, f"id={self.number}", f"dir={self.data}", *self.arguments, *more],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True, bufsize=1,
-            restore_signals=False)  # SIGXFSZ stays ignored, so that a write beyond the limit fails
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=log,
+            text=True,
+            bufsize=1,
+            restore_signals=False,
+        )  # SIGXFSZ stays ignored, so that a write beyond the limit fails
         log.close()
         threading.Thread(target=self._read, args=(self.process,), daemon=True).start()
 
@@ -117,9 +122,10 @@ class Nodes:
     def __init__(self, binary, count, base_port, *arguments):
         self.directory = tempfile.mkdtemp(prefix="raftlog-")
         self.places = [f"{i}@127.0.0.1:{base_port + i}" for i in range(1, count + 1)]
-        self.all = {i: Node(binary, i, self.directory,
-                            [self._list(count), "bind=127.0.0.1", *arguments])
-                    for i in range(1, count + 1)}
+        self.all = {
+            i: Node(binary, i, self.directory, [self._list(count), "bind=127.0.0.1", *arguments])
+            for i in range(1, count + 1)
+        }
 
     def _list(self, count):
         return "nodes=" + ",".join(self.places[:count])
@@ -175,9 +181,11 @@ class Nodes:
             seen = [node.status() for node in self.alive()]
             first = seen[0]
             if (count is None or len(seen) == count) and all(
-                    (s["index"], s["hash"], s["count"]) ==
-                    (first["index"], first["hash"], first["count"]) and not s["rejoining"]
-                    for s in seen):
+                (s["index"], s["hash"], s["count"])
+                == (first["index"], first["hash"], first["count"])
+                and not s["rejoining"]
+                for s in seen
+            ):
                 return first
             time.sleep(0.05)
         raise NodesError(f"nodes differ: {seen}")

@@ -12,8 +12,9 @@ from cases import EAGER, Case, main, wait_until
 
 class DisksTest(Case):
     def test_emptied_disk_rejoins(self):
-        with self.nodes(3, "acks=1", "load=10", "size=100", "threshold=300000",
-                        "trailing=50000", EAGER) as nodes:
+        with self.nodes(
+            3, "acks=1", "load=10", "size=100", "threshold=300000", "trailing=50000", EAGER
+        ) as nodes:
             nodes.start()
             for number in (2, nodes.wait_leader().number):
                 leader = nodes.wait_leader()
@@ -22,8 +23,12 @@ class DisksTest(Case):
                 nodes[number].wipe()
                 nodes[number].start()
                 nodes.wait_leader()
-                wait_until(lambda n=number: nodes[n].status()["count"] > 0 and
-                           not nodes[n].status()["rejoining"], "the rejoin")
+                wait_until(
+                    lambda n=number: (
+                        nodes[n].status()["count"] > 0 and not nodes[n].status()["rejoining"]
+                    ),
+                    "the rejoin",
+                )
                 self.assertIn("raftlog_rejoined", nodes[number].log())
             self.check_all_there(nodes)
             self.check_logs(nodes, 3)
@@ -128,8 +133,9 @@ class DisksTest(Case):
             for victim in (nodes[leader.number % 3 + 1], leader):
                 nodes.wait_leader().send("load 100 2000")
                 # New segments have 8 MiB, so the next one cannot be allocated.
-                subprocess.run(["prlimit", f"--pid={victim.process.pid}", "--fsize=4000000"],
-                               check=True)
+                subprocess.run(
+                    ["prlimit", f"--pid={victim.process.pid}", "--fsize=4000000"], check=True
+                )
                 self.assertEqual(victim.wait_end(), 70)
                 self.assertIn("raftlog_stopped", victim.log())
                 self.assertRegex(victim.log(), "error='(a write to the log|writing)")
@@ -143,12 +149,16 @@ class DisksTest(Case):
             nodes[1].start()
             nodes[2].start("free_min=1000000000000000000")
             nodes[3].start("free_min=1000000000000000000")
-            wait_until(lambda: nodes[1].is_alive() and nodes[1].status()["elected"],
-                       "leadership with the one that has room", 40)
+            wait_until(
+                lambda: nodes[1].is_alive() and nodes[1].status()["elected"],
+                "leadership with the one that has room",
+                40,
+            )
             nodes[1].ask("propose 1", "proposed 0")
             nodes.wait_equal(count=3)
-            wait_until(lambda: all("raftlog_disk_low" in nodes[n].log() for n in (2, 3)),
-                       "the warnings")
+            wait_until(
+                lambda: all("raftlog_disk_low" in nodes[n].log() for n in (2, 3)), "the warnings"
+            )
             nodes[1].kill()
             # The other nodes refuse leadership, which does not go to and fro.
             leader = nodes.wait_leader(other_than=1)
@@ -206,14 +216,16 @@ class DisksTest(Case):
     def test_file_that_the_library_could_not_close(self):
         """L9 (unclosed file), with the shortest log behind a snapshot that the settings allow. The
         file before this one says where it begins."""
-        with self.nodes(1, "acks=1", "load=10", "size=100", "threshold=100000",
-                        "trailing=1") as nodes:
+        with self.nodes(
+            1, "acks=1", "load=10", "size=100", "threshold=100000", "trailing=1"
+        ) as nodes:
             for _ in range(3):
                 taken = nodes[1].log().count("snapshot_taken") if nodes[1].process else 0
                 nodes.start()
                 nodes.wait_leader()
-                wait_until(lambda: nodes[1].log().count("snapshot_taken") >= taken + 3,
-                           "three snapshots")
+                wait_until(
+                    lambda: nodes[1].log().count("snapshot_taken") >= taken + 3, "three snapshots"
+                )
                 nodes[1].kill()
                 files = os.path.join(nodes[1].data, "raft")
                 closed = max(name for name in os.listdir(files) if name[0] == "0")

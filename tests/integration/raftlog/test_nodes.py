@@ -16,14 +16,23 @@ class NodesTest(Case):
     def test_kill_loops(self):
         random.seed(os.environ.get("SEED", "1"))
         rounds = int(os.environ.get("ROUNDS", "8"))
-        with self.nodes(3, "acks=1", "load=20", "size=200", "threshold=400000",
-                        "trailing=60000", EAGER) as nodes:
+        with self.nodes(
+            3, "acks=1", "load=20", "size=200", "threshold=400000", "trailing=60000", EAGER
+        ) as nodes:
             nodes.start()
             nodes.wait_leader()
             for _ in range(rounds):
                 time.sleep(random.uniform(0.3, 1.0))
-                victims = random.choice([[nodes.wait_leader().number], [1], [2], [3],
-                                         random.sample([1, 2, 3], 2), [1, 2, 3]])
+                victims = random.choice(
+                    [
+                        [nodes.wait_leader().number],
+                        [1],
+                        [2],
+                        [3],
+                        random.sample([1, 2, 3], 2),
+                        [1, 2, 3],
+                    ]
+                )
                 for number in victims:
                     nodes[number].kill()
                 time.sleep(random.uniform(0, 0.8))
@@ -62,9 +71,12 @@ class NodesTest(Case):
                 nodes.configure(1, after)
                 nodes[1].start()
                 self.assertEqual(nodes[1].wait_end(), 69)
-                self.assertRegex(nodes[1].log(), "whose nodes are "
-                                 f"{NAMES[before]}, but the configuration names the nodes "
-                                 f"{NAMES[after]};.* name the former ones again")
+                self.assertRegex(
+                    nodes[1].log(),
+                    "whose nodes are "
+                    f"{NAMES[before]}, but the configuration names the nodes "
+                    f"{NAMES[after]};.* name the former ones again",
+                )
                 for number in range(1, before + 1):
                     nodes.configure(number, before)
                     nodes[number].start(EAGER)
@@ -128,8 +140,10 @@ class NodesTest(Case):
                 for node in restarted:
                     node.kill()
                 nodes.start(EAGER)
-                wait_until(lambda: all(node.status()["count"] >= count for node in nodes.alive()),
-                           "the whole log")
+                wait_until(
+                    lambda: all(node.status()["count"] >= count for node in nodes.alive()),
+                    "the whole log",
+                )
                 for node in restarted:
                     self.assertGreater(node.status()["applying_iterations"], 10)
 

@@ -19,9 +19,17 @@ class PeersTest(Case):
             nodes.start()
             leader = nodes.wait_leader()
             port = PEER_PORT + leader.number
-            for number, text in enumerate([append, append * 100, b"GET / HTTP/1.1\r\n\r\n",
-                                           struct.pack(">IHBB", 0x524C5031, 1, 1, 0) + bytes(32) +
-                                           struct.pack(">I", 2**31), b"\0" * 5000]):
+            for number, text in enumerate(
+                [
+                    append,
+                    append * 100,
+                    b"GET / HTTP/1.1\r\n\r\n",
+                    struct.pack(">IHBB", 0x524C5031, 1, 1, 0)
+                    + bytes(32)
+                    + struct.pack(">I", 2**31),
+                    b"\0" * 5000,
+                ]
+            ):
                 with socket.create_connection(("127.0.0.1", port)) as outsider:
                     outsider.settimeout(timing.REPLY_S)
                     outsider.sendall(text)
@@ -46,10 +54,13 @@ class PeersTest(Case):
 
     def test_followers_are_connected_before_an_election(self):
         """Each peer has a control connection to a node, and one for the library's messages."""
+
         def count_callers(node):
             with open("/proc/net/tcp") as table:
-                return sum(row[1].endswith(f":{PEER_PORT + node.number:04X}") and row[3] == "01"
-                           for row in map(str.split, table))
+                return sum(
+                    row[1].endswith(f":{PEER_PORT + node.number:04X}") and row[3] == "01"
+                    for row in map(str.split, table)
+                )
 
         with self.nodes(3) as nodes:
             nodes.start()
@@ -57,20 +68,27 @@ class PeersTest(Case):
             nodes.wait_equal(count=3)
             follower.kill()  # The first election may have left connections.
             follower.start()
-            wait_until(lambda: all(count_callers(node) >= 4 for node in nodes.alive()),
-                       "all connections")
+            wait_until(
+                lambda: all(count_callers(node) >= 4 for node in nodes.alive()), "all connections"
+            )
 
     def test_broken_peer_is_cut_off(self):
         """Messages that the library's decoder would believe are refused, even if the peer knows the
         secret."""
+
         def numbers(kind, *values):
             return struct.pack(f"<{2 + len(values)}Q", kind, 8 * len(values), *values)
 
-        bad = [struct.pack("<5Q", 1, 24, 1, 1, 1),  # kills a bare node
-               numbers(9, 1, 1, 1), numbers(1, 0), numbers(3, 5, 1, 10, 4, 0),
-               struct.pack("<8Q", 1, 64, 5, 7, 3, 7, 2**40, 0),
-               struct.pack("<7QQBxxxIQ", 1, 64, 5, 7, 3, 7, 1, 5, 9, 8, 0) + b"12345678",
-               struct.pack("<2Q", 5, 2**60), b"\xff" * 64]
+        bad = [
+            struct.pack("<5Q", 1, 24, 1, 1, 1),  # kills a bare node
+            numbers(9, 1, 1, 1),
+            numbers(1, 0),
+            numbers(3, 5, 1, 10, 4, 0),
+            struct.pack("<8Q", 1, 64, 5, 7, 3, 7, 2**40, 0),
+            struct.pack("<7QQBxxxIQ", 1, 64, 5, 7, 3, 7, 1, 5, 9, 8, 0) + b"12345678",
+            struct.pack("<2Q", 5, 2**60),
+            b"\xff" * 64,
+        ]
         rng = random.Random(1)
         for _ in range(60):
             text = bytearray(rng.choice([numbers(2, 5, 0, 10), numbers(4, 5, 0, 0), bad[4]]))
@@ -101,9 +119,14 @@ class PeersTest(Case):
                 nodes[1].start()
                 nodes[2].start()
                 nodes[3].start(*arguments)
-                wait_until(lambda: "peer_refused" in nodes[1].log() and
-                           "peer_incompatible" in nodes[3].log() + nodes[1].log() or
-                           "peer_unreachable" in nodes[3].log(), "the refusals")
+                wait_until(
+                    lambda: (
+                        "peer_refused" in nodes[1].log()
+                        and "peer_incompatible" in nodes[3].log() + nodes[1].log()
+                        or "peer_unreachable" in nodes[3].log()
+                    ),
+                    "the refusals",
+                )
                 reason = "bad-proof" if "secret" in arguments[0] else "wrong-cluster"
                 wait_until(lambda: reason in nodes[1].log(), "the reason")
                 time.sleep(0.5)
@@ -116,15 +139,18 @@ class PeersTest(Case):
         once the id is right the cluster forms."""
         with self.nodes(3) as nodes:
             for number, node in nodes.all.items():
-                node.arguments = [f"bind=127.0.0.{number}", "nodes=" + ",".join(
-                    f"{i}@127.0.0.{i}:{PEER_PORT}" for i in nodes.all)]
+                node.arguments = [
+                    f"bind=127.0.0.{number}",
+                    "nodes=" + ",".join(f"{i}@127.0.0.{i}:{PEER_PORT}" for i in nodes.all),
+                ]
             nodes[1].start()
             nodes[2].start()
             nodes[3].start("id=2")
             time.sleep(3)
             for node in nodes.all.values():
-                wait_until(lambda: "two nodes that run have the same node.id" in node.log(),
-                           "the hint")
+                wait_until(
+                    lambda: "two nodes that run have the same node.id" in node.log(), "the hint"
+                )
                 self.assertLess(node.log().count("\n"), 20, node.log())
             nodes[3].kill()
             nodes[3].wipe()
@@ -138,8 +164,11 @@ class PeersTest(Case):
         for host, bind in (("::1", "::1"), ("localhost", "127.0.0.1")):
             with self.nodes(3) as nodes:
                 for node in nodes.all.values():
-                    node.arguments = [item.replace("@127.0.0.1", f"@{host}")
-                                      for item in node.arguments if not item.startswith("bind")]
+                    node.arguments = [
+                        item.replace("@127.0.0.1", f"@{host}")
+                        for item in node.arguments
+                        if not item.startswith("bind")
+                    ]
                     node.arguments.append(f"bind={bind}")
                 nodes.start()
                 self.commit(nodes, 1)

@@ -18,12 +18,18 @@ UNSUPPORTED, ILLEGAL, FAILED = 33, 34, 58
 
 class SaslTest(http_api.AdminTest):
     def make(self, n, settings=None, **options):
-        cluster = super().make(n, {
-            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT,"
-                                              "BRIEF:SASL_PLAINTEXT",
-            "listener.name.brief.connections.max.reauth.ms": BRIEF_MS,
-            "connection.failed.authentication.delay.ms": 5, "sasl.enabled.mechanisms": ALL,
-            **(settings or {})}, **options)
+        cluster = super().make(
+            n,
+            {
+                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT,"
+                "BRIEF:SASL_PLAINTEXT",
+                "listener.name.brief.connections.max.reauth.ms": BRIEF_MS,
+                "connection.failed.authentication.delay.ms": 5,
+                "sasl.enabled.mechanisms": ALL,
+                **(settings or {}),
+            },
+            **options,
+        )
         self.cluster = cluster
         self.configure({})
         return cluster
@@ -31,8 +37,9 @@ class SaslTest(http_api.AdminTest):
     def configure(self, settings):
         self.cluster.reconfigure(settings)
         for i in self.cluster.ids:
-            listeners = ",".join(f"{name}://{host}:{self.cluster.ports[i]}"
-                                 for name, host in HOSTS.items())
+            listeners = ",".join(
+                f"{name}://{host}:{self.cluster.ports[i]}" for name, host in HOSTS.items()
+            )
             config = self.cluster.config(i)
             lines = [line for line in config.read_text().splitlines() if "listeners=" not in line]
             config.write_text("\n".join([*lines, f"listeners={listeners}\n"]))
@@ -45,7 +52,8 @@ class SaslTest(http_api.AdminTest):
 
     def connect(self, node=1, listener="LOGIN"):
         return self.enterContext(
-            groups.Client(HOSTS[listener], self.cluster.ports[node], timing.REPLY_S))
+            groups.Client(HOSTS[listener], self.cluster.ports[node], timing.REPLY_S)
+        )
 
     def logged_in(self, *claim, node=1, listener="LOGIN", **options):
         client = self.connect(node, listener)

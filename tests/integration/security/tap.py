@@ -38,12 +38,16 @@ class Tap:
     def accept(self):
         with contextlib.suppress(OSError):
             while True:
-                threading.Thread(target=self.carry, args=self.listener.accept()[:1],
-                                 daemon=True).start()
+                threading.Thread(
+                    target=self.carry, args=self.listener.accept()[:1], daemon=True
+                ).start()
 
     def carry(self, dialer):
-        with contextlib.suppress(OSError), dialer, \
-                socket.create_connection(("127.0.0.1", self.target)) as acceptor:
+        with (
+            contextlib.suppress(OSError),
+            dialer,
+            socket.create_connection(("127.0.0.1", self.target)) as acceptor,
+        ):
             for end in dialer, acceptor:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             ends = self.meddle(dialer, acceptor) if self.meddle else (dialer, acceptor)
@@ -57,7 +61,8 @@ class Tap:
                             return
                         heard[ends.index(end)].extend(data)
                         ends[1 - ends.index(end)].sendall(
-                            data[:-1] + bytes([data[-1] ^ self.flips]))
+                            data[:-1] + bytes([data[-1] ^ self.flips])
+                        )
 
     def has_heard(self, text):
         return any(text in side for pair in list(self.heard) for side in pair)
@@ -74,14 +79,18 @@ def strip_offers(dialer, acceptor):
 
 def between_sessions(authority, certificate):
     """Has a certificate that both nodes accept, and a TLS session with each of them."""
+
     def meddle(dialer, acceptor):
         acceptor.sendall(take(dialer, OPENING))
         dialer.sendall(take(acceptor, OPENING))
         acceptor.sendall(take(dialer, KNOCK))
         server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         server.load_cert_chain(certificate.pem)
-        return (server.wrap_socket(dialer, server_side=True),
-                authority.context(certificate).wrap_socket(acceptor, server_hostname="127.0.0.1"))
+        return (
+            server.wrap_socket(dialer, server_side=True),
+            authority.context(certificate).wrap_socket(acceptor, server_hostname="127.0.0.1"),
+        )
+
     return meddle
 
 

@@ -15,8 +15,20 @@ import groups
 import http_api
 import timing
 import wire
-from acls import (ALL, ALTER, CLUSTER, CREATE, DELETE, DESCRIBE, DESCRIBE_CONFIGS, GROUP, READ,
-                  TOPIC, WRITE, Acl)
+from acls import (
+    ALL,
+    ALTER,
+    CLUSTER,
+    CREATE,
+    DELETE,
+    DESCRIBE,
+    DESCRIBE_CONFIGS,
+    GROUP,
+    READ,
+    TOPIC,
+    WRITE,
+    Acl,
+)
 from groups import int64
 from programs import ROSTERD, rosterctl
 from wire import array, int16, int32, string
@@ -101,10 +113,18 @@ def delete_user(client):
 
 # (key, what it needs, a call that returns its error), in an order in which g and t last.
 CALLS = [
-    (0, [(WRITE, TOPIC)], lambda c: partition_error(
-        c.call(0, 2, int16(1) + int32(0) + of_t(int32(0) + int32(0))))),
-    (1, [(READ, TOPIC)], lambda c: partition_error(
-        c.call(1, 0, int32(-1) + int32(0) + int32(0) + of_t(int32(0) + int64(0) + int32(9))))),
+    (
+        0,
+        [(WRITE, TOPIC)],
+        lambda c: partition_error(c.call(0, 2, int16(1) + int32(0) + of_t(int32(0) + int32(0)))),
+    ),
+    (
+        1,
+        [(READ, TOPIC)],
+        lambda c: partition_error(
+            c.call(1, 0, int32(-1) + int32(0) + int32(0) + of_t(int32(0) + int64(0) + int32(9)))
+        ),
+    ),
     (2, [(DESCRIBE, TOPIC)], lambda c: c.latest("t", 0)[0]),
     (3, [(DESCRIBE, TOPIC)], lambda c: c.metadata(["t"])["topics"]["t"][0]),
     (8, [(READ, GROUP), (READ, TOPIC)], lambda c: c.commit("g", {("t", 0): 1})["t", 0]),
@@ -126,12 +146,20 @@ CALLS = [
     (37, [(ALTER, TOPIC)], grow),
     (47, [(DELETE, GROUP), (READ, TOPIC)], delete_offsets),
     (48, [(DESCRIBE_CONFIGS, CLUSTER)], describe_quotas),
-    (49, [(acls.ALTER_CONFIGS, CLUSTER)], lambda c: item_error(c.call(49, 0, array([
-        array([string("user") + string("x")]) + array([])]) + b"\1"))),
+    (
+        49,
+        [(acls.ALTER_CONFIGS, CLUSTER)],
+        lambda c: item_error(
+            c.call(49, 0, array([array([string("user") + string("x")]) + array([])]) + b"\1")
+        ),
+    ),
     (50, [(DESCRIBE, CLUSTER)], describe_users),
     (51, [(ALTER, CLUSTER)], delete_user),
-    (68, [(READ, GROUP), (DESCRIBE, TOPIC)],
-     lambda c: c.send_heartbeat("g", "m", 7, names=["t"]).error),
+    (
+        68,
+        [(READ, GROUP), (DESCRIBE, TOPIC)],
+        lambda c: c.send_heartbeat("g", "m", 7, names=["t"]).error,
+    ),
     (69, [(DESCRIBE, GROUP)], lambda c: c.describe("g")[0]["error"]),
     (42, [(DELETE, GROUP)], lambda c: c.delete_groups(["g"])["g"]),
     (20, [(DELETE, TOPIC)], lambda c: c.delete_topics(["t"])["t"]),
@@ -147,8 +175,12 @@ class RulesTest(http_api.AdminTest):
         self.cluster.create_topic("t", 1)
         self.leader = self.cluster.wait_leader()
         self.root = self.enterContext(groups.connect(self.cluster, self.leader))
-        self.create([acls.allow("ANONYMOUS", ALL, resource, name, "127.0.0.1")
-                     for resource, name in {**NAMES, TOPIC: "*", GROUP: "*"}.items()])
+        self.create(
+            [
+                acls.allow("ANONYMOUS", ALL, resource, name, "127.0.0.1")
+                for resource, name in {**NAMES, TOPIC: "*", GROUP: "*"}.items()
+            ]
+        )
 
     def create(self, rules):
         self.assertEqual(acls.create(self.root, rules), [0] * len(rules))
@@ -170,17 +202,23 @@ class Calls(RulesTest):
     def test_each_call_needs_each_of_its_rights_and_no_other(self):
         self.begin()
         guest = self.guest()
-        self.assertEqual({key for key, _, _ in CALLS} | NEED_NOTHING,
-                         set(guest.api_versions()[1]) | NEED_NOTHING)
+        self.assertEqual(
+            {key for key, _, _ in CALLS} | NEED_NOTHING, set(guest.api_versions()[1]) | NEED_NOTHING
+        )
         everything = [guest_may(ALL, resource) for resource in NAMES]
         for key, needs, call in CALLS:
             for operation, resource in needs:
                 with self.subTest(key=key, lacks=(operation, resource)):
                     lacking = [(operation, resource)]
-                    lacking += {19: [(CREATE, CLUSTER)], 20: [(DELETE, CLUSTER)],
-                                23: [(acls.CLUSTER_ACTION, CLUSTER)]}.get(key, [])
-                    self.only(everything + [guest_may(*right)._replace(permission=acls.DENY)
-                                            for right in lacking])
+                    lacking += {
+                        19: [(CREATE, CLUSTER)],
+                        20: [(DELETE, CLUSTER)],
+                        23: [(acls.CLUSTER_ACTION, CLUSTER)],
+                    }.get(key, [])
+                    self.only(
+                        everything
+                        + [guest_may(*right)._replace(permission=acls.DENY) for right in lacking]
+                    )
                     self.assertEqual(call(guest), DENIED[resource])
             with self.subTest(key=key):
                 self.only([guest_may(*right) for right in needs])
@@ -198,14 +236,22 @@ class Calls(RulesTest):
         self.assertEqual(set(guest.metadata()["topics"]), {"t"})
         self.assertEqual(guest.fetch("g"), (0, {("t", 0): 1}))
         self.assertEqual(guest.metadata(["u", "none"])["topics"], {"u": (29, {}), "none": (29, {})})
-        self.only([guest_may(DESCRIBE, CLUSTER), guest_may(CREATE, CLUSTER),
-                   acls.deny("*", ALL, GROUP, "h*", "127.0.0.2/31")])
+        self.only(
+            [
+                guest_may(DESCRIBE, CLUSTER),
+                guest_may(CREATE, CLUSTER),
+                acls.deny("*", ALL, GROUP, "h*", "127.0.0.2/31"),
+            ]
+        )
         self.assertEqual(set(guest.list_groups()[1]), {"g", "h"})
         self.assertEqual(guest.create_topic("v", 1), 0)
         self.assertEqual(guest.heartbeat("h", 1, "m"), 30)
         rule = "deny User:* from 127.0.0.2/31 all on prefixed group h"
-        self.wait_log(self.cluster, 1, 'access_denied user="ANONYMOUS" host=127.0.0.2 '
-                      f'operation=read group="h" rule="{rule}"')
+        self.wait_log(
+            self.cluster,
+            1,
+            f'access_denied user="ANONYMOUS" host=127.0.0.2 operation=read group="h" rule="{rule}"',
+        )
         self.assertEqual(base.log_text(self.cluster, 1).count("access_denied"), 3)
         self.cluster.kill(1, signal.SIGTERM)
         self.assertIn(rule, log.read())
@@ -224,14 +270,18 @@ class Calls(RulesTest):
         many = [acls.allow(f"u{i // 1000}", READ, TOPIC, f"t{i:05}") for i in range(20_000 - 3)]
         self.assertEqual(set(acls.create(self.root, many[:1001])), {INVALID_REQUEST})
         for at in range(0, len(many), 1000):
-            self.create(many[at:at + 1000])
+            self.create(many[at : at + 1000])
         self.assertEqual(acls.create(self.root, [guest_may(READ, TOPIC)]), [POLICY_VIOLATION])
         self.assertEqual(acls.describe(self.root, Acl(operation=READ)), (0, many))
         nothing = Acl(principal="User:nobody")
-        self.assertEqual([error for error, _ in acls.delete(self.root, [nothing] * 2 + many[:1])],
-                         [0] * 2 + [INVALID_REQUEST])
-        self.assertEqual(acls.delete(self.root, [Acl(principal="User:u0"), many[-1]]),
-                         [(0, many[:1000]), (INVALID_REQUEST, [])])
+        self.assertEqual(
+            [error for error, _ in acls.delete(self.root, [nothing] * 2 + many[:1])],
+            [0] * 2 + [INVALID_REQUEST],
+        )
+        self.assertEqual(
+            acls.delete(self.root, [Acl(principal="User:u0"), many[-1]]),
+            [(0, many[:1000]), (INVALID_REQUEST, [])],
+        )
 
 
 class Nodes(RulesTest):
@@ -242,8 +292,9 @@ class Nodes(RulesTest):
         follower = next(i for i in self.cluster.ids if i != self.leader)
         for change in acls.create, acls.delete:
             with groups.connect(self.cluster, follower) as client:
-                self.assertRaisesRegex(wire.WireError, "closed", change, client,
-                                       [guest_may(READ, GROUP)])
+                self.assertRaisesRegex(
+                    wire.WireError, "closed", change, client, [guest_may(READ, GROUP)]
+                )
         guest = self.guest(follower)
         self.assertEqual(guest.heartbeat("g", 1, "m"), 16)
         self.assertEqual(guest.find_coordinator("g")[:2], (0, self.leader))
@@ -254,8 +305,11 @@ class Nodes(RulesTest):
         self.cluster.kill(leader)
         rest = self.cluster.alive()[0]
         guest = self.guest(rest)
-        self.wait(lambda: guest.metadata(["u"])["topics"]["u"][0] == 5, 10,
-                  "a node without a leader still denies")
+        self.wait(
+            lambda: guest.metadata(["u"])["topics"]["u"][0] == 5,
+            10,
+            "a node without a leader still denies",
+        )
 
 
 class Commands(http_api.AdminTest):
@@ -274,23 +328,33 @@ class Commands(http_api.AdminTest):
             self.assertEqual(acls.describe(client)[0], SECURITY_DISABLED)
             self.assertEqual(acls.create(client, [guest_may(READ, TOPIC)]), [SECURITY_DISABLED])
         role = "ann", "--role", "worker", "--group", "crawl-*", "--topic", "t"
-        worker = ["User:ann * allow read topic literal t",
-                  "User:ann * allow create topic literal t",
-                  "User:ann * allow read group prefixed crawl-"]
+        worker = [
+            "User:ann * allow read topic literal t",
+            "User:ann * allow create topic literal t",
+            "User:ann * allow read group prefixed crawl-",
+        ]
         self.assertEqual(self.acl("add", *role), worker)
         denials = self.acl("add", "*", "--deny", "DELETE,alter", "--cluster", "--host", "::1")
-        self.assertEqual(denials, [f"User:* ::1 deny {operation} cluster literal kafka-cluster"
-                                   for operation in ("delete", "alter")])
+        self.assertEqual(
+            denials,
+            [
+                f"User:* ::1 deny {operation} cluster literal kafka-cluster"
+                for operation in ("delete", "alter")
+            ],
+        )
         self.acl("add", "bob", "--role", "monitor")
         self.assertEqual(self.acl("list", "ann"), worker + denials)
         self.assertIn("not enforced", self.ctl("acl", "list").stderr)
         for words, problem in [
-                ("--role boss", "worker, operator or monitor"),
-                ("--role worker", "Name the groups"),
-                ("--allow read", "Name groups"), ("--topic t", "Give a role"),
-                ("--allow fly --topic t", "unknown"), ("--allow read --topic a*b", "at its end"),
-                ("--role monitor --deny read", "only with"),
-                ("--role monitor --host localhost", "never match")]:
+            ("--role boss", "worker, operator or monitor"),
+            ("--role worker", "Name the groups"),
+            ("--allow read", "Name groups"),
+            ("--topic t", "Give a role"),
+            ("--allow fly --topic t", "unknown"),
+            ("--allow read --topic a*b", "at its end"),
+            ("--role monitor --deny read", "only with"),
+            ("--role monitor --host localhost", "never match"),
+        ]:
             self.assertIn(problem, self.ctl("acl", "add", "ann", *words.split(), status=1).stderr)
         self.ctl("acl", "add", *role, "--topic", "u", status=2)
         self.assertEqual(self.acl("remove", "--execute", *role), worker)
@@ -311,11 +375,18 @@ class Commands(http_api.AdminTest):
         self.wait_log(self.cluster, 1, "user_leaves_acls name=ann")
 
     def test_super_users_are_separated_by_semicolons(self):
-        for users, problem in [("User:a, User:b", "semicolon"), ("admin", "User:NAME"),
-                               ("User:CN=a,O=b; User:c", "")]:
+        for users, problem in [
+            ("User:a, User:b", "semicolon"),
+            ("admin", "User:NAME"),
+            ("User:CN=a,O=b; User:c", ""),
+        ]:
             cluster = self.make(1, {"super.users": users})
-            done = subprocess.run([ROSTERD, "--check-config", "--config", cluster.config(1)],
-                                  capture_output=True, text=True, check=False)
+            done = subprocess.run(
+                [ROSTERD, "--check-config", "--config", cluster.config(1)],
+                capture_output=True,
+                text=True,
+                check=False,
+            )
             self.assertEqual(done.returncode != 0, bool(problem), done)
             self.assertIn(problem, done.stderr)
 

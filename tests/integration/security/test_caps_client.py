@@ -37,11 +37,19 @@ class Consumer(threading.Thread, logging.Handler):
     def run(self):
         try:
             consumer = kafka.KafkaConsumer(
-                "jobs", bootstrap_servers=f"{sasl.HOSTS['LOGIN']}:{self.port}", group_id="g",
-                api_version=(2, 1, 0), security_protocol="SASL_PLAINTEXT",
-                sasl_mechanism="SCRAM-SHA-256", sasl_plain_username="alice",
-                sasl_plain_password="secret", enable_auto_commit=False,
-                reconnect_backoff_ms=20, reconnect_backoff_max_ms=100, retry_backoff_ms=20)
+                "jobs",
+                bootstrap_servers=f"{sasl.HOSTS['LOGIN']}:{self.port}",
+                group_id="g",
+                api_version=(2, 1, 0),
+                security_protocol="SASL_PLAINTEXT",
+                sasl_mechanism="SCRAM-SHA-256",
+                sasl_plain_username="alice",
+                sasl_plain_password="secret",
+                enable_auto_commit=False,
+                reconnect_backoff_ms=20,
+                reconnect_backoff_max_ms=100,
+                retry_backoff_ms=20,
+            )
             while not consumer.assignment():
                 consumer.poll(20)
             (job,) = consumer.assignment()
@@ -81,10 +89,15 @@ class Limits(sasl.SaslTest):
         def is_full():
             """The node may not have seen the end of earlier connections yet."""
             client = self.connect()
-            if self.outcome_of(lambda: (sasl.logins.login(client, "alice", "secret"),
-                                        client.metadata([]))) == 0:
+            if (
+                self.outcome_of(
+                    lambda: (sasl.logins.login(client, "alice", "secret"), client.metadata([]))
+                )
+                == 0
+            ):
                 others.append(client)
             return len(others) == 6
+
         self.wait(is_full, 20, "there is room for fewer")
         self.assertEqual(self.outcome_of(lambda: self.logged_in().metadata([])), "closed")
         before = self.hits(limit)
@@ -112,8 +125,11 @@ class Limits(sasl.SaslTest):
     def is_slowed(self, limit):
         """A consumer needs three connections. Only on a busy machine does one miss the limit."""
         before = self.hits(limit)
-        self.wait(lambda: self.assert_works(self.consumer()) or self.hits(limit) > before, 60,
-                  "no consumer meets the limit")
+        self.wait(
+            lambda: self.assert_works(self.consumer()) or self.hits(limit) > before,
+            60,
+            "no consumer meets the limit",
+        )
 
     def test_rate_of_the_user(self):
         self.open({"max.connection.creation.rate.per.user": 2})

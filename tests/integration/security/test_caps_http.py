@@ -18,23 +18,34 @@ class Caps(https_api.Case):
         self.assertEqual(answer.status, 429, answer)
         self.assertIn(f"{key} allows", answer.json["message"])
         self.assertIsNone(link.sock)  # the answer has said that the connection ends
-        self.assertIn(f'limit key={key} effect=closed user="{user}" client=/127.0.0.1',
-                      self.cluster.log(1).read_text())
+        self.assertIn(
+            f'limit key={key} effect=closed user="{user}" client=/127.0.0.1',
+            self.cluster.log(1).read_text(),
+        )
 
     def status(self, link, user, target="/v1/groups"):
         return link.put("GET", target, who=bearer(user)).answer().status
 
     def send_heartbeat(self, link, user):
-        return link.put("PUT", f"/v1/groups/g/members/{uuid.uuid4()}", {
-            "version": 0, "topics": ["jobs"], "wait_ms": 0}, bearer(user)).answer().status
+        return (
+            link.put(
+                "PUT",
+                f"/v1/groups/g/members/{uuid.uuid4()}",
+                {"version": 0, "topics": ["jobs"], "wait_ms": 0},
+                bearer(user),
+            )
+            .answer()
+            .status
+        )
 
     def test_connections_of_all_ports_count_together(self):
         key = "max.connections.per.user"
         self.open(key)
         admin, worker = self.link(), self.link("workers")
         for _ in range(3):
-            self.assertEqual((self.status(admin, "ann"), self.send_heartbeat(worker, "ann")),
-                             (200, 200))
+            self.assertEqual(
+                (self.status(admin, "ann"), self.send_heartbeat(worker, "ann")), (200, 200)
+            )
         self.assert_refused(self.link(), "ann", key)
         self.assertEqual(self.send_heartbeat(self.link("workers"), "ann"), 429)
         once = self.link()
@@ -60,7 +71,8 @@ class Caps(https_api.Case):
         self.assertEqual(answer.status, 429, answer)
         self.assertIn(f"{key} allows", answer.json["message"])
         self.assertEqual([self.status(first, user) for user in ("ann", "root", "ann")], [200] * 3)
-        self.assertEqual([self.send_heartbeat(self.link("workers"), "ann") for _ in range(3)],
-                         [200] * 3)
+        self.assertEqual(
+            [self.send_heartbeat(self.link("workers"), "ann") for _ in range(3)], [200] * 3
+        )
         self.assertEqual(self.status(self.link(), "root"), 200)
         self.wait(lambda: self.status(self.link(), "ann") == 200, 20, "the limit stays")

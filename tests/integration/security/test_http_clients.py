@@ -21,8 +21,9 @@ from https_api import PASSWORDS, token
 from programs import REFUSED, ROOT, ROSTERCTL, UNREACHABLE, USAGE
 
 PYTHON = ROOT / "rpc/clients/python"
-LIBRARY = shlex.split(os.environ.get(
-    "LIBRARY", f"env PYTHONPATH={PYTHON} /usr/bin/python3 {PYTHON}/tests/counter.py"))
+LIBRARY = shlex.split(
+    os.environ.get("LIBRARY", f"env PYTHONPATH={PYTHON} /usr/bin/python3 {PYTHON}/tests/counter.py")
+)
 
 
 class DecoyServer(http.server.BaseHTTPRequestHandler):
@@ -45,9 +46,14 @@ class DecoyServer(http.server.BaseHTTPRequestHandler):
 
 class Case(https_api.Case):
     def run_worker(self, command, **environment):
-        process = self.enterContext(subprocess.Popen(
-            command, stdout=subprocess.PIPE, text=True,
-            env={**os.environ, "ROSTER_CA_FILE": self.ca.ca, **environment}))
+        process = self.enterContext(
+            subprocess.Popen(
+                command,
+                stdout=subprocess.PIPE,
+                text=True,
+                env={**os.environ, "ROSTER_CA_FILE": self.ca.ca, **environment},
+            )
+        )
         self.addCleanup(process.kill)
         return process
 
@@ -79,12 +85,16 @@ class Workers:
         bob = self.ca.client("bob")
         bare_key = self.file("key", Path(bob.key).read_text().strip())
         ca_and_key = self.file("mixed", Path(bob.key).read_text() + Path(self.ca.ca).read_text())
-        for login in ({"ROSTER_USER": "bob", "ROSTER_PASSWORD": PASSWORDS["bob"]},
-                      {"ROSTER_USER": "bob",
-                       "ROSTER_PASSWORD_FILE": self.file("password", PASSWORDS["bob"] + "\n")},
-                      {"ROSTER_CERT_FILE": bob.cert, "ROSTER_KEY_FILE": bare_key},
-                      {"ROSTER_CERT_FILE": bob.pem, "ROSTER_CA_FILE": ca_and_key},
-                      {"ROSTER_TOKEN_FILE": self.file("token", token("bob") + "\nline 2\n")}):
+        for login in (
+            {"ROSTER_USER": "bob", "ROSTER_PASSWORD": PASSWORDS["bob"]},
+            {
+                "ROSTER_USER": "bob",
+                "ROSTER_PASSWORD_FILE": self.file("password", PASSWORDS["bob"] + "\n"),
+            },
+            {"ROSTER_CERT_FILE": bob.cert, "ROSTER_KEY_FILE": bare_key},
+            {"ROSTER_CERT_FILE": bob.pem, "ROSTER_CA_FILE": ca_and_key},
+            {"ROSTER_TOKEN_FILE": self.file("token", token("bob") + "\nline 2\n")},
+        ):
             worker = self.run_worker(command, **login)
             self.assertRegex(worker.stdout.readline(), "t/a")
             threading.Thread(target=worker.stdout.read, daemon=True).start()
@@ -101,10 +111,14 @@ class Workers:
         self.prepare()
         node, foreign = self.ca.node(), certificates.Authority(self.files / "other").node()
         traps = self.decoy(None), self.decoy(node), self.decoy(foreign)
-        lures = [self.decoy(node, trap.url, body)
-                 for trap, body in zip(traps, ({"code": 41}, {"of": "a gateway"}, {"code": 41}))]
-        self.run_worker(self.command(",".join(decoy.url for decoy in lures), "2000"),
-                        ROSTER_TOKEN_FILE=self.file("token", "x"))
+        lures = [
+            self.decoy(node, trap.url, body)
+            for trap, body in zip(traps, ({"code": 41}, {"of": "a gateway"}, {"code": 41}))
+        ]
+        self.run_worker(
+            self.command(",".join(decoy.url for decoy in lures), "2000"),
+            ROSTER_TOKEN_FILE=self.file("token", "x"),
+        )
         self.wait(lambda: all(len(decoy.asked) > 2 for decoy in lures), 30, "they are not asked")
         self.assertEqual([trap.asked for trap in traps], [[], [], []])
 
@@ -122,9 +136,11 @@ class Library(Workers, Case):
         parameters = certificates.openssl("ecparam", "-name", "prime256v1")
         for own, prefix in (rsa, ""), (issuer.client("root"), parameters):
             key = prefix + certificates.openssl("pkey", "-traditional", "-in", own.key)
-            worker = self.run_worker(self.command(self.cluster.workers(self.node), "600000"),
-                                     ROSTER_CERT_FILE=own.cert,
-                                     ROSTER_KEY_FILE=self.file("key", key.replace("\n", "\r\n")))
+            worker = self.run_worker(
+                self.command(self.cluster.workers(self.node), "600000"),
+                ROSTER_CERT_FILE=own.cert,
+                ROSTER_KEY_FILE=self.file("key", key.replace("\n", "\r\n")),
+            )
             self.assertRegex(worker.stdout.readline(), "t/a")
             worker.terminate()
             worker.communicate()
@@ -133,8 +149,9 @@ class Library(Workers, Case):
         self.prepare()
         for host, other in ("localhost", "127.0.0.1"), ("127.0.0.1", "localhost"):
             wrong, right = (self.decoy(self.ca.node(hosts=[name])) for name in (other, host))
-            worker = self.run_worker(self.command(
-                f"{host}:{wrong.server_port},{host}:{right.server_port}", "2000"))
+            worker = self.run_worker(
+                self.command(f"{host}:{wrong.server_port},{host}:{right.server_port}", "2000")
+            )
             self.wait(lambda: len(right.asked) > 2, 30, "the matching node is not asked")
             worker.kill()
             self.assertEqual(wrong.asked, [])
@@ -143,12 +160,27 @@ class Library(Workers, Case):
         self.prepare()
         bob, decoy = self.ca.client("bob"), self.decoy(self.ca.node())
         missing, folder = str(self.files / "missing"), str(self.files)
-        for name, path in (("PASSWORD", missing), ("PASSWORD", folder), ("TOKEN", missing),
-                           ("CA", missing), ("CERT", missing), ("KEY", missing)):
+        for name, path in (
+            ("PASSWORD", missing),
+            ("PASSWORD", folder),
+            ("TOKEN", missing),
+            ("CA", missing),
+            ("CERT", missing),
+            ("KEY", missing),
+        ):
             ended = subprocess.run(
-                self.command(decoy.url, "600000"), stderr=subprocess.PIPE, text=True, timeout=120,
-                env={**os.environ, "ROSTER_CA_FILE": self.ca.ca, "ROSTER_USER": "bob",
-                     "ROSTER_CERT_FILE": bob.pem, f"ROSTER_{name}_FILE": path})
+                self.command(decoy.url, "600000"),
+                stderr=subprocess.PIPE,
+                text=True,
+                timeout=120,
+                env={
+                    **os.environ,
+                    "ROSTER_CA_FILE": self.ca.ca,
+                    "ROSTER_USER": "bob",
+                    "ROSTER_CERT_FILE": bob.pem,
+                    f"ROSTER_{name}_FILE": path,
+                },
+            )
             self.assertEqual(ended.returncode, 1, ended)
             self.assertRegex(ended.stderr, f"401: unreadable credentials: .*{re.escape(path)}")
             self.assertNotRegex(ended.stderr, r"no leader|Answer\[")
@@ -157,10 +189,24 @@ class Library(Workers, Case):
 
 class Work(Workers, Case):
     def command(self, nodes, session_ms):
-        return [ROSTERCTL, "work", "-b", nodes, "--group", "g", "--topic", "t", "--quiet",
-                "--session-timeout-ms", session_ms, "--", "sh", "-c",
-                "env | grep -qE '^ROSTER_(PASSWORD|TOKEN|KEY|USER)' && kill $PPID; "
-                "echo t/a; exec sleep 600"]
+        return [
+            ROSTERCTL,
+            "work",
+            "-b",
+            nodes,
+            "--group",
+            "g",
+            "--topic",
+            "t",
+            "--quiet",
+            "--session-timeout-ms",
+            session_ms,
+            "--",
+            "sh",
+            "-c",
+            "env | grep -qE '^ROSTER_(PASSWORD|TOKEN|KEY|USER)' && kill $PPID; "
+            "echo t/a; exec sleep 600",
+        ]
 
 
 class Rosterctl(Case):
@@ -170,30 +216,40 @@ class Rosterctl(Case):
         bob = *ca, "--user", "bob", "--password-file", self.file("password", PASSWORDS["bob"])
         at = f"127.0.0.1:{self.port()}"
         for words, nodes, status, phrase in (
-                (ca, at, REFUSED, "--password-file"),
-                ((*ca, "--token-file", self.files / "password"), at, REFUSED, "login has failed"),
-                (bob, at, REFUSED,
-                 '"bob" lacks the permission "describe" on the topic "t". A super'),
-                ((), at, UNREACHABLE, "--ca-file"),
-                (bob, f"http://{at}", REFUSED, "write https://"),
-                (bob, self.cluster.workers(1), UNREACHABLE, "write http://"),
-                (("--user", "bob"), at, USAGE, "needs a password"),
-                (("--ca-file", "/no/file"), at, USAGE, "/no/file: No such file")):
-            self.assertIn(phrase, self.ctl("topic", "describe", "t", *words, nodes=nodes,
-                                           status=status))
+            (ca, at, REFUSED, "--password-file"),
+            ((*ca, "--token-file", self.files / "password"), at, REFUSED, "login has failed"),
+            (bob, at, REFUSED, '"bob" lacks the permission "describe" on the topic "t". A super'),
+            ((), at, UNREACHABLE, "--ca-file"),
+            (bob, f"http://{at}", REFUSED, "write https://"),
+            (bob, self.cluster.workers(1), UNREACHABLE, "write http://"),
+            (("--user", "bob"), at, USAGE, "needs a password"),
+            (("--ca-file", "/no/file"), at, USAGE, "/no/file: No such file"),
+        ):
+            self.assertIn(
+                phrase, self.ctl("topic", "describe", "t", *words, nodes=nodes, status=status)
+            )
 
     def test_a_node_that_is_down_hides_no_tls_error(self):
         self.begin()
         nodes = f"https://127.0.0.1:{self.port()},https://127.0.0.1:1"
-        self.wait(lambda: "--ca-file" in self.ctl("topic", "list", "--timeout", 1, nodes=nodes,
-                                                  status=UNREACHABLE), 5, "no hint at the CA")
+        self.wait(
+            lambda: (
+                "--ca-file"
+                in self.ctl("topic", "list", "--timeout", 1, nodes=nodes, status=UNREACHABLE)
+            ),
+            5,
+            "no hint at the CA",
+        )
 
     def test_key_formats_and_token_sizes(self):
         self.begin(settings={"listener.name.admin.ssl.client.auth": "requested"})
         root, key = self.ca.client("root"), self.files / "converted"
         topics = "topic", "list", "--ca-file", self.ca.ca
-        for form, status in ((["-traditional"], 0), (["-text"], 0),
-                             (["-aes128", "-passout", "pass:secret"], UNREACHABLE)):
+        for form, status in (
+            (["-traditional"], 0),
+            (["-text"], 0),
+            (["-aes128", "-passout", "pass:secret"], UNREACHABLE),
+        ):
             pem = subprocess.check_output(["openssl", "pkey", "-in", root.key, *form])
             key.write_bytes(pem.replace(b"\n", b"\r\n"))
             said = self.ctl(*topics, "--cert-file", root.cert, "--key-file", key, status=status)
@@ -217,14 +273,29 @@ class Rosterctl(Case):
         trust = "--ca-file", self.ca.ca
         ann = "--token-file", self.file("ann", token("ann"))
         for who, why in ((), "needs a login"), (ann, "super.users"):
-            self.assertIn(why,
-                          self.ctl("cluster", "recover", path, *trust, *who, status=UNREACHABLE))
+            self.assertIn(
+                why, self.ctl("cluster", "recover", path, *trust, *who, status=UNREACHABLE)
+            )
             self.assertFalse(path.exists())
         nodes = ",".join(f"127.0.0.1:{port}" for port in self.cluster.admin_ports.values())
-        recover = self.enterContext(subprocess.Popen(
-            [ROSTERCTL, "-b", nodes, "cluster", "recover", path, *trust, "--token-file",
-             self.file("root", token("root"))], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-            text=True))
+        recover = self.enterContext(
+            subprocess.Popen(
+                [
+                    ROSTERCTL,
+                    "-b",
+                    nodes,
+                    "cluster",
+                    "recover",
+                    path,
+                    *trust,
+                    "--token-file",
+                    self.file("root", token("root")),
+                ],
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                text=True,
+            )
+        )
         self.addCleanup(recover.kill)
         named = next(line for line in recover.stdout if "cluster.id=" in line)
         self.cluster.kill(survivor)
@@ -235,8 +306,11 @@ class Rosterctl(Case):
         output = recover.communicate(timeout=120)[0]
         self.assertEqual(recover.returncode, 0, output)
         self.node = self.cluster.wait_agreed()
-        self.wait(lambda: self.send("GET", "/v1/acls", who=https_api.basic("root")).json == saved,
-                  20, "the rules or the users are not back")
+        self.wait(
+            lambda: self.send("GET", "/v1/acls", who=https_api.basic("root")).json == saved,
+            20,
+            "the rules or the users are not back",
+        )
         for topic, status in ("t", 201), ("u", 403):
             answer = self.send("POST", "/v1/topics", {"topic": topic}, https_api.basic("bob"))
             self.assertEqual(answer.status, status, answer)
@@ -246,8 +320,11 @@ class Rosterctl(Case):
         self.begin(tokens=["ann"])
         root = "--ca-file", self.ca.ca, "--token-file", self.file("token", token("root"))
         self.grant(("bob", "create", "topic", "t*"), ("ann", "alter", "cluster", "kafka-cluster"))
-        self.as_root("POST", "/v1/acls", {"user": "*", "deny": ["all"], "topics": ["taboo"],
-                                          "host": "127.0.0.0/8"})
+        self.as_root(
+            "POST",
+            "/v1/acls",
+            {"user": "*", "deny": ["all"], "topics": ["taboo"], "host": "127.0.0.0/8"},
+        )
         self.as_root("POST", "/v1/quotas", {"user": "bob", "controller_mutation_rate": 0.5})
         self.as_root("DELETE", "/v1/users/root")
 
@@ -258,26 +335,44 @@ class Rosterctl(Case):
         self.ctl("backup", "create", self.files / "backup", *root)
         self.cluster.kill(1)
         self.cluster.wipe(1)
-        restore = self.enterContext(subprocess.Popen(
-            [ROSTERCTL, "-b", f"127.0.0.1:{self.port()}", "backup", "restore",
-             self.files / "backup", *root],
-            stderr=subprocess.PIPE, text=True))
+        restore = self.enterContext(
+            subprocess.Popen(
+                [
+                    ROSTERCTL,
+                    "-b",
+                    f"127.0.0.1:{self.port()}",
+                    "backup",
+                    "restore",
+                    self.files / "backup",
+                    *root,
+                ],
+                stderr=subprocess.PIPE,
+                text=True,
+            )
+        )
         self.addCleanup(restore.kill)
         named = next(line for line in restore.stderr if "cluster.id=" in line)
         restore.send_signal(signal.SIGSTOP)
-        self.cluster.reconfigure({"cluster.id": named.split("=")[1].strip(),
-                                  "allow.everyone.if.no.acl.found": "true"})
+        self.cluster.reconfigure(
+            {"cluster.id": named.split("=")[1].strip(), "allow.everyone.if.no.acl.found": "true"}
+        )
         self.cluster.spawn(1)
         self.wait(self.listens, 20, "the node does not listen")
         backup = (self.files / "backup").read_bytes()
-        self.assertEqual([self.send("PUT", "/node/backup", backup, who).status
-                          for who in (None, https_api.basic("root"), https_api.bearer("ann"))],
-                         [401, 503, 503])
+        self.assertEqual(
+            [
+                self.send("PUT", "/node/backup", backup, who).status
+                for who in (None, https_api.basic("root"), https_api.bearer("ann"))
+            ],
+            [401, 503, 503],
+        )
         restore.send_signal(signal.SIGCONT)
         self.assertEqual(restore.wait(60), 0)
-        self.wait(lambda: self.send("GET", "/v1/cluster", who=https_api.bearer("root")).status
-                  == 200,
-                  20, "the restored node does not lead")
+        self.wait(
+            lambda: self.send("GET", "/v1/cluster", who=https_api.bearer("root")).status == 200,
+            20,
+            "the restored node does not lead",
+        )
         self.assertEqual(lists(), saved)
         for user, topic, status in ("bob", "t", 201), ("bob", "taboo", 403), ("root", "u", 401):
             answer = self.send("POST", "/v1/topics", {"topic": topic}, https_api.basic(user))

@@ -24,14 +24,29 @@ class Logins(https_api.Case):
     def test_passwords_and_tokens(self):
         self.begin()
         nobody = self.send("GET", "/")
-        self.assertEqual([value.split()[0] for value in nobody.headers.get_all("WWW-Authenticate")],
-                         ["Basic", "Bearer"])
-        for who in ("Basic", "Basic !!!!", "Basic cm9vdA==", "Basic ====", "Digest x", "Bearer ",
-                    basic("root", "x" * 9000), basic("", "x")):
+        self.assertEqual(
+            [value.split()[0] for value in nobody.headers.get_all("WWW-Authenticate")],
+            ["Basic", "Bearer"],
+        )
+        for who in (
+            "Basic",
+            "Basic !!!!",
+            "Basic cm9vdA==",
+            "Basic ====",
+            "Digest x",
+            "Bearer ",
+            basic("root", "x" * 9000),
+            basic("", "x"),
+        ):
             self.assertEqual(self.send("GET", "/", who=who).status, 401, who)
         link = self.link()
-        for who, status in ((basic("root"), 200), (basic("bob"), 403), (bearer("root"), 200),
-                            (None, 401), ("bASIC" + basic("root")[5:], 200)):
+        for who, status in (
+            (basic("root"), 200),
+            (basic("bob"), 403),
+            (bearer("root"), 200),
+            (None, 401),
+            ("bASIC" + basic("root")[5:], 200),
+        ):
             self.assertEqual(link.put("GET", "/v1/backup", None, who).answer().status, status)
 
         def checks():
@@ -43,13 +58,16 @@ class Logins(https_api.Case):
         self.assertEqual(checks(), before, "a known password costs no further check")
         tricked = {"Origin": "https://other.example"}
         for who in None, basic("root"):  # a 401 would make the browser ask for a password
-            self.assertEqual(self.send("POST", "/v1/topics", {"topic": "t"}, who, tricked).status,
-                             403)
+            self.assertEqual(
+                self.send("POST", "/v1/topics", {"topic": "t"}, who, tricked).status, 403
+            )
 
     def test_a_connection_does_not_keep_an_old_password_or_a_deleted_user(self):
         def statuses():
-            return [link.put("GET", "/v1/backup", None, who).answer().status
-                    for who in (basic("bob"), basic("bob", "another"))]
+            return [
+                link.put("GET", "/v1/backup", None, who).answer().status
+                for who in (basic("bob"), basic("bob", "another"))
+            ]
 
         self.begin()
         link = self.link()
@@ -66,9 +84,17 @@ class Logins(https_api.Case):
         self.node = self.cluster.start()
         for listener, path in ("admin", "/v1/users"), ("workers", "/v1/groups/g/owners"):
             self.assertEqual(
-                [self.send("GET", path, who="Bearer " + token, listener=listener).status
-                 for token in (key.token("root"), key.token("ann"), key.token("root", exp=1),
-                               other.token("root", {"kid": "key"}))], [200, 403, 401, 401])
+                [
+                    self.send("GET", path, who="Bearer " + token, listener=listener).status
+                    for token in (
+                        key.token("root"),
+                        key.token("ann"),
+                        key.token("root", exp=1),
+                        other.token("root", {"kid": "key"}),
+                    )
+                ],
+                [200, 403, 401, 401],
+            )
 
     def test_no_body_is_taken_before_the_login(self):
         self.begin()
@@ -78,19 +104,25 @@ class Logins(https_api.Case):
 
     def test_certificates(self):
         """The admin port requires one and has no SASL. For the other port it is one way in."""
-        self.begin(settings={"admin.security.protocol": "SSL", "ssl.client.auth": "required",
-                             "listener.name.workers.ssl.client.auth": "requested"})
+        self.begin(
+            settings={
+                "admin.security.protocol": "SSL",
+                "ssl.client.auth": "required",
+                "listener.name.workers.ssl.client.auth": "requested",
+            }
+        )
         root, ann = (self.ca.context(self.ca.client(name)) for name in ("root", "ann"))
         for listener, path in ("admin", "/v1/topics/t"), ("workers", "/v1/groups/g/owners"):
             self.assertEqual(self.send("GET", "/readyz", listener=listener).status, 200)
             self.assertEqual(self.send("GET", path, listener=listener).status, 401)
             self.assertEqual(self.send("GET", path, listener=listener, context=ann).status, 403)
-            self.assertIn(self.send("GET", path,
-                                    listener=listener, context=root).status, (200, 404))
+            self.assertIn(
+                self.send("GET", path, listener=listener, context=root).status, (200, 404)
+            )
         self.assertEqual(self.send("GET", "/node", who=bearer("root")).status, 401)
-        self.assertEqual(self.send("GET", path, who=basic("bob"),
-                                   listener=listener, context=root).status,
-                         403)
+        self.assertEqual(
+            self.send("GET", path, who=basic("bob"), listener=listener, context=root).status, 403
+        )
         foreign = certificates.Authority(self.files / "other").client("root")
         for certificate in foreign, self.ca.client("root", days=-1):
             with self.assertRaises(OSError):
@@ -100,21 +132,33 @@ class Logins(https_api.Case):
         text = config.read_text()
         config.write_text(text.replace("auth=required", "auth=require"))
         os.kill(self.cluster.pid(1), signal.SIGHUP)
-        self.wait_log(self.cluster, 1, 'reload_refused reason="TLS of admin: ssl.client.auth='
-                                       "require: must be none, requested or required")
-        config.write_text(text.replace("auth=required", "auth=none")
-                          + "listener.name.admin.ssl.keystore.location=/nowhere\n")
+        self.wait_log(
+            self.cluster,
+            1,
+            'reload_refused reason="TLS of admin: ssl.client.auth='
+            "require: must be none, requested or required",
+        )
+        config.write_text(
+            text.replace("auth=required", "auth=none")
+            + "listener.name.admin.ssl.keystore.location=/nowhere\n"
+        )
         os.kill(self.cluster.pid(1), signal.SIGHUP)
         self.wait_log(self.cluster, 1, "certificate_refused listener=admin")
         self.assertEqual(self.send("GET", "/node").status, 401, "a mistake has opened the port")
 
     def test_both_a_certificate_and_a_login_and_public_metrics(self):
-        self.begin(settings={"listener.name.admin.ssl.client.auth": "required",
-                             "metrics.public": "true"})
+        self.begin(
+            settings={"listener.name.admin.ssl.client.auth": "required", "metrics.public": "true"}
+        )
         root = self.ca.context(self.ca.client("root"))
-        self.assertEqual([self.send("GET", "/node", who=who, context=context).status
-                          for who in (None, bearer("root")) for context in (None, root)],
-                         [401, 401, 401, 200])
+        self.assertEqual(
+            [
+                self.send("GET", "/node", who=who, context=context).status
+                for who in (None, bearer("root"))
+                for context in (None, root)
+            ],
+            [401, 401, 401, 200],
+        )
         self.assertEqual(self.send("GET", "/metrics").status, 200)
 
     def test_a_node_that_has_not_caught_up(self):
@@ -122,9 +166,13 @@ class Logins(https_api.Case):
         self.node = 1
         self.cluster.spawn(1)
         self.wait_log(self.cluster, 1, "listening listener=workers")
-        self.assertEqual([self.send("GET", "/node/log", who=who).status
-                          for who in (basic("root"), basic("root", "x"), bearer("ann"),
-                                      bearer("root"), None)], [503, 503, 503, 200, 401])
+        self.assertEqual(
+            [
+                self.send("GET", "/node/log", who=who).status
+                for who in (basic("root"), basic("root", "x"), bearer("ann"), bearer("root"), None)
+            ],
+            [503, 503, 503, 200, 401],
+        )
 
     def test_the_file_of_tokens(self):
         self.begin(tokens=["ann"])
@@ -132,21 +180,27 @@ class Logins(https_api.Case):
 
         def check(text):
             self.file("tokens", text)
-            return subprocess.run([ROSTERD, "--config", self.cluster.config(1),
-                                   "--check-config"], capture_output=True, text=True).stderr
+            return subprocess.run(
+                [ROSTERD, "--config", self.cluster.config(1), "--check-config"],
+                capture_output=True,
+                text=True,
+            ).stderr
 
         self.assertEqual(check(good.ljust(256 << 10)), "")
         self.assertIn("longer than 256 KiB", check(good.ljust((256 << 10) + 1)))
         self.assertIn("tokens:2: write the token's SHA-256", check(good + "a-token ann\n"))
         self.wait_log(self.cluster, 1, "tokens_incomplete count=1", 2)
-        self.assertEqual([self.send("GET", "/node", who=bearer(user)).status
-                          for user in ("root", "ann")], [200, 401])
+        self.assertEqual(
+            [self.send("GET", "/node", who=bearer(user)).status for user in ("root", "ann")],
+            [200, 401],
+        )
 
 
 class Connections(https_api.Case):
     def dial(self, source="127.0.0.1"):
-        return self.enterContext(socket.create_connection(
-            ("127.0.0.1", self.port()), timing.REPLY_S, (source, 0)))
+        return self.enterContext(
+            socket.create_connection(("127.0.0.1", self.port()), timing.REPLY_S, (source, 0))
+        )
 
     def descriptors(self):
         """Counts the node's sockets. One that it closes meanwhile does not count."""
@@ -157,8 +211,10 @@ class Connections(https_api.Case):
         self.begin()
         self.assertEqual(http_api.send(self.port(), "GET", "/livez").status, 200)
         moved = http_api.send(self.port(), "GET", "/v1/topics?limit=1")
-        self.assertEqual((moved.status, moved.headers["Location"]),
-                         (307, f"https://127.0.0.1:{self.port()}/v1/topics?limit=1"))
+        self.assertEqual(
+            (moved.status, moved.headers["Location"]),
+            (307, f"https://127.0.0.1:{self.port()}/v1/topics?limit=1"),
+        )
         told = http_api.send(self.port(), "GET", "/node", headers={"Authorization": bearer("root")})
         self.assertEqual(told.status, 400)
         self.assertIn("sent in the clear", told.json["message"])
@@ -186,9 +242,12 @@ class Connections(https_api.Case):
         heartbeat = b'{"version": 0, "topics": ["t"], "wait_ms": 0' + b" " * 1_000_000 + b"}"
         self.as_root("PUT", path, heartbeat, listener="workers")
         before = self.descriptors()
-        links = [self.link("workers").put("GET",
-                                          f"/v1/groups/x/owners?version={2**52}&wait_ms=25000",
-                                          None, bearer("root")) for _ in range(5)]
+        links = [
+            self.link("workers").put(
+                "GET", f"/v1/groups/x/owners?version={2**52}&wait_ms=25000", None, bearer("root")
+            )
+            for _ in range(5)
+        ]
         self.assertGreater(self.descriptors(), before)
         for link in links:
             link.close()
@@ -218,22 +277,31 @@ class Connections(https_api.Case):
 
     def test_unauthenticated_at_200_addresses_keep_neither_a_probe_nor_a_first_login_out(self):
         """Each address guesses a password, and has two connections that say nothing."""
-        self.prepare(settings={"connection.failed.authentication.delay.ms": 3000,
-                               "admin.security.protocol": "SASL_PLAINTEXT"})
+        self.prepare(
+            settings={
+                "connection.failed.authentication.delay.ms": 3000,
+                "admin.security.protocol": "SASL_PLAINTEXT",
+            }
+        )
         self.node = self.cluster.start()
-        self.wait(lambda: http_api.send(self.port(), "GET", "/readyz").status == 200, 20,
-                  "not ready")
+        self.wait(
+            lambda: http_api.send(self.port(), "GET", "/readyz").status == 200, 20, "not ready"
+        )
         guess = f"GET / HTTP/1.1\r\nHost: x\r\nAuthorization: {basic('x', 'x' * 2000)}\r\n\r\n"
         for i in range(600):
             self.dial(f"127.0.1.{1 + i // 3}").sendall(guess.encode() * (i % 3 == 0))
-        self.assertEqual([http_api.send(self.port(), "GET", path, headers=headers).status
-                          for path, headers in (("/livez", {}),
-                                                ("/node", {"Authorization": basic("bob")}))],
-                         [200, 200])
+        self.assertEqual(
+            [
+                http_api.send(self.port(), "GET", path, headers=headers).status
+                for path, headers in (("/livez", {}), ("/node", {"Authorization": basic("bob")}))
+            ],
+            [200, 200],
+        )
         self.assertEqual(int(base.status(self.cluster, 1)["admin_limit_connections"]), 0)
 
     def occupy(self, path, headers, source="127.0.0.1"):
         """Asks for more than the kernel's buffers take, and reads nothing."""
+
         def answered():
             return int(base.status(self.cluster, 1)["admin_requests"])
 
@@ -268,6 +336,7 @@ class Connections(https_api.Case):
 
     def assert_shares_slots(self, greedy, second, third):
         """Each of them is an address and a header for its login. There are four slots."""
+
         def ended():
             return int(base.status(self.cluster, 1)["admin_limit_idle"])
 
@@ -277,28 +346,46 @@ class Connections(https_api.Case):
         self.wait(lambda: self.status_for(*greedy[0]) == 503, 20, "it gets a fourth place")
         self.assertEqual((self.status_for(*second), ended()), (200, 0))
         self.occupy("/metrics", third[1], third[0])
-        self.wait(lambda: self.status_for(*third) == 200 and ended() == 1, 20,
-                  "three unread answers keep out somebody who has one")
+        self.wait(
+            lambda: self.status_for(*third) == 200 and ended() == 1,
+            20,
+            "three unread answers keep out somebody who has one",
+        )
 
     def test_one_user_cannot_take_all_slots(self):
-        self.begin(tokens=["ann", "eve"], settings={
-            "admin.max.requests": 4, "allow.everyone.if.no.acl.found": "true"})
+        self.begin(
+            tokens=["ann", "eve"],
+            settings={"admin.max.requests": 4, "allow.everyone.if.no.acl.found": "true"},
+        )
         root, ann, eve = (f"Authorization: {bearer(user)}\r\n" for user in ("root", "ann", "eve"))
-        self.assert_shares_slots([(f"127.0.0.{i}", eve) for i in (2, 3, 4)],
-                                  ("127.0.0.2", root), ("127.0.0.2", ann))
+        self.assert_shares_slots(
+            [(f"127.0.0.{i}", eve) for i in (2, 3, 4)], ("127.0.0.2", root), ("127.0.0.2", ann)
+        )
 
     def test_one_address_cannot_take_all_slots(self):
-        self.begin(settings={"admin.max.requests": 4, "admin.security.protocol": "SSL",
-                             "allow.everyone.if.no.acl.found": "true"})
+        self.begin(
+            settings={
+                "admin.max.requests": 4,
+                "admin.security.protocol": "SSL",
+                "allow.everyone.if.no.acl.found": "true",
+            }
+        )
         self.assert_shares_slots([("127.0.0.2", "")] * 3, ("127.0.0.1", ""), ("127.0.0.3", ""))
 
     def test_who_does_not_read_public_answers_keeps_no_place(self):
         def has_given_way(count):
-            return (self.send("GET", "/node", who=bearer("root")).status == 200 and
-                    int(base.status(self.cluster, 1)["admin_limit_idle"]) == count)
+            return (
+                self.send("GET", "/node", who=bearer("root")).status == 200
+                and int(base.status(self.cluster, 1)["admin_limit_idle"]) == count
+            )
 
-        self.begin(settings={"admin.max.requests": 1, "metrics.public": "true",
-                             "admin.request.timeout.ms": 600_000})
+        self.begin(
+            settings={
+                "admin.max.requests": 1,
+                "metrics.public": "true",
+                "admin.request.timeout.ms": 600_000,
+            }
+        )
         self.occupy("/metrics", "")
         self.wait(lambda: has_given_way(1), 20, "the slot is not freed")
         self.occupy("/openapi.json", f"Authorization: {bearer('root')}\r\n")
@@ -322,8 +409,12 @@ class Connections(https_api.Case):
         """A body that was kept would be refused for the memory, with 429 or 503."""
         self.begin(settings={"workers.queued.max.bytes": 65536})
         head = b"GET /readyz HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n"
-        flood = [self.enterContext(socket.create_connection(
-            ("127.0.0.1", self.port("workers")), timing.REPLY_S)) for _ in range(3)]
+        flood = [
+            self.enterContext(
+                socket.create_connection(("127.0.0.1", self.port("workers")), timing.REPLY_S)
+            )
+            for _ in range(3)
+        ]
         for piece in head, *[bytes(100_000)] * 10:
             for sock in flood:
                 sock.sendall(piece)
@@ -339,8 +430,9 @@ class Connections(https_api.Case):
         self.wait_log(self.cluster, 1, "tls_unexpected listener=workers client=/127.0.0.1")
 
     def test_logins_that_wait_get_only_a_part_of_the_port(self):
-        self.begin(settings={"admin.max.connections": 8,
-                             "connection.failed.authentication.delay.ms": 3000})
+        self.begin(
+            settings={"admin.max.connections": 8, "connection.failed.authentication.delay.ms": 3000}
+        )
 
         waiting = {}
 

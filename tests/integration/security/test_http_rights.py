@@ -34,8 +34,12 @@ NEEDS = (
     (r".* /v1/topics/.*", "alter topic"),
 )
 RIGHTS = sorted({right for _, right in NEEDS} - {"nothing", "login"})
-IMPLIES = {"read": "describe", "delete": "describe", "alter": "describe",
-           "alter_configs": "describe_configs"}
+IMPLIES = {
+    "read": "describe",
+    "delete": "describe",
+    "alter": "describe",
+    "alter_configs": "describe_configs",
+}
 NAMES = {"cluster": "kafka-cluster", "group": "g", "topic": "t"}
 
 
@@ -48,8 +52,10 @@ class Routes(https_api.Case):
     def test_every_route(self):
         """Each user has the one right that is its name, and may read the topic "other"."""
         self.begin(tokens=["none", *RIGHTS])
-        self.grant(*((right, *right.split(), NAMES[right.split()[1]]) for right in RIGHTS),
-                   *((right, "read", "topic", "other") for right in RIGHTS))
+        self.grant(
+            *((right, *right.split(), NAMES[right.split()[1]]) for right in RIGHTS),
+            *((right, "read", "topic", "other") for right in RIGHTS),
+        )
         for listener in "admin", "workers":
             link = self.link(listener)
             self.api = self.as_root("GET", "/openapi.json", listener=listener).json
@@ -59,8 +65,12 @@ class Routes(https_api.Case):
 
     def try_route(self, link, method, path):
         needed = next(right for what, right in NEEDS if re.fullmatch(what, f"{method} {path}"))
-        names = {**NAMES, "member": uuid.uuid4(), "file": "app.js",
-                 **({"topic": "other"} if "/owners/" in path or "/pins/" in path else {})}
+        names = {
+            **NAMES,
+            "member": uuid.uuid4(),
+            "file": "app.js",
+            **({"topic": "other"} if "/owners/" in path or "/pins/" in path else {}),
+        }
         target = re.sub(r"{(\w+)}", lambda found: str(names.get(found[1], 0)), path)
         body = body_for(method, path, "other")
         body = None if path == "/v1/topics" else body
@@ -89,10 +99,13 @@ class Visibility(https_api.Case):
             return len(told["shards"]) == len(topics) and told
 
         told = self.wait(shards, 10, "it gets no shards")
-        progress = {shard: {"owner_epoch": at["owner_epoch"], "offset": 1}
-                    for shard, at in told["shards"].items()}
-        saved = self.send("PUT", path, {**heartbeat, "offsets": progress}, bearer(who),
-                          listener="workers")
+        progress = {
+            shard: {"owner_epoch": at["owner_epoch"], "offset": 1}
+            for shard, at in told["shards"].items()
+        }
+        saved = self.send(
+            "PUT", path, {**heartbeat, "offsets": progress}, bearer(who), listener="workers"
+        )
         self.assertEqual(saved.status, 200, saved)
         return path
 
@@ -104,16 +117,20 @@ class Visibility(https_api.Case):
         self.join("g", ["open", "hidden-topic"])
         for may_change in False, True:
             page = self.send("GET", "/v1/groups/g/shards", who=bearer("ann")).json
-            self.assertEqual([each["may_change"] for each in (page, *page["shards"])],
-                             [may_change] * 2)
+            self.assertEqual(
+                [each["may_change"] for each in (page, *page["shards"])], [may_change] * 2
+            )
             self.assertTrue(page["may_drain"])
             self.grant(("ann", "alter", "group", "g"))
         self.as_root("POST", "/v1/groups/g/pause", {"topics": ["hidden-topic"]})
         for method, route, body, status in (
-                ("POST", "pause", {"shards": ["open/a", "missing/a"]}, 403),
-                ("DELETE", "pins/missing/a", None, 403), ("POST", "resume", {"all": True}, 403),
-                ("POST", "drain", {"host": "127.0.0.1"}, 403),
-                ("POST", "pause", {"all": True}, 202), ("GET", "policy", None, 200)):
+            ("POST", "pause", {"shards": ["open/a", "missing/a"]}, 403),
+            ("DELETE", "pins/missing/a", None, 403),
+            ("POST", "resume", {"all": True}, 403),
+            ("POST", "drain", {"host": "127.0.0.1"}, 403),
+            ("POST", "pause", {"all": True}, 202),
+            ("GET", "policy", None, 200),
+        ):
             answer = self.send(method, "/v1/groups/g/" + route, body, bearer("ann"))
             self.assertEqual(answer.status, status, answer)
             self.assertNotIn(b"hidden-", answer.body)
@@ -124,9 +141,21 @@ class Visibility(https_api.Case):
         self.as_root("PUT", "/v1/topics/hidden-topic/shards/a", {})
         self.grant(("ann", "read", "group", "g"), ("ann", "delete", "group", "g"))
         self.join("g", ["hidden-topic"])
-        done = rosterctl("-b", f"127.0.0.1:{self.port()}", "--ca-file", self.ca.ca,
-                         "--token-file", self.file("ann", token("ann")), "--timeout", 5,
-                         "group", "drain", "g", "--host", "127.0.0.1")
+        done = rosterctl(
+            "-b",
+            f"127.0.0.1:{self.port()}",
+            "--ca-file",
+            self.ca.ca,
+            "--token-file",
+            self.file("ann", token("ann")),
+            "--timeout",
+            5,
+            "group",
+            "drain",
+            "g",
+            "--host",
+            "127.0.0.1",
+        )
         self.assertEqual(done.returncode, UNKNOWN, done)
         self.assertIn("waiting for member", done.stderr)
 
@@ -138,8 +167,9 @@ class Visibility(https_api.Case):
         found, ann = [], bearer("ann")
         self.begin(settings={"health.threshold.ms": 1200}, tokens=["ann"])
         self.as_root("PUT", "/v1/topics/open/shards/a", {})
-        self.grant(("ann", "describe", "cluster", "kafka-cluster"),
-                   ("ann", "describe", "topic", "open"))
+        self.grant(
+            ("ann", "describe", "cluster", "kafka-cluster"), ("ann", "describe", "topic", "open")
+        )
         self.join("g", ["open"])
         self.as_root("POST", "/v1/groups/g/pause", {"all": True, "reason": "hidden"})
         self.wait(has_findings, 20, "no finding")
@@ -151,83 +181,125 @@ class Visibility(https_api.Case):
         many = [f"open-{i}-" + "x" * 60 for i in range(3)]  # a task checks so many
         for topic in "open", "hidden-topic", *many:
             self.as_root("PUT", f"/v1/topics/{topic}/shards/a", {})
-        self.grant(*((user, "read", "topic", topic) for user in ("ann", "monitor")
-                     for topic in ("open", *many)),
-                   *(("ann", "read", "group", group) for group in ("mixed", "own", "large")),
-                   ("monitor", "describe", "group", "mixed"),
-                   ("monitor", "describe", "cluster", "kafka-cluster"))
+        self.grant(
+            *(
+                (user, "read", "topic", topic)
+                for user in ("ann", "monitor")
+                for topic in ("open", *many)
+            ),
+            *(("ann", "read", "group", group) for group in ("mixed", "own", "large")),
+            ("monitor", "describe", "group", "mixed"),
+            ("monitor", "describe", "cluster", "kafka-cluster"),
+        )
         self.join("mixed", ["open", "hidden-topic"])
         self.join("hidden-group", ["open"])
         own = self.join("own", ["open"], "ann")
         self.join("large", [*many, "hidden-topic"])
         self.as_root("POST", "/v1/topics/open/shards/seal", {"shards": [{"name": "a", "end": 9}]})
         self.as_root("POST", "/v1/groups/mixed/pause", {"shards": ["hidden-topic/a"]})
-        self.wait(lambda: b"hidden-" in self.as_root("GET", "/v1/groups/mixed/health").body, 20,
-                  "no finding")
+        self.wait(
+            lambda: b"hidden-" in self.as_root("GET", "/v1/groups/mixed/health").body,
+            20,
+            "no finding",
+        )
         for user, *paths in (
-                ("monitor", "/metrics"),
-                ("ann", "/v1/groups", "/v1/topics", "/v1/topics/open/shards/a/holders",
-                 "/v1/groups/mixed/health",
-                 *(f"/v1/groups/mixed{part}{query}" for query in ("", "?stale=true")
-                   for part in ("", "/offsets", "/owners", "/history", "/shards")))):
+            ("monitor", "/metrics"),
+            (
+                "ann",
+                "/v1/groups",
+                "/v1/topics",
+                "/v1/topics/open/shards/a/holders",
+                "/v1/groups/mixed/health",
+                *(
+                    f"/v1/groups/mixed{part}{query}"
+                    for query in ("", "?stale=true")
+                    for part in ("", "/offsets", "/owners", "/history", "/shards")
+                ),
+            ),
+        ):
             for path in paths:
                 self.assertIn(b"hidden-", self.as_root("GET", path).body, path)
                 seen = self.send("GET", path, who=bearer(user))
                 self.assertRegex(seen.body, b'"(open|mixed)"', path)
                 self.assertNotIn(b"hidden-", seen.body, path)
         ann = bearer("ann")
-        self.assertEqual(self.send("GET", "/v1/groups?topic=hidden-topic", who=ann).json["groups"],
-                         [])
+        self.assertEqual(
+            self.send("GET", "/v1/groups?topic=hidden-topic", who=ann).json["groups"], []
+        )
         self.assertIsNone(self.send("GET", "/node", who=ann).json["totals"])
-        seek = {"offsets": [{"topic": "hidden-topic", "partition": 0, "offset": 0}],
-                "dry_run": True}
+        seek = {
+            "offsets": [{"topic": "hidden-topic", "partition": 0, "offset": 0}],
+            "dry_run": True,
+        }
         heartbeat = {"version": 0, "topics": ["open"], "wait_ms": 0}
         for listener, method, path, body in (
-                ("admin", "POST", "/v1/groups/mixed/offsets", seek),
-                ("admin", "POST", "/v1/topics", {"topic": "new"}),
-                ("workers", "GET", "/v1/groups/mixed/owners", None),
-                ("workers", "GET", "/v1/groups/large/owners", None),
-                ("workers", "GET", "/v1/groups/mixed/owners/hidden-topic/a", None),
-                ("workers", "PUT", f"/v1/groups/own/members/{uuid.uuid4()}",
-                 {**heartbeat, "topics": ["hidden-topic"]})):
+            ("admin", "POST", "/v1/groups/mixed/offsets", seek),
+            ("admin", "POST", "/v1/topics", {"topic": "new"}),
+            ("workers", "GET", "/v1/groups/mixed/owners", None),
+            ("workers", "GET", "/v1/groups/large/owners", None),
+            ("workers", "GET", "/v1/groups/mixed/owners/hidden-topic/a", None),
+            (
+                "workers",
+                "PUT",
+                f"/v1/groups/own/members/{uuid.uuid4()}",
+                {**heartbeat, "topics": ["hidden-topic"]},
+            ),
+        ):
             self.as_root(method, path, body, listener=listener)
             refused = self.send(method, path, body, ann, listener=listener)
             self.assertEqual(refused.status, 403, path)
         self.assertIn('"read" on the topic "hidden-topic"', refused.json["message"])
-        guesses = {f"{topic}/a": {"owner_epoch": 1, "offset": 1}
-                   for topic in ("hidden-topic", "no-topic", many[0])}
+        guesses = {
+            f"{topic}/a": {"owner_epoch": 1, "offset": 1}
+            for topic in ("hidden-topic", "no-topic", many[0])
+        }
         why = self.send("PUT", own, {**heartbeat, "offsets": guesses}, ann, listener="workers").json
-        self.assertEqual(["no such shard" in why["refused"][shard] for shard in guesses],
-                         [True, True, False])
-        listed = {"heartbeats": [{**heartbeat, "group": group, "member": str(uuid.uuid4())}
-                            for group in ("own", "hidden-group")]}
-        answers = self.send("PUT", "/v1/heartbeats", listed, ann,
-                            listener="workers").json["responses"]
+        self.assertEqual(
+            ["no such shard" in why["refused"][shard] for shard in guesses], [True, True, False]
+        )
+        listed = {
+            "heartbeats": [
+                {**heartbeat, "group": group, "member": str(uuid.uuid4())}
+                for group in ("own", "hidden-group")
+            ]
+        }
+        answers = self.send("PUT", "/v1/heartbeats", listed, ann, listener="workers").json[
+            "responses"
+        ]
         self.assertEqual([answer["status"] for answer in answers], [200, 403])
         self.assertIn('"read" on the group "hidden-group"', answers[1]["message"])
         self.grant(("ann", "describe", "topic", "hidden-topic"))
-        owners = self.send("GET", "/v1/groups/large/owners", who=ann,
-                           listener="workers").json["owners"]
+        owners = self.send("GET", "/v1/groups/large/owners", who=ann, listener="workers").json[
+            "owners"
+        ]
         self.assertEqual(len(owners), 4)
 
     def test_a_watch_ends_with_its_right_and_its_login(self):
         self.begin(tokens=["ann", "eve"])
         self.as_root("PUT", "/v1/topics/t/shards/a", {})
-        self.grant(*((user, "describe", kind, "*") for user in ("ann", "bob", "eve")
-                     for kind in ("group", "topic")))
+        self.grant(
+            *(
+                (user, "describe", kind, "*")
+                for user in ("ann", "bob", "eve")
+                for kind in ("group", "topic")
+            )
+        )
         member = self.join("g", ["t"])
         path = "/v1/groups/g/owners"
         version = self.send("GET", path, who=basic("bob"), listener="workers").json["version"]
         ann, bob, eve, root = (
             self.link("workers").put("GET", f"{path}?version={version}&wait_ms=25000", None, who)
-            for who in (bearer("ann"), basic("bob"), bearer("eve"), bearer("root")))
+            for who in (bearer("ann"), basic("bob"), bearer("eve"), bearer("root"))
+        )
         self.as_root("POST", "/v1/acls/delete", {"user": "ann"})
         self.assertEqual(ann.answer().status, 403)
         self.as_root("DELETE", "/v1/users/bob")
         self.list_tokens("ann")
-        self.wait(lambda: self.send("GET", path, who=bearer("eve"),
-                                    listener="workers").status == 401,
-                  10, "the token still counts")
+        self.wait(
+            lambda: self.send("GET", path, who=bearer("eve"), listener="workers").status == 401,
+            10,
+            "the token still counts",
+        )
         self.as_root("DELETE", member, listener="workers")
         self.assertEqual([link.answer().status for link in (bob, eve, root)], [401, 401, 200])
 
@@ -236,8 +308,13 @@ class Visibility(https_api.Case):
         self.begin()
         self.grant(("bob", "alter", "cluster", "kafka-cluster"))
         body = json.dumps({"user": "bob", "password": "again"}).encode()
-        link = self.link().put("POST", "/v1/users", None, basic("bob"),
-                               {"Content-Length": len(body), "Expect": "100-continue"})
+        link = self.link().put(
+            "POST",
+            "/v1/users",
+            None,
+            basic("bob"),
+            {"Content-Length": len(body), "Expect": "100-continue"},
+        )
         self.assertIn(b" 100 ", link.sock.recv(100))
         self.as_root("DELETE", "/v1/users/bob")
         link.send(body)
@@ -248,8 +325,12 @@ class Visibility(https_api.Case):
         self.begin(tokens=["ann"])
         self.grant(("ann", "create", "topic", "t"))
         for count, status in (251, 200), (251, 200), (252, 403):  # a worker may start again
-            answer = self.send("POST", "/v1/topics/t/shards",
-                               {"create": [f"shard-{i}" for i in range(count)]}, bearer("ann"))
+            answer = self.send(
+                "POST",
+                "/v1/topics/t/shards",
+                {"create": [f"shard-{i}" for i in range(count)]},
+                bearer("ann"),
+            )
             self.assertEqual(answer.status, status, answer)
         answer = self.send("POST", "/v1/topics", {"topic": "u", "partitions": 1}, bearer("ann"))
         self.assertIn('"create" on the topic "u"', answer.json["message"])
@@ -261,11 +342,15 @@ class Visibility(https_api.Case):
         self.send("GET", "/v1/backup", who=basic("root"))
         self.cluster.stop()
         text = (self.files / "audit").read_text()
-        for words in (("Basic", "bob", "wrong-password"), ("bob", "alter", "kafka-cluster"),
-                      ("root", "GET /v1/backup", "Success")):
+        for words in (
+            ("Basic", "bob", "wrong-password"),
+            ("bob", "alter", "kafka-cluster"),
+            ("root", "GET /v1/backup", "Success"),
+        ):
             lines = [json.dumps(json.loads(line)).lower() for line in text.splitlines()]
-            self.assertTrue(any(all(word.lower() in line for word in words) for line in lines),
-                            (words, text))
+            self.assertTrue(
+                any(all(word.lower() in line for word in words) for line in lines), (words, text)
+            )
         self.assertNotRegex(text + self.cluster.log(1).read_text(), "hunter2|a secret|a colon")
 
 

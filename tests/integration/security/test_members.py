@@ -17,8 +17,13 @@ class Members(https_api.Case):
     def join(self, nodes, settings):
         self.begin(nodes, settings, tokens=["ann", "eve"])
         self.as_root("PUT", "/v1/topics/t/shards/a", {})
-        self.grant(*((user, "read", *what) for user in ("ann", "eve", "ANONYMOUS")
-                     for what in (("group", "members"), ("topic", "t"))))
+        self.grant(
+            *(
+                (user, "read", *what)
+                for user in ("ann", "eve", "ANONYMOUS")
+                for what in (("group", "members"), ("topic", "t"))
+            )
+        )
         self.secret = str(uuid.uuid4())
         self.path = f"{GROUP}/members/{self.secret}"
         self.batch = {"heartbeats": [{**HEARTBEAT, "group": "members", "member": self.secret}]}
@@ -29,8 +34,11 @@ class Members(https_api.Case):
         return self.send(*request, who=bearer(user), listener="workers")
 
     def wait_owner(self):
-        self.wait(lambda: self.call("ann", "PUT", self.path, HEARTBEAT).json.get("shards"), 20,
-                  "the worker owns nothing")
+        self.wait(
+            lambda: self.call("ann", "PUT", self.path, HEARTBEAT).json.get("shards"),
+            20,
+            "the worker owns nothing",
+        )
 
     def remove(self, user):
         return self.send("POST", f"{GROUP}/remove-member", {"member": "n"}, bearer(user))
@@ -38,8 +46,11 @@ class Members(https_api.Case):
     def assert_others_are_refused(self):
         self.wait_owner()
         for user in "eve", "root":
-            for status, *request in ((403, "DELETE", self.path), (403, "PUT", self.path, HEARTBEAT),
-                                     (409, "PUT", f"{GROUP}/members/{uuid.uuid4()}", HEARTBEAT)):
+            for status, *request in (
+                (403, "DELETE", self.path),
+                (403, "PUT", self.path, HEARTBEAT),
+                (409, "PUT", f"{GROUP}/members/{uuid.uuid4()}", HEARTBEAT),
+            ):
                 answer = self.call(user, *request)
                 self.assertEqual(answer.status, status, answer)
                 self.assertIn("another user", answer.json["message"])
@@ -60,13 +71,18 @@ class Members(https_api.Case):
         self.assert_others_are_refused()
         self.grant(("eve", "delete", "group", "members"))
         self.assertEqual(self.remove("eve").status, 202)
-        self.assertEqual([self.call(user, "DELETE", self.path).status for user in ("eve", "ann")],
-                         [403, 204])
+        self.assertEqual(
+            [self.call(user, "DELETE", self.path).status for user in ("eve", "ann")], [403, 204]
+        )
 
     def test_a_snapshot_keeps_the_user(self):
         self.join(1, {"raft.snapshot.threshold.bytes": 65536})
-        self.as_root("POST", "/v1/topics/filler/shards",
-                     {"create": [secrets.token_hex(100) for i in range(1000)]}, listener="workers")
+        self.as_root(
+            "POST",
+            "/v1/topics/filler/shards",
+            {"create": [secrets.token_hex(100) for i in range(1000)]},
+            listener="workers",
+        )
         self.wait_log(self.cluster, 1, "raftlog_snapshot_taken")
         self.cluster.kill(1)
         self.cluster.restart(1)
@@ -87,7 +103,8 @@ class Members(https_api.Case):
             self.call("eve", "DELETE", self.path),
             self.call("ann", "DELETE", self.path + "0"),
             self.call("ann", "DELETE", self.path + "?back_ms=/"),
-            self.call("ann", "DELETE", self.path.replace("-", "%2D"))]
+            self.call("ann", "DELETE", self.path.replace("-", "%2D")),
+        ]
         self.cluster.stop()
         logs = [path.read_bytes() for path in (self.files / "audit", self.cluster.log(1))]
         for text in logs + [answer.body for answer in answers]:

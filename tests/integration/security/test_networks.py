@@ -14,8 +14,16 @@ import timing
 from https_api import basic
 
 INSIDE = "ROSTER_TEST_NAMESPACE"
-ENTER = ["unshare", "--map-root-user", "--net", "sh", "-c", 'PATH=$PATH:/usr/sbin:/sbin && '
-         'ip link set lo up && ip -6 route add local fd00::/16 dev lo && exec "$@"', "sh"]
+ENTER = [
+    "unshare",
+    "--map-root-user",
+    "--net",
+    "sh",
+    "-c",
+    "PATH=$PATH:/usr/sbin:/sbin && "
+    'ip link set lo up && ip -6 route add local fd00::/16 dev lo && exec "$@"',
+    "sh",
+]
 FREEBIND = 15
 PEERS_PENDING_MAX = 64
 
@@ -24,8 +32,11 @@ class Outside(unittest.TestCase):
     def test_in_a_namespace(self):
         if subprocess.run([*ENTER, "true"], check=False).returncode != 0:
             self.skipTest("there is no network namespace with IPv6")
-        subprocess.run([*ENTER, sys.executable, "-W", "ignore", "-m", "unittest", "-v", __name__],
-                       env={**os.environ, INSIDE: "1"}, check=True)
+        subprocess.run(
+            [*ENTER, sys.executable, "-W", "ignore", "-m", "unittest", "-v", __name__],
+            env={**os.environ, INSIDE: "1"},
+            check=True,
+        )
 
 
 class Inside(https_api.Case):
@@ -40,12 +51,18 @@ class Inside(https_api.Case):
     def open(self, n=1, **settings):
         self.prepare(n)
         self.node, cluster = 1, self.cluster
-        cluster.reconfigure({
-            "listeners": f"SSL://[::1]:{cluster.ports[1]}",
-            "advertised.listeners": f"SSL://localhost:{cluster.ports[1]}",
-            "admin.listen": f":{self.port()}", "connections.max.unauthenticated.ms": 600_000,
-            "cluster.nodes": ",".join(f"{i}@[::1]:{cluster.peer_ports[i]}" for i in cluster.ids),
-            **settings})
+        cluster.reconfigure(
+            {
+                "listeners": f"SSL://[::1]:{cluster.ports[1]}",
+                "advertised.listeners": f"SSL://localhost:{cluster.ports[1]}",
+                "admin.listen": f":{self.port()}",
+                "connections.max.unauthenticated.ms": 600_000,
+                "cluster.nodes": ",".join(
+                    f"{i}@[::1]:{cluster.peer_ports[i]}" for i in cluster.ids
+                ),
+                **settings,
+            }
+        )
         cluster.spawn(1)
         self.wait_log(cluster, 1, "listening listener=workers")
 
@@ -66,19 +83,27 @@ class Inside(https_api.Case):
     def test_the_port_for_peers(self):
         self.open(2)
         port = self.cluster.peer_ports[1]
-        socks = [self.dial(port, "fd00:0:0:2::1"),
-                 *(self.dial(port, f"fd00:0:0:1:{i:x}::1") for i in range(PEERS_PENDING_MAX))]
+        socks = [
+            self.dial(port, "fd00:0:0:2::1"),
+            *(self.dial(port, f"fd00:0:0:1:{i:x}::1") for i in range(PEERS_PENDING_MAX)),
+        ]
         self.wait_log(self.cluster, 1, "raftlog_peer_refused")
         self.assertIn(socks[1].getsockname()[0], self.cluster.log(1).read_text())
 
     def test_logins_at_an_http_port(self):
-        self.open(**{"admin.max.connections": 16, "admin.security.protocol": "SASL_PLAINTEXT",
-                     "connection.failed.authentication.delay.ms": 3000})
+        self.open(
+            **{
+                "admin.max.connections": 16,
+                "admin.security.protocol": "SASL_PLAINTEXT",
+                "connection.failed.authentication.delay.ms": 3000,
+            }
+        )
         self.wait(lambda: http_api.send(self.port(), "GET", "/readyz").status == 200, 20, "ready")
         flood = [self.dial(self.port(), f"fd00::{i + 1}") for i in range(5)]
         for sock in flood:
             sock.sendall(
-                f"GET / HTTP/1.1\r\nHost: x\r\nAuthorization: {basic('bob', 'x')}\r\n\r\n".encode())
+                f"GET / HTTP/1.1\r\nHost: x\r\nAuthorization: {basic('bob', 'x')}\r\n\r\n".encode()
+            )
         self.assertEqual(sorted(int(sock.recv(12)[9:]) for sock in flood), [401] * 4 + [503])
 
 

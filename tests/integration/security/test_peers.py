@@ -56,8 +56,9 @@ class PeersTest(LifecycleTest):
             os.kill(self.cluster.pid(i), signal.SIGHUP)
 
     def give_secrets(self, i, *secrets):
-        certificates.write(self.cluster.node_dir(i) / "secret",
-                           "\n--- next secret ---\n".join(secrets) + "\n")
+        certificates.write(
+            self.cluster.node_dir(i) / "secret", "\n--- next secret ---\n".join(secrets) + "\n"
+        )
 
     def put_taps(self, meddle=None):
         """Each node reaches each other one through a tap."""
@@ -65,14 +66,26 @@ class PeersTest(LifecycleTest):
         taps = {i: tap.Tap(port + TAP_PORTS, port, meddle) for i, port in ports.items()}
         for i in ports:
             self.addCleanup(taps[i].close)
-            self.set(i, {"cluster.nodes": ",".join(
-                f"{j}@127.0.0.1:{ports[j] if j == i else taps[j].port}" for j in ports)})
+            self.set(
+                i,
+                {
+                    "cluster.nodes": ",".join(
+                        f"{j}@127.0.0.1:{ports[j] if j == i else taps[j].port}" for j in ports
+                    )
+                },
+            )
         return list(taps.values())
 
     def wait_protection(self, i, wanted):
         """[wanted] has a word for each node, and None for node i."""
-        self.wait(lambda: [node["peer_tls"] for node in http_api.get(self.cluster, i, "/node").json[
-            "nodes"]] == wanted, 10, f"node {i} does not show {wanted}")
+        self.wait(
+            lambda: (
+                [node["peer_tls"] for node in http_api.get(self.cluster, i, "/node").json["nodes"]]
+                == wanted
+            ),
+            10,
+            f"node {i} does not show {wanted}",
+        )
 
     def wait_all(self, word):
         for i in self.cluster.ids:
@@ -83,8 +96,14 @@ class PeersTest(LifecycleTest):
         mark = os.urandom(8).hex()
         self.assertEqual(self.commit("marks", {("jobs", 0): (1, -1, mark)}), {0})
         index = http_api.get(self.cluster, self.cluster.wait_leader(), "/node").json["index"]
-        self.wait(lambda: all(http_api.get(self.cluster, i, "/node").json["index"] >= index
-                              for i in self.cluster.alive()), 10, "a node does not follow")
+        self.wait(
+            lambda: all(
+                http_api.get(self.cluster, i, "/node").json["index"] >= index
+                for i in self.cluster.alive()
+            ),
+            10,
+            "a node does not follow",
+        )
         return mark.encode()
 
     def shown(self, column):
@@ -94,6 +113,7 @@ class PeersTest(LifecycleTest):
     @contextlib.contextmanager
     def commits(self):
         """Commits go on without an error, on one connection, and the leader keeps its term."""
+
         def work():
             with groups.connect(self.cluster, leader, 100) as client:
                 while not is_over.wait(0.005):
@@ -155,8 +175,9 @@ class Running(PeersTest):
             self.assertFalse(is_overheard())
             self.assertFalse(any(one.has_heard(b"roster-test") for one in taps), "a hello")
             said = next(said for one in taps for _, said in one.heard if len(said) > 200)
-            self.assertEqual(tap.server_hello(said),
-                             {PRE_SHARED_KEY, SUPPORTED_VERSIONS, KEY_SHARE})
+            self.assertEqual(
+                tap.server_hello(said), {PRE_SHARED_KEY, SUPPORTED_VERSIONS, KEY_SHARE}
+            )
             with self.logs(1, "peer_secrets_refused"):
                 self.give_secrets(1, THIRD, "short")
             self.replicate()
@@ -168,8 +189,9 @@ class Running(PeersTest):
         self.replicate()
 
     def test_a_dead_leader_is_noticed_and_a_large_snapshot_arrives(self):
-        cluster = self.make(3, {"raft.snapshot.threshold.bytes": 3 << 20,
-                                "raft.snapshot.trailing.bytes": 4096})
+        cluster = self.make(
+            3, {"raft.snapshot.threshold.bytes": 3 << 20, "raft.snapshot.trailing.bytes": 4096}
+        )
         first = cluster.start()
         cluster.create_topic("jobs", 200)
         self.wait_all("secret")
@@ -177,8 +199,9 @@ class Running(PeersTest):
         second = cluster.wait_leader(other_than=first)
         self.wait_log(cluster, second, f"raftlog_peer_died node={first}")
         for group in range(100):
-            self.commit(f"g{group}", {("jobs", p): (1, -1, os.urandom(1500).hex())
-                                      for p in range(200)})
+            self.commit(
+                f"g{group}", {("jobs", p): (1, -1, os.urandom(1500).hex()) for p in range(200)}
+            )
             if self.text(second).count("raftlog_snapshot_taken") > 1:
                 break
         cluster.wipe(first)
@@ -199,8 +222,10 @@ class Certificates(PeersTest):
         cluster = self.make(3)
         ca = certificates.Authority(cluster.directory)
         # Some authorities leave the subject empty.
-        own = {i: ca.issue("/" if i == 2 else "/CN=x", ["127.0.0.1"], days=10.5 * i)
-               for i in cluster.ids}
+        own = {
+            i: ca.issue("/" if i == 2 else "/CN=x", ["127.0.0.1"], days=10.5 * i)
+            for i in cluster.ids
+        }
         for i in 1, 2:
             self.set(i, own[i].settings("peer."))
         cluster.start()
@@ -214,14 +239,29 @@ class Certificates(PeersTest):
         try_third({}, "reason='no-certificate'", "set peer.ssl.keystore.location there")
         foreign = certificates.Authority(cluster.directory, "Other CA").node()
         key = "peer.ssl.keystore.location"
-        try_third({**own[3].settings("peer."), key: foreign.pem}, "reason='bad-tls: ",
-                  "raftlog_peer_incompatible", "raftlog_peer_refused", "signed by a CA")
+        try_third(
+            {**own[3].settings("peer."), key: foreign.pem},
+            "reason='bad-tls: ",
+            "raftlog_peer_incompatible",
+            "raftlog_peer_refused",
+            "signed by a CA",
+        )
         self.set(3, {key: ca.issue("/CN=x", ["127.0.0.1"], usage="serverAuth").pem})
-        self.assertIn("needs the usage clientAuth", subprocess.run(
-            [ROSTERD, "--config", cluster.config(3), "--check-config"], capture_output=True,
-            text=True, check=False).stderr)
-        try_third({key: ca.node("127.0.0.1", hosts=["elsewhere"]).pem}, "reason='wrong-name'",
-                  "subject alternative names", "reason='bad-tls: ")
+        self.assertIn(
+            "needs the usage clientAuth",
+            subprocess.run(
+                [ROSTERD, "--config", cluster.config(3), "--check-config"],
+                capture_output=True,
+                text=True,
+                check=False,
+            ).stderr,
+        )
+        try_third(
+            {key: ca.node("127.0.0.1", hosts=["elsewhere"]).pem},
+            "reason='wrong-name'",
+            "subject alternative names",
+            "reason='bad-tls: ",
+        )
         self.give_secrets(3, NEW)
         try_third({key: own[3].pem}, "reason='bad-proof'", "peer.secret.file")
         self.assertEqual(self.text(3).count("raftlog_peer_connected"), met)
@@ -234,8 +274,12 @@ class Certificates(PeersTest):
             certificates.write(own[1].pem, certificates.read(ca.node(days=50.5).pem))
             self.wait(lambda: self.shown("CERTIFICATE")[0] == "50d", 10, "no new certificate")
             self.replicate()
-        self.assertEqual(json.loads(self.ctl("cluster", "status", "-o", "json"))["nodes"][0]["own"][
-            "certificates"][0]["listener"], "peers")
+        self.assertEqual(
+            json.loads(self.ctl("cluster", "status", "-o", "json"))["nodes"][0]["own"][
+                "certificates"
+            ][0]["listener"],
+            "peers",
+        )
 
 
 class Attackers(PeersTest):
@@ -243,8 +287,11 @@ class Attackers(PeersTest):
         for i in self.cluster.ids:
             self.cluster.spawn(i)
         for i in self.cluster.ids:
-            self.wait(lambda: "bad-proof" in self.text(i) or "peer_connected" in self.text(i), 10,
-                      "the nodes do not speak")
+            self.wait(
+                lambda: "bad-proof" in self.text(i) or "peer_connected" in self.text(i),
+                10,
+                "the nodes do not speak",
+            )
             self.assertNotIn("peer_connected", self.text(i))
 
     def test_offers_cannot_be_taken_out(self):
@@ -264,8 +311,11 @@ class Attackers(PeersTest):
     def test_a_dropped_secret_ends_its_connections_and_require_refuses_plain_ones(self):
         def dial(secret):
             epoch = fake_peer.first_epoch([1, 2, 3], self.text(1))
-            return self.enterContext(fake_peer.connect(
-                cluster.peer_ports[1], 3, 1, epoch, secret.encode(), b"roster-test"))
+            return self.enterContext(
+                fake_peer.connect(
+                    cluster.peer_ports[1], 3, 1, epoch, secret.encode(), b"roster-test"
+                )
+            )
 
         cluster = self.make(3, {"ssl.reload.interval.ms": 86400000})
         self.give_secrets(1, OLD, NEW)
@@ -284,9 +334,11 @@ class Attackers(PeersTest):
 
     def test_outsiders_do_not_push_a_peer_out(self):
         """A handshake gets an election timeout, so only a flood can end one here."""
+
         def dial(source):
-            connection = self.enterContext(socket.create_connection(
-                ("127.0.0.1", cluster.peer_ports[1]), 60, (source, 0)))
+            connection = self.enterContext(
+                socket.create_connection(("127.0.0.1", cluster.peer_ports[1]), 60, (source, 0))
+            )
             connection.sendall(opening)
             return connection
 
@@ -294,9 +346,20 @@ class Attackers(PeersTest):
             """The node accepts in order, so the answer to the last one stands for all."""
             fake_peer.take([dial(source) for _ in range(PENDING_MAX + 1)][-1], tap.OPENING)
 
-        cluster = self.make(2, {"raft.election.timeout.ms": 60_000, **dict.fromkeys((
-            "group.min.session.timeout.ms", "group.consumer.session.timeout.ms",
-            "group.consumer.max.session.timeout.ms"), 240_000)})
+        cluster = self.make(
+            2,
+            {
+                "raft.election.timeout.ms": 60_000,
+                **dict.fromkeys(
+                    (
+                        "group.min.session.timeout.ms",
+                        "group.consumer.session.timeout.ms",
+                        "group.consumer.max.session.timeout.ms",
+                    ),
+                    240_000,
+                ),
+            },
+        )
         ca = certificates.Authority(cluster.directory)
         node = ca.node()
         context = ca.context(node)
@@ -307,8 +370,7 @@ class Attackers(PeersTest):
         peer = dial("127.0.0.1")
         theirs = fake_peer.take(peer, tap.OPENING)
         flood("127.0.0.9")
-        peer.sendall(hmac.digest(OLD.encode(), b"roster peer knock\n" + opening + theirs,
-                                 "sha256"))
+        peer.sendall(hmac.digest(OLD.encode(), b"roster peer knock\n" + opening + theirs, "sha256"))
         peer = self.enterContext(context.wrap_socket(peer, server_hostname="127.0.0.1"))
         self.assertEqual(peer.version(), "TLSv1.3")
         flood("127.0.0.1")
@@ -330,13 +392,24 @@ class Exposure(PeersTest):
         cluster = self.make(2)
         node = certificates.Authority(cluster.directory).node()
         self.assertEqual(self.warnings({}), [])
-        line, = self.warnings({"listeners": f"PLAINTEXT://:{cluster.ports[1]}",
-                               "peer.tls": "accept",
-                               "admin.listen": f"0.0.0.0:{cluster.admin_ports[1]}"})
-        self.assertIn('listeners="PLAINTEXT (no TLS, no login), admin (no TLS, no login), '
-                      'peers (no TLS)"', line)
+        (line,) = self.warnings(
+            {
+                "listeners": f"PLAINTEXT://:{cluster.ports[1]}",
+                "peer.tls": "accept",
+                "admin.listen": f"0.0.0.0:{cluster.admin_ports[1]}",
+            }
+        )
+        self.assertIn(
+            'listeners="PLAINTEXT (no TLS, no login), admin (no TLS, no login), peers (no TLS)"',
+            line,
+        )
         self.assertRegex(line, "remedy=.*SASL_SSL.*peer.tls=prefer")
-        line, = self.warnings({"listener.security.protocol.map": "PLAINTEXT:SSL",
-                               "peer.tls": "prefer", **node.settings()})
+        (line,) = self.warnings(
+            {
+                "listener.security.protocol.map": "PLAINTEXT:SSL",
+                "peer.tls": "prefer",
+                **node.settings(),
+            }
+        )
         self.assertIn('listeners="PLAINTEXT (no login), admin (no login)"', line)
         self.assertEqual(self.warnings({"ssl.client.auth": "required"}), [])

@@ -18,8 +18,11 @@ from quotas import ANY, DEFAULT, EXACT
 from wire import array, int16, int32, string
 
 INVALID_REQUEST, POLICY_VIOLATION, THROTTLED = 42, 44, 89
-PERCENT, MUTATIONS, CONNECTIONS = ("request_percentage", "controller_mutation_rate",
-                                   "connection_creation_rate")
+PERCENT, MUTATIONS, CONNECTIONS = (
+    "request_percentage",
+    "controller_mutation_rate",
+    "connection_creation_rate",
+)
 TINY = 0.0001  # one request leaves the largest debt, of 11 seconds
 HUGE = 1e9
 
@@ -33,7 +36,10 @@ class Storage(http_api.AdminTest):
     def ctl(self, cluster, *words):
         done = subprocess.run(
             [ROSTERCTL, "--bootstrap", f"127.0.0.1:{cluster.admin_ports[1]}", *words],
-            capture_output=True, text=True, check=False)
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         return done.returncode, [line.split() for line in done.stdout.splitlines()]
 
     def test_quotas_reach_all_nodes_and_outlast_a_snapshot(self):
@@ -44,40 +50,66 @@ class Storage(http_api.AdminTest):
         alice = {"user": "alice"}, {PERCENT: 12.5, "consumer_byte_rate": 1000}
         both = {"user": None, "client-id": "c" * 256}, {MUTATIONS: 3}
         address = {"ip": "fd00:0:0:0:0:0:0:1"}, {CONNECTIONS: 7}
-        self.assertEqual(quotas.alter(client, [alice, both, ({"ip": "fd00::1"}, address[1])]),
-                         [0, 0, 0])
+        self.assertEqual(
+            quotas.alter(client, [alice, both, ({"ip": "fd00::1"}, address[1])]), [0, 0, 0]
+        )
         self.assertEqual(quotas.alter(client, [({"user": "bob"}, {PERCENT: 1})], True), [0])
-        wrong = [({}, {PERCENT: 1}), ({"group": "g"}, {}), ({"user": ""}, {}),
-                 ({"user": "u" * 257}, {}), ({"ip": "host"}, {}), ({"ip": "10.0.0.0/8"}, {}),
-                 ({"ip": None, "user": None}, {}), ({"ip": None}, {PERCENT: 1}),
-                 ({"ip": None}, {CONNECTIONS: 1.5}), ({"user": None}, {CONNECTIONS: 1}),
-                 *(({"user": None}, values) for values in (
-                     {"x": 1}, {PERCENT: 0}, {PERCENT: -1}, {PERCENT: float("nan")},
-                     {PERCENT: float("inf")}))]
+        wrong = [
+            ({}, {PERCENT: 1}),
+            ({"group": "g"}, {}),
+            ({"user": ""}, {}),
+            ({"user": "u" * 257}, {}),
+            ({"ip": "host"}, {}),
+            ({"ip": "10.0.0.0/8"}, {}),
+            ({"ip": None, "user": None}, {}),
+            ({"ip": None}, {PERCENT: 1}),
+            ({"ip": None}, {CONNECTIONS: 1.5}),
+            ({"user": None}, {CONNECTIONS: 1}),
+            *(
+                ({"user": None}, values)
+                for values in (
+                    {"x": 1},
+                    {PERCENT: 0},
+                    {PERCENT: -1},
+                    {PERCENT: float("nan")},
+                    {PERCENT: float("inf")},
+                )
+            ),
+        ]
         self.assertEqual(quotas.alter(client, wrong), [INVALID_REQUEST] * len(wrong))
         for components, strict, found in (
-                ([], False, [alice, both, address]), ([], True, []),
-                ([("user", ANY, None)], False, [alice, both]),
-                ([("user", ANY, None)], True, [alice]),
-                ([("user", DEFAULT, None)], False, [both]),
-                ([("user", EXACT, "alice")], False, [alice]),
-                ([("ip", EXACT, "fd00::1")], True, [address]),
-                ([("user", EXACT, None)], False, INVALID_REQUEST),
-                ([("user", ANY, None), ("ip", ANY, None)], False, INVALID_REQUEST)):
+            ([], False, [alice, both, address]),
+            ([], True, []),
+            ([("user", ANY, None)], False, [alice, both]),
+            ([("user", ANY, None)], True, [alice]),
+            ([("user", DEFAULT, None)], False, [both]),
+            ([("user", EXACT, "alice")], False, [alice]),
+            ([("ip", EXACT, "fd00::1")], True, [address]),
+            ([("user", EXACT, None)], False, INVALID_REQUEST),
+            ([("user", ANY, None), ("ip", ANY, None)], False, INVALID_REQUEST),
+        ):
             self.assertEqual(quotas.describe(client, components, strict), found, components)
         with groups.connect(cluster, follower) as other, self.assertRaises(OSError):
             quotas.alter(other, [alice])
 
         many = [({"user": uuid.uuid4().hex}, {PERCENT: 1}) for _ in range(10_000 - 3 + 1)]
         self.assertEqual(quotas.alter(client, many[:1001]), [INVALID_REQUEST] * 1001)
-        errors = [e for at in range(0, len(many), 1000)
-                  for e in quotas.alter(client, many[at:at + 1000])]
+        errors = [
+            e
+            for at in range(0, len(many), 1000)
+            for e in quotas.alter(client, many[at : at + 1000])
+        ]
         self.assertEqual(errors, [0] * (len(many) - 1) + [POLICY_VIOLATION])
-        self.assertEqual(quotas.alter(client, [(both[0], {MUTATIONS: None}), many[-1],
-                                               (alice[0], {PERCENT: None})]), [0, 0, 0])
+        self.assertEqual(
+            quotas.alter(
+                client, [(both[0], {MUTATIONS: None}), many[-1], (alice[0], {PERCENT: None})]
+            ),
+            [0, 0, 0],
+        )
         wanted = [(alice[0], {"consumer_byte_rate": 1000}), address, *many]
-        cluster._wait(lambda: Metrics(cluster, follower)("roster_snapshots_taken_total"), 30,
-                      "no snapshot")
+        cluster._wait(
+            lambda: Metrics(cluster, follower)("roster_snapshots_taken_total"), 30, "no snapshot"
+        )
         cluster.kill(follower)
         cluster.restart(follower)
         self.wait_log(cluster, follower, "raftlog_snapshot_restored")
@@ -88,21 +120,36 @@ class Storage(http_api.AdminTest):
                     return quotas.describe(other) == wanted
                 except OSError:  # it has not caught up
                     return False
+
         cluster._wait(has_all, 30, "the follower has other quotas")
-        self.assertEqual(len(http_api.pages(cluster, leader, "/v1/quotas", "quotas", 500)[0]),
-                         10_000)
-        self.assertEqual(http_api.post(cluster, leader, "/v1/quotas",
-                                       {"user": "z", PERCENT: 1}).status,
-                         409)
+        self.assertEqual(
+            len(http_api.pages(cluster, leader, "/v1/quotas", "quotas", 500)[0]), 10_000
+        )
+        self.assertEqual(
+            http_api.post(cluster, leader, "/v1/quotas", {"user": "z", PERCENT: 1}).status, 409
+        )
 
     def test_rosterctl(self):
         cluster = self.start(1)
-        self.assertEqual(self.ctl(cluster, "quota", "set", "user=CN=a,O=b", "client-id",
-                                  f"{PERCENT}=2.5", f"{MUTATIONS}=4")[0], 0)
-        self.assertEqual(self.ctl(cluster, "quota", "unset", "client-id", "user=CN=a,O=b",
-                                  MUTATIONS)[0], 0)
-        self.assertEqual(self.ctl(cluster, "quota", "list")[1][1:],
-                         [["CN=a,O=b", "<default>", "-", PERCENT, "2.5"]])
+        self.assertEqual(
+            self.ctl(
+                cluster,
+                "quota",
+                "set",
+                "user=CN=a,O=b",
+                "client-id",
+                f"{PERCENT}=2.5",
+                f"{MUTATIONS}=4",
+            )[0],
+            0,
+        )
+        self.assertEqual(
+            self.ctl(cluster, "quota", "unset", "client-id", "user=CN=a,O=b", MUTATIONS)[0], 0
+        )
+        self.assertEqual(
+            self.ctl(cluster, "quota", "list")[1][1:],
+            [["CN=a,O=b", "<default>", "-", PERCENT, "2.5"]],
+        )
         self.assertEqual(self.ctl(cluster, "quota", "set", "user", f"{PERCENT}=much")[0], 2)
         self.assertEqual(self.ctl(cluster, "quota", "set", "ip", f"{PERCENT}=1")[0], 1)
 
@@ -119,9 +166,12 @@ class Effects(http_api.AdminTest):
         self.assertEqual(quotas.alter(self.operator, [(entity, {key: value})]), [0])
 
     def send_heartbeat(self):
-        return http_api.send(self.cluster.workers_ports[1], "PUT",
-                             f"/v1/groups/g/members/{uuid.uuid4()}",
-                             {"version": 0, "topics": ["jobs"], "wait_ms": 0}).status
+        return http_api.send(
+            self.cluster.workers_ports[1],
+            "PUT",
+            f"/v1/groups/g/members/{uuid.uuid4()}",
+            {"version": 0, "topics": ["jobs"], "wait_ms": 0},
+        ).status
 
     def hits(self, limit):
         return Metrics(self.cluster, 1)("roster_limit_hits_total", limit=limit)
@@ -141,9 +191,11 @@ class Effects(http_api.AdminTest):
 
     def test_the_most_specific_quota_holds(self):
         self.begin()
-        order = [{**user, **client}
-                 for user in ({"user": "ANONYMOUS"}, {"user": None}, {})
-                 for client in ({"client-id": "c"}, {"client-id": None}, {})][:-1]
+        order = [
+            {**user, **client}
+            for user in ({"user": "ANONYMOUS"}, {"user": None}, {})
+            for client in ({"client-id": "c"}, {"client-id": None}, {})
+        ][:-1]
         self.set({"user": "ANONYMOUS", "client-id": "operator"}, PERCENT, HUGE)
         for i, entity in enumerate(reversed(order)):
             self.set(entity, PERCENT, HUGE if i % 2 else TINY)
@@ -161,8 +213,9 @@ class Effects(http_api.AdminTest):
         self.assertEqual((answer.status, answer.headers["Retry-After"]), (429, "1"))
         self.assertEqual(throttle_of(self.connect("any")), 1000)
         self.assertEqual(self.send_heartbeat(), 200)
-        self.assertEqual(http_api.post(self.cluster, 1, "/v1/quotas",
-                                       {"user": None, PERCENT: None}).status, 204)
+        self.assertEqual(
+            http_api.post(self.cluster, 1, "/v1/quotas", {"user": None, PERCENT: None}).status, 204
+        )
         self.assertEqual(http_api.get(self.cluster, 1, "/v1/topics").status, 200)
 
     def test_mutations(self):
@@ -172,14 +225,17 @@ class Effects(http_api.AdminTest):
         answers = [http_api.post(self.cluster, 1, "/v1/topics", {"topic": name}) for name in "xyz"]
         self.assertEqual([answer.status for answer in answers], [201, 201, 429])
         self.assertIn(int(answers[2].headers["Retry-After"]), range(2, 11))
-        for method, target, change in (("PUT", "/v1/topics/x/partitions", {"partitions": 2}),
-                                       ("DELETE", "/v1/topics/x", None)):
+        for method, target, change in (
+            ("PUT", "/v1/topics/x/partitions", {"partitions": 2}),
+            ("DELETE", "/v1/topics/x", None),
+        ):
             answer = http_api.send(self.cluster.admin_ports[1], method, target, change)
             self.assertEqual(answer.json["code"], THROTTLED)
         reply = self.connect("old").call(wire.CREATE_TOPICS, 2, body + int32(5000) + b"\0")
         self.assertGreater(reply.int32(), 30_000)
-        self.assertEqual(reply.array(lambda: (reply.string(), reply.int16(), reply.string())[1]),
-                         [0, 0, 0])
+        self.assertEqual(
+            reply.array(lambda: (reply.string(), reply.int16(), reply.string())[1]), [0, 0, 0]
+        )
         self.assertEqual(self.hits("core_limit_mutation_rate"), 6)
 
     def test_connections_of_an_address(self):

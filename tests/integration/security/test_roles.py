@@ -10,8 +10,12 @@ from programs import OK, REFUSED, ROSTERCTL
 
 class Roles(https_api.Case):
     def run_as(self, user, line, status=OK):
-        return self.ctl(*line.split(), status=status, ROSTER_CA_FILE=self.ca.ca,
-                        ROSTER_TOKEN_FILE=self.file(user, https_api.token(user)))
+        return self.ctl(
+            *line.split(),
+            status=status,
+            ROSTER_CA_FILE=self.ca.ca,
+            ROSTER_TOKEN_FILE=self.file(user, https_api.token(user)),
+        )
 
     def is_denied(self, user, line):
         self.assertRegex(self.run_as(user, line, status=REFUSED), "right|may not|AUTHORIZATION")
@@ -20,11 +24,27 @@ class Roles(https_api.Case):
         """Runs a worker until it has a shard."""
         mark = self.files / "mark"
         mark.unlink(missing_ok=True)
-        worker = self.enterContext(subprocess.Popen(
-            [ROSTERCTL, "work", "-b", f"127.0.0.1:{self.port('workers')}", *options.split(), "--",
-             "sh", "-c", f"touch {mark}; exec sleep 600"], stderr=subprocess.DEVNULL,
-            env={**os.environ, "ROSTER_CA_FILE": self.ca.ca,
-                 "ROSTER_TOKEN_FILE": self.file("worker", https_api.token("worker"))}))
+        worker = self.enterContext(
+            subprocess.Popen(
+                [
+                    ROSTERCTL,
+                    "work",
+                    "-b",
+                    f"127.0.0.1:{self.port('workers')}",
+                    *options.split(),
+                    "--",
+                    "sh",
+                    "-c",
+                    f"touch {mark}; exec sleep 600",
+                ],
+                stderr=subprocess.DEVNULL,
+                env={
+                    **os.environ,
+                    "ROSTER_CA_FILE": self.ca.ca,
+                    "ROSTER_TOKEN_FILE": self.file("worker", https_api.token("worker")),
+                },
+            )
+        )
         try:
             self.wait(lambda: mark.exists() or worker.poll() is not None, 20, "it gets no shard")
         finally:
@@ -32,48 +52,77 @@ class Roles(https_api.Case):
         self.assertEqual(worker.wait(), 0)
 
     def test_roles(self):
-        self.begin(settings={"raft.heartbeat.interval.ms": 5},
-                   tokens=["worker", "operator", "monitor"])
+        self.begin(
+            settings={"raft.heartbeat.interval.ms": 5}, tokens=["worker", "operator", "monitor"]
+        )
         self.run_as("root", "acl add operator --role operator")
         self.run_as("root", "acl add monitor --role monitor")
-        self.run_as("root", "acl add worker --role worker --group crawl-*,lock "
-                    "--topic jobs,single.lock")
-        for line in ("topic create jobs --partitions 2", "topic end jobs 0=5",
-                     "topic split jobs 0=5", "shard create named a b",
-                     "shard delete named a --execute",
-                     "group start crawl-1 earliest", "group seek crawl-1 3 jobs:1 --execute",
-                     "quota set user=x request_percentage=50", "cluster transfer 1"):
+        self.run_as(
+            "root", "acl add worker --role worker --group crawl-*,lock --topic jobs,single.lock"
+        )
+        for line in (
+            "topic create jobs --partitions 2",
+            "topic end jobs 0=5",
+            "topic split jobs 0=5",
+            "shard create named a b",
+            "shard delete named a --execute",
+            "group start crawl-1 earliest",
+            "group seek crawl-1 3 jobs:1 --execute",
+            "quota set user=x request_percentage=50",
+            "cluster transfer 1",
+        ):
             self.is_denied("monitor", line)
             self.run_as("operator", line)
 
         self.work("--group crawl-1 --topic jobs")
         for _ in "the first holder", "a later one":
             self.work("--single lock")
-        owners = self.send("GET", "/v1/groups/crawl-1/owners", who=https_api.bearer("worker"),
-                           listener="workers")
+        owners = self.send(
+            "GET", "/v1/groups/crawl-1/owners", who=https_api.bearer("worker"), listener="workers"
+        )
         self.assertEqual(owners.status, 200, owners)
-        for line in ("topic describe named", "topic delete jobs --execute",
-                     "group delete crawl-1 --execute"):
+        for line in (
+            "topic describe named",
+            "topic delete jobs --execute",
+            "group delete crawl-1 --execute",
+        ):
             self.is_denied("worker", line)
 
-        for line in ("group pause crawl-1 jobs/1", "group resume crawl-1 jobs/1",
-                     "group start crawl-1 earliest"):
+        for line in (
+            "group pause crawl-1 jobs/1",
+            "group resume crawl-1 jobs/1",
+            "group start crawl-1 earliest",
+        ):
             self.is_denied("worker", line)
             self.run_as("operator", line)
 
-        for line in ("cluster status", "group list", "topic list", "group describe crawl-1",
-                     "acl list",
-                     "group history crawl-1", "group export crawl-1", "topic describe jobs",
-                     "topic holders jobs 0", "quota list", "user list", "upgrade status"):
+        for line in (
+            "cluster status",
+            "group list",
+            "topic list",
+            "group describe crawl-1",
+            "acl list",
+            "group history crawl-1",
+            "group export crawl-1",
+            "topic describe jobs",
+            "topic holders jobs 0",
+            "quota list",
+            "user list",
+            "upgrade status",
+        ):
             self.run_as("monitor", line)
         for path in "/", "/metrics":
             answer = self.send("GET", path, who=https_api.bearer("monitor"))
             self.assertEqual(answer.status, 200, answer)
         self.assertIn(b'group="crawl-1"', answer.body)
 
-        for line in ("acl add operator --allow alter --cluster", "acl remove monitor --execute",
-                     "user add eve --generate", "user delete bob --execute",
-                     f"backup create {self.files}/copy"):
+        for line in (
+            "acl add operator --allow alter --cluster",
+            "acl remove monitor --execute",
+            "user add eve --generate",
+            "user delete bob --execute",
+            f"backup create {self.files}/copy",
+        ):
             self.is_denied("operator", line)
         self.run_as("operator", "group delete crawl-1 --execute")
         self.run_as("operator", "topic delete jobs --execute")

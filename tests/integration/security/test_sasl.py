@@ -24,39 +24,52 @@ class States(sasl.SaslTest):
         self.during_the_exchange()
         self.after_the_login()
         self.small_frames()
-        self.assertIn("login_missing effect=closed client=/127.0.0.1 listener=LOGIN api=Metadata",
-                      self.log())
+        self.assertIn(
+            "login_missing effect=closed client=/127.0.0.1 listener=LOGIN api=Metadata", self.log()
+        )
 
     def test_only_tls_carries_a_password_unless_the_operator_says_so(self):
         self.make(1, {"sasl.enabled.mechanisms": ""})
         authority = Authority(self.cluster.directory)
-        self.configure({"listener.security.protocol.map":
-                        "PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT,BRIEF:SASL_SSL",
-                        "listener.name.brief.connections.max.reauth.ms": 0,
-                        **authority.node().settings()})
+        self.configure(
+            {
+                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT,BRIEF:SASL_SSL",
+                "listener.name.brief.connections.max.reauth.ms": 0,
+                **authority.node().settings(),
+            }
+        )
         self.cluster.start()
         logins.set_user(self.connect(1, "PLAINTEXT"), "alice", "secret")
         self.assertEqual(handshake(self.connect(), PLAIN), (UNSUPPORTED, [SHA_256, SHA_512]))
         for password, outcome in (("wrong", FAILED), ("secret", 0)):
             client = self.connect(1, "BRIEF")
-            client.socket = authority.context().wrap_socket(client.socket,
-                                                            server_hostname="localhost")
-            self.assertEqual(self.outcome_of(lambda: login(client, "alice", password, PLAIN)),
-                             outcome)
+            client.socket = authority.context().wrap_socket(
+                client.socket, server_hostname="localhost"
+            )
+            self.assertEqual(
+                self.outcome_of(lambda: login(client, "alice", password, PLAIN)), outcome
+            )
         self.assertEqual(client.metadata([])["controller"], 1)
 
     def before_the_handshake(self):
-        for act in (lambda c: c.metadata([]), lambda c: c.heartbeat("g", 1, "m"),
-                    lambda c: step(c, "\0alice\0secret"), lambda c: logins.describe(c),
-                    lambda c: logins.set_user(c, "eve", "x"), lambda c: c.call(17, 2, b"\0\0"),
-                    lambda c: logins.bare_step(c, "\0alice\0secret"), lambda c: c.call(17, 1, b"")):
+        for act in (
+            lambda c: c.metadata([]),
+            lambda c: c.heartbeat("g", 1, "m"),
+            lambda c: step(c, "\0alice\0secret"),
+            lambda c: logins.describe(c),
+            lambda c: logins.set_user(c, "eve", "x"),
+            lambda c: c.call(17, 2, b"\0\0"),
+            lambda c: logins.bare_step(c, "\0alice\0secret"),
+            lambda c: c.call(17, 1, b""),
+        ):
             self.assertEqual(self.outcome_of(lambda: act(self.connect())), "closed")
         client = self.connect()
         self.assertEqual(client.call(API_VERSIONS, 99, b"\0").int16(), 35)
         for _ in range(2):
             offered = client.api_versions()[1]
-            self.assertEqual([offered[key] for key in (17, 36, 50, 51)],
-                             [(0, 1), (0, 2), (0, 0), (0, 0)])
+            self.assertEqual(
+                [offered[key] for key in (17, 36, 50, 51)], [(0, 1), (0, 2), (0, 0), (0, 0)]
+            )
         self.assertEqual(handshake(client, PLAIN), (0, sasl.ALL.split(",")))
         for mechanism in ("GSSAPI", "OAUTHBEARER", "plain", ""):
             client = self.connect()
@@ -64,8 +77,10 @@ class States(sasl.SaslTest):
             self.assert_closed(client)
 
     def during_the_exchange(self):
-        for act, outcome in ((lambda c: c.heartbeat("g", 1, "m"), ILLEGAL),
-                             (lambda c: handshake(c, PLAIN)[0], ILLEGAL)):
+        for act, outcome in (
+            (lambda c: c.heartbeat("g", 1, "m"), ILLEGAL),
+            (lambda c: handshake(c, PLAIN)[0], ILLEGAL),
+        ):
             client = self.connect()
             handshake(client, SHA_256)
             step(client, Scram("alice", "secret").first())
@@ -78,16 +93,21 @@ class States(sasl.SaslTest):
         for password, outcome in (("secret", 0), ("wrong", FAILED)):  # all in one packet
             client = self.connect()
             token = b"\0alice\0" + password.encode()
-            client.socket.sendall(client.frame(17, 1, b"\0\5PLAIN") +
-                                  client.frame(36, 1, int32(len(token)) + token) +
-                                  client.frame(3, 1, int32(0) + bytes(600)))
+            client.socket.sendall(
+                client.frame(17, 1, b"\0\5PLAIN")
+                + client.frame(36, 1, int32(len(token)) + token)
+                + client.frame(3, 1, int32(0) + bytes(600))
+            )
             client.receive()
             self.assertEqual(self.outcome_of(lambda: logins.step_end(client)), outcome)
             self.assertEqual(self.outcome_of(client.receive), "closed" if outcome else 0)
 
     def after_the_login(self):
-        clients = [self.logged_in("alice", "secret", mechanism, version=version)
-                   for mechanism in (SHA_256, SHA_512, PLAIN) for version in (0, 1)]
+        clients = [
+            self.logged_in("alice", "secret", mechanism, version=version)
+            for mechanism in (SHA_256, SHA_512, PLAIN)
+            for version in (0, 1)
+        ]
         for client in (*clients, self.tool):
             self.assertEqual(handshake(client, PLAIN), (ILLEGAL, []))
             self.assertEqual(self.outcome_of(lambda: step(client, "x")), ILLEGAL)
@@ -133,6 +153,7 @@ class Mechanisms(sasl.SaslTest):
 
     def test_the_salt_of_an_unknown_name_does_not_follow_from_a_password(self):
         """Anybody can ask for that salt, and could then try passwords at home."""
+
         def salt_after_restart():
             self.cluster.kill(1)
             self.cluster.start()
@@ -147,17 +168,40 @@ class Mechanisms(sasl.SaslTest):
         self.assertNotEqual(salt_after_restart(), salt_after_restart())
 
     def client_first(self):
-        for options in ({"header": "y,,"}, {"header": "n,a=alice,"}, {"more": ",x=y"},
-                        {"more": ",tokenauth=false"}, {"nonce": "!~=" + "-" * 253}):
+        for options in (
+            {"header": "y,,"},
+            {"header": "n,a=alice,"},
+            {"more": ",x=y"},
+            {"more": ",tokenauth=false"},
+            {"nonce": "!~=" + "-" * 253},
+        ):
             self.assertEqual(self.exchange(Scram("alice", "secret", **options)), 0, options)
         longest = "n,,n=alice,r=a,x=".ljust(2048, "y")
         self.assertEqual(self.first_step(longest), 0)
-        for message in ("", "n,", "n,,", "p=tls-unique,,n=alice,r=a", "x,,n=alice,r=a",
-                        "n,,m=x,n=alice,r=a", "n,,n=alice,r=a,m=x", "n,,n=,r=a", "n,,n=al=ice,r=a",
-                        "n,,n=alice=2,r=a", b"n,,n=\xff,r=a", "n,,n=a\0,r=a", "n,a=bob,n=alice,r=a",
-                        "n,b=alice,n=alice,r=a", "n,,n=alice,r=a,tokenauth=true", "n,,n=alice",
-                        "n,,n=alice,r=", "n,,n=alice,r=a b", "n,,n=alice,r=\x7f",
-                        "n,,n=alice,r=" + "a" * 257, "n,,r=a,n=alice", longest + "y"):
+        for message in (
+            "",
+            "n,",
+            "n,,",
+            "p=tls-unique,,n=alice,r=a",
+            "x,,n=alice,r=a",
+            "n,,m=x,n=alice,r=a",
+            "n,,n=alice,r=a,m=x",
+            "n,,n=,r=a",
+            "n,,n=al=ice,r=a",
+            "n,,n=alice=2,r=a",
+            b"n,,n=\xff,r=a",
+            "n,,n=a\0,r=a",
+            "n,a=bob,n=alice,r=a",
+            "n,b=alice,n=alice,r=a",
+            "n,,n=alice,r=a,tokenauth=true",
+            "n,,n=alice",
+            "n,,n=alice,r=",
+            "n,,n=alice,r=a b",
+            "n,,n=alice,r=\x7f",
+            "n,,n=alice,r=" + "a" * 257,
+            "n,,r=a,n=alice",
+            longest + "y",
+        ):
             self.assertEqual(self.first_step(message), FAILED, message)
 
     def server_first(self):
@@ -181,18 +225,37 @@ class Mechanisms(sasl.SaslTest):
             def changed(final):
                 text, old = final.split(",p=")
                 return f"{text},p={logins.b64(change(base64.b64decode(old)))}"
+
             return changed
 
         for form in ("c=biws,r={nonce}", "c={binding},r={nonce},x=y", "c=biws,r=abc{nonce}"):
             self.assertEqual(self.exchange(alice(header="n,a=alice,"), form), 0, form)
-        for form in ("c=eSws,r={nonce}", "c=,r={nonce}", "c=biws,r=abc", "c=biws,r={nonce}x",
-                     "c=biws,r=x{nonce}", "c=biws,r=", "c=biws", "r={nonce},c=biws"):
+        for form in (
+            "c=eSws,r={nonce}",
+            "c=,r={nonce}",
+            "c=biws,r=abc",
+            "c=biws,r={nonce}x",
+            "c=biws,r=x{nonce}",
+            "c=biws,r=",
+            "c=biws",
+            "r={nonce},c=biws",
+        ):
             self.assertEqual(self.exchange(alice(), form), FAILED, form)
-        for change in (lambda p: b"", lambda p: p[:-1], lambda p: p + b"\0", lambda p: bytes(32),
-                       lambda p: p[:-1] + bytes([p[-1] ^ 1])):
+        for change in (
+            lambda p: b"",
+            lambda p: p[:-1],
+            lambda p: p + b"\0",
+            lambda p: bytes(32),
+            lambda p: p[:-1] + bytes([p[-1] ^ 1]),
+        ):
             self.assertEqual(self.exchange(alice(), change=proof(change)), FAILED)
-        for change in (lambda f: f.split(",p=")[0], lambda f: f + ",x=y", lambda f: f[:-1],
-                       lambda f: "", lambda f: f.replace(",p=", ",x=y,p=")):
+        for change in (
+            lambda f: f.split(",p=")[0],
+            lambda f: f + ",x=y",
+            lambda f: f[:-1],
+            lambda f: "",
+            lambda f: f.replace(",p=", ",x=y,p="),
+        ):
             self.assertEqual(self.exchange(alice(), change=change), FAILED)
         heard = []
         self.assertEqual(self.exchange(alice(), change=lambda f: heard.append(f) or f), 0)
@@ -200,8 +263,16 @@ class Mechanisms(sasl.SaslTest):
 
     def plain(self):
         self.assertEqual(self.first_step("alice\0alice\0secret", PLAIN), 0)
-        for message in ("", "alice\0secret", "\0alice\0secret\0", "\0\0secret", "\0alice\0",
-                        "bob\0alice\0secret", "\0alice\0secre", "\0alices\0ecret"):
+        for message in (
+            "",
+            "alice\0secret",
+            "\0alice\0secret\0",
+            "\0\0secret",
+            "\0alice\0",
+            "bob\0alice\0secret",
+            "\0alice\0secre",
+            "\0alices\0ecret",
+        ):
             self.assertEqual(self.first_step(message, PLAIN), FAILED, message)
         for length, outcome in ((1024, 0), (1025, FAILED)):
             logins.set_user(self.tool, "long", "p" * length)
@@ -224,13 +295,18 @@ class Mechanisms(sasl.SaslTest):
             self.assertEqual(self.outcome("alice", "wrong-one", mechanism), FAILED)
             self.assertGreater(time.monotonic() - began, 0.09)
             timing.at_most(self, "a refusal", time.monotonic() - began, 0.3)
-            self.assertIn(f'login_refused client=/127.0.0.1 listener=LOGIN user="alice" '
-                          f'mechanism={mechanism} why=wrong-password', self.log())
+            self.assertIn(
+                f'login_refused client=/127.0.0.1 listener=LOGIN user="alice" '
+                f"mechanism={mechanism} why=wrong-password",
+                self.log(),
+            )
         self.assertEqual(self.logged_in("alice", "right-one", PLAIN).create_topic("jobs", 1), 0)
         self.cluster.kill(1, signal.SIGTERM)
         lines = [json.loads(line) for line in audit.read_text().splitlines()]
-        self.assertEqual([line["status"] for line in lines if line["class_uid"] == 3002],
-                         ["Failure", "Failure", "Success"])
+        self.assertEqual(
+            [line["status"] for line in lines if line["class_uid"] == 3002],
+            ["Failure", "Failure", "Success"],
+        )
         created = [line for line in lines if "topic_created" in json.dumps(line)]
         self.assertIn("alice", json.dumps(created))
         self.assertNotRegex(self.log() + audit.read_text(), "(right|wrong)-one")
@@ -241,8 +317,9 @@ class Mechanisms(sasl.SaslTest):
         logins.alter(self.tool, [logins.upsertion("slow", "x", SHA_512, 16384)])
         honest = self.connect()
         honest.socket.close()
-        honest.socket = socket.create_connection((sasl.HOSTS["LOGIN"], self.cluster.ports[1]),
-                                                 timing.REPLY_S, ("127.0.0.9", 0))
+        honest.socket = socket.create_connection(
+            (sasl.HOSTS["LOGIN"], self.cluster.ports[1]), timing.REPLY_S, ("127.0.0.9", 0)
+        )
         for client in (*guessers, honest):
             handshake(client, PLAIN)
         for client in guessers:
@@ -256,6 +333,7 @@ class Mechanisms(sasl.SaslTest):
 
     def test_guessers_in_a_loop_delay_no_heartbeat(self):
         """A slow node does not get through 200 guesses in LOGIN_WAIT_MS, and closes the others."""
+
         def guess():
             client = self.connect()
             handshake(client, PLAIN)
@@ -300,7 +378,8 @@ class Sessions(sasl.SaslTest):
         self.begin()
         logins.set_user(self.tool, "bob", "other")
         renewing, other_user, other_mechanism, wrong, silent = (
-            self.logged_in(listener="BRIEF") for _ in range(5))
+            self.logged_in(listener="BRIEF") for _ in range(5)
+        )
         bare = self.logged_in(listener="BRIEF", version=0)
         self.assertEqual(renewing.lifetime_ms, sasl.BRIEF_MS)
         self.wait(lambda: self.outcome_of(lambda: bare.metadata([])) == "closed", 10, "no end")
@@ -310,19 +389,25 @@ class Sessions(sasl.SaslTest):
         self.assertEqual(login(renewing, "alice", "secret"), sasl.BRIEF_MS)
         again = self.outcome_of(lambda: login(renewing, "alice", "secret"))
         self.assertTrue(again == ILLEGAL or time.monotonic() - began > 0.99)
-        for client, claim, error in ((other_user, ("bob", "other"), FAILED),
-                                     (other_mechanism, ("alice", "secret", PLAIN), UNSUPPORTED),
-                                     (wrong, ("alice", "wrong"), FAILED)):
+        for client, claim, error in (
+            (other_user, ("bob", "other"), FAILED),
+            (other_mechanism, ("alice", "secret", PLAIN), UNSUPPORTED),
+            (wrong, ("alice", "wrong"), FAILED),
+        ):
             self.assertEqual(self.outcome_of(lambda: login(client, *claim)), error)
             self.assert_closed(client)
 
     def test_a_request_is_checked_by_its_arrival(self):
         """The join waits for longer than the session lasts, and than an unauthenticated client may
         stay."""
-        self.begin(settings={"listener.name.brief.connections.max.reauth.ms": 1500,
-                             "connections.max.unauthenticated.ms": 1500,
-                             "group.initial.rebalance.delay.ms": 1600,
-                             "group.initial.rebalance.quiet.ms": 1600})
+        self.begin(
+            settings={
+                "listener.name.brief.connections.max.reauth.ms": 1500,
+                "connections.max.unauthenticated.ms": 1500,
+                "group.initial.rebalance.delay.ms": 1600,
+                "group.initial.rebalance.quiet.ms": 1600,
+            }
+        )
         member = self.tool.join("g").member
         client = self.logged_in(listener="BRIEF")
         client.join_begin("g", member)

@@ -35,8 +35,9 @@ class Traffic(TlsTest):
 
     def test_chosen_versions_and_suites(self):
         self.start(ssl_cipher_suites="TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256")
-        self.assertEqual(self.client().socket.cipher()[:2],
-                         ("ECDHE-ECDSA-AES128-SHA256", "TLSv1.2"))
+        self.assertEqual(
+            self.client().socket.cipher()[:2], ("ECDHE-ECDSA-AES128-SHA256", "TLSv1.2")
+        )
 
     def test_bytes_one_at_a_time(self):
         self.start()
@@ -44,7 +45,7 @@ class Traffic(TlsTest):
 
         def drip(data):
             for i in range(len(data)):
-                manual.socket.sendall(data[i:i + 1])
+                manual.socket.sendall(data[i : i + 1])
 
         drip(manual.hello())
         manual.shake().tls.write(API_VERSIONS)
@@ -71,8 +72,10 @@ class Traffic(TlsTest):
         self.assertEqual(len(expected[1]), 1000)
         for _ in range(3):
             client.fetch_begin("g")
-        self.node.wait(lambda: self.metric("roster_limit_hits_total", limit="conn_limit_unsent"),
-                       "the replies do not wait")
+        self.node.wait(
+            lambda: self.metric("roster_limit_hits_total", limit="conn_limit_unsent"),
+            "the replies do not wait",
+        )
         self.assertEqual([client.fetch_end() for _ in range(3)], [expected] * 3)
         self.wait_metric("roster_queued_bytes", 0)
 
@@ -125,9 +128,13 @@ class Traffic(TlsTest):
 
     def test_no_renegotiation(self):
         self.start()
-        with subprocess.Popen(["openssl", "s_client", "-tls1_2", "-connect",
-                               f"127.0.0.1:{self.port}"], stdin=subprocess.PIPE, text=True,
-                              stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as client:
+        with subprocess.Popen(
+            ["openssl", "s_client", "-tls1_2", "-connect", f"127.0.0.1:{self.port}"],
+            stdin=subprocess.PIPE,
+            text=True,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+        ) as client:
             client.stdin.write("R\n")
             client.stdin.flush()
             client.wait(node.SECONDS)
@@ -143,8 +150,10 @@ class Traffic(TlsTest):
         with node.Raw(self.port + 2) as raw:
             raw.put(self.manual().hello())
             self.assertTrue(raw.is_closed())
-        self.node.wait_for('tls_unexpected listener=PLAINTEXT client=/127.0.0.1 effect=closed '
-                           'reason="the client speaks TLS')
+        self.node.wait_for(
+            "tls_unexpected listener=PLAINTEXT client=/127.0.0.1 effect=closed "
+            'reason="the client speaks TLS'
+        )
         with node.Raw(self.port + 2) as raw:
             raw.put(b"PUT /v1/groups/g/members/m HTTP/1.1\r\n\r\n")
             self.assertTrue(raw.is_closed())
@@ -153,8 +162,19 @@ class Traffic(TlsTest):
 
     def test_rosterctl_knows_a_port_for_kafka_behind_tls(self):
         self.start()
-        done = subprocess.run([ROSTERCTL, "-b", f"127.0.0.1:{self.port}", "--ca-file",
-                               self.ca.ca, "cluster", "status"], capture_output=True, text=True)
+        done = subprocess.run(
+            [
+                ROSTERCTL,
+                "-b",
+                f"127.0.0.1:{self.port}",
+                "--ca-file",
+                self.ca.ca,
+                "cluster",
+                "status",
+            ],
+            capture_output=True,
+            text=True,
+        )
         self.assertIn("is a port for Kafka clients", done.stderr)
 
 
@@ -183,9 +203,10 @@ class Principals(TlsTest):
     def test_required(self):
         self.begin(ssl_client_auth="required")
         bob = self.ca.client("/O=Example/CN=Jürgen, B./emailAddress=b@example.org")
-        self.assertEqual(self.user_of(self.client(self.ca.context(bob))),
-                         "1.2.840.113549.1.9.1=#160d62406578616d706c652e6f7267,"
-                         "CN=Jürgen\\, B.,O=Example")
+        self.assertEqual(
+            self.user_of(self.client(self.ca.context(bob))),
+            "1.2.840.113549.1.9.1=#160d62406578616d706c652e6f7267,CN=Jürgen\\, B.,O=Example",
+        )
         below = certificates.Authority(self.keys, "Below", issuer=self.ca).client("carol")
         self.assertEqual(self.user_of(self.client(self.ca.context(below))), "CN=carol")
         self.assert_refused(None, "CERTIFICATE_REQUIRED")
@@ -200,8 +221,10 @@ class Principals(TlsTest):
         self.assertIn("Failure", dict(logins))
 
     def test_requested_with_rules(self):
-        self.begin(ssl_client_auth="requested",
-                   ssl_principal_mapping_rules="RULE:^CN=(.*?),OU=workers$/$1/L")
+        self.begin(
+            ssl_client_auth="requested",
+            ssl_principal_mapping_rules="RULE:^CN=(.*?),OU=workers$/$1/L",
+        )
         alice = self.ca.context(self.ca.client("/OU=workers/CN=Alice"))
         self.assertEqual(self.user_of(self.client(alice)), "alice")
         self.assertEqual(self.user_of(self.client()), "ANONYMOUS")
@@ -250,8 +273,10 @@ class Principals(TlsTest):
 
         self.begin(ssl_client_auth="required")
         brief = 4 / certificates.DAY
-        visits = [visit(self.ca.client("brief", days=brief)),
-                  visit(certificates.Authority(self.keys, "Brief", brief, self.ca).client("long"))]
+        visits = [
+            visit(self.ca.client("brief", days=brief)),
+            visit(certificates.Authority(self.keys, "Brief", brief, self.ca).client("long")),
+        ]
         time.sleep(4)  # until both have expired
         for one in visits:
             self.node.wait(lambda: is_refused(*one), "the session outlives a certificate")

@@ -19,27 +19,51 @@ class Stores(TlsTest):
     def test_each_form_serves(self):
         chained = certificates.Authority(self.keys, "Below", issuer=self.ca).node()
         trusted = os.path.join(self.keys, "trusted.p12")
-        certificates.openssl("pkcs12", "-export", "-nokeys", "-in", self.ca.cert, "-passout",
-                             "pass:t", "-out", trusted)
+        certificates.openssl(
+            "pkcs12",
+            "-export",
+            "-nokeys",
+            "-in",
+            self.ca.cert,
+            "-passout",
+            "pass:t",
+            "-out",
+            trusted,
+        )
         forms = [
             {"keystore.location": chained.pem},
             {"keystore.location": chained.cert, "key.location": chained.key},
             {"keystore.location": chained.encrypted("a b"), "key.password": "a b"},
-            {"keystore.location": chained.pkcs12("k"), "keystore.type": "PKCS12",
-             "keystore.password": "k", "truststore.location": trusted, "truststore.type": "pkcs12",
-             "truststore.password": "t"},
-            {"keystore.location": "", "keystore.key": read(chained.key).replace("\n", " "),
-             "keystore.certificate.chain": read(chained.cert).replace("\n", "\\n"),
-             "truststore.location": "",
-             "truststore.certificates": read(self.ca.cert).replace("\n", "")}]
+            {
+                "keystore.location": chained.pkcs12("k"),
+                "keystore.type": "PKCS12",
+                "keystore.password": "k",
+                "truststore.location": trusted,
+                "truststore.type": "pkcs12",
+                "truststore.password": "t",
+            },
+            {
+                "keystore.location": "",
+                "keystore.key": read(chained.key).replace("\n", " "),
+                "keystore.certificate.chain": read(chained.cert).replace("\n", "\\n"),
+                "truststore.location": "",
+                "truststore.certificates": read(self.ca.cert).replace("\n", ""),
+            },
+        ]
         names = [f"L{i}" for i in range(len(forms))]
         first = self.port + 4
-        self.start(**{
-            "listeners": ",".join(f"{name}://:{first + i}" for i, name in enumerate(names)),
-            "listener.security.protocol.map": ",".join(f"{name}:SSL" for name in names),
-            "ssl.client.auth": "required",
-            **{f"listener.name.l{i}.ssl.{key}": value
-               for i, form in enumerate(forms) for key, value in form.items()}})
+        self.start(
+            **{
+                "listeners": ",".join(f"{name}://:{first + i}" for i, name in enumerate(names)),
+                "listener.security.protocol.map": ",".join(f"{name}:SSL" for name in names),
+                "ssl.client.auth": "required",
+                **{
+                    f"listener.name.l{i}.ssl.{key}": value
+                    for i, form in enumerate(forms)
+                    for key, value in form.items()
+                },
+            }
+        )
         context = self.ca.context(self.own)
         for i in range(len(forms)):
             client = self.client(context, port=first + i)
@@ -68,34 +92,50 @@ class Stores(TlsTest):
             ({"keystore.location": own.encrypted("k"), "key.password": "x"}, "not its password"),
             ({"keystore.password": "k"}, "PEM has no ssl.keystore.password"),
             ({"keystore.location": bundle}, "set ssl.keystore.type=PKCS12"),
-            ({"keystore.location": bundle, "keystore.type": "PKCS12"},
-             "ssl.keystore.password is not its password"),
+            (
+                {"keystore.location": bundle, "keystore.type": "PKCS12"},
+                "ssl.keystore.password is not its password",
+            ),
             ({"keystore.type": "PKCS12"}, "set ssl.keystore.type=PEM"),
             ({"keystore.type": "JKS"}, f"keytool -importkeystore -srckeystore {own.pem}"),
             ({"truststore.location": file("t.jks", b"\xfe\xed\xfe\xed\0")}, "JKS is not supported"),
             ({"keystore.location": self.ca.node(days=-1).pem}, "certificate 1 has expired on 20"),
             ({"keystore.location": self.ca.node(from_days=1).pem}, "is not valid before"),
             ({"keystore.location": self.ca.client("x").pem}, "needs the usage serverAuth"),
-            ({"truststore.location": certificates.Authority(self.keys, days=-1).cert},
-             "all its certificates have expired"),
+            (
+                {"truststore.location": certificates.Authority(self.keys, days=-1).cert},
+                "all its certificates have expired",
+            ),
             ({"client.auth": "required", "truststore.location": ""}, "set ssl.truststore.location"),
             ({"enabled.protocols": "TLSv1.1,TLSv1.2"}, "older versions are not safe"),
             ({"cipher.suites": "TLS_RSA_WITH_NULL_SHA"}, '"TLS_RSA_WITH_NULL_SHA" is unknown'),
-            ({"cipher.suites": "TLS_AES_128_GCM_SHA256", "enabled.protocols": "TLSv1.2"},
-             "no suite fits"),
+            (
+                {"cipher.suites": "TLS_AES_128_GCM_SHA256", "enabled.protocols": "TLSv1.2"},
+                "no suite fits",
+            ),
             ({"principal.mapping.rules": "DEFAULT,RULE:(/x/"}, "rules: rule 2: missing closing"),
         ]
         for some in mistakes[:13], mistakes[13:]:  # One run names the mistakes of all listeners.
-            status, text = self.check(**{
-                "listeners": ",".join(f"L{i}://:{self.port + 4 + i}" for i in range(len(some))),
-                "listener.security.protocol.map": ",".join(f"L{i}:SSL" for i in range(len(some))),
-                **{f"listener.name.l{i}.ssl.{key}": value
-                   for i, (keys, _) in enumerate(some) for key, value in keys.items()}})
+            status, text = self.check(
+                **{
+                    "listeners": ",".join(f"L{i}://:{self.port + 4 + i}" for i in range(len(some))),
+                    "listener.security.protocol.map": ",".join(
+                        f"L{i}:SSL" for i in range(len(some))
+                    ),
+                    **{
+                        f"listener.name.l{i}.ssl.{key}": value
+                        for i, (keys, _) in enumerate(some)
+                        for key, value in keys.items()
+                    },
+                }
+            )
             self.assertEqual(status, 78, text)
             for i, (_, words) in enumerate(some):
                 self.assertIn(words, text.partition(f"TLS of L{i}: ")[2].partition("\n")[0], text)
-        self.assertEqual(self.check(**{"ssl.keystore.location": file("full", full)}),
-                         (0, "the configuration is valid\n"))
+        self.assertEqual(
+            self.check(**{"ssl.keystore.location": file("full", full)}),
+            (0, "the configuration is valid\n"),
+        )
         status, text = self.make(**{"ssl.keystore.location": own.cert}).run()
         self.assertEqual(status, 1)
         self.assertIn('cannot_start reason="TLS of SSL: ssl.keystore.location=', text)
@@ -107,8 +147,9 @@ class Stores(TlsTest):
             self.assertIn(f"warning: TLS of SSL: the certificate does not name {host}:", text)
         self.assertNotIn("warning", self.check(advertised_listeners="SSL://localhost:1")[1])
         self.start(advertised_listeners="SSL://far.example.org:1")
-        self.assertIn("WARN certificate_lacks_host listener=SSL host=far.example.org",
-                      self.node.text())
+        self.assertIn(
+            "WARN certificate_lacks_host listener=SSL host=far.example.org", self.node.text()
+        )
 
     def test_a_node_without_tls_has_no_threads_for_it(self):
         def names():
@@ -132,10 +173,14 @@ class Renewal(TlsTest):
         path = os.path.join(self.directory, "node.pem")
         write(path, read(self.own.pem))
         self.start(**{"ssl.keystore.location": path, "ssl.reload.interval.ms": 50})
-        self.assertAlmostEqual(self.metric(EXPIRY, listener="SSL"), time.time() + 90 * DAY,
-                               delta=3600)
-        self.assertAlmostEqual(self.metric("roster_tls_authority_expiry_timestamp_seconds"),
-                               time.time() + 365 * DAY, delta=3600)
+        self.assertAlmostEqual(
+            self.metric(EXPIRY, listener="SSL"), time.time() + 90 * DAY, delta=3600
+        )
+        self.assertAlmostEqual(
+            self.metric("roster_tls_authority_expiry_timestamp_seconds"),
+            time.time() + 365 * DAY,
+            delta=3600,
+        )
         old, shaking = self.client(), self.manual().shake()
         below = certificates.Authority(self.keys, "Below", days=20, issuer=self.ca)
         new = below.node(days=30)
@@ -144,8 +189,11 @@ class Renewal(TlsTest):
         self.assertEqual(self.shown(), new.der())
         self.assertAlmostEqual(self.metric(EXPIRY), time.time() + 20 * DAY, delta=3600)
         self.assertTrue(old.metadata() and shaking.is_served())
-        broken = [read(self.own.pem)[:-99], read(self.ca.node(days=-1).pem),
-                  read(self.own.key) + read(new.cert)]
+        broken = [
+            read(self.own.pem)[:-99],
+            read(self.ca.node(days=-1).pem),
+            read(self.own.key) + read(new.cert),
+        ]
         for count, text in enumerate(broken, 1):
             write(path, text)
             self.node.wait(lambda: self.metric("roster_tls_reloads_failed_total") >= count, "none")
@@ -162,14 +210,20 @@ class Renewal(TlsTest):
     def test_sighup_takes_new_keys_and_an_authority_that_is_gone_ends_its_sessions(self):
         other, new = certificates.Authority(self.keys, "Other"), self.ca.node()
         path = os.path.join(self.directory, "roster.properties")
-        write(path, f"listener.name.ssl.ssl.keystore.location={self.own.pem}\n"
-                    f"listener.name.ssl.ssl.truststore.location={other.cert}\n")
+        write(
+            path,
+            f"listener.name.ssl.ssl.keystore.location={self.own.pem}\n"
+            f"listener.name.ssl.ssl.truststore.location={other.cert}\n",
+        )
         self.start(config=path, ssl_client_auth="requested", ssl_reload_interval_ms=86400000)
         context = self.ca.context(other.client("eve"))
         eve = self.client(context)
         eve.metadata()
-        write(path, f"listener.name.ssl.ssl.keystore.location={new.pkcs12('sesame')}\n"
-                    "ssl.keystore.type=PKCS12\nlistener.name.ssl.ssl.keystore.password=sesame\n")
+        write(
+            path,
+            f"listener.name.ssl.ssl.keystore.location={new.pkcs12('sesame')}\n"
+            "ssl.keystore.type=PKCS12\nlistener.name.ssl.ssl.keystore.password=sesame\n",
+        )
         self.node.process.send_signal(signal.SIGHUP)
         self.node.wait_for("certificate_reloaded listener=SSL")
         self.assertEqual(self.shown(), new.der())

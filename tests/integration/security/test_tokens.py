@@ -22,8 +22,12 @@ class HttpTokens(https_api.Case):
         """Identity providers list a user's groups in the token."""
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         key = tokens.Key(folder, "curve", curve=True)
-        self.begin(settings={"sasl.enabled.mechanisms": "SCRAM-SHA-256," + OAUTHBEARER,
-                             **tokens.publish(folder / "jwks.json", key)})
+        self.begin(
+            settings={
+                "sasl.enabled.mechanisms": "SCRAM-SHA-256," + OAUTHBEARER,
+                **tokens.publish(folder / "jwks.json", key),
+            }
+        )
         for size, status in (7500, 200), (24_000, 200), (25_000, 401):
             who = "Bearer " + key.token("root", groups="g" * size)
             for listener, path in ("admin", "/node"), ("workers", "/v1/groups/g/owners"):
@@ -40,8 +44,15 @@ class Tokens(sasl.SaslTest):
         cls.path = cls.folder / "jwks.json"
 
     def serve(self, *keys, **settings):
-        self.start(1, {"sasl.enabled.mechanisms": OAUTHBEARER, **tokens.publish(self.path, *keys),
-                       "sasl.oauthbearer.clock.skew.seconds": 0, **settings})
+        self.start(
+            1,
+            {
+                "sasl.enabled.mechanisms": OAUTHBEARER,
+                **tokens.publish(self.path, *keys),
+                "sasl.oauthbearer.clock.skew.seconds": 0,
+                **settings,
+            },
+        )
 
     def tries(self, token):
         return self.outcome(None, token, OAUTHBEARER)
@@ -49,13 +60,24 @@ class Tokens(sasl.SaslTest):
     def test_every_check(self):
         rsa, weak = self.rsa, tokens.Key(self.folder, "weak", bits=1024)
         shared = {"kty": "oct", "kid": "shared", "k": tokens.encode(bytes(32))}
-        self.serve(rsa, self.curve, weak, shared, {**rsa.jwk, "kid": "enc", "use": "enc"},
-                   **{"sasl.oauthbearer.expected.audience": "other, roster"})
+        self.serve(
+            rsa,
+            self.curve,
+            weak,
+            shared,
+            {**rsa.jwk, "kid": "enc", "use": "enc"},
+            **{"sasl.oauthbearer.expected.audience": "other, roster"},
+        )
         self.wait_log(self.cluster, 1, "token_keys_loaded usable=2")
         now = time.time()
-        for token in (rsa.token("alice"), self.curve.token("alice"), rsa.token("a", iat=None),
-                      rsa.token("a", {"alg": "PS384"}), rsa.token("a", aud=["x", "roster"]),
-                      rsa.token("a", exp=1e300, nbf=now - 1)):
+        for token in (
+            rsa.token("alice"),
+            self.curve.token("alice"),
+            rsa.token("a", iat=None),
+            rsa.token("a", {"alg": "PS384"}),
+            rsa.token("a", aud=["x", "roster"]),
+            rsa.token("a", exp=1e300, nbf=now - 1),
+        ):
             self.assertEqual(self.tries(token), 0, token)
 
         def with_secret(secret, kid):
@@ -64,24 +86,47 @@ class Tokens(sasl.SaslTest):
 
         signature = rsa.token("alice").rpartition(".")[2]
         for token in (
-                rsa.unsigned("a", {"alg": "none"}) + ".", rsa.unsigned("a") + ".", "x", "a.b.c",
-                rsa.unsigned("a", {"alg": None}) + "." + signature,
-                rsa.unsigned("admin") + "." + signature, self.curve.unsigned("a") + ".AAAA",
-                self.curve.unsigned("a") + "." + tokens.encode(bytes(64)),
-                with_secret(rsa.public, "rsa"), with_secret(bytes(32), "shared"),
-                rsa.token("a", {"kid": "curve"}), rsa.token("a", {"crit": ["x"]}),
-                *(rsa.token(name) for name in (None, "", 7, "ANONYMOUS", "*", "a\0", "n" * 256)),
-                *(rsa.token("a", **claim) for claim in (
-                    {"exp": now - 1}, {"exp": None}, {"exp": "9999999999"}, {"nbf": now + 600},
-                    {"iat": now + 600}, {"iss": None}, {"iss": tokens.ISSUER + "/"}, {"aud": None},
-                    {"aud": []}, {"aud": "rost"}, {"aud": ""}, {"x": "x" * 32768}))):
+            rsa.unsigned("a", {"alg": "none"}) + ".",
+            rsa.unsigned("a") + ".",
+            "x",
+            "a.b.c",
+            rsa.unsigned("a", {"alg": None}) + "." + signature,
+            rsa.unsigned("admin") + "." + signature,
+            self.curve.unsigned("a") + ".AAAA",
+            self.curve.unsigned("a") + "." + tokens.encode(bytes(64)),
+            with_secret(rsa.public, "rsa"),
+            with_secret(bytes(32), "shared"),
+            rsa.token("a", {"kid": "curve"}),
+            rsa.token("a", {"crit": ["x"]}),
+            *(rsa.token(name) for name in (None, "", 7, "ANONYMOUS", "*", "a\0", "n" * 256)),
+            *(
+                rsa.token("a", **claim)
+                for claim in (
+                    {"exp": now - 1},
+                    {"exp": None},
+                    {"exp": "9999999999"},
+                    {"nbf": now + 600},
+                    {"iat": now + 600},
+                    {"iss": None},
+                    {"iss": tokens.ISSUER + "/"},
+                    {"aud": None},
+                    {"aud": []},
+                    {"aud": "rost"},
+                    {"aud": ""},
+                    {"x": "x" * 32768},
+                )
+            ),
+        ):
             self.assertEqual(self.tries(token), FAILED, token[:300])
         good = rsa.token("alice")
-        for message, outcome in ((logins.bearer(good, "n,a=alice,"), 0),
-                                 (logins.bearer(good, "n,a=bob,"), FAILED),
-                                 (f"n,,\x01auth=bearer {good}\x01trace=1\x01\x01", 0),
-                                 (logins.bearer(good)[:-1], FAILED), ("n,,\x01\x01", FAILED),
-                                 (logins.bearer(good).replace("Bearer", "Basic"), FAILED)):
+        for message, outcome in (
+            (logins.bearer(good, "n,a=alice,"), 0),
+            (logins.bearer(good, "n,a=bob,"), FAILED),
+            (f"n,,\x01auth=bearer {good}\x01trace=1\x01\x01", 0),
+            (logins.bearer(good)[:-1], FAILED),
+            ("n,,\x01\x01", FAILED),
+            (logins.bearer(good).replace("Bearer", "Basic"), FAILED),
+        ):
             client = self.connect()
             logins.handshake(client, OAUTHBEARER)
             self.assertEqual(self.outcome_of(lambda: logins.step(client, message)), outcome)
@@ -100,8 +145,9 @@ class Tokens(sasl.SaslTest):
         self.assertTrue(0 < renewed.lifetime_ms <= 2000)
         long = self.curve.token("alice")
         self.assertGreater(logins.login(renewed, None, long, OAUTHBEARER), 3_000_000)
-        self.assertEqual(self.logged_in(None, long, OAUTHBEARER, listener="BRIEF").lifetime_ms,
-                         sasl.BRIEF_MS)
+        self.assertEqual(
+            self.logged_in(None, long, OAUTHBEARER, listener="BRIEF").lifetime_ms, sasl.BRIEF_MS
+        )
         self.wait(lambda: self.outcome_of(lambda: bare.metadata([])) == "closed", 10, "no end")
         # A session counts from the beginning of its login's loop iteration, so it may end before
         # its token.
@@ -115,8 +161,9 @@ class Tokens(sasl.SaslTest):
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):  # pylint: disable=invalid-name
                 body = path.read_bytes()
-                self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s" %
-                                 (len(body), body))
+                self.wfile.write(
+                    b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
+                )
 
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(certificate.settings()["ssl.keystore.location"])
@@ -131,8 +178,14 @@ class Tokens(sasl.SaslTest):
         url = {"sasl.oauthbearer.jwks.endpoint.url": self.provider(authority.node())}
         self.serve(self.rsa, **url)
         self.wait_log(self.cluster, 1, "token_keys_not_loaded")
-        self.serve(self.rsa, **url, **{"sasl.oauthbearer.jwks.ca.file": authority.ca,
-                                       "sasl.oauthbearer.jwks.endpoint.refresh.ms": 1000})
+        self.serve(
+            self.rsa,
+            **url,
+            **{
+                "sasl.oauthbearer.jwks.ca.file": authority.ca,
+                "sasl.oauthbearer.jwks.endpoint.refresh.ms": 1000,
+            },
+        )
         old = self.rsa.token("alice", {"kid": None})
         self.assertEqual(self.tries(old), 0)
         write(self.path, '{"keys": []}'.ljust((1 << 20) + 1))

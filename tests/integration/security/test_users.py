@@ -28,35 +28,58 @@ class Calls(sasl.SaslTest):
         self.begin()
         tool = self.tool
         self.assertEqual(describe(tool), {"alice": {1: 4096, 2: 4096}})
-        for options, error in (({"rounds": 4095}, UNACCEPTABLE), ({"rounds": 16384}, 0),
-                               ({"rounds": 16385}, UNACCEPTABLE),
-                               ({"salt": bytes(7)}, UNACCEPTABLE),
-                               ({"salt": bytes(8)}, 0), ({"salt": bytes(256)}, 0),
-                               ({"salt": bytes(257)}, UNACCEPTABLE), ({"mechanism": 3}, 33),
-                               ({"mechanism": 0}, 33), ({"salted": bytes(31)}, UNACCEPTABLE),
-                               ({"salted": b""}, UNACCEPTABLE), ({"mechanism": 2}, UNACCEPTABLE)):
+        for options, error in (
+            ({"rounds": 4095}, UNACCEPTABLE),
+            ({"rounds": 16384}, 0),
+            ({"rounds": 16385}, UNACCEPTABLE),
+            ({"salt": bytes(7)}, UNACCEPTABLE),
+            ({"salt": bytes(8)}, 0),
+            ({"salt": bytes(256)}, 0),
+            ({"salt": bytes(257)}, UNACCEPTABLE),
+            ({"mechanism": 3}, 33),
+            ({"mechanism": 0}, 33),
+            ({"salted": bytes(31)}, UNACCEPTABLE),
+            ({"salted": b""}, UNACCEPTABLE),
+            ({"mechanism": 2}, UNACCEPTABLE),
+        ):
             self.assertEqual(alter(tool, [cheap("bob", **options)]), {"bob": error}, options)
-        names = {"": UNACCEPTABLE, "*": UNACCEPTABLE, "ANONYMOUS": UNACCEPTABLE,
-                 "kafka:ann": UNACCEPTABLE,
-                 "a\nb": UNACCEPTABLE, "n" * 256: UNACCEPTABLE, "n" * 255: 0}
+        names = {
+            "": UNACCEPTABLE,
+            "*": UNACCEPTABLE,
+            "ANONYMOUS": UNACCEPTABLE,
+            "kafka:ann": UNACCEPTABLE,
+            "a\nb": UNACCEPTABLE,
+            "n" * 256: UNACCEPTABLE,
+            "n" * 255: 0,
+        }
         self.assertEqual(alter(tool, map(cheap, names)), names)
-        self.assertEqual(alter(tool, [cheap("x"), cheap("x"), cheap("bob"), cheap("y")],
-                               [deletion("bob"), deletion("y", SHA_512), deletion("n" * 255)]),
-                         {"x": DUPLICATE, "bob": DUPLICATE, "y": NOT_FOUND, "n" * 255: 0})
+        self.assertEqual(
+            alter(
+                tool,
+                [cheap("x"), cheap("x"), cheap("bob"), cheap("y")],
+                [deletion("bob"), deletion("y", SHA_512), deletion("n" * 255)],
+            ),
+            {"x": DUPLICATE, "bob": DUPLICATE, "y": NOT_FOUND, "n" * 255: 0},
+        )
         self.assertEqual(alter(tool, deletions=[deletion("alice")]), {"alice": 0})
         self.assertEqual(describe(tool, []), {"alice": {2: 4096}, "bob": {1: 4096}})
-        self.assertEqual(describe(tool, ["alice", "y", "bob", "bob"]),
-                         {"alice": {2: 4096}, "y": NOT_FOUND, "bob": DUPLICATE})
-        self.assertEqual([self.outcome("alice", "secret", each)
-                          for each in (SHA_256, SHA_512, PLAIN)], [FAILED, 0, 0])
+        self.assertEqual(
+            describe(tool, ["alice", "y", "bob", "bob"]),
+            {"alice": {2: 4096}, "y": NOT_FOUND, "bob": DUPLICATE},
+        )
+        self.assertEqual(
+            [self.outcome("alice", "secret", each) for each in (SHA_256, SHA_512, PLAIN)],
+            [FAILED, 0, 0],
+        )
         self.assertIn("why=no-credential-for-mechanism", self.log())
         self.assertEqual(len(describe(tool, map(str, range(1000)))), 1000)
         self.assertEqual(self.outcome_of(lambda: describe(tool, map(str, range(1001)))), INVALID)
 
     def test_limits(self):
         self.begin(settings={"log.level": "warn"})
-        self.assertEqual(set(alter(self.tool, [cheap(str(i)) for i in range(101)]).values()),
-                         {INVALID})
+        self.assertEqual(
+            set(alter(self.tool, [cheap(str(i)) for i in range(101)]).values()), {INVALID}
+        )
         errors = {}
         for first in range(0, 10_000, 100):
             errors.update(alter(self.tool, [cheap(str(first + i)) for i in range(100)]))
@@ -65,8 +88,12 @@ class Calls(sasl.SaslTest):
         self.assertEqual(len(describe(self.tool)), 10_000)
 
     def test_the_calls_need_rights(self):
-        self.begin(settings={"authorizer.class.name": "StandardAuthorizer",
-                             "super.users": "User:ANONYMOUS"})
+        self.begin(
+            settings={
+                "authorizer.class.name": "StandardAuthorizer",
+                "super.users": "User:ANONYMOUS",
+            }
+        )
         alice = self.logged_in()
         self.assertEqual(alter(alice, [cheap("eve")]), {"eve": 31})
         self.assertEqual(self.outcome_of(lambda: describe(alice)), 31)
@@ -74,12 +101,14 @@ class Calls(sasl.SaslTest):
 
 class Nodes(sasl.SaslTest):
     def test_each_node_knows_at_once_and_for_ever(self):
-        self.begin(3, {"raft.snapshot.threshold.bytes": 65536,
-                       "raft.snapshot.trailing.bytes": 4096})
+        self.begin(
+            3, {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
+        )
         cluster, leader = self.cluster, self.cluster.wait_leader()
         near, far = (i for i in cluster.ids if i != leader)
-        self.assertEqual(alter(self.connect(near, "PLAINTEXT"), [cheap("x")]),
-                         {"x": NOT_CONTROLLER})
+        self.assertEqual(
+            alter(self.connect(near, "PLAINTEXT"), [cheap("x")]), {"x": NOT_CONTROLLER}
+        )
         for i in range(6):
             mechanism = (SHA_256, PLAIN)[i % 2]
             alter(self.tool, [upsertion("bob", str(i))])
@@ -99,8 +128,9 @@ class Nodes(sasl.SaslTest):
         backup = http_api.get(cluster, leader, "/v1/backup").body
         self.without_a_leader_nobody_is_refused(cluster.wait_leader())
         cluster.kill(leader)  # A node that runs may rename or remove a file that is listed.
-        files = [each.read_bytes() for each in cluster.node_dir(leader).rglob("*")
-                 if each.is_file()]
+        files = [
+            each.read_bytes() for each in cluster.node_dir(leader).rglob("*") if each.is_file()
+        ]
         for data in (backup, *files):
             self.assertFalse(salted in data or b"the-password" in data)
         self.assertIn(b"carol", backup)
@@ -109,8 +139,9 @@ class Nodes(sasl.SaslTest):
         doomed = [self.logged_in("bob", "next", node=i) for i in self.cluster.ids]
         others = [self.logged_in(node=i) for i in self.cluster.ids]
         logins.set_user(self.tool, "alice", "secret")
-        self.assertEqual(alter(doomed[self.cluster.wait_leader() - 1], [], [deletion("bob")]),
-                         {"bob": 0})
+        self.assertEqual(
+            alter(doomed[self.cluster.wait_leader() - 1], [], [deletion("bob")]), {"bob": 0}
+        )
         logins.set_user(self.tool, "bob", "next")
         for client in doomed:
             self.assert_closed(client)
@@ -136,16 +167,22 @@ class Nodes(sasl.SaslTest):
             logins.handshake(client, PLAIN)
             logins.step_begin(client, "\0alice\0" + password)
         self.assertEqual(self.outcome("alice", "wrong", node=last), "closed")
-        self.assertEqual([self.outcome_of(lambda: logins.step_end(client))
-                          for client in clients.values()], [0, "closed"])
+        self.assertEqual(
+            [self.outcome_of(lambda: logins.step_end(client)) for client in clients.values()],
+            [0, "closed"],
+        )
         self.assertIn("login_undecided", self.log(last))
 
 
 class Tools(sasl.SaslTest):
     def ctl(self, *words, stdin=""):
-        done = subprocess.run([ROSTERCTL, "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "user",
-                               *map(str, words)], input=stdin, text=True, capture_output=True,
-                              check=False)
+        done = subprocess.run(
+            [ROSTERCTL, "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "user", *map(str, words)],
+            input=stdin,
+            text=True,
+            capture_output=True,
+            check=False,
+        )
         return done.returncode, done.stdout
 
     def test_rosterctl_and_the_admin_port(self):
@@ -159,13 +196,24 @@ class Tools(sasl.SaslTest):
         self.assertEqual(self.outcome("a/b", "from the-file"), 0)
         status, password = self.ctl("add", "c", "--generate")
         self.assertEqual((status, self.outcome("c", password.rstrip("\n"))), (0, 0))
-        self.assertEqual([self.ctl(*words)[0] for words in (
-            ("add", "d"), ("add", "d", "password"), ("passwd", "d", "--generate"),
-            ("delete", "d", "--execute"),
-            ("add", "d", "--new-password-file", file.parent / "none"))], [2, 2, 1, 1, 2])
+        self.assertEqual(
+            [
+                self.ctl(*words)[0]
+                for words in (
+                    ("add", "d"),
+                    ("add", "d", "password"),
+                    ("passwd", "d", "--generate"),
+                    ("delete", "d", "--execute"),
+                    ("add", "d", "--new-password-file", file.parent / "none"),
+                )
+            ],
+            [2, 2, 1, 1, 2],
+        )
         alter(self.connect(1, "PLAINTEXT"), [cheap("half")])
-        self.assertEqual([line.split() for line in self.ctl("list")[1].splitlines()[1:]],
-                         [["a/b", "4096", "4096"], ["c", "4096", "4096"], ["half", "4096", "-"]])
+        self.assertEqual(
+            [line.split() for line in self.ctl("list")[1].splitlines()[1:]],
+            [["a/b", "4096", "4096"], ["c", "4096", "4096"], ["half", "4096", "-"]],
+        )
         users, _ = http_api.pages(self.cluster, 1, "/v1/users", "users", 2)
         self.assertEqual([user["user"] for user in users], ["a/b", "c", "half"])
         self.assertEqual(self.ctl("delete", "--execute", "half"), (0, "user half deleted\n"))
@@ -190,12 +238,18 @@ class FirstUsers(sasl.SaslTest):
 
     def test_the_file_counts_only_without_users_or_on_request(self):
         salted = hashlib.pbkdf2_hmac("sha512", b"hidden", b"the salt", 5000)
-        self.prepare('# first\nadmin:a:b,c\n\nSCRAM-SHA-256=[name=kafka,password="k=1"]\n'
-                     f'SCRAM-SHA-512=[name=s,iterations=5000,salt="{logins.b64(b"the salt")}",'
-                     f'saltedpassword="{base64.b64encode(salted).decode()}"]')
+        self.prepare(
+            '# first\nadmin:a:b,c\n\nSCRAM-SHA-256=[name=kafka,password="k=1"]\n'
+            f'SCRAM-SHA-512=[name=s,iterations=5000,salt="{logins.b64(b"the salt")}",'
+            f'saltedpassword="{base64.b64encode(salted).decode()}"]'
+        )
         self.cluster.start()
-        for claim in (("admin", "a:b,c"), ("admin", "a:b,c", SHA_512), ("kafka", "k=1"),
-                      ("s", "hidden", SHA_512)):
+        for claim in (
+            ("admin", "a:b,c"),
+            ("admin", "a:b,c", SHA_512),
+            ("kafka", "k=1"),
+            ("s", "hidden", SHA_512),
+        ):
             self.assertEqual(self.outcome(*claim), 0, claim)
         logins.set_user(self.logged_in("admin", "a:b,c"), "admin", "forgotten")
         self.restart({})
@@ -205,31 +259,50 @@ class FirstUsers(sasl.SaslTest):
         admin = self.logged_in("admin", "a:b,c")
         logins.set_user(admin, "admin", "changed")
         self.assertEqual(self.outcome("admin", "changed"), 0)
-        alter(admin, [], [deletion("admin"), deletion("admin", SHA_512), deletion("kafka"),
-                          deletion("s", SHA_512)])
+        alter(
+            admin,
+            [],
+            [
+                deletion("admin"),
+                deletion("admin", SHA_512),
+                deletion("kafka"),
+                deletion("s", SHA_512),
+            ],
+        )
         self.assertEqual(self.outcome("admin", "a:b,c"), 0)
 
     def problem(self, *flags):
-        return subprocess.run([ROSTERD, "--config", self.cluster.config(1), "--check-config",
-                               *flags], text=True, capture_output=True, check=False).stderr
+        return subprocess.run(
+            [ROSTERD, "--config", self.cluster.config(1), "--check-config", *flags],
+            text=True,
+            capture_output=True,
+            check=False,
+        ).stderr
 
     def test_mistakes_are_named_without_the_password(self):
         self.prepare("")
         many = "".join(f"SCRAM-SHA-256=[name={i},password=p]\n" for i in range(20))
-        for text, words in (("", "names no user"), ("\nthe-password", "users:2: write NAME"),
-                            ("a:", "a password has"), ("*:p", "this name"),
-                            ("a:p\na:q", ":2: an earlier line"), (many, None),
-                            (many + "a:p", ":21: the file has too many"),
-                            ("a:p\n".ljust(65536), None), ("a:p\n".ljust(65537), "too long"),
-                            ("SCRAM-SHA-256=[name=a,password=p,the-password]", "no comma"),
-                            ("SCRAM-SHA-256=[name=a,password=p,iterations=1]", "iterations must")):
+        for text, words in (
+            ("", "names no user"),
+            ("\nthe-password", "users:2: write NAME"),
+            ("a:", "a password has"),
+            ("*:p", "this name"),
+            ("a:p\na:q", ":2: an earlier line"),
+            (many, None),
+            (many + "a:p", ":21: the file has too many"),
+            ("a:p\n".ljust(65536), None),
+            ("a:p\n".ljust(65537), "too long"),
+            ("SCRAM-SHA-256=[name=a,password=p,the-password]", "no comma"),
+            ("SCRAM-SHA-256=[name=a,password=p,iterations=1]", "iterations must"),
+        ):
             self.file.write_text(text)
             found = self.problem()
             self.assertTrue(words in found if words else found == "", (text, found))
             self.assertNotIn("the-password", found)
         self.file.chmod(0o644)
         self.assertIn("chmod 600", self.problem())
-        found = self.problem("--sasl.enabled.mechanisms=GSSAPI",
-                             "--sasl.oauthbearer.jwks.endpoint.url=file:/keys")
+        found = self.problem(
+            "--sasl.enabled.mechanisms=GSSAPI", "--sasl.oauthbearer.jwks.endpoint.url=file:/keys"
+        )
         self.assertIn("GSSAPI", found)
         self.assertIn("sasl.oauthbearer.expected.audience", found)

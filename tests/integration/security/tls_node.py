@@ -89,16 +89,23 @@ class TlsTest(node.NodeTest):
         cls.own = cls.ca.node()
 
     def make(self, **settings):
-        self.node = super().make(**{
-            "listeners": f"SSL://127.0.0.1:{self.port},PLAINTEXT://127.0.0.1:{self.port + 2}",
-            "admin.listen": f"127.0.0.1:{self.port + 3}", "admin.security.protocol": "PLAINTEXT",
-            "connections.max.unauthenticated.ms": 600000, **self.own.settings(), **settings})
+        self.node = super().make(
+            **{
+                "listeners": f"SSL://127.0.0.1:{self.port},PLAINTEXT://127.0.0.1:{self.port + 2}",
+                "admin.listen": f"127.0.0.1:{self.port + 3}",
+                "admin.security.protocol": "PLAINTEXT",
+                "connections.max.unauthenticated.ms": 600000,
+                **self.own.settings(),
+                **settings,
+            }
+        )
         return self.node
 
     def client(self, context=None, port=None, **wrap):
         client = Client("127.0.0.1", port or self.port)
         client.socket = (context or self.ca.context()).wrap_socket(
-            client.socket, server_hostname="localhost", **wrap)
+            client.socket, server_hostname="localhost", **wrap
+        )
         self.addCleanup(client.socket.close)
         return client
 

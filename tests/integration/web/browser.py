@@ -13,10 +13,23 @@ class Browser:
     def __enter__(self):
         self.profile = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
         self.process = subprocess.Popen(
-            ["sh", "-c", 'exec chromium "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1', "sh",
-             "--headless", "--no-sandbox", "--disable-gpu", "--disable-background-networking",
-             "--no-proxy-server", "--hide-scrollbars", "--remote-debugging-pipe",
-             f"--user-data-dir={self.profile.name}"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+            [
+                "sh",
+                "-c",
+                'exec chromium "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1',
+                "sh",
+                "--headless",
+                "--no-sandbox",
+                "--disable-gpu",
+                "--disable-background-networking",
+                "--no-proxy-server",
+                "--hide-scrollbars",
+                "--remote-debugging-pipe",
+                f"--user-data-dir={self.profile.name}",
+            ],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        )
         self.unread, self.session, self.events = b"", {}, []
         tab = self.call("Target.createTarget", url="about:blank")
         self.session = self.call("Target.attachToTarget", flatten=True, **tab)
@@ -29,8 +42,12 @@ class Browser:
         self.profile.cleanup()
 
     def call(self, method, **params):
-        request = {"id": 1, "method": method, "params": params,
-                   **({} if method.startswith("SystemInfo") else self.session)}
+        request = {
+            "id": 1,
+            "method": method,
+            "params": params,
+            **({} if method.startswith("SystemInfo") else self.session),
+        }
         self.process.stdin.write(json.dumps(request).encode() + b"\0")
         self.process.stdin.flush()
         while True:
@@ -62,8 +79,10 @@ class Browser:
     def until(self, holds):
         deadline = time.monotonic() + WAIT_S
         while not holds():
-            assert time.monotonic() < deadline, (self.value("document.body.innerText"),
-                                                 self.heard("Runtime.consoleAPICalled")[-1:])
+            assert time.monotonic() < deadline, (
+                self.value("document.body.innerText"),
+                self.heard("Runtime.consoleAPICalled")[-1:],
+            )
             time.sleep(0.02)
 
     def click(self, selector):
@@ -98,11 +117,20 @@ class Browser:
             element.dispatchEvent(new Event('input', {{bubbles: true}}))}}""")
 
     def screen(self, width, height, scheme="light"):
-        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height,
-                  deviceScaleFactor=1, mobile=width < 600)
-        self.call("Emulation.setEmulatedMedia", features=[
-            {"name": "prefers-color-scheme", "value": scheme},
-            {"name": "prefers-reduced-motion", "value": "reduce"}])
+        self.call(
+            "Emulation.setDeviceMetricsOverride",
+            width=width,
+            height=height,
+            deviceScaleFactor=1,
+            mobile=width < 600,
+        )
+        self.call(
+            "Emulation.setEmulatedMedia",
+            features=[
+                {"name": "prefers-color-scheme", "value": scheme},
+                {"name": "prefers-reduced-motion", "value": "reduce"},
+            ],
+        )
 
     def picture(self, path):
         self.value("scrollTo(0, 0)")

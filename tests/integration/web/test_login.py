@@ -12,8 +12,11 @@ class Login(https_api.Case):
         self.begin()
         self.as_root("PUT", "/v1/topics/t/shards/a", {})
         for group in "mine", "theirs":
-            self.as_root("POST", f"/v1/groups/{group}/offsets",
-                         {"offsets": [{"topic": "t", "partition": 0, "offset": 4711}]})
+            self.as_root(
+                "POST",
+                f"/v1/groups/{group}/offsets",
+                {"offsets": [{"topic": "t", "partition": 0, "offset": 4711}]},
+            )
         self.grant(("bob", "describe", "group", "mine"), ("bob", "all", "topic", "t"))
         tab = self.enterContext(Browser())
         tab.call("Security.setIgnoreCertificateErrors", ignore=True)

@@ -71,8 +71,15 @@ class Coordinator(http.server.ThreadingHTTPServer):
         path, _, query = url.partition("?")
         with self.lock:
             deny, came = self.deny, time.monotonic()
-            kind = ("leave" if method == "DELETE" else "shard" if "/shards/" in path
-                    else "denied" if deny else "heartbeat")
+            kind = (
+                "leave"
+                if method == "DELETE"
+                else "shard"
+                if "/shards/" in path
+                else "denied"
+                if deny
+                else "heartbeat"
+            )
             self.events.append(Event(kind, came, path.split("/")[-1], query, body))
             if kind == "denied":
                 return deny, {"error": self.error, "message": self.message}
@@ -81,8 +88,9 @@ class Coordinator(http.server.ThreadingHTTPServer):
             if kind == "leave":
                 return 204, None
             refused = self.store(body)
-        while (body["version"] == self.version
-               and time.monotonic() - came < min(self.hold_s, body["wait_ms"] / 1000)):
+        while body["version"] == self.version and time.monotonic() - came < min(
+            self.hold_s, body["wait_ms"] / 1000
+        ):
             time.sleep(0.01)
         with self.lock:
             return 200, {**self.news(body["version"]), "refused": refused}
@@ -103,14 +111,21 @@ class Coordinator(http.server.ThreadingHTTPServer):
 
     def news(self, version):
         self.held.update(self.assignment)
-        response = {"version": self.version, "valid_ms": self.valid_ms, "prepare": self.prepare,
-                    "release": {shard: self.held[shard]
-                                for shard in self.held.keys() - self.assignment}}
+        response = {
+            "version": self.version,
+            "valid_ms": self.valid_ms,
+            "prepare": self.prepare,
+            "release": {shard: self.held[shard] for shard in self.held.keys() - self.assignment},
+        }
         if version != self.version:
             response["shards"] = {
-                shard: {"owner_epoch": epoch, "offset": self.offsets.get(shard, 0),
-                        "text": self.texts.get(shard, "")}
-                for shard, epoch in self.assignment.items()}
+                shard: {
+                    "owner_epoch": epoch,
+                    "offset": self.offsets.get(shard, 0),
+                    "text": self.texts.get(shard, ""),
+                }
+                for shard, epoch in self.assignment.items()
+            }
         return response
 
     def wait(self, probe, problem, seconds=10):

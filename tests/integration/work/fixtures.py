@@ -46,19 +46,39 @@ class Worker:
     """One `rosterctl work`. Its command is a shell script, in which $T is the folder for its files.
     [under] is a command that runs another one, and through which the worker is started."""
 
-    def __init__(self, directory, bootstrap, script, *options, name="worker", stdout=None,
-                 under=()):
+    def __init__(
+        self, directory, bootstrap, script, *options, name="worker", stdout=None, under=()
+    ):
         self.directory = pathlib.Path(directory)
         self.traces = self.directory / "traces"
         self.traces.mkdir(exist_ok=True)
         self.out, self.err = self.directory / f"{name}.out", self.directory / f"{name}.err"
         with open(self.out, "wb") as out, open(self.err, "wb") as err:
             self.process = subprocess.Popen(
-                [*under, ROSTERCTL, "work", "--bootstrap", bootstrap, "--group", "g", "--topic",
-                 "jobs",
-                 "--commit-interval", "10", *options, "--", "/bin/sh", "-c", script],
-                stdin=subprocess.DEVNULL, stdout=stdout or out, stderr=err,
-                env={**ENVIRONMENT, "T": str(self.traces)}, start_new_session=True)
+                [
+                    *under,
+                    ROSTERCTL,
+                    "work",
+                    "--bootstrap",
+                    bootstrap,
+                    "--group",
+                    "g",
+                    "--topic",
+                    "jobs",
+                    "--commit-interval",
+                    "10",
+                    *options,
+                    "--",
+                    "/bin/sh",
+                    "-c",
+                    script,
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=stdout or out,
+                stderr=err,
+                env={**ENVIRONMENT, "T": str(self.traces)},
+                start_new_session=True,
+            )
 
     def trace(self, name):
         """The text that the command has written to $T/name, stripped; None: there is none yet."""
@@ -125,8 +145,15 @@ class WorkTest(unittest.TestCase):
         shutil.rmtree(self.directory)
 
     def work(self, script, *options, host="127.0.0.1", **more):
-        worker = Worker(self.directory, f"{host}:{self.coordinator.server_port}", script,
-                        "--session-timeout-ms", str(self.session_ms), *options, **more)
+        worker = Worker(
+            self.directory,
+            f"{host}:{self.coordinator.server_port}",
+            script,
+            "--session-timeout-ms",
+            str(self.session_ms),
+            *options,
+            **more,
+        )
         self.workers.append(worker)
         return worker
 

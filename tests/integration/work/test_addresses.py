@@ -12,8 +12,14 @@ import fixtures
 from programs import ROSTERCTL
 
 # Runs the rest of the line with the file $0 as /etc/hosts.
-WITH_HOSTS = ("unshare", "--map-root-user", "--mount", "/bin/sh", "-c",
-              'mount --bind "$0" /etc/hosts && exec "$@"')
+WITH_HOSTS = (
+    "unshare",
+    "--map-root-user",
+    "--mount",
+    "/bin/sh",
+    "-c",
+    'mount --bind "$0" /etc/hosts && exec "$@"',
+)
 BAD, REFUSING, GOOD = "127.0.0.4", "127.0.0.5", "127.0.0.6"
 
 
@@ -41,7 +47,8 @@ class Node(http.server.BaseHTTPRequestHandler):
 class Addresses(fixtures.WorkTest):
     def serve(self, host, *response):
         server = self.enterContext(
-            http.server.ThreadingHTTPServer((host, self.coordinator.server_port), Node))
+            http.server.ThreadingHTTPServer((host, self.coordinator.server_port), Node)
+        )
         server.response = response
         threading.Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
         self.addCleanup(server.shutdown)
@@ -52,8 +59,19 @@ class Addresses(fixtures.WorkTest):
         if subprocess.run([*WITH_HOSTS, hosts, "true"], check=False).returncode != 0:
             self.skipTest("no namespace may be made here")
         self.serve(GOOD, 200, b'{"version": 1, "valid_ms": 9000, "topics": []}')
-        subprocess.run([*WITH_HOSTS, hosts, ROSTERCTL, "-b", f"node:{self.coordinator.server_port}",
-                        "topic", "list"], stdout=subprocess.DEVNULL, check=True)
+        subprocess.run(
+            [
+                *WITH_HOSTS,
+                hosts,
+                ROSTERCTL,
+                "-b",
+                f"node:{self.coordinator.server_port}",
+                "topic",
+                "list",
+            ],
+            stdout=subprocess.DEVNULL,
+            check=True,
+        )
         self.work("true", host="node", under=(*WITH_HOSTS, hosts)).wait_log("joined group=g")
 
     def test_first_address_never_responds(self):

@@ -52,17 +52,27 @@ class Cron(fixtures.WorkTest):
         self.assertIn(f"runs_missed shard=jobs/0 first={LAST.tm_year - 2}-", worker.log())
 
     def test_all_missed_times_run_once_though_they_fail(self):
-        worker = self.job(PAST[0] * 1000 + OVER, "--missed", "all", "--interrupted", "repeat",
-                          script=NOTE + "exit 3")
+        worker = self.job(
+            PAST[0] * 1000 + OVER,
+            "--missed",
+            "all",
+            "--interrupted",
+            "repeat",
+            script=NOTE + "exit 3",
+        )
         self.assertEqual(self.runs(worker), PAST[1:])
         self.assertRegex(self.coordinator.texts["jobs/0"], "-01T00:00:00Z status=3 next=")
 
     def test_a_new_owner_reports_that_the_last_run_has_failed(self):
         self.coordinator.texts["jobs/0"] = f"{date(PAST[-1])} status=3 next={date(NEXT)}"
         self.job(PAST[-1] * 1000 + OVER)
-        self.wait(lambda: {"jobs/0": {"owner_epoch": 1, "count": 1, "error": "status=3"}} in
-                  [event.body.get("failures") for event in self.coordinator.of("heartbeat")],
-                  "no report")
+        self.wait(
+            lambda: (
+                {"jobs/0": {"owner_epoch": 1, "count": 1, "error": "status=3"}}
+                in [event.body.get("failures") for event in self.coordinator.of("heartbeat")]
+            ),
+            "no report",
+        )
 
     def test_no_missed_time_runs(self):
         self.assertEqual(self.runs(self.job(PAST[0] * 1000 + OVER, "--missed", "none")), [])
@@ -74,16 +84,25 @@ class Cron(fixtures.WorkTest):
 
     def test_a_changed_schedule_has_missed_nothing(self):
         worker = self.redeploy(NEXT - 3600)
-        self.wait(lambda: self.coordinator.texts["jobs/0"]
-                  == f"{date(PAST[-1] - 3600)} status=0 next={date(NEXT)}", "no new schedule")
+        self.wait(
+            lambda: (
+                self.coordinator.texts["jobs/0"]
+                == f"{date(PAST[-1] - 3600)} status=0 next={date(NEXT)}"
+            ),
+            "no new schedule",
+        )
         self.assertEqual(self.runs(worker, 0), [])
 
     def test_a_run_that_both_schedules_have_missed(self):
         self.assertEqual(self.runs(self.redeploy(PAST[-1])), PAST[-1:])
 
     def test_a_rebalance_waits_for_the_run(self):
-        worker = self.job(PAST[0] * 1000 + OVER, "--missed", "all",
-                          script=NOTE + "until [ -e $T/go ]; do sleep 0.05; done")
+        worker = self.job(
+            PAST[0] * 1000 + OVER,
+            "--missed",
+            "all",
+            script=NOTE + "until [ -e $T/go ]; do sleep 0.05; done",
+        )
         worker.wait_trace("runs")
         self.coordinator.assign({})
         worker.wait_log("revoked")
@@ -105,24 +124,43 @@ class Cron(fixtures.WorkTest):
         worker.wait_log("stopped shard=jobs/0 signal=15")
 
     def test_a_hung_run_times_out(self):
-        worker = self.job(PAST[1] * 1000 + OVER, "--run-timeout=200", "--missed=all",
-                          "--interrupted=repeat", script="sleep 600")
+        worker = self.job(
+            PAST[1] * 1000 + OVER,
+            "--run-timeout=200",
+            "--missed=all",
+            "--interrupted=repeat",
+            script="sleep 600",
+        )
         self.runs(worker)
         self.assertEqual(worker.log().count("WARN run_timeout"), 2)
-        self.assertIn({"jobs/0": {"owner_epoch": 1, "count": 2, "error": "status=timeout"}},
-                      [event.body.get("failures") for event in self.coordinator.of("heartbeat")])
+        self.assertIn(
+            {"jobs/0": {"owner_epoch": 1, "count": 2, "error": "status=timeout"}},
+            [event.body.get("failures") for event in self.coordinator.of("heartbeat")],
+        )
 
     def test_the_next_run_keeps_the_previous_result(self):
-        self.job(PAST[1] * 1000 + OVER, "--missed=all",
-                 script=f"[ $ROSTER_TIME = {PAST[-1]} ] || exit 3; sleep 600")
-        self.wait(lambda: self.coordinator.texts.get("jobs/0")
-                  == f"{date(PAST[-1])} begun next={date(NEXT)} previous=status=3", "no result")
+        self.job(
+            PAST[1] * 1000 + OVER,
+            "--missed=all",
+            script=f"[ $ROSTER_TIME = {PAST[-1]} ] || exit 3; sleep 600",
+        )
+        self.wait(
+            lambda: (
+                self.coordinator.texts.get("jobs/0")
+                == f"{date(PAST[-1])} begun next={date(NEXT)} previous=status=3"
+            ),
+            "no result",
+        )
 
     def test_a_time_zone_is_not_passed_to_the_command(self):
-        worker = self.job(PAST[-2] * 1000 + OVER, cron=f"CRON_TZ=Asia/Tokyo {YEARLY}",
-                          script="echo $ROSTER_TIME,$TZ >$T/run")
-        self.assertEqual(worker.wait_trace("run"),
-                         f"{PAST[-1] - 9 * 3600},{fixtures.ENVIRONMENT.get('TZ', '')}")
+        worker = self.job(
+            PAST[-2] * 1000 + OVER,
+            cron=f"CRON_TZ=Asia/Tokyo {YEARLY}",
+            script="echo $ROSTER_TIME,$TZ >$T/run",
+        )
+        self.assertEqual(
+            worker.wait_trace("run"), f"{PAST[-1] - 9 * 3600},{fixtures.ENVIRONMENT.get('TZ', '')}"
+        )
 
     def test_a_last_run_in_the_future(self):
         self.job(NEXT * 1000 + OVER).wait_log("WARN clock_behind")

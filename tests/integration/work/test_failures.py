@@ -10,9 +10,11 @@ import timing
 
 # A command with three children: one in its process group, one in a session of its own, and one that
 # has lost its parent and left the session. A shell can do no more.
-FAMILY = ("sleep 600 & echo $! >$T/near; setsid sleep 600 & echo $! >$T/far; "
-          "( ( setsid sh -c 'echo $$ >$T/orphan; exec sleep 600' & ) & ); "
-          "echo $$ >$T/self; trap '' TERM; while :; do date +%s.%N >>$T/clock; sleep 0.02; done")
+FAMILY = (
+    "sleep 600 & echo $! >$T/near; setsid sleep 600 & echo $! >$T/far; "
+    "( ( setsid sh -c 'echo $$ >$T/orphan; exec sleep 600' & ) & ); "
+    "echo $$ >$T/self; trap '' TERM; while :; do date +%s.%N >>$T/clock; sleep 0.02; done"
+)
 MEMBERS = ("near", "far", "orphan", "self")
 SESSION_S = fixtures.SESSION_MS / 1000
 
@@ -191,16 +193,20 @@ class Failures(fixtures.WorkTest):
         self.check_lost_contact(lambda: self.set(deny=503), self.lead_again)
 
     def lead_again(self):
-        self.wait(lambda: self.coordinator.of("denied")[-1].body["version"] == 0,
-                  "after the end of its lease, it does not ask for the full assignment")
+        self.wait(
+            lambda: self.coordinator.of("denied")[-1].body["version"] == 0,
+            "after the end of its lease, it does not ask for the full assignment",
+        )
         self.coordinator.deny = 0
 
     def test_last_progress_survives_lost_contact(self):
         """The command reports its offset when it is stopped. This is committed when the
         coordinator is back and still knows the member."""
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work("trap 'echo offset 77; exit 0' TERM; echo $ROSTER_OFFSET >>$T/offsets; "
-                           "while :; do sleep 0.05; done")
+        worker = self.work(
+            "trap 'echo offset 77; exit 0' TERM; echo $ROSTER_OFFSET >>$T/offsets; "
+            "while :; do sleep 0.05; done"
+        )
         worker.wait_trace("offsets")
         self.coordinator.mute = True
         worker.wait_log("stopped shard=jobs/0")

@@ -13,7 +13,7 @@ import fixtures
 import timing
 from coordinator import Coordinator
 
-ENV = 'env | grep ^ROSTER_ | sort >$T/env.tmp; mv $T/env.tmp $T/env;'
+ENV = "env | grep ^ROSTER_ | sort >$T/env.tmp; mv $T/env.tmp $T/env;"
 FOREVER = "while :; do sleep 0.05; done"
 # A command that reports its offset when it is told to end.
 FAREWELL = "trap 'echo offset 77; exit 0' TERM; echo >$T/started$ROSTER_SHARD; " + FOREVER
@@ -33,22 +33,33 @@ class Lifecycle(fixtures.WorkTest):
         self.coordinator.offsets["jobs/3"] = 40
         self.coordinator.texts["jobs/3"] = "half of it"
         self.coordinator.assign({"jobs/3": 17})
-        worker = self.work(ENV + "echo hello; echo oops >&2; echo offset 41 ts=5 and more; "
-                           "echo offset x; echo ' offset 9'; printf 'offset 9999'; "
-                           "echo >$T/printed; sleep 60")
+        worker = self.work(
+            ENV + "echo hello; echo oops >&2; echo offset 41 ts=5 and more; "
+            "echo offset x; echo ' offset 9'; printf 'offset 9999'; "
+            "echo >$T/printed; sleep 60"
+        )
         worker.wait_trace("printed")
         self.wait(lambda: self.coordinator.offsets["jobs/3"] == 41, "no commit")
-        self.assertEqual(worker.wait_trace("env").splitlines(), [
-            "ROSTER_GROUP=g", "ROSTER_METADATA=half of it", "ROSTER_OFFSET=40",
-            "ROSTER_OWNER_EPOCH=17", "ROSTER_PARTITION=3", "ROSTER_SHARD=3", "ROSTER_TOPIC=jobs"])
+        self.assertEqual(
+            worker.wait_trace("env").splitlines(),
+            [
+                "ROSTER_GROUP=g",
+                "ROSTER_METADATA=half of it",
+                "ROSTER_OFFSET=40",
+                "ROSTER_OWNER_EPOCH=17",
+                "ROSTER_PARTITION=3",
+                "ROSTER_SHARD=3",
+                "ROSTER_TOPIC=jobs",
+            ],
+        )
         self.assertEqual(self.coordinator.texts["jobs/3"], "ts=5 and more")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
-        self.assertEqual(self.coordinator.offsets["jobs/3"], 41,
-                         "half of a line was taken for all")
-        self.assertEqual(worker.out.read_text().splitlines(),
-                         ["jobs/3: hello", "jobs/3: offset x", "jobs/3:  offset 9",
-                          "jobs/3: offset 9999"])
+        self.assertEqual(self.coordinator.offsets["jobs/3"], 41, "half of a line was taken for all")
+        self.assertEqual(
+            worker.out.read_text().splitlines(),
+            ["jobs/3: hello", "jobs/3: offset x", "jobs/3:  offset 9", "jobs/3: offset 9999"],
+        )
         self.assertIn("jobs/3: oops\n", worker.log())
 
     def test_the_way_to_the_leader(self):
@@ -60,24 +71,50 @@ class Lifecycle(fixtures.WorkTest):
 
     def test_what_a_worker_says_about_itself(self):
         self.coordinator.assign({"jobs/alice": 1})
-        worker = self.work("echo load 2.5; " + FOREVER, "--start=latest", "--address=a:1",
-                           "--name=n", "--capacity=3", "--rack=r")
-        self.wait(lambda: any(heartbeat.body.get("load") == {"jobs/alice": 2.5}
-                              for heartbeat in self.coordinator.of("heartbeat")), "no load")
-        self.assertEqual(self.coordinator.of("heartbeat")[0].body, {
-            "version": 0, "wait_ms": 0, "leaving": False, "topics": ["jobs"], "start": "latest",
-            "address": "a:1", "name": "n", "capacity": 3, "rack": "r",
-            "process": f"{socket.gethostname()}:{worker.process.pid}",
-            "session_ms": self.session_ms, "release_ms": 25000 + self.session_ms})
+        worker = self.work(
+            "echo load 2.5; " + FOREVER,
+            "--start=latest",
+            "--address=a:1",
+            "--name=n",
+            "--capacity=3",
+            "--rack=r",
+        )
+        self.wait(
+            lambda: any(
+                heartbeat.body.get("load") == {"jobs/alice": 2.5}
+                for heartbeat in self.coordinator.of("heartbeat")
+            ),
+            "no load",
+        )
+        self.assertEqual(
+            self.coordinator.of("heartbeat")[0].body,
+            {
+                "version": 0,
+                "wait_ms": 0,
+                "leaving": False,
+                "topics": ["jobs"],
+                "start": "latest",
+                "address": "a:1",
+                "name": "n",
+                "capacity": 3,
+                "rack": "r",
+                "process": f"{socket.gethostname()}:{worker.process.pid}",
+                "session_ms": self.session_ms,
+                "release_ms": 25000 + self.session_ms,
+            },
+        )
 
     def test_progress_overtakes_a_held_heartbeat(self):
         """The offset counts though its text is no UTF-8, and a lower one does not replace it."""
         self.coordinator.valid_ms, self.coordinator.hold_s = 3600_000, 3600
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work("until [ -e $T/go ]; do sleep 0.05; done; "
-                           r"printf 'offset 5 \377\noffset 4\n'; " + FOREVER)
-        self.wait(lambda: any(e.body["wait_ms"] for e in self.coordinator.of("heartbeat")),
-                  "none held")
+        worker = self.work(
+            "until [ -e $T/go ]; do sleep 0.05; done; "
+            r"printf 'offset 5 \377\noffset 4\n'; " + FOREVER
+        )
+        self.wait(
+            lambda: any(e.body["wait_ms"] for e in self.coordinator.of("heartbeat")), "none held"
+        )
         (worker.traces / "go").touch()
         self.wait(lambda: self.coordinator.offsets == {"jobs/0": 5}, "it is not saved")
         worker.wait_log("offset_ignored shard=jobs/0 offset=4")
@@ -87,22 +124,33 @@ class Lifecycle(fixtures.WorkTest):
         self.coordinator.valid_ms = 3600_000
         self.coordinator.assign(shards)
         text = "\x01" * 4000  # six times as long in JSON
-        worker = self.work(f"trap 'until [ -e $T/go ]; do sleep 0.05; done; echo offset 7 {text}; "
-                           "exit' TERM; echo x >$T/started$ROSTER_SHARD; " + FOREVER,
-                           "--stop-timeout", "30000")
+        worker = self.work(
+            f"trap 'until [ -e $T/go ]; do sleep 0.05; done; echo offset 7 {text}; "
+            "exit' TERM; echo x >$T/started$ROSTER_SHARD; " + FOREVER,
+            "--stop-timeout",
+            "30000",
+        )
         for i in range(len(shards)):
             worker.wait_trace(f"started{i}")
         self.coordinator.deny = 410
         worker.wait_log("fenced group=g")
         self.coordinator.deny = 429
         (worker.traces / "go").touch()
-        self.wait(lambda: any("offsets" in event.body for event in self.coordinator.of("denied")),
-                  "no final commit")
+        self.wait(
+            lambda: any("offsets" in event.body for event in self.coordinator.of("denied")),
+            "no final commit",
+        )
         with self.coordinator.lock:
             self.coordinator.deny, self.coordinator.events = 410, []
         self.wait(lambda: self.coordinator.of("leave"), "it does not leave")
-        self.assertEqual({shard for event in self.coordinator.of("denied")
-                          for shard in event.body.get("offsets", ())}, shards.keys())
+        self.assertEqual(
+            {
+                shard
+                for event in self.coordinator.of("denied")
+                for shard in event.body.get("offsets", ())
+            },
+            shards.keys(),
+        )
 
     def test_full_heartbeats(self):
         """The worker never saw these shards. One heartbeat releases 5,000, or 256 KiB of them."""
@@ -113,9 +161,14 @@ class Lifecycle(fixtures.WorkTest):
             worker.signal(signal.SIGTERM)
             self.assertEqual(worker.wait(), 0)
             self.assertNotIn("started", worker.log())
-            self.assertEqual(most, max(len(heartbeat.body.get("released", ()))
-                                       for heartbeat in self.coordinator.of("heartbeat")
-                                       if member_id(heartbeat.member) in worker.log()))
+            self.assertEqual(
+                most,
+                max(
+                    len(heartbeat.body.get("released", ()))
+                    for heartbeat in self.coordinator.of("heartbeat")
+                    if member_id(heartbeat.member) in worker.log()
+                ),
+            )
             for heartbeat in self.coordinator.of("heartbeat"):
                 self.assertNotIn(heartbeat.member, worker.log())
 
@@ -123,9 +176,12 @@ class Lifecycle(fixtures.WorkTest):
         """Each pause is twice as long as the one before, up to the limit. After progress the pauses
         start over. The command goes on where it was."""
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work("date +%s.%N >>$T/starts; echo $ROSTER_OFFSET >>$T/offsets; "
-                           "[ $(wc -l <$T/starts) != 5 ] || echo offset 8; exit 3",
-                           "--max-restart-pause", "1500")
+        worker = self.work(
+            "date +%s.%N >>$T/starts; echo $ROSTER_OFFSET >>$T/offsets; "
+            "[ $(wc -l <$T/starts) != 5 ] || echo offset 8; exit 3",
+            "--max-restart-pause",
+            "1500",
+        )
         worker.wait_log("ended shard=jobs/0 status=3", 7, seconds=20)
         starts = list(map(float, worker.trace("starts").split()))
         pauses = [round(b - a, 1) for a, b in zip(starts, starts[1:])]
@@ -146,8 +202,10 @@ class Lifecycle(fixtures.WorkTest):
         """Everything that the command has started ends before the restart. Otherwise two processes
         would work on the shard."""
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work("[ -e $T/pid ] && { kill -0 $(cat $T/pid); echo $? >$T/gone; "
-                           "exec sleep 60; }; setsid sleep 60 & echo $! >$T/pid; sleep 0.2; exit 0")
+        worker = self.work(
+            "[ -e $T/pid ] && { kill -0 $(cat $T/pid); echo $? >$T/gone; "
+            "exec sleep 60; }; setsid sleep 60 & echo $! >$T/pid; sleep 0.2; exit 0"
+        )
         worker.wait_log("ended shard=jobs/0 status=0")
         self.assertEqual(worker.wait_trace("gone"), "1")
 
@@ -156,9 +214,10 @@ class Lifecycle(fixtures.WorkTest):
         commands keep the old one."""
         count = 30
         self.coordinator.assign({f"jobs/{p}": 1 for p in range(count)})
-        worker = self.work("echo $(ulimit -Sn) $(ulimit -Hn) >>$T/limits; " + FOREVER,
-                           under=("/bin/sh", "-c", 'ulimit -Sn 64 && ulimit -Hn 500 && exec "$@"',
-                                  "sh"))
+        worker = self.work(
+            "echo $(ulimit -Sn) $(ulimit -Hn) >>$T/limits; " + FOREVER,
+            under=("/bin/sh", "-c", 'ulimit -Sn 64 && ulimit -Hn 500 && exec "$@"', "sh"),
+        )
         self.wait(lambda: (worker.trace("limits") or "").count("\n") == count - 1, "not all run")
         self.assertEqual(set(worker.trace("limits").splitlines()), {"64 500"})
 
@@ -166,8 +225,10 @@ class Lifecycle(fixtures.WorkTest):
         """The command is asked to stop, and what it then reports is saved when the shard is
         released. The other command does not notice."""
         self.coordinator.assign({"jobs/0": 1, "jobs/1": 2})
-        worker = self.work("trap 'sleep 0.5; echo offset 77; exit 0' TERM; "
-                           "echo $$ >$T/pid$ROSTER_SHARD; " + FOREVER)
+        worker = self.work(
+            "trap 'sleep 0.5; echo offset 77; exit 0' TERM; "
+            "echo $$ >$T/pid$ROSTER_SHARD; " + FOREVER
+        )
         kept, taken = worker.wait_trace("pid0"), worker.wait_trace("pid1")
         self.coordinator.assign({"jobs/0": 1})
         self.wait(lambda: self.coordinator.held == {"jobs/0": 1}, "it is not given back")
@@ -195,23 +256,29 @@ class Lifecycle(fixtures.WorkTest):
     def test_given_again_while_it_stops(self):
         """A shard comes back before it was released. The command goes on where it ended."""
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work("trap 'until [ -e $T/go ]; do sleep 0.05; done; echo offset 77; exit 0' "
-                           "TERM; echo $ROSTER_OFFSET >>$T/offsets; " + FOREVER)
+        worker = self.work(
+            "trap 'until [ -e $T/go ]; do sleep 0.05; done; echo offset 77; exit 0' "
+            "TERM; echo $ROSTER_OFFSET >>$T/offsets; " + FOREVER
+        )
         worker.wait_trace("offsets")
         self.coordinator.assign({})
         worker.wait_log("revoked shard=jobs/0")
         self.coordinator.assign({"jobs/0": 1})
         version = self.coordinator.version
-        self.wait(lambda: self.coordinator.of("heartbeat")[-1].body["version"] == version,
-                  "the worker has not heard of it")
+        self.wait(
+            lambda: self.coordinator.of("heartbeat")[-1].body["version"] == version,
+            "the worker has not heard of it",
+        )
         (worker.traces / "go").touch()
         self.wait(lambda: worker.trace("offsets") == "0\n77", "it is not started again")
         worker.wait_log("offset=77 owner_epoch=2")
 
     def test_a_new_owner_epoch_waits_for_the_old_command(self):
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work("trap 'sleep 0.3; echo end >>$T/runs; exit' TERM; "
-                           "echo $ROSTER_OWNER_EPOCH >>$T/runs; " + FOREVER)
+        worker = self.work(
+            "trap 'sleep 0.3; echo end >>$T/runs; exit' TERM; "
+            "echo $ROSTER_OWNER_EPOCH >>$T/runs; " + FOREVER
+        )
         worker.wait_trace("runs")
         self.coordinator.assign({"jobs/0": 5})
         self.wait(lambda: "5" in worker.trace("runs"), "it is not started again")
@@ -233,8 +300,9 @@ class Lifecycle(fixtures.WorkTest):
         """One shard was given back, and another command still ends. The worker does not take
         the first shard again meanwhile."""
         self.coordinator.assign({"jobs/0": 1, "jobs/1": 1})
-        worker = self.work("trap 'sleep $ROSTER_SHARD; exit 0' TERM; "
-                           "echo >$T/ready$ROSTER_SHARD; " + FOREVER)
+        worker = self.work(
+            "trap 'sleep $ROSTER_SHARD; exit 0' TERM; echo >$T/ready$ROSTER_SHARD; " + FOREVER
+        )
         worker.wait_trace("ready0")
         worker.wait_trace("ready1")
         before, heartbeats = time.monotonic(), len(self.coordinator.of("heartbeat"))
@@ -265,8 +333,10 @@ class Lifecycle(fixtures.WorkTest):
         worker.wait_trace("started0")
         self.coordinator.deny = 503
         worker.signal(signal.SIGTERM)
-        self.wait(lambda: sum("released" in e.body for e in self.coordinator.of("denied")) > 1,
-                  "no second try")
+        self.wait(
+            lambda: sum("released" in e.body for e in self.coordinator.of("denied")) > 1,
+            "no second try",
+        )
         self.assertEqual(self.coordinator.of("leave"), [])
         self.coordinator.deny = 0
         self.assertEqual((worker.wait(), self.coordinator.offsets), (0, {"jobs/0": 77}))
@@ -276,14 +346,17 @@ class Lifecycle(fixtures.WorkTest):
         worker, and the worker itself goes on. When the command is stopped, its last offset
         counts."""
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work("trap 'echo offset 77; exit 0' TERM; while :; do n=$((n + 1)); "
-                           "echo $n >$T/n; printf 'a line of some length %04000d\\n' $n; done",
-                           stdout=subprocess.PIPE)
+        worker = self.work(
+            "trap 'echo offset 77; exit 0' TERM; while :; do n=$((n + 1)); "
+            "echo $n >$T/n; printf 'a line of some length %04000d\\n' $n; done",
+            stdout=subprocess.PIPE,
+        )
         worker.wait_trace("n")
         self.wait(lambda: self.is_still(worker), "it does not wait")
         heartbeats = len(self.coordinator.of("heartbeat"))
-        self.wait(lambda: len(self.coordinator.of("heartbeat")) > heartbeats + 2,
-                  "no heartbeats", 1)
+        self.wait(
+            lambda: len(self.coordinator.of("heartbeat")) > heartbeats + 2, "no heartbeats", 1
+        )
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 77})
@@ -305,8 +378,7 @@ class Lifecycle(fixtures.WorkTest):
         self.coordinator.message = "You may not join this group. " * 3 + "Ask somebody."
         worker = self.work("true", name="refused")
         self.assertEqual(worker.wait(), 1)
-        self.assertIn(f'status=400 reason="{self.coordinator.message}"',
-                      worker.log())
+        self.assertIn(f'status=400 reason="{self.coordinator.message}"', worker.log())
         self.coordinator.deny, self.coordinator.refusal = 0, "the state is full"
         self.coordinator.assign({"jobs/0": 1})
         worker = self.work(FAREWELL, "--instance-id", "i", name="lost")

@@ -42,19 +42,30 @@ class Supervisor(fixtures.WorkTest):
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 42})
 
     def test_pipeline_with_tee(self):
-        worker = self.stop(self.work(
-            f"(until [ -e $T/log ]; do sleep 0.05; done; {SLOW}) | (trap '' TERM; tee $T/log)"))
+        worker = self.stop(
+            self.work(
+                f"(until [ -e $T/log ]; do sleep 0.05; done; {SLOW}) | (trap '' TERM; tee $T/log)"
+            )
+        )
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 42})
         self.assertNotIn("children_stopped", worker.log())
 
     def test_mixed_mode_lets_a_batch_finish(self):
-        self.stop(self.work("(until [ -e $T/go ]; do sleep 0.05; done; echo offset 42) & "
-                            "trap 'echo >$T/go' TERM; echo >$T/ready; wait", "--kill-mode=mixed"))
+        self.stop(
+            self.work(
+                "(until [ -e $T/go ]; do sleep 0.05; done; echo offset 42) & "
+                "trap 'echo >$T/go' TERM; echo >$T/ready; wait",
+                "--kill-mode=mixed",
+            )
+        )
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 42})
 
     def test_mixed_mode_kills_all_at_the_timeout(self):
-        worker = self.stop(self.work("sleep 600 & echo $! >$T/ready; wait", "--kill-mode=mixed",
-                                     "--stop-timeout=200"))
+        worker = self.stop(
+            self.work(
+                "sleep 600 & echo $! >$T/ready; wait", "--kill-mode=mixed", "--stop-timeout=200"
+            )
+        )
         self.assertFalse(fixtures.alive(worker.wait_trace("ready")))
 
     def test_warning_about_background_children(self):
@@ -74,31 +85,49 @@ class Supervisor(fixtures.WorkTest):
         self.wait(lambda: not os.path.exists(f"/proc/{pid}"), "a zombie remains")
 
     def test_unchanged_output(self):
-        worker = self.stop(self.work(
-            r"printf '[%0100000d]\n' 1 >/dev/stdout; echo oops >/dev/stderr; echo >$T/ready; "
-            + FOREVER, "--no-prefix"))
+        worker = self.stop(
+            self.work(
+                r"printf '[%0100000d]\n' 1 >/dev/stdout; echo oops >/dev/stderr; echo >$T/ready; "
+                + FOREVER,
+                "--no-prefix",
+            )
+        )
         self.assertEqual(worker.out.read_text(), f"[{1:0100000}]\n")
         self.assertIn("\noops\n", worker.log())
         self.assertIn("WARN no_offset", worker.log())
 
     def test_no_join_without_a_subreaper(self):
-        worker = self.work(FOREVER, under=("env", "LSAN_OPTIONS=detect_leaks=0", "strace", "-D",
-                                           "--trace=prctl", "--inject=prctl:error=EINVAL"))
+        worker = self.work(
+            FOREVER,
+            under=(
+                "env",
+                "LSAN_OPTIONS=detect_leaks=0",
+                "strace",
+                "-D",
+                "--trace=prctl",
+                "--inject=prctl:error=EINVAL",
+            ),
+        )
         worker.wait_log("cannot supervise commands")
         self.assertEqual((worker.wait(), self.coordinator.of("heartbeat")), (1, []))
 
     def test_python_needs_no_flush(self):
-        self.work("""/usr/bin/python3 -c 'import time; print("offset 40"); time.sleep(600)'""",
-                  under=("env", "-u", "PYTHONUNBUFFERED"))
+        self.work(
+            """/usr/bin/python3 -c 'import time; print("offset 40"); time.sleep(600)'""",
+            under=("env", "-u", "PYTHONUNBUFFERED"),
+        )
         self.wait(lambda: self.coordinator.offsets == {"jobs/0": 40}, "nothing is saved")
 
     def test_failures_are_reported_until_a_success(self):
         def reports():
-            return [event.body.get("failures", {}).get("jobs/0")
-                    for event in self.coordinator.of("heartbeat")]
+            return [
+                event.body.get("failures", {}).get("jobs/0")
+                for event in self.coordinator.of("heartbeat")
+            ]
 
-        worker = self.work("[ -e $T/ok ] || { echo no disk >&2; exit 3; }",
-                           "--max-restart-pause=100")
+        worker = self.work(
+            "[ -e $T/ok ] || { echo no disk >&2; exit 3; }", "--max-restart-pause=100"
+        )
         report = self.wait(lambda: [r for r in reports() if r and r["count"] > 1], "no report")[0]
         self.assertEqual(report["error"], "status=3: no disk")
         (worker.traces / "ok").touch()
@@ -115,18 +144,33 @@ class Supervisor(fixtures.WorkTest):
         self.stop(self.work(SLOW, under=(ROSTERCTL, "init", "--")))
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 42})
         for command, status in (["sh", "-c", "sleep 600 & exit 7"], 7), (["/none"], 127), ([], 2):
-            done = subprocess.run([ROSTERCTL, "init", "--", *command], capture_output=True,
-                                  check=False, timeout=120)
+            done = subprocess.run(
+                [ROSTERCTL, "init", "--", *command], capture_output=True, check=False, timeout=120
+            )
             self.assertEqual(done.returncode, status)
 
     def test_init_kills_all_but_the_watchdog_of_a_library(self):
         # The library does not know the subshell, which would report a SIGTERM and keep running.
         script = f"""(trap 'echo survived' TERM; {FOREVER}) & exec "$@" """
         done = subprocess.run(
-            [ROSTERCTL, "init", "--", "sh", "-c", script, "sh", sys.executable, "-Bc",
-             LIBRARY_WORKER, f"127.0.0.1:{self.coordinator.server_port}"],
-            env={**fixtures.ENVIRONMENT, "PYTHONPATH": str(LIBRARY)}, capture_output=True,
-            check=False, timeout=120)
+            [
+                ROSTERCTL,
+                "init",
+                "--",
+                "sh",
+                "-c",
+                script,
+                "sh",
+                sys.executable,
+                "-Bc",
+                LIBRARY_WORKER,
+                f"127.0.0.1:{self.coordinator.server_port}",
+            ],
+            env={**fixtures.ENVIRONMENT, "PYTHONPATH": str(LIBRARY)},
+            capture_output=True,
+            check=False,
+            timeout=120,
+        )
         self.assertEqual((done.returncode, done.stdout), (7, b""), done.stderr)
         self.assertTrue(self.coordinator.of("leave"))
 

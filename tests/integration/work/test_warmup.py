@@ -12,18 +12,33 @@ class Warmup(fixtures.WorkTest):
 
     def test_a_failed_warmup_counts_as_ready_and_saves_nothing(self):
         self.coordinator.prepare = {"jobs/0": {"offset": 7, "text": "t", "address": None}}
-        worker = self.work(FOREVER, "--cron=@daily", "--prepare", "echo offset 9; "
-                           "echo $ROSTER_OFFSET $ROSTER_METADATA $ROSTER_OWNER_EPOCH >>$T/w; false")
-        self.wait(lambda: sum(event.body.get("ready") == ["jobs/0"]
-                              for event in self.coordinator.of("heartbeat")) > 2, "not ready")
+        worker = self.work(
+            FOREVER,
+            "--cron=@daily",
+            "--prepare",
+            "echo offset 9; echo $ROSTER_OFFSET $ROSTER_METADATA $ROSTER_OWNER_EPOCH >>$T/w; false",
+        )
+        self.wait(
+            lambda: (
+                sum(
+                    event.body.get("ready") == ["jobs/0"]
+                    for event in self.coordinator.of("heartbeat")
+                )
+                > 2
+            ),
+            "not ready",
+        )
         self.assertEqual((worker.trace("w"), self.coordinator.offsets), ("7 t", {}))
         self.assertEqual(self.coordinator.of("heartbeat")[0].body["prepare_ms"], 60000)
 
     def test_an_early_assignment_stops_the_warmup_before_the_work_starts(self):
         self.coordinator.prepare = {"jobs/0": {}}
-        worker = self.work("echo $(cat $T/w) >$T/seen; " + FOREVER, "--kill-mode=mixed",
-                           "--prepare", "trap 'sleep 0.3; echo stopped >$T/w; exit' TERM; "
-                           "echo runs >$T/w; " + FOREVER)
+        worker = self.work(
+            "echo $(cat $T/w) >$T/seen; " + FOREVER,
+            "--kill-mode=mixed",
+            "--prepare",
+            "trap 'sleep 0.3; echo stopped >$T/w; exit' TERM; echo runs >$T/w; " + FOREVER,
+        )
         worker.wait_trace("w")
         with self.coordinator.lock:
             self.coordinator.prepare = {}

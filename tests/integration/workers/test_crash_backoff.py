@@ -18,8 +18,13 @@ class CrashBackoff(worker_api.Case):
 
     def wait_reported(self, shards):
         def reported():
-            return [shard for finding in self.admin("GET", "health").json["findings"]
-                    if finding["code"] == "backing_off" for shard in finding["shards"]]
+            return [
+                shard
+                for finding in self.admin("GET", "health").json["findings"]
+                if finding["code"] == "backing_off"
+                for shard in finding["shards"]
+            ]
+
         self.wait(lambda: reported() == shards, 20, f"the crashing shards are not {shards}")
 
     def test_the_crash_loop_of_a_single_worker_is_reported_until_a_resume(self):
@@ -31,8 +36,9 @@ class CrashBackoff(worker_api.Case):
         self.wait_reported([])
 
     def test_the_shard_with_the_most_strikes_is_listed_first(self):
-        self.begin(shards=3, settings={"health.threshold.ms": 1200,
-                                       "group.shard.backoff.max.ms": 100})
+        self.begin(
+            shards=3, settings={"health.threshold.ms": 1200, "group.shard.backoff.max.ms": 100}
+        )
         self.admin("PUT", "settings", {"crash_backoff": True})
         self.admin("POST", "pause", {"shards": ["jobs/0", "jobs/1"]})
         self.crash(1)

@@ -24,11 +24,15 @@ class Commands(worker_api.Case):
         return done.stdout + done.stderr
 
     def test_members_and_owners_have_names(self):
-        self.assertEqual([row[:1] + row[3:5] for row in rows(self.ctl("group members g"))[1:]],
-                         [["big", "1", "10.0.0.7:80"], ["web:42", "1", "-"]])
+        self.assertEqual(
+            [row[:1] + row[3:5] for row in rows(self.ctl("group members g"))[1:]],
+            [["big", "1", "10.0.0.7:80"], ["web:42", "1", "-"]],
+        )
         self.assertNotIn(self.other.id, self.ctl("group describe g"))
-        self.assertEqual(rows(self.ctl(f"shard owner g {min(self.named.shards)}"))[1][1:3],
-                         ["big", "10.0.0.7:80"])
+        self.assertEqual(
+            rows(self.ctl(f"shard owner g {min(self.named.shards)}"))[1][1:3],
+            ["big", "10.0.0.7:80"],
+        )
         owner = json.loads(self.ctl(f"shard owner g {min(self.other.shards)} -o json"))
         self.assertEqual(owner["member_id"], self.other.id)
         self.assertIn("has no shard", self.ctl("shard owner g jobs/2", REFUSED))
@@ -50,12 +54,18 @@ class Commands(worker_api.Case):
         self.ctl("group set g --rebalance-delay 2m --max-shards 7 --crash-backoff off")
         self.ctl("group set g --max-shards default --session-timeout 50s")
         self.ctl("group pin g jobs/0 big")
-        http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/pause",
-                      {"shards": ["jobs/1"], "reason": "bad record"})
-        self.assertRegex(self.ctl("group describe g"),
-                         r"VALUE\ncrash_backoff +no\nrebalance_delay_ms +120000\n"
-                         r"session_timeout_ms +50000\n\n"
-                         r"PAUSED.*\njobs/1 +20\S+Z .* bad record\n\nPINNED.*\njobs/0 +big\n")
+        http_api.send(
+            self.cluster.admin_ports[1],
+            "POST",
+            "/v1/groups/g/pause",
+            {"shards": ["jobs/1"], "reason": "bad record"},
+        )
+        self.assertRegex(
+            self.ctl("group describe g"),
+            r"VALUE\ncrash_backoff +no\nrebalance_delay_ms +120000\n"
+            r"session_timeout_ms +50000\n\n"
+            r"PAUSED.*\njobs/1 +20\S+Z .* bad record\n\nPINNED.*\njobs/0 +big\n",
+        )
         self.ctl("group unpin g jobs/0")
         self.assertNotIn("PINNED", self.ctl("group describe g"))
 
@@ -66,14 +76,18 @@ class Commands(worker_api.Case):
         self.wait(lambda: "unowned" in self.ctl("group describe g"), 10, "no reason is shown")
 
     def test_drain_waits_for_the_release(self):
-        self.assertIn("1 shard of member web:42",
-                      self.ctl("group drain g web:42 --timeout 4", UNKNOWN))
+        self.assertIn(
+            "1 shard of member web:42", self.ctl("group drain g web:42 --timeout 4", UNKNOWN)
+        )
         self.assertRegex(self.ctl("group members g"), r"big +active.*\nweb:42 +draining")
         self.ctl("group undrain g web:42")
         with concurrent.futures.ThreadPoolExecutor() as pool:
             drain = pool.submit(self.ctl, "group drain g --rack a")
-            self.wait(lambda: [m.send_heartbeat() for m in self.members] and drain.done(), 10,
-                      "the drain does not end")
+            self.wait(
+                lambda: [m.send_heartbeat() for m in self.members] and drain.done(),
+                10,
+                "the drain does not end",
+            )
         self.assertIn("rack a drained", drain.result())
         self.assertEqual(self.named.shards, {})
 
@@ -99,8 +113,15 @@ class Commands(worker_api.Case):
         self.assertIn("has no owner", self.ctl("shard owner g jobs/0", REFUSED))
 
     def test_mistakes(self):
-        for line in ("set g", "set g --rebalance-delay 30", "set g --max-shards -1", "drain g",
-                     "set g --crash-backoff yes", "drain g big --rack a", "pin g jobs big"):
+        for line in (
+            "set g",
+            "set g --rebalance-delay 30",
+            "set g --max-shards -1",
+            "drain g",
+            "set g --crash-backoff yes",
+            "drain g big --rack a",
+            "pin g jobs big",
+        ):
             self.ctl("group " + line, USAGE)
         for line in "set g --rebalance-delay 2h", "drain g x", "drain x big", "pin g jobs/2 big":
             self.ctl("group " + line, REFUSED)

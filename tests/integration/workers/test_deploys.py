@@ -33,7 +33,8 @@ class KafkaPod:
     def begin_drain(self):
         url = f"http://127.0.0.1:{self.deploy.cluster.workers_ports[1]}/v1/groups/g/drain"
         self.hook = subprocess.Popen(
-            ["sh", "-c", HOOK], env={**os.environ, "DRAIN_URL": url, "POD_IP": self.host})
+            ["sh", "-c", HOOK], env={**os.environ, "DRAIN_URL": url, "POD_IP": self.host}
+        )
 
     def is_drained(self):
         assert self.hook.poll() in (None, 0)
@@ -44,8 +45,14 @@ class ConsumerPod(KafkaPod):
     def __init__(self, deploy):
         super().__init__(deploy)
         coordinator = groups.Coordinator(deploy.cluster, kind=lambda *_: self.connect())
-        self.member = consumers.Member(deploy.cluster, "g", "pod", connect=coordinator,
-                                       rebalance_ms=600_000, on_assigned=self.assigned)
+        self.member = consumers.Member(
+            deploy.cluster,
+            "g",
+            "pod",
+            connect=coordinator,
+            rebalance_ms=600_000,
+            on_assigned=self.assigned,
+        )
         self.thread = consumers.Runner(self.member)
         self.thread.start()
 
@@ -133,8 +140,11 @@ class Members(worker_api.Case):
         self.assertEqual(self.roles(), ["active", "active", "drained", "spare"])
         shards = set(members[0].shards)
         members[0].about["leaving"] = True
-        self.wait(lambda: self.settle(members, [0, 2, 0, 2]) or set(members[3].shards) == shards,
-                  10, "the spare does not inherit")
+        self.wait(
+            lambda: self.settle(members, [0, 2, 0, 2]) or set(members[3].shards) == shards,
+            10,
+            "the spare does not inherit",
+        )
 
     def test_shards_count_towards_the_limit_until_they_are_released(self):
         member = worker_api.Member(self.begin())

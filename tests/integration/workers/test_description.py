@@ -27,8 +27,11 @@ class Conformance(OpenApiChecks, worker_api.Case):
         return self.check(answer, method, path)
 
     def having(self, status):
-        return [(method, path) for method, path, operation, _ in operations(self.api)
-                if str(status) in operation["responses"] and not needs_security(method, status)]
+        return [
+            (method, path)
+            for method, path, operation, _ in operations(self.api)
+            if str(status) in operation["responses"] and not needs_security(method, status)
+        ]
 
     def test_all(self):
         self.begin(settings={"group.consumer.migration.policy": "disabled"}, shards=8)
@@ -37,31 +40,62 @@ class Conformance(OpenApiChecks, worker_api.Case):
         self.ask_wrongly()
         self.ask_throwaway()
         self.ask_follower()
-        described = {(method, path, int(status)) for method, path, operation, _
-                     in operations(self.api) for status in operation["responses"]
-                     if not needs_security(method, status)}
+        described = {
+            (method, path, int(status))
+            for method, path, operation, _ in operations(self.api)
+            for status in operation["responses"]
+            if not needs_security(method, status)
+        }
         # The admin port has the same routes, and its test causes these.
-        self.assertEqual([row for row in sorted(described - self.seen)
-                          if not (row[1].startswith((SHARDS, DRAIN))
-                                  and row[2] in (404, 409, 504))], [])
+        self.assertEqual(
+            [
+                row
+                for row in sorted(described - self.seen)
+                if not (row[1].startswith((SHARDS, DRAIN)) and row[2] in (404, 409, 504))
+            ],
+            [],
+        )
 
     def ask_of_members(self):
         for status in 201, 200:
             self.ask(status, "PUT", SHARDS + "/{name}")
-        about = {"topics": ["bots"], "address": "h:80", "name": "n", "capacity": 2, "rack": "r",
-                 "release_ms": 600_000, "start": "latest", "delta": True, "leaving": False}
+        about = {
+            "topics": ["bots"],
+            "address": "h:80",
+            "name": "n",
+            "capacity": 2,
+            "rack": "r",
+            "release_ms": 600_000,
+            "start": "latest",
+            "delta": True,
+            "leaving": False,
+        }
         one = worker_api.Member(self.cluster, **about)
         self.settle([one], [1])
         at = {**one.shards["bots/a"], "offset": 1, "time": 2}
-        self.ask(200, "PUT", MEMBER, one.body(version=0, offsets={"bots/a": at, "bots/b": at},
-                                              load={"bots/a": 0.5}, finished={}),
-                 member=one.secret)
+        self.ask(
+            200,
+            "PUT",
+            MEMBER,
+            one.body(
+                version=0, offsets={"bots/a": at, "bots/b": at}, load={"bots/a": 0.5}, finished={}
+            ),
+            member=one.secret,
+        )
         version = self.ask(200, "GET", OWNERS).json["version"]
         self.ask(200, "GET", OWNERS + "/{topic}/{name}")
         self.ask(202, "DELETE", SHARDS + "/{name}", query="?wait_ms=0")
         self.assertIn("release", self.ask(200, "PUT", MEMBER, one.body(), member=one.secret).json)
-        self.ask(200, "PUT", "/v1/heartbeats", {"heartbeats": [
-            one.body(group=group, member=one.secret, wait_ms=0) for group in ("g", "other")]})
+        self.ask(
+            200,
+            "PUT",
+            "/v1/heartbeats",
+            {
+                "heartbeats": [
+                    one.body(group=group, member=one.secret, wait_ms=0) for group in ("g", "other")
+                ]
+            },
+        )
         self.ask(204, "DELETE", MEMBER, query="?back_ms=0", member=one.secret)
         self.ask(200, "GET", OWNERS, query=f"?version={version}")
         self.ask(410, "PUT", MEMBER, one.body(), member=one.secret)
@@ -80,14 +114,22 @@ class Conformance(OpenApiChecks, worker_api.Case):
         self.ask(200, "POST", SHARDS, {"create": ["b"]})
         self.assertIn("b", [s.get("name") for s in self.ask(200, "GET", SHARDS).json["shards"]])
         for change, numbers in ("split", [0]), ("merge", [1, 2]), ("seal", [3]), ("end", [4]):
-            self.ask(200, "POST", f"{SHARDS}/{change}",
-                     {"shards": [{"partition": n, "end": 5} for n in numbers]}, topic="jobs")
+            self.ask(
+                200,
+                "POST",
+                f"{SHARDS}/{change}",
+                {"shards": [{"partition": n, "end": 5} for n in numbers]},
+                topic="jobs",
+            )
 
     def ask_wrongly(self):
-        for status, how in ((400, {"query": "?what=1"}), (403, {"headers": {"Origin": "null"}}),
-                            (413, {"body": b"", "headers": {"Content-Length": 1 << 30}}),
-                            (421, {"headers": {"Host": "other.example"}}),
-                            (415, {"headers": {"Content-Length": 2}})):
+        for status, how in (
+            (400, {"query": "?what=1"}),
+            (403, {"headers": {"Origin": "null"}}),
+            (413, {"body": b"", "headers": {"Content-Length": 1 << 30}}),
+            (421, {"headers": {"Host": "other.example"}}),
+            (415, {"headers": {"Content-Length": 2}}),
+        ):
             for method, path in self.having(status):
                 self.ask(status, method, path, **how)
         for path in "/leaderz", "/readyz":
@@ -110,6 +152,7 @@ class Conformance(OpenApiChecks, worker_api.Case):
                 if kept[-1].answer().status == 429:
                     kept.pop()
                 return len(kept) == 8
+
             self.wait(is_full, 5, "the address does not get its connections")
             for method, path in self.having(429):
                 self.ask(429, method, path)

@@ -18,22 +18,31 @@ class EndToEnd(worker_api.Case):
         most = max(members, key=lambda member: len(member.shards))
         parent = min(most.shards)
         split = {"shards": [{"partition": int(parent.split("/")[1]), "end": 100}]}
-        self.wait(lambda: worker_api.call(cluster, "POST", "/v1/topics/jobs/shards/split",
-                                          split).status
-                  != 504, 10, "the split is not confirmed")
+        self.wait(
+            lambda: (
+                worker_api.call(cluster, "POST", "/v1/topics/jobs/shards/split", split).status
+                != 504
+            ),
+            10,
+            "the split is not confirmed",
+        )
         self.assert_nothing_moves(members, [4, 3, 3])
         told = most.send_heartbeat(finished={parent: most.shards[parent]["owner_epoch"]})
         self.assertNotIn("refused", told)
-        self.wait(lambda: most.send_heartbeat() and parent not in most.shards, 10,
-                  "the parent stays")
+        self.wait(
+            lambda: most.send_heartbeat() and parent not in most.shards, 10, "the parent stays"
+        )
         self.assert_nothing_moves(members, [4, 4, 3])
-        self.assertEqual({name for member in members for name in member.shards},
-                         {f"jobs/{n}" for n in range(12)} - {parent})
+        self.assertEqual(
+            {name for member in members for name in member.shards},
+            {f"jobs/{n}" for n in range(12)} - {parent},
+        )
 
         leader = cluster.wait_leader()
         held = most.hold(leader)
-        http_api.send(cluster.workers_ports[leader], "GET",
-                      "/leaderz")  # the node has read the heartbeat
+        http_api.send(
+            cluster.workers_ports[leader], "GET", "/leaderz"
+        )  # the node has read the heartbeat
         cluster.kill(leader, signal.SIGTERM)
         self.assertEqual(held.answer().status, 503)
         self.assert_nothing_moves(members, [4, 4, 3])
@@ -53,19 +62,25 @@ class EndToEnd(worker_api.Case):
         worker, consumer = worker_api.Member(cluster), consumers.Member(cluster, "g", "kafka")
         self.addCleanup(consumer.close)
         self.settle([worker], [2])
-        worker.send_heartbeat(offsets={name: {**at, "offset": 17, "time": 5, "text": "page 4"}
-                                        for name, at in worker.shards.items()})
+        worker.send_heartbeat(
+            offsets={
+                name: {**at, "offset": 17, "time": 5, "text": "page 4"}
+                for name, at in worker.shards.items()
+            }
+        )
 
         def consumer_has_one():
             worker.send_heartbeat()
             consumer.send_heartbeat()
             return consumer.owned
+
         self.wait(consumer_has_one, 10, "the consumer gets no partition")
-        (_, number), = consumer.owned
+        ((_, number),) = consumer.owned
         self.assertEqual([*worker.shards, *worker.release], [f"jobs/{1 - number}"])
         consumer.client().fetch_begin("g", [("jobs", number)])
-        self.assertEqual(consumer.client().fetch_end(),
-                         (0, [("jobs", number, 17, -1, "ts=5 page 4", 0)]))
+        self.assertEqual(
+            consumer.client().fetch_end(), (0, [("jobs", number, 17, -1, "ts=5 page 4", 0)])
+        )
         owners = worker_api.call(cluster, "GET", "/v1/groups/g/owners").json["owners"]
         self.assertEqual(len({owner["member"] for owner in owners.values()}), 2)
 

@@ -9,17 +9,20 @@ from programs import rosterctl
 
 
 def failures(member, count, error="not found"):
-    return {shard: {"owner_epoch": at["owner_epoch"], "count": count, "error": error}
-            for shard, at in member.shards.items()}
+    return {
+        shard: {"owner_epoch": at["owner_epoch"], "count": count, "error": error}
+        for shard, at in member.shards.items()
+    }
 
 
 class FailureReports(worker_api.Case):
     def show(self, command):
-        return rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", command,
-                         "g").stdout
+        return rosterctl(
+            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", command, "g"
+        ).stdout
 
     def last_error(self):
-        owner, = http_api.get(self.cluster, 1, "/v1/groups/g/owners").json["owners"]
+        (owner,) = http_api.get(self.cluster, 1, "/v1/groups/g/owners").json["owners"]
         return owner.get("last_error")
 
     def test_an_operator_sees_the_last_error(self):
@@ -32,8 +35,11 @@ class FailureReports(worker_api.Case):
             self.assertEqual(self.last_error(), "x" * kept)
         one.send_heartbeat(failures=failures(one, 2))
         self.assertRegex(self.show("describe"), r" web-1:42 .*\n\n.*ERROR\njobs +0 +2 +not found\n")
-        self.wait(lambda: Metrics(self.cluster, 1).by("roster_group_failing_shards", "group")
-                  == {"g": 1}, 5, "the metric does not count the shard")
+        self.wait(
+            lambda: Metrics(self.cluster, 1).by("roster_group_failing_shards", "group") == {"g": 1},
+            5,
+            "the metric does not count the shard",
+        )
         one.send_heartbeat(failures=failures(one, 0))
         self.assertIsNone(self.last_error())
         self.assert_refused(one.send(failures=failures(one, -1)), 400, "failures")
@@ -63,16 +69,18 @@ class FailureReports(worker_api.Case):
             scraped = Metrics(self.cluster, 1)
             self.assertEqual(scraped(f"roster_workers_{metric}_total"), 1)
             self.assertEqual(
-                scraped.by("roster_rebalances_total", "protocol", "cause")[f"consumer {cause}"],
-                1)
+                scraped.by("roster_rebalances_total", "protocol", "cause")[f"consumer {cause}"], 1
+            )
 
     def test_a_rejoin_does_not_fence_the_holder_of_the_name(self):
         holder = worker_api.Member(self.begin(shards=1), name="n", process="b:1")
         self.settle([holder], [1])
         former = worker_api.Member(self.cluster, name="n", process="a:1", rejoin=True)
-        for fields, status, error in (({}, 410, "FENCED_INSTANCE_ID"),
-                                      ({"process": "b:1"}, 409, "UNRELEASED_INSTANCE_ID"),
-                                      ({"process": "b:1", "version": 1}, 410, "UNKNOWN_MEMBER_ID")):
+        for fields, status, error in (
+            ({}, 410, "FENCED_INSTANCE_ID"),
+            ({"process": "b:1"}, 409, "UNRELEASED_INSTANCE_ID"),
+            ({"process": "b:1", "version": 1}, 410, "UNKNOWN_MEMBER_ID"),
+        ):
             answer = former.send(**fields)
             self.assertEqual((answer.status, answer.json.get("error")), (status, error))
         holder.send_heartbeat(version=0, rejoin=True)

@@ -16,14 +16,18 @@ from programs import OK, rosterctl
 
 PROXY_PORTS = 70
 # No stall causes an election.
-SETTINGS = {"raft.election.timeout.ms": 2000, "group.min.session.timeout.ms": 40_000,
-            "shutdown.linger.ms": 0}
+SETTINGS = {
+    "raft.election.timeout.ms": 2000,
+    "group.min.session.timeout.ms": 40_000,
+    "shutdown.linger.ms": 0,
+}
 HIDDEN = {"workers.advertised": "192.0.2.1:9095", "admin.advertised": "192.0.2.1:9094"}
 
 
 def has_dialed(cluster, node, peer):
     return f"pid={cluster.processes[node].pid}," in subprocess.check_output(
-        ["ss", "-Htnp", "state", "established", f"dport = :{cluster.peer_ports[peer]}"], text=True)
+        ["ss", "-Htnp", "state", "established", f"dport = :{cluster.peer_ports[peer]}"], text=True
+    )
 
 
 class Case(worker_api.Case):
@@ -68,30 +72,52 @@ class Forwarding(Case):
         hosts.write_text("127.0.0.1 peer.invalid\n")
         command = cluster.command
         cluster.command = lambda i: [
-            "unshare", "-rm", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts,
-            *command(i)]
-        cluster.reconfigure({"cluster.nodes": ",".join(
-            f"{i}@peer.invalid:{port}" for i, port in cluster.peer_ports.items())})
+            "unshare",
+            "-rm",
+            "sh",
+            "-c",
+            'mount --bind "$0" /etc/hosts && exec "$@"',
+            hosts,
+            *command(i),
+        ]
+        cluster.reconfigure(
+            {
+                "cluster.nodes": ",".join(
+                    f"{i}@peer.invalid:{port}" for i, port in cluster.peer_ports.items()
+                )
+            }
+        )
         for i in cluster.ids:
             cluster.kill(i)
         cluster.start()
-        self.wait(lambda: all(has_dialed(cluster, i, peer)
-                              for i, peer in itertools.permutations(cluster.ids, 2)),
-                  20, "the peers are not connected")
+        self.wait(
+            lambda: all(
+                has_dialed(cluster, i, peer) for i, peer in itertools.permutations(cluster.ids, 2)
+            ),
+            20,
+            "the peers are not connected",
+        )
         base.settled(cluster)
         hosts.write_text("")
         cluster.kill(cluster.wait_leader())
         cluster.wait_agreed()
-        self.wait(lambda: all(http_api.get(cluster, i, "/v1/topics").status == 200
-                              for i in cluster.alive()), 20, "the follower does not forward")
+        self.wait(
+            lambda: all(
+                http_api.get(cluster, i, "/v1/topics").status == 200 for i in cluster.alive()
+            ),
+            20,
+            "the follower does not forward",
+        )
 
     def test_large_messages(self):
         cluster = self.serve(shards=2000)
         member = self.join(2000)
         text, names = "x" * 4000, list(member.shards)
         for i in range(0, 2000, 200):
-            offsets = {name: {**member.shards[name], "offset": 1, "text": text}
-                       for name in names[i:i + 200]}
+            offsets = {
+                name: {**member.shards[name], "offset": 1, "text": text}
+                for name in names[i : i + 200]
+            }
             answer = member.hold(self.follower, offsets=offsets, wait_ms=0).answer()
             self.assertEqual((answer.status, answer.json.get("refused")), (200, None))
         unread = member.hold(self.follower, version=0)
@@ -111,12 +137,16 @@ class Forwarding(Case):
         self.wait_held(1, self.leader)
         cluster.kill(self.leader, signal.SIGSTOP)
         unsent = worker_api.Held(cluster.admin_ports[self.other], "DELETE", "/v1/topics/jobs")
-        self.assert_refused(http_api.delete(cluster, self.follower, "/v1/topics/jobs"), 504,
-                            "may have happened")
+        self.assert_refused(
+            http_api.delete(cluster, self.follower, "/v1/topics/jobs"), 504, "may have happened"
+        )
         self.assertEqual((unsent.answer().status, held.answer().status), (503, 503))
         cluster.kill(self.leader)
-        self.wait(lambda: http_api.get(cluster, self.follower, "/v1/topics/jobs").status == 200,
-                  20, "the topic is gone")
+        self.wait(
+            lambda: http_api.get(cluster, self.follower, "/v1/topics/jobs").status == 200,
+            20,
+            "the topic is gone",
+        )
         self.settle([member], [4])
 
     def test_an_abandoned_write_is_dropped(self):
@@ -133,33 +163,53 @@ class Forwarding(Case):
         members = [self.join(group=f"g{i}") for i in range(5)]
 
         def send(node, source, member, **more):
-            return worker_api.Held(cluster.workers_ports[node], "PUT", member.path,
-                                   member.body(**more), source)
+            return worker_api.Held(
+                cluster.workers_ports[node], "PUT", member.path, member.body(**more), source
+            )
+
         for member in members[:4]:
             self.addCleanup(send(self.follower, "127.0.0.2", member).close)
         self.wait_held(4, self.leader)
         for source, status in ("127.0.0.2", 429), ("127.0.0.3", 200):
-            self.assertEqual(send(self.other, source, members[4], wait_ms=0).answer().status,
-                             status)
+            self.assertEqual(
+                send(self.other, source, members[4], wait_ms=0).answer().status, status
+            )
 
 
 class Identity(https_api.Case):
     def test_the_leader_authorizes_and_audits_the_client(self):
         self.begin(3, SETTINGS, tokens=["ann"])
         follower = self.node % 3 + 1
-        self.grant(*((user, "read", *on) for user in ("ann", "bob")
-                     for on in (("group", "g"), ("topic", "jobs"))))
-        self.as_root("POST", "/v1/topics", {"topic": "jobs", "partitions": 1}, node=follower,
-                     source="127.0.0.7")
+        self.grant(
+            *(
+                (user, "read", *on)
+                for user in ("ann", "bob")
+                for on in (("group", "g"), ("topic", "jobs"))
+            )
+        )
+        self.as_root(
+            "POST",
+            "/v1/topics",
+            {"topic": "jobs", "partitions": 1},
+            node=follower,
+            source="127.0.0.7",
+        )
 
         def events():
-            return [line for line in (self.files / "audit").read_text().splitlines()
-                    if "127.0.0.7" in line and "jobs" in line]
+            return [
+                line
+                for line in (self.files / "audit").read_text().splitlines()
+                if "127.0.0.7" in line and "jobs" in line
+            ]
+
         self.wait(events, 10, "the write is not audited")
         path = f"/v1/groups/g/members/{uuid.uuid4()}"
         link = self.link("workers", follower)
-        for who, status in ((https_api.basic("bob"), 200), (https_api.bearer("ann"), 403),
-                            (None, 401)):
+        for who, status in (
+            (https_api.basic("bob"), 200),
+            (https_api.bearer("ann"), 403),
+            (None, 401),
+        ):
             body = {"topics": ["jobs"], "wait_ms": 0, "session_ms": 600_000}
             answer = link.put("PUT", path, body, who, {"X-Forwarded-User": "bob"}).answer()
             self.assertEqual(answer.status, status, answer)
@@ -170,8 +220,11 @@ class Identity(https_api.Case):
         follower = self.node % 3 + 1
         self.cluster.kill(follower)
         config = self.cluster.config(follower)
-        config.write_text(config.read_text().replace("admin.security.protocol=SASL_SSL",
-                                                     "admin.security.protocol=SSL"))
+        config.write_text(
+            config.read_text().replace(
+                "admin.security.protocol=SASL_SSL", "admin.security.protocol=SSL"
+            )
+        )
         self.cluster.restart(follower)
         self.wait(lambda: self.send("GET", "/readyz", node=follower).status == 200, 20, "not ready")
         self.assertEqual(self.send("GET", "/node", node=follower).status, 200)
@@ -191,8 +244,10 @@ class LoadBalancer(Case):
     def run_behind(self, configure):
         cluster = self.serve()
         workers, admin = (self.ports.base + PROXY_PORTS + i for i in (0, 1))
-        routes = {port: [f"127.0.0.1:{node}" for node in nodes.values()] for port, nodes in
-                  ((workers, cluster.workers_ports), (admin, cluster.admin_ports))}
+        routes = {
+            port: [f"127.0.0.1:{node}" for node in nodes.values()]
+            for port, nodes in ((workers, cluster.workers_ports), (admin, cluster.admin_ports))
+        }
         command = configure(cluster.directory, "127.0.0.1", routes)
         self.addCleanup(self.enterContext(subprocess.Popen(command)).terminate)
         done = rosterctl("-b", f"127.0.0.1:{admin}", "topic", "list")
@@ -205,11 +260,18 @@ class LoadBalancer(Case):
         def save(offsets):
             """No request needs a retry."""
             for offset in offsets:
-                answer = http_api.send(workers, "PUT", member.path, member.body(
-                    wait_ms=0, offsets={"jobs/0": {**member.shards["jobs/0"], "offset": offset}}))
+                answer = http_api.send(
+                    workers,
+                    "PUT",
+                    member.path,
+                    member.body(
+                        wait_ms=0, offsets={"jobs/0": {**member.shards["jobs/0"], "offset": offset}}
+                    ),
+                )
                 self.assertEqual(answer.status, 200, answer)
                 answer = http_api.send(admin, "GET", "/v1/groups/g/offsets")
                 self.assertEqual(answer.json["offsets"][0]["committed"], offset)
+
         save(range(1, 7))
         for node in self.follower, self.other:
             self.assertGreater(Metrics(cluster, node)("roster_workers_forwarded_total"), 0)

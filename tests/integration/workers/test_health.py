@@ -28,6 +28,7 @@ class Case(worker_api.Case):
 
     def until(self, *codes, group="g", step=lambda: None):
         """Repeats step() until the group has exactly these findings, and returns the first."""
+
         def is_reached():
             step()
             time.sleep(0.02)
@@ -44,13 +45,15 @@ class Case(worker_api.Case):
         return {reason: count for reason, count in counts.items() if count}
 
     def doctor(self, *words):
-        return rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "doctor",
-                         *words)
+        return rosterctl(
+            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "doctor", *words
+        )
 
     def report_ends(self, end, partitions=(0,)):
         body = {"shards": [{"partition": partition, "end": end} for partition in partitions]}
-        self.assertEqual(http_api.post(self.cluster, 1, "/v1/topics/jobs/shards/end", body).status,
-                         200)
+        self.assertEqual(
+            http_api.post(self.cluster, 1, "/v1/topics/jobs/shards/end", body).status, 200
+        )
 
     def classic(self, group="g", name="m", partitions=JOBS):
         member = self.member(self.cluster, group, name, session_ms=600_000, rebalance_ms=600_000)
@@ -79,8 +82,9 @@ class Consumers(Case):
 
         self.watch()
         member, offsets = self.classic(), itertools.count(1)
-        self.assertIn("members: 1, shards: 4",
-                      self.until("lag_growing", step=fall_behind)["message"])
+        self.assertIn(
+            "members: 1, shards: 4", self.until("lag_growing", step=fall_behind)["message"]
+        )
         member.commit({JOBS[0]: next(offsets) * 10})
         self.until()
 
@@ -104,8 +108,9 @@ class Consumers(Case):
         self.watch(shards=15)
         late = self.classic()
         found = self.until("unowned")
-        self.assertEqual((found["count"], found["shards"]),
-                         (11, [f"jobs/{i}" for i in range(4, 14)]))
+        self.assertEqual(
+            (found["count"], found["shards"]), (11, [f"jobs/{i}" for i in range(4, 14)])
+        )
         self.assertEqual(self.unowned(), {"unassigned": 11})
         self.member(self.cluster, "g", "m", session_ms=600_000).join_begin()
         self.assertEqual(self.until("rebalance_stuck", "unowned")["members"], [late.id])
@@ -137,8 +142,9 @@ class Consumers(Case):
         join("billing-fc41-2")
         self.assertEqual(self.until("idle_members", step=heartbeats)["count"], 1)
         join("audit-1", ["jobs", "other"])
-        found = self.until("shared_group_id", "mixed_subscriptions", "idle_members",
-                           step=heartbeats)
+        found = self.until(
+            "shared_group_id", "mixed_subscriptions", "idle_members", step=heartbeats
+        )
         self.assertIn(members[2].id, found["members"])
 
     def test_a_custom_assignor_ignores_an_earlier_policy(self):
@@ -148,13 +154,20 @@ class Consumers(Case):
         self.watch()
         change("PUT", "settings", {"rebalance_delay_ms": 1000})
         change("POST", "pause", {"all": True})
-        member = self.member(self.cluster, "g", "m", session_ms=600_000, rebalance_ms=600_000,
-                             protocols=[("stream", groups.subscription(["jobs"]))])
+        member = self.member(
+            self.cluster,
+            "g",
+            "m",
+            session_ms=600_000,
+            rebalance_ms=600_000,
+            protocols=[("stream", groups.subscription(["jobs"]))],
+        )
         groups.rebalance([member], JOBS)
         self.until("policy_ignored")
         self.assertIn("do not apply", self.doctor().stdout)
-        described = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group",
-                              "describe", "g")
+        described = rosterctl(
+            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "describe", "g"
+        )
         self.assertRegex(described.stdout, "(?i)delay")
         change("PUT", "settings", {"rebalance_delay_ms": None})
         change("POST", "resume", {"all": True})
@@ -168,8 +181,10 @@ class Consumers(Case):
             member.close()
 
         self.watch(1200)
-        self.assertIn("slow, with the cause `leave`",
-                      self.until("frequent_rebalances", step=leave_and_return)["message"])
+        self.assertIn(
+            "slow, with the cause `leave`",
+            self.until("frequent_rebalances", step=leave_and_return)["message"],
+        )
 
     def test_the_limit_of_monitored_shards(self):
         self.watch(settings={"health.max.shards": 4})
@@ -186,30 +201,59 @@ class Consumers(Case):
 class Workers(Case):
     def save(self, member, idle=()):
         offset = time.monotonic_ns() // 1000
-        member.send_heartbeat(offsets={
-            shard: {"owner_epoch": at["owner_epoch"], "offset": offset}
-            for shard, at in member.shards.items() if shard not in idle})
+        member.send_heartbeat(
+            offsets={
+                shard: {"owner_epoch": at["owner_epoch"], "offset": offset}
+                for shard, at in member.shards.items()
+                if shard not in idle
+            }
+        )
 
     def test_five_faults(self):
         def is_complete():
             time.sleep(0.2)
             found.clear()
-            found.update({(group["group"], one["code"]): one["shards"]
-                          for group in json.loads(self.doctor("-o", "json").stdout)["groups"]
-                          for one in group["findings"]})
+            found.update(
+                {
+                    (group["group"], one["code"]): one["shards"]
+                    for group in json.loads(self.doctor("-o", "json").stdout)["groups"]
+                    for one in group["findings"]
+                }
+            )
             return found == faulty_workers.FINDINGS
 
         found = {}
         self.cluster = self.start(1, {"health.threshold.ms": 2400})
         faulty_workers.start(self, self.cluster)
         self.wait(is_complete, 20, found)
-        self.wait(lambda: all(map(self.doctor().stdout.__contains__, (
-            "tenants/t42", "token expired", "no such bucket", "nightly: error: failing",
-            "mailers: error: no_members", "4 of 4 groups are unhealthy"))), 10, "the text differs")
+        self.wait(
+            lambda: all(
+                map(
+                    self.doctor().stdout.__contains__,
+                    (
+                        "tenants/t42",
+                        "token expired",
+                        "no such bucket",
+                        "nightly: error: failing",
+                        "mailers: error: no_members",
+                        "4 of 4 groups are unhealthy",
+                    ),
+                )
+            ),
+            10,
+            "the text differs",
+        )
         self.assertEqual(self.doctor("mailers").returncode, 1)
-        self.wait(lambda: Metrics(self.cluster, 1).by("roster_shard_finding", "shard", "code",
-                                                      group="pollers")
-                  == {"t17 failing": 1, "t42 stalled": 1}, 10, "the metrics do not name the shards")
+        self.wait(
+            lambda: (
+                Metrics(self.cluster, 1).by(
+                    "roster_shard_finding", "shard", "code", group="pollers"
+                )
+                == {"t17 failing": 1, "t42 stalled": 1}
+            ),
+            10,
+            "the metrics do not name the shards",
+        )
 
     def test_a_silent_shard_is_stalled_only_among_busy_ones(self):
         def work():
@@ -243,13 +287,20 @@ class Workers(Case):
         port = self.cluster.admin_ports[1]
         http_api.send(port, "PUT", "/v1/groups/g/settings", {"max_shards": 3})
         self.settle([member], [3])
-        self.wait(lambda: heartbeat() or Metrics(self.cluster, 1).by("roster_group_load", "group")
-                  == {"g": 7.5}, 10, "the load is not summed")
+        self.wait(
+            lambda: (
+                heartbeat()
+                or Metrics(self.cluster, 1).by("roster_group_load", "group") == {"g": 7.5}
+            ),
+            10,
+            "the load is not summed",
+        )
         shards = self.until("unowned", step=heartbeat)["shards"]
         self.assertEqual(self.unowned(), {"limit": 1})
         http_api.send(port, "POST", "/v1/groups/g/pause", {"shards": shards, "reason": "repair"})
-        self.assertEqual(self.until("paused", step=heartbeat)["message"],
-                         "Work is paused (1 shard): repair")
+        self.assertEqual(
+            self.until("paused", step=heartbeat)["message"], "Work is paused (1 shard): repair"
+        )
         self.assertEqual(self.unowned(), {"paused": 1})
 
     def test_members_keep_crashing(self):
@@ -261,8 +312,10 @@ class Workers(Case):
 
         self.watch(1200, shards=1)
         self.settle([worker_api.Member(self.cluster)], [1])
-        self.assertIn("web-1:42, with the cause `crash`",
-                      self.until("frequent_rebalances", step=crash)["message"])
+        self.assertIn(
+            "web-1:42, with the cause `crash`",
+            self.until("frequent_rebalances", step=crash)["message"],
+        )
 
     def test_a_deploy_and_a_failover_give_no_finding(self):
         def work(seconds):

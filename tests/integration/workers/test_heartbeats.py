@@ -24,11 +24,16 @@ class Alone(worker_api.Case):
         member = worker_api.Member(self.begin(settings={"offset.metadata.max.bytes": 50}, shards=1))
         self.assertEqual(member.send_heartbeat()["max_text_bytes"], 50)
         self.settle([member], [1])
-        (name, at), = member.shards.items()
-        for size, more, fits in ((50, {}, True), (51, {}, False),
-                                 (43, {"time": 123}, True), (44, {"time": 123}, False)):
+        ((name, at),) = member.shards.items()
+        for size, more, fits in (
+            (50, {}, True),
+            (51, {}, False),
+            (43, {"time": 123}, True),
+            (44, {"time": 123}, False),
+        ):
             response = member.send_heartbeat(
-                wait_ms=0, offsets={name: {**at, **more, "text": "x" * size}})
+                wait_ms=0, offsets={name: {**at, **more, "text": "x" * size}}
+            )
             self.assertEqual("refused" not in response, fits)
             self.assertNotIn("max_text_bytes", response)
 
@@ -37,10 +42,11 @@ class Alone(worker_api.Case):
         self.wait_held(1)
         two = worker_api.Member(self.cluster)
         two.send_heartbeat()
-        (name, epoch), = self.one.take(held.answer().json)["release"].items()
+        ((name, epoch),) = self.one.take(held.answer().json)["release"].items()
         at = {"offset": 2**62, "time": 1234, "text": 'page "5"\\\n\u00e4\U0001f600'}
-        self.assertNotIn("refused",
-                         self.one.send_heartbeat(offsets={name: {"owner_epoch": epoch, **at}}))
+        self.assertNotIn(
+            "refused", self.one.send_heartbeat(offsets={name: {"owner_epoch": epoch, **at}})
+        )
         self.settle([self.one, two], [1, 1])
         self.assertGreater(two.shards[name].pop("owner_epoch"), epoch)
         self.assertEqual(two.shards[name], at)
@@ -50,26 +56,49 @@ class Alone(worker_api.Case):
         self.settle([two], [2])
 
     def test_mistakes_are_named(self):
-        for name, value in (("version", "1"), ("version", -1), ("topics", "jobs"), ("topics", [1]),
-                            ("session_ms", 1.5), ("address", 80), ("start", "now"), ("delta", 1),
-                            ("offsets", [1]), ("released", ["jobs/0"]), ("wait_ms", 2**31),
-                            ("finished", {"jobs/0": "7"}), ("load", {"jobs/0": "x"}), ("topic", 1),
-                            ("ms", 1), ("version topics", 1), ("", 1)):
+        for name, value in (
+            ("version", "1"),
+            ("version", -1),
+            ("topics", "jobs"),
+            ("topics", [1]),
+            ("session_ms", 1.5),
+            ("address", 80),
+            ("start", "now"),
+            ("delta", 1),
+            ("offsets", [1]),
+            ("released", ["jobs/0"]),
+            ("wait_ms", 2**31),
+            ("finished", {"jobs/0": "7"}),
+            ("load", {"jobs/0": "x"}),
+            ("topic", 1),
+            ("ms", 1),
+            ("version topics", 1),
+            ("", 1),
+        ):
             self.assert_refused(self.one.send(**{name: value}), 400, f'"{name}"')
         for method, body in ("PUT", {}), ("DELETE", None):
             for wrong in "host-1", self.one.secret + "0", self.one.secret[:-1] + "g":
-                self.assert_refused(http_api.send(self.port, method,
-                                                  f"/v1/groups/g/members/{wrong}",
-                                                  body), 400, "UUID")
-        self.assert_refused(worker_api.call(self.cluster, "POST", f"/v1/expire/{self.one.id}"), 403,
-                            "--throwaway")
+                self.assert_refused(
+                    http_api.send(self.port, method, f"/v1/groups/g/members/{wrong}", body),
+                    400,
+                    "UUID",
+                )
+        self.assert_refused(
+            worker_api.call(self.cluster, "POST", f"/v1/expire/{self.one.id}"), 403, "--throwaway"
+        )
 
     def test_what_does_not_cost_the_session(self):
         self.one.path = self.one.path.replace(self.one.secret, self.one.secret.upper())
-        progress = {name: {**at, "offset": offset}
-                    for (name, at), offset in zip(sorted(self.one.shards.items()), ("7", 8))}
-        told = self.one.send_heartbeat(offsets=progress, address=None, finished=[],
-                                       load={"jobs/0": None, "jobs/1": 1e300, "jobs/2": -1})
+        progress = {
+            name: {**at, "offset": offset}
+            for (name, at), offset in zip(sorted(self.one.shards.items()), ("7", 8))
+        }
+        told = self.one.send_heartbeat(
+            offsets=progress,
+            address=None,
+            finished=[],
+            load={"jobs/0": None, "jobs/1": 1e300, "jobs/2": -1},
+        )
         self.assertEqual(list(told["refused"]), ["jobs/0"])
         self.assertEqual(self.one.send_heartbeat(version=0)["shards"]["jobs/1"]["offset"], 8)
 
@@ -81,8 +110,17 @@ class Alone(worker_api.Case):
         self.assertNotIn("shards", self.one.send_heartbeat())
 
     def listed(self, members, **more):
-        return worker_api.Held(self.port, "PUT", "/v1/heartbeats", {"heartbeats": [
-            member.body(group=member.group, member=member.secret, **more) for member in members]})
+        return worker_api.Held(
+            self.port,
+            "PUT",
+            "/v1/heartbeats",
+            {
+                "heartbeats": [
+                    member.body(group=member.group, member=member.secret, **more)
+                    for member in members
+                ]
+            },
+        )
 
     def test_a_list_is_answered_when_one_has_news(self):
         other = worker_api.Member(self.cluster, "other")

@@ -17,16 +17,19 @@ class Case(worker_api.Case):
         return answer.json
 
     def ctl(self, *words, status=0):
-        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "--timeout", 150,
-                         *words, timeout=400)
+        done = rosterctl(
+            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "--timeout", 150, *words, timeout=400
+        )
         self.assertEqual(done.returncode, status, done)
         return done.stdout + done.stderr
 
     def shards(self, topic):
         """Returns them when none is ending."""
+
         def read():
             found = json.loads(self.ctl("topic", "export", topic))["shards"]
             return all(shard["phase"] != "ending" for shard in found) and found
+
         return self.wait(read, 10, "a shard does not end")
 
     def file(self, text):
@@ -52,13 +55,16 @@ class Names(Case):
         self.assertEqual(member.take(held.answer().json)["release"], {"bots/alice": epoch})
         member.send_heartbeat(offsets=last, released={})
         self.assertRegex(self.ctl("group", "describe", "g"), r"g +bots +alice +17 ")
-        self.assertRegex(self.ctl("group", "describe", "g"),
-                         r"^GROUP +TOPIC +SHARD +OFFSET +END +LAG +MEMBER +HOST +CLIENT +OWNER-EP")
+        self.assertRegex(
+            self.ctl("group", "describe", "g"),
+            r"^GROUP +TOPIC +SHARD +OFFSET +END +LAG +MEMBER +HOST +CLIENT +OWNER-EP",
+        )
         cluster.kill(1)
         cluster.spawn(1)
         self.assertIn("may still work", self.ask(409, "PUT", BOTS + "/alice")["message"])
-        self.assertEqual(rows(self.ctl("shard", "list", "bots"))[2][:4],
-                         ["alice", "-", "0", "ending"])
+        self.assertEqual(
+            rows(self.ctl("shard", "list", "bots"))[2][:4], ["alice", "-", "0", "ending"]
+        )
 
         member.send_heartbeat()
         self.ask(204, "DELETE", BOTS + "/alice?wait_ms=25000")
@@ -69,20 +75,33 @@ class Names(Case):
         self.assertEqual(self.ctl("group", "export", "g"), "")
 
     def test_many_at_once(self):
-        self.begin(settings={"coordinator.max.partitions": 10_004,
-                             "coordinator.max.percent.per.ip": 100})
+        self.begin(
+            settings={"coordinator.max.partitions": 10_004, "coordinator.max.percent.per.ip": 100}
+        )
         names = [f"tenant-{i}@example.org" for i in range(10_000)]
-        for body in ({"create": names + ["x"]}, {"create": names, "delete": ["x"]},
-                     {"create": names[1:] + ["x y"]}, {"create": [1]}, {"create": "x"},
-                     {"weight": -1}, {"make": []}):
+        for body in (
+            {"create": names + ["x"]},
+            {"create": names, "delete": ["x"]},
+            {"create": names[1:] + ["x y"]},
+            {"create": [1]},
+            {"create": "x"},
+            {"weight": -1},
+            {"make": []},
+        ):
             self.ask(400, "POST", BOTS, body)
         self.assertEqual(self.ask(200, "POST", BOTS, {"create": names})["created"], 10_000)
         self.assertIn("coordinator.max.partitions", self.ask(429, "PUT", BOTS + "/x")["message"])
         for status, count in ((200, 5000), (400, 5001)):
-            self.ask(status, "POST", BOTS + "/end",
-                     {"shards": [{"name": name, "end": 1} for name in names[:count]]})
-        self.assertIn("450 shards deleted, 1 unknown",
-                      self.ctl("shard", "delete", "--execute", "bots", "x", *names[:450]))
+            self.ask(
+                status,
+                "POST",
+                BOTS + "/end",
+                {"shards": [{"name": name, "end": 1} for name in names[:count]]},
+            )
+        self.assertIn(
+            "450 shards deleted, 1 unknown",
+            self.ctl("shard", "delete", "--execute", "bots", "x", *names[:450]),
+        )
         self.assertEqual(self.ask(200, "POST", BOTS, {"delete": names})["deleted"], 9550)
 
     def test_lineage_export_and_import(self):
@@ -94,9 +113,17 @@ class Names(Case):
         self.ctl("shard", "create", "bots", "east", "last", "--weight", 3)
         self.ctl("shard", "delete", "--execute", "bots", "gone", "old")
         before = self.shards("bots")
-        self.assertEqual([" ".join(row) for row in rows(self.ctl("shard", "list", "bots"))[2:]], [
-            "eu - 1 sealed 10 - east,west", "1 - 2 active 9 - -", "east 3 4 active - eu -",
-            "west - 5 sealed 4 eu new", "new - 6 active - #3,west -", "last 3 7 active - - -"])
+        self.assertEqual(
+            [" ".join(row) for row in rows(self.ctl("shard", "list", "bots"))[2:]],
+            [
+                "eu - 1 sealed 10 - east,west",
+                "1 - 2 active 9 - -",
+                "east 3 4 active - eu -",
+                "west - 5 sealed 4 eu new",
+                "new - 6 active - #3,west -",
+                "last 3 7 active - - -",
+            ],
+        )
         self.ctl("group", "seek", "g", 2, "bots", "--execute")
         self.ctl("group", "seek", "g", 7, "bots:eu", "--execute")
         self.assertIn("no shard bots:old", self.ctl("group", "seek", "g", 7, "bots:old", status=1))
@@ -116,10 +143,12 @@ class Names(Case):
 class Balance(Case):
     def add_worker(self, settings):
         """Starts two members with three shards each. The result reports their loads."""
+
         def report():
             for member in members:
-                member.send_heartbeat(load={name: 30.5 if name == hot else 10
-                                            for name in member.shards})
+                member.send_heartbeat(
+                    load={name: 30.5 if name == hot else 10 for name in member.shards}
+                )
             return [len(member.shards) for member in members]
 
         cluster = self.begin(settings=settings, shards=6)

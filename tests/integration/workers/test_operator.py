@@ -14,8 +14,10 @@ class Operator(worker_api.Case):
         member = worker_api.Member(cluster, name="n", address="10.0.0.7:80", capacity=2)
         self.settle([member], [1])
         shown = http_api.send(port, "GET", "/v1/groups/g").json["members"][0]
-        self.assertEqual([shown[key] for key in ("protocol", "instance_id", "address", "capacity")],
-                         ["worker", "n", "10.0.0.7:80", 2])
+        self.assertEqual(
+            [shown[key] for key in ("protocol", "instance_id", "address", "capacity")],
+            ["worker", "n", "10.0.0.7:80", 2],
+        )
 
         epoch = member.shards["jobs/0"]["owner_epoch"]
         seek = {"offsets": [{"topic": "jobs", "partition": 0, "offset": 7}]}

@@ -8,8 +8,9 @@ from programs import OK, REFUSED, USAGE, rosterctl
 
 class OwnerEpochs(worker_api.Case):
     def mark(self, cluster, *epoch, status=OK):
-        done = rosterctl("-b", f"127.0.0.1:{cluster.admin_ports[1]}", "cluster", "owner-epoch",
-                         *epoch)
+        done = rosterctl(
+            "-b", f"127.0.0.1:{cluster.admin_ports[1]}", "cluster", "owner-epoch", *epoch
+        )
         self.assertEqual(done.returncode, status, done)
         return int(done.stdout) if status == OK else done.stderr
 

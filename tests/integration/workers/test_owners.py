@@ -39,9 +39,16 @@ class Router:
 
 
 def owners_of(members):
-    return {name: {"owner_epoch": at["owner_epoch"], "member": member.id,
-                   "name": member.about.get("name"), "address": member.about.get("address")}
-            for member in members for name, at in member.shards.items()}
+    return {
+        name: {
+            "owner_epoch": at["owner_epoch"],
+            "member": member.id,
+            "name": member.about.get("name"),
+            "address": member.about.get("address"),
+        }
+        for member in members
+        for name, at in member.shards.items()
+    }
 
 
 class Alone(worker_api.Case):
@@ -86,8 +93,9 @@ class Alone(worker_api.Case):
 
     def test_names_and_topics_that_are_gone(self):
         self.begin()
-        worker_api.call(self.cluster, "POST", "/v1/topics/bots/shards",
-                        {"create": ["alice", "bob"]})
+        worker_api.call(
+            self.cluster, "POST", "/v1/topics/bots/shards", {"create": ["alice", "bob"]}
+        )
         router, one = Router(), worker_api.Member(self.cluster, topics=["bots"])
         self.settle([one], [2])
         router.look(self.port)
@@ -163,14 +171,18 @@ class Alone(worker_api.Case):
         self.settle([one], [1])
         router.look(self.port)
         worker_api.Member(self.cluster, name="a").send_heartbeat()
-        self.assertEqual(router.look(self.port)["owners"],
-                         {"jobs/0": {**owners_of([one])["jobs/0"], "name": None}})
+        self.assertEqual(
+            router.look(self.port)["owners"],
+            {"jobs/0": {**owners_of([one])["jobs/0"], "name": None}},
+        )
 
     def test_many_lists_keep_neither_heartbeats_nor_other_groups_waiting(self):
         self.begin(shards=1000)
         self.cluster.create_topic("few", 1)
-        other, one = worker_api.Member(self.cluster, "other",
-                                       topics=["few"]), worker_api.Member(self.cluster)
+        other, one = (
+            worker_api.Member(self.cluster, "other", topics=["few"]),
+            worker_api.Member(self.cluster),
+        )
         self.settle([other], [1])
         first = Router().look(self.port)["version"]
         for offset in range(200):  # Each version from which somebody asks needs another list.
@@ -178,11 +190,14 @@ class Alone(worker_api.Case):
         self.settle([one], [1000])
         one.leave()
         self.cluster.kill(1, signal.SIGSTOP)
-        lists = [worker_api.Held(self.port, "GET", f"{OWNERS}?version={first + n}")
-                 for n in range(200)]
+        lists = [
+            worker_api.Held(self.port, "GET", f"{OWNERS}?version={first + n}") for n in range(200)
+        ]
         # A task reads a long heartbeat. This one is refused, so no disk can delay its answer.
-        others = [other.hold(unknown="x" * 2000),
-                  worker_api.Held(self.port, "GET", "/v1/groups/other/owners")]
+        others = [
+            other.hold(unknown="x" * 2000),
+            worker_api.Held(self.port, "GET", "/v1/groups/other/owners"),
+        ]
         self.assertLess(self.wake_and_count(lists, others), 100)
         self.assertEqual([held.answer().status for held in others], [400, 200])
         for held in lists:
@@ -208,8 +223,11 @@ class Alone(worker_api.Case):
 
 class Three(worker_api.Case):
     def test_routers_go_from_node_to_node(self):
-        cluster = self.begin(3, {"raft.snapshot.threshold.bytes": 65536,
-                                 "raft.snapshot.trailing.bytes": 4096}, shards=12)
+        cluster = self.begin(
+            3,
+            {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096},
+            shards=12,
+        )
         rng, seen, members = random.Random(9095), {}, []
         routers = [Router(seen) for _ in range(3)]
         ports = list(cluster.workers_ports.values())
@@ -233,16 +251,21 @@ class Three(worker_api.Case):
 
         def log_begins(node):
             """About the first entry that the node still has. It keeps some behind a snapshot."""
-            taken = re.findall(r"snapshot_taken index=(\d+) .* trailing=(\d+)\n",
-                               base.log_text(cluster, node))
+            taken = re.findall(
+                r"snapshot_taken index=(\d+) .* trailing=(\d+)\n", base.log_text(cluster, node)
+            )
             return max((int(index) - int(trailing) for index, trailing in taken), default=0)
 
         def fill_log():
-            last.send_heartbeat(offsets={name: {**at, "offset": time.monotonic_ns(),
-                                                 "text": rng.randbytes(1500).hex()}
-                                          for name, at in last.shards.items()})
+            last.send_heartbeat(
+                offsets={
+                    name: {**at, "offset": time.monotonic_ns(), "text": rng.randbytes(1500).hex()}
+                    for name, at in last.shards.items()
+                }
+            )
             # The margin is for entries that were already on their way to the dead node.
             return all(log_begins(i) > missed + 50 for i in cluster.alive())
+
         self.wait(fill_log, 10, "the nodes take no snapshots")
         others = cluster.alive()
         for i in others:
@@ -254,14 +277,20 @@ class Three(worker_api.Case):
             cluster.kill(i, signal.SIGCONT)
         cluster.start()
         for router, port in zip(routers, ports):
-            self.wait(lambda: router.look(port) and router.owners == owners_of([last]), 10,
-                      "a router does not learn the owners")
+            self.wait(
+                lambda: router.look(port) and router.owners == owners_of([last]),
+                10,
+                "a router does not learn the owners",
+            )
         self.assertIn("installed=1", base.log_text(cluster, away))
         self.assertEqual(len({router.version for router in routers}), 1)
 
         for port in ports:
-            self.wait(lambda: (told := routers[0].look(port)) and told["behind_ms"] < 200, 10,
-                      "a node stays behind")
+            self.wait(
+                lambda: (told := routers[0].look(port)) and told["behind_ms"] < 200,
+                10,
+                "a node stays behind",
+            )
 
     def test_staleness_is_bounded(self):
         cluster = self.begin(3, {"raft.election.timeout.ms": 300})
@@ -271,8 +300,11 @@ class Three(worker_api.Case):
         held = router.hold(self.port)
         cluster.kill(2)
         cluster.kill(3)
-        self.wait(lambda: not (told := router.look(self.port)) or told["behind_ms"] > 500, 10,
-                  "a node that is cut off does not say so")
+        self.wait(
+            lambda: not (told := router.look(self.port)) or told["behind_ms"] > 500,
+            10,
+            "a node that is cut off does not say so",
+        )
         self.assert_refused(held.answer(), 503, "out of touch")
         self.assert_refused(http_api.send(self.port, "GET", OWNERS + "/jobs/0"), 503, "stale")
         cluster.restart(2)

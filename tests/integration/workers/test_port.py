@@ -14,21 +14,24 @@ import worker_api
 from metrics import Metrics
 
 MIB = 1 << 20
-UPLOAD = (b"PUT /v1/heartbeats HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
-          b"Content-Length: %d\r\n\r\n")
+UPLOAD = (
+    b"PUT /v1/heartbeats HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
+    b"Content-Length: %d\r\n\r\n"
+)
 PROBE = b"GET /leaderz HTTP/1.1\r\nHost: x\r\n\r\n"
 
 
 class Port(worker_api.Case):
     def watch(self, **options):
-        return worker_api.Held(self.port, "GET",
-                               f"/v1/groups/g/owners?version={2**52}&wait_ms=25000",
-                               **options)
+        return worker_api.Held(
+            self.port, "GET", f"/v1/groups/g/owners?version={2**52}&wait_ms=25000", **options
+        )
 
     def connect(self, sent=b""):
         """From another address than that of members."""
         client = self.enterContext(
-            socket.create_connection(("127.0.0.1", self.port), timing.REPLY_S, ("127.0.0.2", 0)))
+            socket.create_connection(("127.0.0.1", self.port), timing.REPLY_S, ("127.0.0.2", 0))
+        )
         client.sendall(sent)
         return client
 
@@ -41,9 +44,11 @@ class Port(worker_api.Case):
 
         def put(text, **headers):
             return http_api.send(self.port, "PUT", one.path, text, headers)
+
         self.assertEqual(put(body.ljust(MIB)).status, 200)
-        self.assert_refused(put(b"", **{"Content-Length": MIB + 1}), 413,
-                            "workers.request.max.bytes")
+        self.assert_refused(
+            put(b"", **{"Content-Length": MIB + 1}), 413, "workers.request.max.bytes"
+        )
         for depth, phrase in (16, '"topics"'), (17, "depth"), (100_000, "depth"):
             nested = b"[" * (depth - 1) + b'"[\\"["' + b"]" * (depth - 1)
             self.assert_refused(put(b'{"topics": %s}' % nested), 400, phrase)
@@ -59,8 +64,9 @@ class Port(worker_api.Case):
         self.assert_refused(put(body, **{"Content-Type": "text/plain"}), 415, "Content-Type")
         for headers in {"Origin": "http://site.example"}, {"Sec-Fetch-Site": "cross-site"}:
             self.assert_refused(put(body, **headers), 403, "browser")
-            self.assertEqual(http_api.send(self.port, "DELETE", one.path, None, headers).status,
-                             403)
+            self.assertEqual(
+                http_api.send(self.port, "DELETE", one.path, None, headers).status, 403
+            )
         self.assert_refused(put(body, Host="site.example:9095"), 421, "http.allowed.hosts")
         self.assertNotIn("workers_request", base.log_text(self.cluster, 1))
 
@@ -101,11 +107,15 @@ class Port(worker_api.Case):
 
         def close_first():
             return sorted(fd for fd in map(int, os.listdir(process / "fd")) if fd > 500)
+
         self.wait(lambda: len(close_first()) == 5, 10, "the listener and two links for each peer")
         listening = f":{cluster.peer_ports[1]:04X} "
-        inodes = [f"socket:[{line.split()[9]}]" for table in process.glob("net/tcp*")
-                  for line in table.read_text().splitlines()
-                  if listening in line and " 0A " in line]
+        inodes = [
+            f"socket:[{line.split()[9]}]"
+            for table in process.glob("net/tcp*")
+            for line in table.read_text().splitlines()
+            if listening in line and " 0A " in line
+        ]
         self.assertEqual([os.readlink(process / "fd" / str(close_first()[-1]))], inodes)
         cluster.kill(2)
         self.wait(lambda: len(close_first()) == 3, 10, "the links to a dead peer stay open")
@@ -122,24 +132,30 @@ class Port(worker_api.Case):
         self.assert_refused(held.answer(), 503, "Ask another")
 
     def test_memory(self):
-        one = worker_api.Member(self.begin(settings={"workers.queued.max.bytes": 65536},
-                                           shards=1000))
+        one = worker_api.Member(
+            self.begin(settings={"workers.queued.max.bytes": 65536}, shards=1000)
+        )
         self.settle([one], [1000])
         self.wait(lambda: self.queued() == 0, 5, "the memory stays in use")
         with socket.create_connection(("127.0.0.1", self.port)) as slow:
             slow.sendall(UPLOAD % 200_000 + b" " * 100_000)
             self.wait(lambda: self.queued() > 65536, 5, "the body does not count")
-            for answer in (one.send(offsets=one.shards), one.send(version=0),
-                           http_api.send(self.port, "GET", "/v1/groups/g/owners")):
+            for answer in (
+                one.send(offsets=one.shards),
+                one.send(version=0),
+                http_api.send(self.port, "GET", "/v1/groups/g/owners"),
+            ):
                 self.assert_refused(answer, 429, "workers.queued.max.bytes")
             one.send_heartbeat()
         self.wait(lambda: self.queued() == 0, 5, "the memory stays in use")
         one.send_heartbeat(offsets=one.shards)
         self.wait(lambda: self.queued() == 0, 5, "the memory stays in use")
         heartbeats = [{"group": "g", "member": one.secret}] * 5
-        self.assert_refused(http_api.send(self.port, "PUT", "/v1/heartbeats",
-                                          {"heartbeats": heartbeats}), 429,
-                            "workers.queued.max.bytes")
+        self.assert_refused(
+            http_api.send(self.port, "PUT", "/v1/heartbeats", {"heartbeats": heartbeats}),
+            429,
+            "workers.queued.max.bytes",
+        )
 
     def test_one_address_leaves_memory_to_others(self):
         one = worker_api.Member(self.begin(settings={"workers.queued.max.bytes": MIB}))
@@ -163,10 +179,10 @@ class Port(worker_api.Case):
     def test_long_bodies_of_one_address_keep_no_other_waiting(self):
         self.begin()
         self.cluster.kill(1, signal.SIGSTOP)
-        *crowd, other = (worker_api.Held(self.port, "PUT", "/v1/heartbeats",
-                                         {"unknown": [0] * 2400},
-                                         source)
-                         for source in ["127.0.0.2"] * 200 + ["127.0.0.1"])
+        *crowd, other = (
+            worker_api.Held(self.port, "PUT", "/v1/heartbeats", {"unknown": [0] * 2400}, source)
+            for source in ["127.0.0.2"] * 200 + ["127.0.0.1"]
+        )
         self.assertLess(self.wake_and_count(crowd, [other]), 120)
         for held in *crowd, other:
             self.assert_refused(held.answer(), 400, "unknown")
@@ -187,15 +203,18 @@ class Port(worker_api.Case):
         for client in clients:
             client.shutdown(socket.SHUT_WR)
         self.cluster.kill(1, signal.SIGCONT)
-        self.assertEqual([client.makefile("rb").read().count(b" 200 OK") for client in clients],
-                         [0, 0, 1, 3])
+        self.assertEqual(
+            [client.makefile("rb").read().count(b" 200 OK") for client in clients], [0, 0, 1, 3]
+        )
 
     def test_very_many_parameters(self):
         self.begin()
         self.assert_refused(http_api.send(self.port, "GET", "/leaderz?" + "a&" * 1000), 400, '"a"')
 
     def test_few_open_files(self):
-        with worker_api.Throwaway(preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE,
-                                                                        (1024, 1024))) as node:
-            self.assertEqual(Metrics(node, 1)("roster_limit_max", limit="workers.max.connections"),
-                             332)
+        with worker_api.Throwaway(
+            preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (1024, 1024))
+        ) as node:
+            self.assertEqual(
+                Metrics(node, 1)("roster_limit_max", limit="workers.max.connections"), 332
+            )

@@ -14,8 +14,16 @@ UNKNOWN_MEMBER_ID = 25
 
 class Removal(worker_api.Case):
     def remove(self, member, *options, status=OK):
-        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", *options, "group",
-                         "remove-member", "g", member, timeout=400)
+        done = rosterctl(
+            "-b",
+            f"127.0.0.1:{self.cluster.admin_ports[1]}",
+            *options,
+            "group",
+            "remove-member",
+            "g",
+            member,
+            timeout=400,
+        )
         self.assertEqual(done.returncode, status, done)
         return done.stdout + done.stderr
 
@@ -30,23 +38,26 @@ class Removal(worker_api.Case):
 
     def test_the_listed_id_is_no_credential(self):
         owner = self.start_owner()
-        listed, = self.owners()
-        for request in (("DELETE", f"/v1/groups/g/members/{listed}"),
-                        ("PUT", f"/v1/groups/g/members/{listed}", {"leaving": True}),
-                        ("PUT", "/v1/heartbeats",
-                         {"heartbeats": [{"group": "g", "member": listed}]})):
+        (listed,) = self.owners()
+        for request in (
+            ("DELETE", f"/v1/groups/g/members/{listed}"),
+            ("PUT", f"/v1/groups/g/members/{listed}", {"leaving": True}),
+            ("PUT", "/v1/heartbeats", {"heartbeats": [{"group": "g", "member": listed}]}),
+        ):
             self.assert_refused(worker_api.call(self.cluster, *request), 400, "remove-member")
         epoch = http_api.get(self.cluster, 1, "/v1/groups/g").json["members"][0]["epoch"]
         join = {"rebalance_ms": 1000, "names": ["jobs"], "owned": []}
         with groups.connect(self.cluster, 1, kind=consumers.Client) as client:
             for member, name in (listed, None), (listed, "n"), ("other", "n"):
                 for at in 0, epoch, -1, -2:
-                    heartbeat = client.send_heartbeat("g", member, at, instance=name,
-                                                      **(join if at == 0 else {}))
+                    heartbeat = client.send_heartbeat(
+                        "g", member, at, instance=name, **(join if at == 0 else {})
+                    )
                     self.assertNotEqual(heartbeat.error, 0, (member, name, at))
                 self.assertNotEqual(client.heartbeat("g", epoch, member, name), 0)
-                self.assertNotIn(0, client.commit_at("g", member, epoch, {("jobs", 0): 7},
-                                                     name).values())
+                self.assertNotIn(
+                    0, client.commit_at("g", member, epoch, {("jobs", 0): 7}, name).values()
+                )
             self.assertNotEqual(client.join("g", instance="n").error, 0)
             self.assertEqual(owner.send_heartbeat(version=0)["shards"]["jobs/0"]["offset"], 0)
             self.assertEqual(client.leave("g", [(listed, None)]), (0, [0]))
@@ -55,14 +66,18 @@ class Removal(worker_api.Case):
     def test_a_removed_worker_keeps_its_shards_until_it_has_stopped(self):
         owner = self.start_owner()
         other = worker_api.Member(self.cluster)
-        self.assertRegex(self.remove("nobody", status=REFUSED),
-                         "no member with this id or name.*not a worker's secret")
-        table = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "describe",
-                          "g").stdout
+        self.assertRegex(
+            self.remove("nobody", status=REFUSED),
+            "no member with this id or name.*not a worker's secret",
+        )
+        table = rosterctl(
+            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "describe", "g"
+        ).stdout
         self.assertRegex(table, r" ADDRESS\n.* n +/127")
         for given in "n", owner.id:
-            self.assertIn(f"{owner.id} may still own",
-                          self.remove(given, "--timeout", 4, status=UNKNOWN))
+            self.assertIn(
+                f"{owner.id} may still own", self.remove(given, "--timeout", 4, status=UNKNOWN)
+            )
         self.assertEqual((owner.send().status, other.send_heartbeat()["shards"]), (410, {}))
         self.assertEqual(self.owners(), [owner.id])
         owner.leave()
@@ -94,8 +109,9 @@ class Removal(worker_api.Case):
             groups.rebalance([member], [("jobs", 0)])
             if is_mixed:
                 worker_api.Member(self.cluster).send_heartbeat()
-            answer = http_api.post(self.cluster, 1, "/v1/groups/g/remove-member",
-                                   {"member": member.id})
+            answer = http_api.post(
+                self.cluster, 1, "/v1/groups/g/remove-member", {"member": member.id}
+            )
             self.assertEqual(answer.json, {"member_id": member.id, "is_done": not is_mixed})
             self.assertEqual(member.send_heartbeat(), UNKNOWN_MEMBER_ID)
         self.assertEqual(self.owners(), [member.id])

@@ -29,8 +29,11 @@ class Retention(worker_api.Case):
             self.begin(n, {"offsets.retention.check.interval.ms": 100}, shards=1)
 
     def faked(self):
-        return mock.patch.dict(os.environ, self.clock.environment(),
-                               ASAN_OPTIONS="verify_asan_link_order=0:abort_on_error=1")
+        return mock.patch.dict(
+            os.environ,
+            self.clock.environment(),
+            ASAN_OPTIONS="verify_asan_link_order=0:abort_on_error=1",
+        )
 
     def restart(self, offset_s):
         for i in self.cluster.ids:
@@ -48,23 +51,30 @@ class Retention(worker_api.Case):
         """Sets offset 5 as a Kafka client, by version 2, which can name a retention."""
         rows = array([string("jobs") + array([int32(0) + int64(5) + string("")])])
         with self.cluster.connect(self.cluster.wait_leader()) as link:
-            link.send(groups.OFFSET_COMMIT, 2,
-                      string(group) + int32(-1) + string("") + int64(retention_ms) + rows)
+            link.send(
+                groups.OFFSET_COMMIT,
+                2,
+                string(group) + int32(-1) + string("") + int64(retention_ms) + rows,
+            )
             link.receive()
 
     def wait_for_expiry(self):
         """Shows that the leader has looked at all groups, and that offsets still expire."""
         self.passes += 1
         self.commit(f"brief{self.passes}", 1500)
-        self.wait_log(self.cluster, self.cluster.wait_leader(),
-                      f"offsets_expired group=brief{self.passes} ")
+        self.wait_log(
+            self.cluster, self.cluster.wait_leader(), f"offsets_expired group=brief{self.passes} "
+        )
 
     def jump(self, offset_s, is_ignored):
         self.clock.set(offset_s)
         self.wait_for_expiry()
         self.assertEqual(self.ctl("group", "export", "kafka"), "jobs,0,5\n")
-        self.wait(lambda: Metrics(self.cluster, 1)("roster_clocks_disagree") == is_ignored, 5,
-                  "the metric does not follow the clock")
+        self.wait(
+            lambda: Metrics(self.cluster, 1)("roster_clocks_disagree") == is_ignored,
+            5,
+            "the metric does not follow the clock",
+        )
 
     def jump_about(self, n):
         self.begin_with_clock(n)
@@ -85,8 +95,9 @@ class Retention(worker_api.Case):
     def test_owner_epochs_follow_a_clock_that_is_corrected_before_the_cluster_forms(self):
         def version():
             member = worker_api.Member(self.cluster)
-            self.wait(lambda: member.send_heartbeat() and member.version, 10,
-                      "the worker does not join")
+            self.wait(
+                lambda: member.send_heartbeat() and member.version, 10, "the worker does not join"
+            )
             return member.version
 
         self.begin_with_clock(3)
@@ -123,8 +134,12 @@ class Retention(worker_api.Case):
         self.ctl("shard", "create", "bots", "alice")
         member = worker_api.Member(self.cluster, topics=["bots", "jobs"])
         self.settle([member], [2])
-        member.send_heartbeat(offsets={name: {"owner_epoch": shard["owner_epoch"], "offset": 17}
-                                        for name, shard in member.shards.items()})
+        member.send_heartbeat(
+            offsets={
+                name: {"owner_epoch": shard["owner_epoch"], "offset": 17}
+                for name, shard in member.shards.items()
+            }
+        )
         member.leave()
         self.ctl("group", "seek", "seeded", 17, "bots", "jobs", "--execute")
         self.commit("kafka")

@@ -39,9 +39,15 @@ class HungOwner(worker_api.Case):
         return done.stdout + done.stderr
 
     def spawn(self, *command):
-        process = self.enterContext(subprocess.Popen(
-            command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-            env={**os.environ, "PYTHONPATH": str(LIBRARY)}))
+        process = self.enterContext(
+            subprocess.Popen(
+                command,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                text=True,
+                env={**os.environ, "PYTHONPATH": str(LIBRARY)},
+            )
+        )
         self.addCleanup(process.kill)
         return process
 
@@ -60,11 +66,14 @@ class HungOwner(worker_api.Case):
         self.cluster = self.start(3)
         self.cluster.create_topic("jobs", 2)
         self.seek("5", "jobs", "--execute")
-        worker = self.spawn(sys.executable, "-c", WORKER,
-                            *map(self.cluster.workers, self.cluster.ids))
+        worker = self.spawn(
+            sys.executable, "-c", WORKER, *map(self.cluster.workers, self.cluster.ids)
+        )
         self.assertEqual(worker.stdout.readline(), "hangs\n")
-        self.assertRegex(self.seek("6", "jobs/0", "--remove-owner"),
-                         r"(?s)remove w, which also loses jobs/1\..*process is killed")
+        self.assertRegex(
+            self.seek("6", "jobs/0", "--remove-owner"),
+            r"(?s)remove w, which also loses jobs/1\..*process is killed",
+        )
 
         self.assertRegex(self.interrupt_seek(), r"waiting for w to release jobs/0, until 2\S+Z")
         self.assertEqual(len(self.pauses()), 1)
@@ -83,9 +92,13 @@ class HungOwner(worker_api.Case):
         self.seek("5", "idle", "jobs", "--execute")
         self.settle([worker_api.Member(self.cluster, session_ms=600_000)], [1])
         caller = self.spawn(
-            ROSTERCTL, *self.seek_words("6", "idle", "jobs", "--execute", "-o", "json"))
-        self.wait(lambda: [pause["shard"] for pause in self.pauses()] == ["jobs/0"], 30,
-                  "the second seek does not begin")
+            ROSTERCTL, *self.seek_words("6", "idle", "jobs", "--execute", "-o", "json")
+        )
+        self.wait(
+            lambda: [pause["shard"] for pause in self.pauses()] == ["jobs/0"],
+            30,
+            "the second seek does not begin",
+        )
         caller.send_signal(signal.SIGINT)
         output, errors = caller.communicate()
         self.assertEqual(caller.returncode, UNKNOWN, errors)

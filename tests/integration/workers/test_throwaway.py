@@ -25,13 +25,20 @@ class Throwaway(worker_api.Case):
             timing.at_most(self, "ready", time.monotonic() - began, 0.1)
             self.assertEqual(node.told["pid"], node.pid)
             self.assertTrue(os.listdir(node.told["data_dir"]))
-            self.wait(lambda: http_api.post(node, 1, "/v1/topics",
-                                            {"topic": "jobs", "partitions": 2})
-                      .status in (201, 409), 5, "the topic is not made")
+            self.wait(
+                lambda: (
+                    http_api.post(node, 1, "/v1/topics", {"topic": "jobs", "partitions": 2}).status
+                    in (201, 409)
+                ),
+                5,
+                "the topic is not made",
+            )
             self.assertEqual(worker_api.Member(node, "short", session_ms=199).send().status, 400)
-            self.wait(lambda: worker_api.Member(node, "short", session_ms=200).send().status == 200,
-                      5,
-                      "a session of 200 ms is refused")
+            self.wait(
+                lambda: worker_api.Member(node, "short", session_ms=200).send().status == 200,
+                5,
+                "a session of 200 ms is refused",
+            )
             one, two = worker_api.Member(node), worker_api.Member(node)
             self.settle([one, two], [1, 1])
             worker_api.call(node, "POST", f"/v1/expire/{one.id}")
@@ -42,9 +49,14 @@ class Throwaway(worker_api.Case):
 
     def test_nothing_is_left_when_the_test_is_killed(self):
         for kill in os.kill, os.killpg:
-            with subprocess.Popen([sys.executable, "-c", A_TEST], start_new_session=True,
-                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                  stderr=subprocess.PIPE, cwd=os.path.dirname(__file__)) as test:
+            with subprocess.Popen(
+                [sys.executable, "-c", A_TEST],
+                start_new_session=True,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                cwd=os.path.dirname(__file__),
+            ) as test:
                 told = json.loads(test.stdout.readline())
                 kill(test.pid, signal.SIGKILL)
                 # The standard error ends with the last process that has inherited it.
@@ -52,7 +64,11 @@ class Throwaway(worker_api.Case):
             self.assertFalse(os.path.exists(told["data_dir"]))
 
     def test_it_never_takes_a_real_directory(self):
-        ended = subprocess.run([ROSTERD, "--throwaway", "--data.dir=/nowhere"], input=b"",
-                               capture_output=True, check=False)
+        ended = subprocess.run(
+            [ROSTERD, "--throwaway", "--data.dir=/nowhere"],
+            input=b"",
+            capture_output=True,
+            check=False,
+        )
         self.assertEqual(ended.returncode, 78)
         self.assertIn(b"leave out data.dir", ended.stderr)

@@ -22,8 +22,9 @@ class Warmup(worker_api.Case):
         self.assert_refused(new.send(ready=[1]), 400, "ready")
         for listed, moved in (100, 100), (1, 101):
             prepare = self.prepare(new)
-            self.assertEqual(list(prepare.values()),
-                             [{"offset": 0, "text": "", "address": "old:80"}] * listed)
+            self.assertEqual(
+                list(prepare.values()), [{"offset": 0, "text": "", "address": "old:80"}] * listed
+            )
             self.assertNotIn("release", old.send_heartbeat())
             new.about["ready"] = list(prepare)
             self.settle([old, new], [202 - moved, moved])
@@ -43,8 +44,9 @@ class Warmup(worker_api.Case):
     def test_max_shards_goes_before_a_warmup(self):
         old, new = self.pair(6)
         self.prepare(new)
-        answer = http_api.send(self.cluster.admin_ports[1], "PUT", "/v1/groups/g/settings",
-                               {"max_shards": 4})
+        answer = http_api.send(
+            self.cluster.admin_ports[1], "PUT", "/v1/groups/g/settings", {"max_shards": 4}
+        )
         self.assertLess(answer.status, 300, answer)
         self.settle([old, new], [4, 2])
         self.assertEqual((len(old.shards), len(self.prepare(new))), (4, 1))

@@ -8,5 +8,17 @@ from .transport import Error
 from .warmup import IncomingShard
 from .worker import Status, Worker
 
-__all__ = ["AsyncShard", "Client", "Error", "IncomingShard", "NotOwner", "Owner", "Router",
-           "Shard", "Status", "Throwaway", "Worker", "shard_for"]
+__all__ = [
+    "AsyncShard",
+    "Client",
+    "Error",
+    "IncomingShard",
+    "NotOwner",
+    "Owner",
+    "Router",
+    "Shard",
+    "Status",
+    "Throwaway",
+    "Worker",
+    "shard_for",
+]

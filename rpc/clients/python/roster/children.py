@@ -40,7 +40,7 @@ def set_tag(pid: int, tag: int) -> None:
 def tag_descendants() -> int:
     """Tags future descendants and existing process pools. Returns the tag."""
     inherited = get_tag(os.getpid())
-    tag = tags.setdefault(os.getpid(), 2 ** 62 + secrets.randbits(61))
+    tag = tags.setdefault(os.getpid(), 2**62 + secrets.randbits(61))
     set_tag(os.getpid(), tag)
     for child in multiprocessing.active_children():
         if child.pid and get_tag(child.pid) == inherited:
@@ -50,8 +50,9 @@ def tag_descendants() -> int:
 
 def kill_tagged(tag: int) -> None:
     """Kills all other processes with the tag, and waits until they have exited."""
-    while found := [pid for pid in list_pids()
-                    if pid != os.getpid() and get_tag(pid) == tag and is_alive(pid)]:
+    while found := [
+        pid for pid in list_pids() if pid != os.getpid() and get_tag(pid) == tag and is_alive(pid)
+    ]:
         kill(found)
 
 

@@ -33,19 +33,36 @@ class Client:
     Methods block, and raise Error. In a coroutine, call them with asyncio.to_thread().
     """
 
-    def __init__(self, nodes: Sequence[str], *, token: str | Callable[[], str] | None = None,
-                 token_file: File = None, user: str | None = None, password: str | None = None,
-                 password_file: File = None, ca_file: File = None, cert_file: File = None,
-                 key_file: File = None) -> None:
+    def __init__(
+        self,
+        nodes: Sequence[str],
+        *,
+        token: str | Callable[[], str] | None = None,
+        token_file: File = None,
+        user: str | None = None,
+        password: str | None = None,
+        password_file: File = None,
+        ca_file: File = None,
+        cert_file: File = None,
+        key_file: File = None,
+    ) -> None:
         if isinstance(nodes, str) or not nodes:
             raise ValueError('nodes must be a list like ["roster-1:9095", "roster-2:9095"]')
         credentials = Credentials.resolve(
-            token, token_file=token_file, user=user, password=password,
-            password_file=password_file, ca_file=ca_file, cert_file=cert_file, key_file=key_file)
+            token,
+            token_file=token_file,
+            user=user,
+            password=password,
+            password_file=password_file,
+            ca_file=ca_file,
+            cert_file=cert_file,
+            key_file=key_file,
+        )
         scheme = "https://" if credentials.imply_tls() else "http://"
         urls = [(node if "://" in node else scheme + node).rstrip("/") for node in nodes]
         self._transport = Transport(
-            [url if re.search(r":\d+$", url) else url + ":9095" for url in urls], credentials)
+            [url if re.search(r":\d+$", url) else url + ":9095" for url in urls], credentials
+        )
 
     def create_shards(self, topic: str, names: Iterable[str]) -> None:
         """Creates the shards, and the topic, unless they exist."""
@@ -70,28 +87,35 @@ class Client:
         query = ""
         while True:
             try:
-                _, page = self._transport.call("GET", shards_path(topic) + query,
-                                               required=("shards",))
+                _, page = self._transport.call(
+                    "GET", shards_path(topic) + query, required=("shards",)
+                )
             except Error as error:
                 if error.error == "UNKNOWN_TOPIC_OR_PARTITION":
                     return []
                 raise
-            names.update(shard.get("name", str(shard["partition"])) for shard in page["shards"]
-                         if shard.get("phase", "live") == "live")
+            names.update(
+                shard.get("name", str(shard["partition"]))
+                for shard in page["shards"]
+                if shard.get("phase", "live") == "live"
+            )
             if page["next"] is None:
                 return sorted(names)
             query = "?after=" + quote(page["next"], "")
 
-    def sync_shards(self, topic: str, names: Iterable[str],
-                    allow_empty: bool = False) -> tuple[list[str], list[str]]:
+    def sync_shards(
+        self, topic: str, names: Iterable[str], allow_empty: bool = False
+    ) -> tuple[list[str], list[str]]:
         """Makes the topic's shards equal to `names`. Returns the created and the deleted names.
 
         It is not atomic, and can be retried. Deleted shards lose their offsets.
         """
         wanted = set(name_list(names))
         if not wanted and not allow_empty:
-            raise ValueError(f"an empty list would delete all shards of {topic} and their offsets; "
-                             "pass allow_empty=True if that is intended")
+            raise ValueError(
+                f"an empty list would delete all shards of {topic} and their offsets; "
+                "pass allow_empty=True if that is intended"
+            )
         existing = set(self.list_shards(topic))
         created, deleted = sorted(wanted - existing), sorted(existing - wanted)
         self.create_shards(topic, created)
@@ -112,8 +136,12 @@ class Client:
         version = None
         while not (stop and stop.is_set()):
             status, result = self._transport.attempt(
-                "GET", f"{path}{version or 0}", None, WATCH_WAIT_S + TIMEOUT_S,
-                required=("version",))
+                "GET",
+                f"{path}{version or 0}",
+                None,
+                WATCH_WAIT_S + TIMEOUT_S,
+                required=("version",),
+            )
             if status not in (200, 503):
                 raise Error(status, result)
             if status == 200 and result["version"] != version:
@@ -132,7 +160,7 @@ class Client:
 
     def _change_shards(self, topic: str, change: str, names: list[str]) -> None:
         for at in range(0, len(names), NAMES_PER_REQUEST):
-            self.call("POST", shards_path(topic), {change: names[at:at + NAMES_PER_REQUEST]})
+            self.call("POST", shards_path(topic), {change: names[at : at + NAMES_PER_REQUEST]})
 
 
 def shards_path(topic: str) -> str:

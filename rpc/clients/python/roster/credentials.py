@@ -16,8 +16,12 @@ from typing import Union
 
 File = Union[str, "os.PathLike[str]", None]
 # An argument overrides the environment for its whole group, so that identities are never mixed.
-GROUPS = (("ca_file",), ("cert_file", "key_file"), ("token_file", "user"),
-          ("password", "password_file"))
+GROUPS = (
+    ("ca_file",),
+    ("cert_file", "key_file"),
+    ("token_file", "user"),
+    ("password", "password_file"),
+)
 PROVIDER_TIMEOUT_S = 10  # A token provider that has not returned by then is called again.
 
 
@@ -55,8 +59,12 @@ class Credentials:
         refresh, now = self.refresh, time.monotonic()
         if not refresh or refresh[0].done() or now > refresh[1] + PROVIDER_TIMEOUT_S:
             refresh = self.refresh = futures.Future(), now
-            threading.Thread(target=self.call_provider, args=(self.provider, refresh[0]),
-                             name="roster-token", daemon=True).start()
+            threading.Thread(
+                target=self.call_provider,
+                args=(self.provider, refresh[0]),
+                name="roster-token",
+                daemon=True,
+            ).start()
         call, started = refresh
         has_token = "token" in self.settings
         if futures.wait([call], started + (wait_s if has_token else PROVIDER_TIMEOUT_S) - now).done:

@@ -28,7 +28,8 @@ class Events:
     loop: asyncio.AbstractEventLoop | None = None  # for `async def` callbacks
     last_error: BaseException | None = None
     pending: queue.SimpleQueue[Callable[[], None] | None] = dataclasses.field(
-        default_factory=queue.SimpleQueue)
+        default_factory=queue.SimpleQueue
+    )
 
     def assigned(self, shards: list[str]) -> None:
         if shards:

@@ -40,8 +40,10 @@ class Execution:
                 pass
             if self.shard.is_mine() and inspect.iscoroutine(call := self.member.work(self.shard)):
                 call.close()
-                raise TypeError("the work function returned a coroutine; pass the `async def` "
-                                "itself, or a functools.partial of it")
+                raise TypeError(
+                    "the work function returned a coroutine; pass the `async def` "
+                    "itself, or a functools.partial of it"
+                )
         except BaseException as error:
             failure = error
         self.member.work_ended(self.shard, failure)
@@ -63,8 +65,10 @@ class Execution:
 
     def stack(self) -> str:
         """Formats the current stack of the work. Any thread may call it."""
-        stacks = {ident: list(traceback.walk_stack(frame))[::-1]
-                  for ident, frame in sys._current_frames().items()}
+        stacks = {
+            ident: list(traceback.walk_stack(frame))[::-1]
+            for ident, frame in sys._current_frames().items()
+        }
         frames = stacks.get(self.thread.ident or 0, []) if self.thread else []
         awaited: Any = self.task and self.task.get_coro()
         while frame := getattr(awaited, "cr_frame", None):
@@ -76,8 +80,12 @@ class Execution:
 
 
 def is_async(function: Any) -> bool:
-    return any(map(inspect.iscoroutinefunction,
-                   (function, inspect.unwrap(function), type(function).__call__)))
+    return any(
+        map(
+            inspect.iscoroutinefunction,
+            (function, inspect.unwrap(function), type(function).__call__),
+        )
+    )
 
 
 def spawn(name: str, task: Callable[[], object]) -> threading.Thread:

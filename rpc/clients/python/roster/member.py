@@ -35,8 +35,15 @@ TOKEN_WAIT_S = 0.05  # If the token provider takes longer, a heartbeat uses the 
 
 
 class Member:
-    def __init__(self, transport: Transport, group: str, join_fields: Json,
-                 work: Callable[[Any], Any], back_ms: int, events: Events) -> None:
+    def __init__(
+        self,
+        transport: Transport,
+        group: str,
+        join_fields: Json,
+        work: Callable[[Any], Any],
+        back_ms: int,
+        events: Events,
+    ) -> None:
         self.transport, self.group, self.join_fields = transport, group, join_fields
         self.work, self.back_ms, self.events = work, back_ms, events
         self.priority, self.has_ended = Priority(), threading.Event()
@@ -155,33 +162,50 @@ class Member:
         with self.changed:
             sent, shards = now(), self.shards.values()
             left_s = min(max(self.stop_at - sent, 0), 2 * MAX_WAIT_S)
-            restarts = [max(s._restart_at - sent, 0) + 0.01 for s in shards
-                        if s._failures and s.id not in self.running and s._may_run()]
+            restarts = [
+                max(s._restart_at - sent, 0) + 0.01
+                for s in shards
+                if s._failures and s.id not in self.running and s._may_run()
+            ]
             self.batch, deferred = self.next_batch()
             held = deferred | self.running.keys()
             wait_s = 0 if self.is_urgent or deferred else min([left_s / 2, *restarts])
             self.is_urgent, self.long_poll = bool(deferred), responses if wait_s else None
             self.sent_seq += 1
-            heartbeat = json.dumps({
-                **self.join_fields,
-                "process": self.process,
-                "rejoin": self.has_joined,
-                "version": self.version if sent < self.lease_end else 0,
-                "wait_ms": int(wait_s * 1000),
-                "leaving": self.is_leaving and not self.back_ms,
-                "offsets": {s.id: s._commit for s in self.batch},
-                "released": {i: e for i, e in self.release.items() if i not in held},
-                "finished": {s.id: s.owner_epoch for s in shards
-                             if s._is_finished and s.id not in held},
-                "load": {s.id: s._load for s in shards if s._load is not None},
-                "failures": self.failures(),
-                **({"draining": True} if self.drain_end else {}),
-                **({"ready": ready} if (ready := self.warmup.ready()) else {}),
-            })
+            heartbeat = json.dumps(
+                {
+                    **self.join_fields,
+                    "process": self.process,
+                    "rejoin": self.has_joined,
+                    "version": self.version if sent < self.lease_end else 0,
+                    "wait_ms": int(wait_s * 1000),
+                    "leaving": self.is_leaving and not self.back_ms,
+                    "offsets": {s.id: s._commit for s in self.batch},
+                    "released": {i: e for i, e in self.release.items() if i not in held},
+                    "finished": {
+                        s.id: s.owner_epoch for s in shards if s._is_finished and s.id not in held
+                    },
+                    "load": {s.id: s._load for s in shards if s._load is not None},
+                    "failures": self.failures(),
+                    **({"draining": True} if self.drain_end else {}),
+                    **({"ready": ready} if (ready := self.warmup.ready()) else {}),
+                }
+            )
         timeout_s = wait_s + (max(left_s / 4, 1) if left_s else TIMEOUT_S)
-        spawn("heartbeat", lambda: responses.put(self.transport.attempt(
-            "PUT", self.path, heartbeat, timeout_s, lambda: self.priority.release(wait_s),
-            required=("version", "valid_ms"), token_wait_s=TOKEN_WAIT_S)))
+        spawn(
+            "heartbeat",
+            lambda: responses.put(
+                self.transport.attempt(
+                    "PUT",
+                    self.path,
+                    heartbeat,
+                    timeout_s,
+                    lambda: self.priority.release(wait_s),
+                    required=("version", "valid_ms"),
+                    token_wait_s=TOKEN_WAIT_S,
+                )
+            ),
+        )
         status, result = responses.get()
         self.priority.claim()
         with self.changed:
@@ -198,8 +222,9 @@ class Member:
 
     def next_batch(self) -> tuple[list[BaseShard], set[str]]:
         """Returns the shards to commit, least recently committed first, and the ids of the rest."""
-        pending = sorted((s for s in self.shards.values() if s._is_uncommitted()),
-                         key=lambda s: s._acked_seq)
+        pending = sorted(
+            (s for s in self.shards.values() if s._is_uncommitted()), key=lambda s: s._acked_seq
+        )
         size = 0
         for count, shard in enumerate(pending):
             size += len(json.dumps({shard.id: shard._commit}))
@@ -208,17 +233,25 @@ class Member:
         return pending, set()
 
     def failures(self) -> Json:
-        reported = [s for s in self.shards.values()
-                    if s._failures or s._recovered_seq > self.acked_seq]
+        reported = [
+            s for s in self.shards.values() if s._failures or s._recovered_seq > self.acked_seq
+        ]
         size = min(MAX_ERROR_BYTES, MAX_ERRORS_BYTES // max(len(reported), 1))
-        return {s.id: {"owner_epoch": s.owner_epoch, "count": s._failures,
-                       "error": s._error[:size].decode(errors="ignore")} for s in reported}
+        return {
+            s.id: {
+                "owner_epoch": s.owner_epoch,
+                "count": s._failures,
+                "error": s._error[:size].decode(errors="ignore"),
+            }
+            for s in reported
+        }
 
     def apply_response(self, result: Json, sent: float) -> None:
         """Renews the lease, stops work on revoked shards, and starts work on assigned ones."""
         if not self.acked_seq:
-            log.info("joined the group %s as %s", self.group,
-                     self.join_fields.get("name", self.process))
+            log.info(
+                "joined the group %s as %s", self.group, self.join_fields.get("name", self.process)
+            )
         self.valid_s = result["valid_ms"] / 1000
         self.stop_at, self.lease_end = sent + self.valid_s * 2 / 3, sent + self.valid_s
         self.version, self.release = result["version"], result.get("release", {})
@@ -246,9 +279,14 @@ class Member:
         kind = AsyncShard if self.loop else Shard
         self.shards.update({i: kind(self, i, self.assignment[i]) for i in assigned})
         self.warmup.update({} if self.is_leaving else result.get("prepare", {}), self.assignment)
-        starts = [s.id for s in self.shards.values()
-                  if s.id not in self.running and s._may_run() and now() >= s._restart_at
-                  and self.warmup.claim(s.id)]
+        starts = [
+            s.id
+            for s in self.shards.values()
+            if s.id not in self.running
+            and s._may_run()
+            and now() >= s._restart_at
+            and self.warmup.claim(s.id)
+        ]
         self.update_watchdog(*starts)
         self.events.revoked(revoked)
         self.events.assigned(assigned)
@@ -286,4 +324,6 @@ class Member:
         self.watchdog.update(
             deadline=self.lease_end if running and not self.events.on_lease_expired else 0,
             running=summary(running),
-            nodes=self.transport.nodes, credentials=self.transport.credentials.settings)
+            nodes=self.transport.nodes,
+            credentials=self.transport.credentials.settings,
+        )

@@ -42,6 +42,11 @@ def monitor(member: Member) -> None:
                 overdue.append(execution)
         outcome = "on_lease_expired is called" if events.on_lease_expired else "the process ends"
         for execution in overdue[:MAX_LOGGED_SHARDS]:
-            log.warning("the work on %s was asked to stop %.1f s ago. If it outlasts the lease, "
-                        "%s. Its stack:\n%s", execution.shard.id, time - execution.permitted_at,
-                        outcome, execution.stack())
+            log.warning(
+                "the work on %s was asked to stop %.1f s ago. If it outlasts the lease, "
+                "%s. Its stack:\n%s",
+                execution.shard.id,
+                time - execution.permitted_at,
+                outcome,
+                execution.stack(),
+            )

@@ -46,8 +46,9 @@ class Router:
             self._check_deadline(shard, deadline)
             time.sleep(RETRY_INTERVAL_S)
 
-    async def call_async(self, shard: str, send: Callable[[Owner], Awaitable[T]],
-                         timeout: float = 10) -> T:
+    async def call_async(
+        self, shard: str, send: Callable[[Owner], Awaitable[T]], timeout: float = 10
+    ) -> T:
         """Like call(), for asyncio."""
         deadline = time.monotonic() + timeout
         while True:

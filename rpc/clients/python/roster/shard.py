@@ -57,12 +57,18 @@ class BaseShard:
         time_bytes = 0 if time_ms is None else len(str(time_ms)) + TIME_FRAMING_BYTES
         limit = self._member.max_text_bytes - time_bytes
         if len(text.encode()) > limit or "\0" in text:
-            raise ValueError(f"text must have no NUL, and at most {limit} bytes of UTF-8 "
-                             "(the cluster's offset.metadata.max.bytes, less any time)")
+            raise ValueError(
+                f"text must have no NUL, and at most {limit} bytes of UTF-8 "
+                "(the cluster's offset.metadata.max.bytes, less any time)"
+            )
         with self._member.changed:
             self.offset, self.text, self.time_ms = offset, text, time_ms
-            self._commit = {"owner_epoch": self.owner_epoch, "offset": offset, "text": text,
-                            "time": time_ms}
+            self._commit = {
+                "owner_epoch": self.owner_epoch,
+                "offset": offset,
+                "text": text,
+                "time": time_ms,
+            }
             self._saved_seq = self._member.sent_seq + 1
             if self._member.shards.get(self.id) is not self:  # Released, so this is never sent.
                 self._rejected_seq = self._acked_seq = self._saved_seq
@@ -136,6 +142,6 @@ class AsyncShard(BaseShard):
 def checked_integer(name: str, value: int) -> int:
     if not hasattr(value, "__index__"):
         raise TypeError(f"{name} must be an int, not {type(value).__name__}")
-    if not 0 <= value < 2 ** 63:
+    if not 0 <= value < 2**63:
         raise ValueError(f"{name} must be between 0 and 2**63 - 1, not {value}")
     return int(operator.index(value))

@@ -23,8 +23,10 @@ forking = threading.local()
 @contextlib.contextmanager
 def handled_by(stop: Callable[[], None]) -> Iterator[None]:
     # Under gevent a handler interrupts any greenlet, so it must not block, as Thread.start() does.
-    previous = {number: signal.signal(number, lambda *_: _thread.start_new_thread(stop, ()))
-                for number in SIGNALS}
+    previous = {
+        number: signal.signal(number, lambda *_: _thread.start_new_thread(stop, ()))
+        for number in SIGNALS
+    }
     is_handling.set()
     try:
         yield

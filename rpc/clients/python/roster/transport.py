@@ -46,22 +46,36 @@ class Transport:
         self.failed_at: dict[tuple[Any, ...], float] = {}  # by IP address and port
         self.failures = 0
 
-    def call(self, method: str, path: str, body: Json | None = None,
-             wait_s: float = 0, required: tuple[str, ...] = ()) -> tuple[int, Json]:
+    def call(
+        self,
+        method: str,
+        path: str,
+        body: Json | None = None,
+        wait_s: float = 0,
+        required: tuple[str, ...] = (),
+    ) -> tuple[int, Json]:
         """Sends a request, with retries. Returns the status and the response, or raises Error."""
         deadline = time.monotonic() + RETRY_S + wait_s
         content = None if body is None else json.dumps(body)
         while True:
-            status, result = self.attempt(method, path, content, TIMEOUT_S + wait_s,
-                                          required=required)
+            status, result = self.attempt(
+                method, path, content, TIMEOUT_S + wait_s, required=required
+            )
             if status < 300:
                 return status, result
             if status != 503 or time.monotonic() > deadline:
                 raise Error(status, result)
 
-    def attempt(self, method: str, path: str, content: str | None, timeout_s: float,
-                on_sent: Callable[[], None] = lambda: None, required: tuple[str, ...] = (),
-                token_wait_s: float = TIMEOUT_S) -> tuple[int, Json]:
+    def attempt(
+        self,
+        method: str,
+        path: str,
+        content: str | None,
+        timeout_s: float,
+        on_sent: Callable[[], None] = lambda: None,
+        required: tuple[str, ...] = (),
+        token_wait_s: float = TIMEOUT_S,
+    ) -> tuple[int, Json]:
         """Asks the first node. If that fails, the status is 503, and another node comes first.
 
         A success without the `required` fields is not from a node, and counts as a failure.
@@ -69,8 +83,11 @@ class Transport:
         node, leaders, conn, peer = self.nodes[0], [], None, None
         try:
             self.credentials.refresh_token(token_wait_s)
-            headers = {"Content-Type": "application/json", "User-Agent": "roster-python",
-                       **self.credentials.headers()}
+            headers = {
+                "Content-Type": "application/json",
+                "User-Agent": "roster-python",
+                **self.credentials.headers(),
+            }
             conn = self.idle.pop(node, None) or self.connect(node, min(timeout_s, TIMEOUT_S))
             peer = conn.sock.getpeername()[:2]
             conn.sock.settimeout(timeout_s)
@@ -88,7 +105,7 @@ class Transport:
             failure = f"{node}: status {reply.status} {result.get('message', '')}"
             to = reply.getheader("Location", "")
             # Credentials go only where a node sends them, and never from https to http.
-            if "code" in result and to.startswith(("https://", node[:len("http://")])):
+            if "code" in result and to.startswith(("https://", node[: len("http://")])):
                 leaders = ["/".join(to.split("/")[:3])]
         except CredentialsError as error:
             return 401, {"message": f"unreadable credentials: {error}"}
@@ -102,19 +119,27 @@ class Transport:
         self.nodes = list(dict.fromkeys([*leaders, *others, node]))
         time.sleep(min(0.02 * self.failures, 0.25))
         self.failures += 1
-        log.log(logging.WARNING if self.failures % 100 == 10 else logging.DEBUG,
-                "no leader answers: %s", failure)
+        log.log(
+            logging.WARNING if self.failures % 100 == 10 else logging.DEBUG,
+            "no leader answers: %s",
+            failure,
+        )
         return 503, {"message": failure}
 
     def connect(self, node: str, timeout_s: float) -> http.client.HTTPConnection:
         """Tries the host's addresses, the most recently failed one last."""
         scheme, authority = node.split("://")
         context = None if scheme == "http" else self.credentials.tls_context()
-        conn = (http.client.HTTPSConnection(authority, context=context) if context
-                else http.client.HTTPConnection(authority))
+        conn = (
+            http.client.HTTPSConnection(authority, context=context)
+            if context
+            else http.client.HTTPConnection(authority)
+        )
         found = socket.getaddrinfo(conn.host, conn.port, type=socket.SOCK_STREAM)
-        peers = sorted(((str(entry[4][0]), conn.port) for entry in found),
-                       key=lambda peer: self.failed_at.get(peer, 0))
+        peers = sorted(
+            ((str(entry[4][0]), conn.port) for entry in found),
+            key=lambda peer: self.failed_at.get(peer, 0),
+        )
         while not conn.sock:
             peer = peers.pop(0)
             try:

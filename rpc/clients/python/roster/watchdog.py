@@ -57,8 +57,11 @@ class Watchdog(threading.Thread):
         pipes.add(self.pipe)
         self.process = subprocess.Popen(
             [sys.executable, "-I", "-S", "-c", PROGRAM, str(os.getpid()), str(self.tag), ROOT],
-            stdin=reading, stdout=subprocess.PIPE, start_new_session=True,
-            env={**os.environ, "ROSTER_LEAVE_PATH": leave_path})  # Arguments are public.
+            stdin=reading,
+            stdout=subprocess.PIPE,
+            start_new_session=True,
+            env={**os.environ, "ROSTER_LEAVE_PATH": leave_path},
+        )  # Arguments are public.
         os.close(reading)
         children.set_tag(self.process.pid, children.UNTAGGED)
         if not (self.process.stdout and self.process.stdout.readline()):
@@ -81,7 +84,7 @@ class Watchdog(threading.Thread):
         self.sent.update(changes)
         line = json.dumps(changes).encode() + b"\n" if changes else b""
         while line:
-            line = line[os.write(self.pipe, line):]
+            line = line[os.write(self.pipe, line) :]
 
     def close(self, wait_s: float) -> None:
         self.is_closed = True
@@ -123,8 +126,11 @@ def main() -> None:
     state: Json = {}
     cause = supervise(worker, tag, state)
     if cause == "watchdog":
-        log.error("roster: killed the worker (pid %d), since its lease expired while it worked "
-                  "on %s", worker, state["running"])
+        log.error(
+            "roster: killed the worker (pid %d), since its lease expired while it worked on %s",
+            worker,
+            state["running"],
+        )
     try:
         if "nodes" in state:
             path = os.environ["ROSTER_LEAVE_PATH"] + (f"&cause={cause}" if cause else "")

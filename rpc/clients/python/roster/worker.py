@@ -60,23 +60,45 @@ class Worker:
                             on another worker. Use it only if all writes are fenced.
     """
 
-    def __init__(self, client: Client, group: str, topics: Iterable[str],
-                 work: Callable[[Shard], object] | Callable[[AsyncShard], Awaitable[object]], *,
-                 name: str | None = None, address: str | None = None, rack: str | None = None,
-                 capacity: int | None = None, session_ms: int | None = None,
-                 release_ms: int | None = None, start: Literal["earliest", "latest"] | None = None,
-                 back_ms: int = 0, drain_ms: int = 0, prepare: WarmupCallback | None = None,
-                 discard: WarmupCallback | None = None, prepare_ms: int = 60000,
-                 on_assigned: ShardsCallback | None = None,
-                 on_revoked: ShardsCallback | None = None,
-                 on_leader_lost: Callable[[], object] | None = None,
-                 on_lease_expired: ShardsCallback | None = None) -> None:
-        fields = {"topics": name_list(topics), "name": name, "address": address, "rack": rack,
-                  "capacity": capacity, "session_ms": session_ms, "release_ms": release_ms,
-                  "start": start, "prepare_ms": prepare_ms if prepare else None}
+    def __init__(
+        self,
+        client: Client,
+        group: str,
+        topics: Iterable[str],
+        work: Callable[[Shard], object] | Callable[[AsyncShard], Awaitable[object]],
+        *,
+        name: str | None = None,
+        address: str | None = None,
+        rack: str | None = None,
+        capacity: int | None = None,
+        session_ms: int | None = None,
+        release_ms: int | None = None,
+        start: Literal["earliest", "latest"] | None = None,
+        back_ms: int = 0,
+        drain_ms: int = 0,
+        prepare: WarmupCallback | None = None,
+        discard: WarmupCallback | None = None,
+        prepare_ms: int = 60000,
+        on_assigned: ShardsCallback | None = None,
+        on_revoked: ShardsCallback | None = None,
+        on_leader_lost: Callable[[], object] | None = None,
+        on_lease_expired: ShardsCallback | None = None,
+    ) -> None:
+        fields = {
+            "topics": name_list(topics),
+            "name": name,
+            "address": address,
+            "rack": rack,
+            "capacity": capacity,
+            "session_ms": session_ms,
+            "release_ms": release_ms,
+            "start": start,
+            "prepare_ms": prepare_ms if prepare else None,
+        }
         fields = {key: value for key, value in fields.items() if value is not None}
-        self._events = events = Events(on_assigned, on_revoked, on_leader_lost, on_lease_expired,
-                                       prepare, discard)
+        self._events = events = Events(
+            on_assigned, on_revoked, on_leader_lost, on_lease_expired, prepare, discard
+        )
         self._new_member = partial(Member, client._transport, group, fields, work, back_ms, events)
         self._member, self._stopping = self._new_member(), threading.Event()
         self._is_async, self._drain_ms = is_async(work), drain_ms

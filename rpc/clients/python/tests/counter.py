@@ -42,7 +42,11 @@ def discard(shard):
     Path(os.environ["SCENARIO"], f"{shard.name}.discarded").touch()
 
 
-options = {"drain": {"drain_ms": 300000}, "deadline": {"drain_ms": 500}, "pinned": {"capacity": 0},
-           "prepare": {"prepare": prepare, "discard": discard, "prepare_ms": 300000}}.get(mode, {})
+options = {
+    "drain": {"drain_ms": 300000},
+    "deadline": {"drain_ms": 500},
+    "pinned": {"capacity": 0},
+    "prepare": {"prepare": prepare, "discard": discard, "prepare_ms": 300000},
+}.get(mode, {})
 client = roster.Client(nodes.split(","))
 roster.Worker(client, group, [topic], work, session_ms=int(session_ms), **options).run()

@@ -12,9 +12,13 @@ import roster
 
 with roster.Throwaway() as node, socket.create_server(("127.0.0.1", 0)) as listener:
     command = [sys.executable, "-m", "uvicorn", f"--fd={listener.fileno()}", "example_fastapi:app"]
-    with subprocess.Popen(command, cwd=Path(__file__).parents[1], pass_fds=[listener.fileno()],
-                          env={**os.environ, "ROSTER": node.workers},
-                          stdout=subprocess.PIPE) as server:
+    with subprocess.Popen(
+        command,
+        cwd=Path(__file__).parents[1],
+        pass_fds=[listener.fileno()],
+        env={**os.environ, "ROSTER": node.workers},
+        stdout=subprocess.PIPE,
+    ) as server:
         try:
             assert any(b"alice is at 1" in line for line in server.stdout), "the work runs"
             conn = http.client.HTTPConnection(*listener.getsockname())

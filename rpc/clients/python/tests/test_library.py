@@ -75,8 +75,9 @@ class Library(unittest.TestCase):
                 starts.put(name)
                 shard.sleep(3600)
 
-            return roster.Worker(self.client, GROUP, ["bots"], work, name=name, session_ms=300000,
-                                 back_ms=300000)
+            return roster.Worker(
+                self.client, GROUP, ["bots"], work, name=name, session_ms=300000, back_ms=300000
+            )
 
         with worker("a"):
             self.assertEqual([starts.get(), starts.get()], ["a", "a"])
@@ -114,8 +115,10 @@ class Library(unittest.TestCase):
         self.assertEqual(next(self.client.watch(GROUP)), {})
 
     def test_a_worker_ends_with_its_watchdog_although_no_thread_can_start(self):
-        program = ("import roster, threading; watchdog = roster.watchdog.Watchdog(''); "
-                   "threading.Thread.start = None; watchdog.process.kill(); watchdog.join()")
+        program = (
+            "import roster, threading; watchdog = roster.watchdog.Watchdog(''); "
+            "threading.Thread.start = None; watchdog.process.kill(); watchdog.join()"
+        )
         ended = subprocess.run([sys.executable, "-c", program], capture_output=True)
         self.assertEqual((ended.returncode, ended.stderr), (1, b""))
 
@@ -184,21 +187,35 @@ class Library(unittest.TestCase):
         shards = queue.Queue()
         with roster.Worker(self.client, GROUP, ["bots"], shards.put, session_ms=300000):
             shard = shards.get()
-            for values in ((1, datetime.datetime.now()), (1, b"x"), (1, "\ud83d"), (1, "\0"),
-                           (1, "é" * 2048 + "x"), (1, "", 1.5), (-1,), (2 ** 63,), (1.0,)):
+            for values in (
+                (1, datetime.datetime.now()),
+                (1, b"x"),
+                (1, "\ud83d"),
+                (1, "\0"),
+                (1, "é" * 2048 + "x"),
+                (1, "", 1.5),
+                (-1,),
+                (2**63,),
+                (1.0,),
+            ):
                 self.assertRaises((TypeError, ValueError), shard.save, *values)
             self.assertEqual(shard.offset, 0)
             with self.assertLogs("roster"):
                 save_rejected_offset(shard)
                 self.assertFalse(shard.flush())
-            shard.save(2 ** 63 - 1, "é" * 2048)
+            shard.save(2**63 - 1, "é" * 2048)
             self.assertTrue(shard.flush())
 
     def test_the_text_limit_is_the_clusters(self):
         shards, decode, limits = queue.Queue(), roster.transport.decode, [{"max_text_bytes": 9}]
         worker = roster.Worker(self.client, GROUP, ["bots"], shards.put, session_ms=300000)
-        with mock.patch("roster.transport.decode",
-                        lambda reply: decode(reply) | (limits.pop() if limits else {})), worker:
+        with (
+            mock.patch(
+                "roster.transport.decode",
+                lambda reply: decode(reply) | (limits.pop() if limits else {}),
+            ),
+            worker,
+        ):
             shard = shards.get()
             shard.save(1, "x" * 9)
             self.assertTrue(shard.flush())
@@ -264,16 +281,18 @@ class Library(unittest.TestCase):
         async def main():
             async with roster.Worker(self.client, GROUP, ["bots"], work, session_ms=300000):
                 for _ in range(2):
-                    self.assertEqual(await asyncio.to_thread(starts.get),
-                                     (1, True, asyncio.get_running_loop()))
+                    self.assertEqual(
+                        await asyncio.to_thread(starts.get), (1, True, asyncio.get_running_loop())
+                    )
 
         asyncio.run(main())
         with roster.Worker(self.client, GROUP, ["bots"], work, session_ms=300000):
             self.assertEqual(starts.get()[:2], (11, True))
 
     def test_a_coroutine_is_never_dropped_silently(self):
-        worker = roster.Worker(self.client, GROUP, ["bots"], lambda _: asyncio.sleep(1),
-                               session_ms=300000)
+        worker = roster.Worker(
+            self.client, GROUP, ["bots"], lambda _: asyncio.sleep(1), session_ms=300000
+        )
         with self.assertLogs("roster"), worker:
             wait_until(lambda: "functools.partial" in str(worker.status().last_error))
 
@@ -283,8 +302,15 @@ class Library(unittest.TestCase):
         async def on_revoked(ids):
             events.put(("revoked", ids))
 
-        worker = roster.Worker(self.client, GROUP, ["bots"], lambda shard: shard.sleep(3600),
-                               session_ms=300000, on_assigned=events.put, on_revoked=on_revoked)
+        worker = roster.Worker(
+            self.client,
+            GROUP,
+            ["bots"],
+            lambda shard: shard.sleep(3600),
+            session_ms=300000,
+            on_assigned=events.put,
+            on_revoked=on_revoked,
+        )
         with self.assertLogs("roster") as logs, worker:
             self.assertEqual((events.get(), worker.shards()), (both, both))
             self.assertTrue(worker.status().healthy)
@@ -308,8 +334,15 @@ class Library(unittest.TestCase):
         self.client.create_shards("one", ["a"])
         for work, line in (hung, "may_end"), (hung_task, "to_thread"), (blocked_loop, "may_end"):
             events, may_end, lost = queue.Queue(), threading.Event(), threading.Event()
-            worker = roster.Worker(self.client, GROUP, ["one"], work, session_ms=1000,
-                                   on_leader_lost=lost.set, on_lease_expired=events.put)
+            worker = roster.Worker(
+                self.client,
+                GROUP,
+                ["one"],
+                work,
+                session_ms=1000,
+                on_leader_lost=lost.set,
+                on_lease_expired=events.put,
+            )
             with self.assertLogs("roster") as logs, worker:
                 events.get()
                 self.node._process.send_signal(signal.SIGSTOP)
@@ -356,8 +389,13 @@ class Library(unittest.TestCase):
 
         with socket.create_server(("127.0.0.2", port)), mock.patch("socket.getaddrinfo", addresses):
             transport = roster.Client([f"roster:{port}"])._transport
-            self.assertEqual([transport.attempt("GET", "/v1/groups/g/owners", None, timeout_s)[0]
-                              for timeout_s in (0.1, 60)], [503, 200])
+            self.assertEqual(
+                [
+                    transport.attempt("GET", "/v1/groups/g/owners", None, timeout_s)[0]
+                    for timeout_s in (0.1, 60)
+                ],
+                [503, 200],
+            )
 
     def test_credential_arguments_override_the_environment(self):
         def header(**arguments):
@@ -375,7 +413,8 @@ class Library(unittest.TestCase):
     def test_the_port_is_9095_unless_one_is_named(self):
         self.assertEqual(
             roster.Client(["a", "https://b/", "[::1]", "http://[::1]:80/"])._transport.nodes,
-            ["http://a:9095", "https://b:9095", "http://[::1]:9095", "http://[::1]:80"])
+            ["http://a:9095", "https://b:9095", "http://[::1]:9095", "http://[::1]:80"],
+        )
 
     def test_a_lack_of_open_files_passes(self):
         limits = resource.getrlimit(resource.RLIMIT_NOFILE)

@@ -32,8 +32,12 @@ def use_shared_executor(_shard):
 def leave_children(shard):
     fork = multiprocessing.get_context("fork").Process(target=time.sleep, args=[600])
     fork.start()
-    shell = subprocess.Popen(["/bin/sh", "-c", "sleep 600 & echo $!; wait"], env={},
-                             start_new_session=True, stdout=subprocess.PIPE)
+    shell = subprocess.Popen(
+        ["/bin/sh", "-c", "sleep 600 & echo $!; wait"],
+        env={},
+        start_new_session=True,
+        stdout=subprocess.PIPE,
+    )
     print(fork.pid, shell.pid, int(shell.stdout.readline()), flush=True)
     shard.sleep(3600)
 
@@ -59,15 +63,21 @@ async def leave_children_of_task(shard):
 
 
 def list_patches(shard):
-    print([key for key, value in standard_functions().items() if original.get(key, value) != value],
-          flush=True)
+    print(
+        [key for key, value in standard_functions().items() if original.get(key, value) != value],
+        flush=True,
+    )
     shard.sleep(3600)
 
 
 def standard_functions():
     owners = os, signal, subprocess, subprocess.Popen, BaseProcess, ProcessPoolExecutor
-    return {(owner.__name__, name): value for owner in owners
-            for name, value in vars(owner).items() if callable(value)}
+    return {
+        (owner.__name__, name): value
+        for owner in owners
+        for name, value in vars(owner).items()
+        if callable(value)
+    }
 
 
 def is_running(pid):
@@ -86,8 +96,9 @@ class Processes(unittest.TestCase):
         self.addCleanup(node.close)
         self.client = node.client
         self.client.create_shards("bots", ["alice"])
-        worker = subprocess.Popen([sys.executable, *arguments, node.workers],
-                                  stdout=subprocess.PIPE, text=True)
+        worker = subprocess.Popen(
+            [sys.executable, *arguments, node.workers], stdout=subprocess.PIPE, text=True
+        )
         for cleanup in worker.stdout.close, worker.wait, worker.terminate:
             self.addCleanup(cleanup)
         return worker
@@ -103,8 +114,15 @@ class Processes(unittest.TestCase):
         self.assertEqual(int(worker.stdout.readline()), int(worker.stdout.readline()))
 
     def test_an_import_wraps_nothing(self):
-        subprocess.run([sys.executable, "-c", "from subprocess import Popen; old = Popen.__init__; "
-                        "from roster import Worker; assert Popen.__init__ is old"], check=True)
+        subprocess.run(
+            [
+                sys.executable,
+                "-c",
+                "from subprocess import Popen; old = Popen.__init__; "
+                "from roster import Worker; assert Popen.__init__ is old",
+            ],
+            check=True,
+        )
 
     def test_a_worker_wraps_nothing(self):
         self.assertEqual(self.start(list_patches).stdout.readline(), "[]\n")
@@ -138,7 +156,12 @@ class Processes(unittest.TestCase):
 if __name__ == "__main__" and sys.argv[1:2] == ["work"]:
     original = standard_functions()
     with ProcessPoolExecutor(1) as executor:
-        roster.Worker(roster.Client([sys.argv[3]]), "crew", ["bots"], globals()[sys.argv[2]],
-                      session_ms=300000).run()
+        roster.Worker(
+            roster.Client([sys.argv[3]]),
+            "crew",
+            ["bots"],
+            globals()[sys.argv[2]],
+            session_ms=300000,
+        ).run()
 elif __name__ == "__main__":
     unittest.main()

@@ -30,9 +30,17 @@ class Service:
     def __init__(self, client, address):
         self.lock, self.loaded, self.cold_starts = threading.Lock(), set(), []
         self.worker = roster.Worker(
-            client, GROUP, ["users"], self.work, address=address, session_ms=LONG_S * 1000,
-            drain_ms=LONG_S * 1000, prepare_ms=LONG_S * 1000, prepare=self.prepare,
-            discard=lambda shard: self.loaded.remove(shard.id))
+            client,
+            GROUP,
+            ["users"],
+            self.work,
+            address=address,
+            session_ms=LONG_S * 1000,
+            drain_ms=LONG_S * 1000,
+            prepare_ms=LONG_S * 1000,
+            prepare=self.prepare,
+            discard=lambda shard: self.loaded.remove(shard.id),
+        )
 
     async def prepare(self, shard):
         await asyncio.sleep(LOAD_S)
@@ -68,15 +76,17 @@ class Routing(unittest.TestCase):
         vectors = Path(__file__).resolve().parents[2] / "conformance/shard_for.csv"
         for row in csv.DictReader(vectors.read_text("utf-8").splitlines()):
             for key in row["key"], row["key"].encode():
-                self.assertEqual(roster.shard_for("t", key, int(row["count"])),
-                                 "t/" + row["partition"])
+                self.assertEqual(
+                    roster.shard_for("t", key, int(row["count"])), "t/" + row["partition"]
+                )
         self.assertRaises(ValueError, roster.shard_for, "t", "key", 0)
         self.assertRaises(TypeError, roster.shard_for, "t", 7, 1)
 
     def test_only_a_missing_or_wrong_owner_is_retried(self):
         self.assertRaises(roster.NotOwner, self.router.call, "users/0", self.fail, timeout=0)
-        with roster.Worker(self.client, GROUP, ["users"], lambda shard: shard.sleep(3600),
-                           session_ms=LONG_S * 1000) as worker:
+        with roster.Worker(
+            self.client, GROUP, ["users"], lambda shard: shard.sleep(3600), session_ms=LONG_S * 1000
+        ) as worker:
             send = mock.Mock(side_effect=[roster.NotOwner, OSError])
             self.assertRaises(OSError, self.router.call, "users/0", send, LONG_S)
             send = mock.AsyncMock(side_effect=[roster.NotOwner, "done"])
@@ -100,8 +110,11 @@ class Routing(unittest.TestCase):
         return service
 
     def call(self, shard):
-        return self.router.call(shard, lambda owner: self.services[owner["address"]].handle(
-            shard, owner["owner_epoch"]), LONG_S)
+        return self.router.call(
+            shard,
+            lambda owner: self.services[owner["address"]].handle(shard, owner["owner_epoch"]),
+            LONG_S,
+        )
 
     def call_until(self, is_over):
         """Checks that each call takes effect exactly once. Returns the calls' durations."""
@@ -115,11 +128,13 @@ class Routing(unittest.TestCase):
 
     def test_a_rolling_deploy_loses_no_call(self):
         old, new, is_over = [self.start_service() for _ in range(WORKERS)], [], threading.Event()
-        wait_until(lambda: all(len(s.loaded) == len(s.worker.shards()) == SHARDS // WORKERS
-                               for s in old))
+        wait_until(
+            lambda: all(len(s.loaded) == len(s.worker.shards()) == SHARDS // WORKERS for s in old)
+        )
         self.admin.call("PUT", f"/v1/groups/{GROUP}/settings", {"rebalance_delay_ms": 30000})
         calls = self.stack.enter_context(futures.ThreadPoolExecutor()).submit(
-            self.call_until, is_over)
+            self.call_until, is_over
+        )
         try:
             for service in old:
                 service.worker.stop()

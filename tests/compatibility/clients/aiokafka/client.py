@@ -35,11 +35,17 @@ class Client:
 
     async def start(self, args):
         consumer = AIOKafkaConsumer(
-            bootstrap_servers=args["bootstrap"], group_id=args["group"], client_id=args["client"],
+            bootstrap_servers=args["bootstrap"],
+            group_id=args["group"],
+            client_id=args["client"],
             session_timeout_ms=int(args["session_ms"]),
-            heartbeat_interval_ms=int(args["heartbeat_ms"]), enable_auto_commit=False,
-            auto_offset_reset="earliest", group_instance_id=args.get("instance"),
-            metadata_max_age_ms=int(args.get("metadata_ms", 300_000)), **security(args))
+            heartbeat_interval_ms=int(args["heartbeat_ms"]),
+            enable_auto_commit=False,
+            auto_offset_reset="earliest",
+            group_instance_id=args.get("instance"),
+            metadata_max_age_ms=int(args.get("metadata_ms", 300_000)),
+            **security(args),
+        )
         if "pattern" in args:
             consumer.subscribe(pattern=args["pattern"], listener=Listener())
         else:
@@ -56,8 +62,9 @@ class Client:
         self.wait(asyncio.wait_for(self.consumer.commit(wanted), CALL_TIMEOUT_S))
 
     async def committed(self, partitions):
-        return {f"{t}:{p}": await self.consumer.committed(TopicPartition(t, p))
-                for t, p in partitions}
+        return {
+            f"{t}:{p}": await self.consumer.committed(TopicPartition(t, p)) for t, p in partitions
+        }
 
     def fetch(self, partitions):
         found = self.wait(asyncio.wait_for(self.committed(partitions), CALL_TIMEOUT_S))

@@ -5,9 +5,18 @@ import pathlib
 import sys
 
 from confluent_kafka.admin import (
-    AclBinding, AclBindingFilter, AclOperation, AclPermissionType, AdminClient, ResourcePatternType,
-    ResourceType, ScramCredentialInfo, ScramMechanism, UserScramCredentialDeletion,
-    UserScramCredentialUpsertion)
+    AclBinding,
+    AclBindingFilter,
+    AclOperation,
+    AclPermissionType,
+    AdminClient,
+    ResourcePatternType,
+    ResourceType,
+    ScramCredentialInfo,
+    ScramMechanism,
+    UserScramCredentialDeletion,
+    UserScramCredentialUpsertion,
+)
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent.parent))
 from program import arguments, properties  # noqa: E402
@@ -15,8 +24,15 @@ from program import arguments, properties  # noqa: E402
 args = arguments()
 name = args["name"]
 admin = AdminClient({"bootstrap.servers": args["bootstrap"], **properties(args)})
-rule = (ResourceType.GROUP, name, ResourcePatternType.LITERAL, f"User:{name}", "*",
-        AclOperation.READ, AclPermissionType.ALLOW)
+rule = (
+    ResourceType.GROUP,
+    name,
+    ResourcePatternType.LITERAL,
+    f"User:{name}",
+    "*",
+    AclOperation.READ,
+    AclPermissionType.ALLOW,
+)
 
 
 def done(futures):
@@ -30,17 +46,31 @@ def rules():
 
 def rounds():
     users = admin.describe_user_scram_credentials().result()
-    return [info.iterations for user in users.values() if user.user == name
-            for info in user.scram_credential_infos]
+    return [
+        info.iterations
+        for user in users.values()
+        if user.user == name
+        for info in user.scram_credential_infos
+    ]
 
 
 done(admin.create_acls([AclBinding(*rule)]))
 print("created:", *rules())
 print("deleted:", len(done(admin.delete_acls([AclBindingFilter(*rule)]))[0]))
 print("left:", *rules())
-done(admin.alter_user_scram_credentials([UserScramCredentialUpsertion(
-    name, ScramCredentialInfo(ScramMechanism.SCRAM_SHA_256, 8192), b"a password")]))
+done(
+    admin.alter_user_scram_credentials(
+        [
+            UserScramCredentialUpsertion(
+                name, ScramCredentialInfo(ScramMechanism.SCRAM_SHA_256, 8192), b"a password"
+            )
+        ]
+    )
+)
 print("rounds:", *rounds())
-done(admin.alter_user_scram_credentials([
-    UserScramCredentialDeletion(name, ScramMechanism.SCRAM_SHA_256)]))
+done(
+    admin.alter_user_scram_credentials(
+        [UserScramCredentialDeletion(name, ScramMechanism.SCRAM_SHA_256)]
+    )
+)
 print("rounds left:", *rounds())

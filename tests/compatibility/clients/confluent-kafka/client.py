@@ -34,9 +34,12 @@ class Client:
         self.consumer = Consumer(config)
         # librdkafka takes a topic that begins with ^ for a pattern.
         topics = [args["pattern"]] if "pattern" in args else args["topics"].split(",")
-        self.consumer.subscribe(topics, on_assign=self.reporter("assigned"),
-                                on_revoke=self.reporter("revoked"),
-                                on_lost=self.reporter("lost"))
+        self.consumer.subscribe(
+            topics,
+            on_assign=self.reporter("assigned"),
+            on_revoke=self.reporter("revoked"),
+            on_lost=self.reporter("lost"),
+        )
 
     def report(self, error):
         """librdkafka reports lost connections only for information, and connects again."""
@@ -89,6 +92,9 @@ class Client:
 
 if __name__ == "__main__":
     client = Client(arguments())
-    emit("ready", library=f"confluent-kafka {confluent_kafka.__version__},"
-         f" librdkafka {confluent_kafka.libversion()[0]}")
+    emit(
+        "ready",
+        library=f"confluent-kafka {confluent_kafka.__version__},"
+        f" librdkafka {confluent_kafka.libversion()[0]}",
+    )
     run(client)

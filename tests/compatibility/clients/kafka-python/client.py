@@ -61,8 +61,12 @@ class Client:
 
     def commit(self, offsets):
         fields = len(OffsetAndMetadata._fields)  # 3 arguments since it also takes the leader epoch
-        self.consumer.commit({TopicPartition(t, p): OffsetAndMetadata(*(offset, "", -1)[:fields])
-                              for (t, p), offset in offsets.items()})
+        self.consumer.commit(
+            {
+                TopicPartition(t, p): OffsetAndMetadata(*(offset, "", -1)[:fields])
+                for (t, p), offset in offsets.items()
+            }
+        )
 
     def fetch(self, partitions):
         found = {(t, p): self.consumer.committed(TopicPartition(t, p)) for t, p in partitions}

@@ -16,8 +16,10 @@ from program import arguments, commands, emit, properties, report_record  # noqa
 # % Group g rebalanced (memberid m): assigned: t [0], t [1]
 REBALANCED = re.compile(r"% Group \S+ rebalanced \(memberid (\S*)\): (assigned|revoked):?(.*)")
 # % Group g rebalanced: incremental revoke of 1 partition(s) (memberid m, COOPERATIVE ...): t [0]
-INCREMENT = re.compile(r"% Group \S+ rebalanced: incremental (assignment|revoke) of \d+"
-                       r" partition\(s\) \(memberid (\S*), [^)]*\):(.*)")
+INCREMENT = re.compile(
+    r"% Group \S+ rebalanced: incremental (assignment|revoke) of \d+"
+    r" partition\(s\) \(memberid (\S*), [^)]*\):(.*)"
+)
 # kcat prints each lost connection. librdkafka passes these on only for information, and connects
 # again.
 CONNECTION_LOST = "Local: Broker transport failure"
@@ -30,8 +32,10 @@ class Kcat:
         if args.get("protocol") == "consumer":
             settings["group.protocol"] = "consumer"
         else:
-            settings |= {"session.timeout.ms": args["session_ms"],
-                         "heartbeat.interval.ms": args["heartbeat_ms"]}
+            settings |= {
+                "session.timeout.ms": args["session_ms"],
+                "heartbeat.interval.ms": args["heartbeat_ms"],
+            }
         if "instance" in args:
             settings["group.instance.id"] = args["instance"]
         if "metadata_ms" in args:
@@ -40,9 +44,23 @@ class Kcat:
         topics = [args["pattern"]] if "pattern" in args else args["topics"].split(",")
         self.owned, self.lines = [], 0
         self.process = subprocess.Popen(
-            ["kcat", "-b", args["bootstrap"], "-G", args["group"], "-u", "-f", "%t %p %o %s\n",
-             *options, *topics],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            [
+                "kcat",
+                "-b",
+                args["bootstrap"],
+                "-G",
+                args["group"],
+                "-u",
+                "-f",
+                "%t %p %o %s\n",
+                *options,
+                *topics,
+            ],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         for reader in self.read, self.read_records:
             threading.Thread(target=reader, daemon=True).start()
 

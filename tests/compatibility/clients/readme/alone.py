@@ -7,8 +7,18 @@ import subprocess
 import examples
 
 # In namespaces of their own the commands share no ports with others, and all end together.
-SHELL = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child",
-         "--mount-proc", "bash", "-ec"]
+SHELL = [
+    "unshare",
+    "--map-root-user",
+    "--net",
+    "--mount",
+    "--pid",
+    "--fork",
+    "--kill-child",
+    "--mount-proc",
+    "bash",
+    "-ec",
+]
 LIMIT_S = 300
 
 PRELUDE = """
@@ -44,9 +54,16 @@ sees '"one".*"two"|"two".*"one"' crew owners
 sees '"committed":[0-9]{{4}}' crew offsets
 sees 'two.*drained' rosterctl group members crew
 """
-BLOCKS = {"node": "PATH=$(dirname", "workers": "count=", "kill": "curl localhost",
-          "history": "rosterctl group history", "curl": "me=", "python": "PYTHONPATH=",
-          "topic": "rosterctl topic create", "operations": "rosterctl group doctor"}
+BLOCKS = {
+    "node": "PATH=$(dirname",
+    "workers": "count=",
+    "kill": "curl localhost",
+    "history": "rosterctl group history",
+    "curl": "me=",
+    "python": "PYTHONPATH=",
+    "topic": "rosterctl topic create",
+    "operations": "rosterctl group doctor",
+}
 
 
 def follow(readme, root, binary, rosterctl):
@@ -57,15 +74,24 @@ def follow(readme, root, binary, rosterctl):
     (place / "bots.py").write_text(examples.fenced(readme, "python", "import roster"))
     blocks = {name: examples.indented(readme, beginning) for name, beginning in BLOCKS.items()}
     blocks["python"] = blocks["python"].strip()
-    script = examples.replaced(SCRIPT.format(**blocks), {
-        "/tmp/roster": f"{place}/roster",
-        r"\$\(dirname .*\):": f"{binary.parent}:{rosterctl.parent}:"})
+    script = examples.replaced(
+        SCRIPT.format(**blocks),
+        {
+            "/tmp/roster": f"{place}/roster",
+            r"\$\(dirname .*\):": f"{binary.parent}:{rosterctl.parent}:",
+        },
+    )
     run("a single node", place, script)
 
 
 def run(what, place, script):
     with open(place / "log", "wb") as log:
-        done = subprocess.run(["timeout", "-s", "KILL", str(LIMIT_S), *SHELL, PRELUDE + script],
-                              cwd=place, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        done = subprocess.run(
+            ["timeout", "-s", "KILL", str(LIMIT_S), *SHELL, PRELUDE + script],
+            cwd=place,
+            stdin=subprocess.DEVNULL,
+            stdout=log,
+            stderr=log,
+        )
     if done.returncode != 0:
         raise examples.ExampleError(f"{what}, in {place}:\n{(place / 'log').read_text()}")

@@ -122,20 +122,52 @@ COMPLETE = "EXAMPLE\n"
 JARS = f"{clients.CACHE}/java/lib/*"
 LANGUAGES = [
     Language("shell", "", "", "worker", COMPLETE, ["sh", "worker"], step=1),
-    Language("python", "confluent-kafka", "python", "worker.py", COMPLETE,
-             [f"{clients.CACHE}/confluent-kafka/bin/python", "worker.py"]),
-    Language("java", "java", "java", "Worker.java", JAVA,
-             [*clients.JVM, "-cp", f".:{JARS}", "Worker"],
-             ["javac", "-Xlint:all", "-Werror", "-cp", JARS, "Worker.java"]),
-    Language("node", "platformatic", "js", "worker.mjs", NODE,
-             ["node_modules/.bin/node", "worker.mjs"],
-             borrowed={"node_modules": clients.CACHE / "platformatic/node_modules"}),
-    Language("go", "franz-go", "go", "main.go", GO, ["./worker"],
-             ["go", "build", "-o", "worker", "."],
-             {name: clients.HERE / "franz-go" / name for name in ("go.mod", "go.sum")}),
-    Language("c", "", "c", "worker.c", C, ["./worker"],
-             ["gcc", "-Wall", "-Wextra", "-Werror", "-o", "worker", "worker.c", "-lrdkafka"],
-             is_server_assigned=False),
+    Language(
+        "python",
+        "confluent-kafka",
+        "python",
+        "worker.py",
+        COMPLETE,
+        [f"{clients.CACHE}/confluent-kafka/bin/python", "worker.py"],
+    ),
+    Language(
+        "java",
+        "java",
+        "java",
+        "Worker.java",
+        JAVA,
+        [*clients.JVM, "-cp", f".:{JARS}", "Worker"],
+        ["javac", "-Xlint:all", "-Werror", "-cp", JARS, "Worker.java"],
+    ),
+    Language(
+        "node",
+        "platformatic",
+        "js",
+        "worker.mjs",
+        NODE,
+        ["node_modules/.bin/node", "worker.mjs"],
+        borrowed={"node_modules": clients.CACHE / "platformatic/node_modules"},
+    ),
+    Language(
+        "go",
+        "franz-go",
+        "go",
+        "main.go",
+        GO,
+        ["./worker"],
+        ["go", "build", "-o", "worker", "."],
+        {name: clients.HERE / "franz-go" / name for name in ("go.mod", "go.sum")},
+    ),
+    Language(
+        "c",
+        "",
+        "c",
+        "worker.c",
+        C,
+        ["./worker"],
+        ["gcc", "-Wall", "-Wextra", "-Werror", "-o", "worker", "worker.c", "-lrdkafka"],
+        is_server_assigned=False,
+    ),
 ]
 
 
@@ -177,15 +209,27 @@ def make(language, readme, cluster, rosterctl):
     language.place.mkdir(parents=True)
     if language.fence:
         nodes = {i: f"127.0.0.1:{port}" for i, port in cluster.ports.items()}
-        example = replaced(fenced(readme, language.fence, GROUP), {
-            r"(?:roster-(\d)|localhost):9092":
-                lambda found: nodes[int(found[1])] if found[1] else ",".join(nodes.values())})
+        example = replaced(
+            fenced(readme, language.fence, GROUP),
+            {
+                r"(?:roster-(\d)|localhost):9092": lambda found: (
+                    nodes[int(found[1])] if found[1] else ",".join(nodes.values())
+                )
+            },
+        )
     else:
-        lines = (indented(readme, "count=").splitlines()[0],
-                 indented(readme, "rosterctl --bootstrap").splitlines()[1])
-        example = replaced("\n".join(lines), {
-            r"roster-(\d)": lambda found: cluster.workers(int(found[1])),
-            " -- .*": ' -- sh -c "$count"', "rosterctl": f"exec {rosterctl}"})
+        lines = (
+            indented(readme, "count=").splitlines()[0],
+            indented(readme, "rosterctl --bootstrap").splitlines()[1],
+        )
+        example = replaced(
+            "\n".join(lines),
+            {
+                r"roster-(\d)": lambda found: cluster.workers(int(found[1])),
+                " -- .*": ' -- sh -c "$count"',
+                "rosterctl": f"exec {rosterctl}",
+            },
+        )
     example = replaced(example, {GROUP: language.group})
     program = language.place / language.file
     program.write_text(language.around.lstrip().replace("EXAMPLE", example))
@@ -196,11 +240,18 @@ def make(language, readme, cluster, rosterctl):
         else:
             shutil.copy(source, language.place / name)
     if language.build:
-        done = subprocess.run(language.build, cwd=language.place, stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        done = subprocess.run(
+            language.build,
+            cwd=language.place,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
         if done.returncode != 0:
-            raise ExampleError(f"{language.name}: {' '.join(language.build)} failed:\n"
-                               f"{done.stdout[-3000:]}")
+            raise ExampleError(
+                f"{language.name}: {' '.join(language.build)} failed:\n{done.stdout[-3000:]}"
+            )
 
 
 def install(languages):

@@ -53,26 +53,37 @@ rosterctl topic create other
 {roles}
 if grep -aE 'ERROR|not_secured|WARN certificate' node-*/log; then exit 1; fi
 """
-BLOCKS = {"files": "rosterctl cluster init", "node": "rosterd ", "admin": ". ./admin.env",
-          "users": "rosterctl user add", "curl": "curl", "librdkafka": "cat > librdkafka",
-          "worker": "ROSTER_USER=crawler ROSTER_PASSWORD_FILE=$PWD/crawler.password \\",
-          "denied": "ROSTER_USER=crawler ROSTER_PASSWORD_FILE=$PWD/crawler.password rosterctl",
-          "java": "cat > java", "audit": "jq"}
+BLOCKS = {
+    "files": "rosterctl cluster init",
+    "node": "rosterd ",
+    "admin": ". ./admin.env",
+    "users": "rosterctl user add",
+    "curl": "curl",
+    "librdkafka": "cat > librdkafka",
+    "worker": "ROSTER_USER=crawler ROSTER_PASSWORD_FILE=$PWD/crawler.password \\",
+    "denied": "ROSTER_USER=crawler ROSTER_PASSWORD_FILE=$PWD/crawler.password rosterctl",
+    "java": "cat > java",
+    "audit": "jq",
+}
 
 USERS = ("crawler", "prometheus", "ops", "admin")  # in the order of the table's columns
 OWN, OTHERS = {"GROUP": "crawl-more", "TOPIC": "jobs"}, {"GROUP": "others", "TOPIC": "other"}
 ALLOWED, DENIED = "^(2..|400|404|409|422)$", "^403$"  # rules are asked first
 # The requests for each row of the table, by the row's first words.
 REQUESTS = {
-    "join": [("PUT", "9095/v1/groups/GROUP/members/UUID", '{"version": 0, "topics": ["TOPIC"]}'),
-             ("PUT", "9094/v1/groups/GROUP/start", '{"start": "earliest"}')],
+    "join": [
+        ("PUT", "9095/v1/groups/GROUP/members/UUID", '{"version": 0, "topics": ["TOPIC"]}'),
+        ("PUT", "9094/v1/groups/GROUP/start", '{"start": "earliest"}'),
+    ],
     "see": [("GET", "9094/v1/groups/GROUP/offsets", ""), ("GET", "9094/v1/topics/TOPIC", "")],
     "read": [("GET", "9094/metrics", "")],
     "create": [("POST", "9094/v1/topics", '{"topic": "TOPIC", "partitions": 1}')],
-    "delete": [("DELETE", "9094/v1/topics/TOPIC-none", ""),
-               ("DELETE", "9094/v1/topics/TOPIC/shards/none", ""),
-               ("PUT", "9094/v1/topics/TOPIC/partitions", '{"partitions": 1}'),
-               ("DELETE", "9094/v1/groups/GROUP-none", "")],
+    "delete": [
+        ("DELETE", "9094/v1/topics/TOPIC-none", ""),
+        ("DELETE", "9094/v1/topics/TOPIC/shards/none", ""),
+        ("PUT", "9094/v1/topics/TOPIC/partitions", '{"partitions": 1}'),
+        ("DELETE", "9094/v1/groups/GROUP-none", ""),
+    ],
     "move": [("POST", "9094/v1/cluster/leader", "{}"), ("POST", "9094/v1/cluster/nodes", "{}")],
     "change": [("DELETE", "9094/v1/users/none", ""), ("GET", "9094/v1/backup", "")],
 }
@@ -103,9 +114,18 @@ def follow(root, binary, rosterctl):
         raise examples.ExampleError("security.md has commands that this test does not run")
     blocks["node"] = examples.replaced(blocks["node"], {"/etc/roster": "node-$1"}).strip()
     blocks["audit"] = examples.replaced(blocks["audit"], {"/var/log/roster": "node-*"})
-    line = examples.replaced(re.escape(examples.fenced(page, "json", "crawler")),
-                             {r"10\\\.0\\\.0\\\.7": "127[.0-9]+"})
-    alone.run("docs/operations/security.md", place, SCRIPT.format(
-        **blocks, programs=f"{binary.parent}:{rosterctl.parent}", election_ms=timing.ELECTION_MS,
-        groups_tool=shlex.join([*clients.KAFKA_TOOLS.command, GROUPS_TOOL]),
-        line=shlex.quote(line), roles="\n".join(roles(page))))
+    line = examples.replaced(
+        re.escape(examples.fenced(page, "json", "crawler")), {r"10\\\.0\\\.0\\\.7": "127[.0-9]+"}
+    )
+    alone.run(
+        "docs/operations/security.md",
+        place,
+        SCRIPT.format(
+            **blocks,
+            programs=f"{binary.parent}:{rosterctl.parent}",
+            election_ms=timing.ELECTION_MS,
+            groups_tool=shlex.join([*clients.KAFKA_TOOLS.command, GROUPS_TOOL]),
+            line=shlex.quote(line),
+            roles="\n".join(roles(page)),
+        ),
+    )

@@ -12,8 +12,15 @@ import wire
 from testbed import expect
 
 IS_SHORT = True
-KNOWN = {"Produce", "Fetch", "Metadata", "FindCoordinator", "DescribeConfigs", "DescribeCluster",
-         "DescribeQuorum"}
+KNOWN = {
+    "Produce",
+    "Fetch",
+    "Metadata",
+    "FindCoordinator",
+    "DescribeConfigs",
+    "DescribeCluster",
+    "DescribeQuorum",
+}
 ANY, BROKER, BROKER_LOGGER, NOBODY = 1, 4, 8, 777
 # A broker looks whether it leads the partition before it finds that this batch is corrupt.
 BATCH = bytes(8) + wire.int32(49) + bytes(4) + b"\2" + bytes(44)
@@ -24,25 +31,59 @@ def variants(api, brokers):
     return {
         "ApiVersions": [{"ClientSoftwareName": "test", "ClientSoftwareVersion": "1"}],
         "FindCoordinator": [{"KeyType": kind} for kind in (0, 1)],
-        "DescribeCluster": [{"EndpointType": kind, "IncludeFencedBrokers": True}
-                            for kind in (1, 2)],
+        "DescribeCluster": [
+            {"EndpointType": kind, "IncludeFencedBrokers": True} for kind in (1, 2)
+        ],
         "DescribeConfigs": [
-            {"IncludeSynonyms": True, "IncludeDocumentation": True, "Resources": [
-                {"ResourceType": kind, "ResourceName": str(name), "ConfigurationKeys": None}]}
-            for kind in (BROKER, BROKER_LOGGER) for name in ["", *brokers]],
+            {
+                "IncludeSynonyms": True,
+                "IncludeDocumentation": True,
+                "Resources": [
+                    {"ResourceType": kind, "ResourceName": str(name), "ConfigurationKeys": None}
+                ],
+            }
+            for kind in (BROKER, BROKER_LOGGER)
+            for name in ["", *brokers]
+        ],
         "IncrementalAlterConfigs": [  # the reason for a refusal may quote a setting
-            {"ValidateOnly": True, "Resources": [
-                {"ResourceType": BROKER, "ResourceName": str(name), "Configs": [
-                    {"Name": key, "ConfigOperation": 2 * (key != "listeners"),
-                     "Value": "NEW://:1" if key == "listeners" else "x"}]}]}
-            for name in brokers for key in ("listeners", "listener.security.protocol.map")],
+            {
+                "ValidateOnly": True,
+                "Resources": [
+                    {
+                        "ResourceType": BROKER,
+                        "ResourceName": str(name),
+                        "Configs": [
+                            {
+                                "Name": key,
+                                "ConfigOperation": 2 * (key != "listeners"),
+                                "Value": "NEW://:1" if key == "listeners" else "x",
+                            }
+                        ],
+                    }
+                ],
+            }
+            for name in brokers
+            for key in ("listeners", "listener.security.protocol.map")
+        ],
         "AlterConfigs": [
-            {"ValidateOnly": True, "Resources": [
-                {"ResourceType": BROKER, "ResourceName": str(name), "Configs": [
-                    {"Name": "listeners", "Value": "NEW://:1"}]}]} for name in brokers],
+            {
+                "ValidateOnly": True,
+                "Resources": [
+                    {
+                        "ResourceType": BROKER,
+                        "ResourceName": str(name),
+                        "Configs": [{"Name": "listeners", "Value": "NEW://:1"}],
+                    }
+                ],
+            }
+            for name in brokers
+        ],
         "DescribeQuorum": [{"Topics": [{"TopicName": "__cluster_metadata"}]}],
-        "DescribeAcls": [dict.fromkeys(
-            ("ResourceTypeFilter", "PatternTypeFilter", "Operation", "PermissionType"), ANY)],
+        "DescribeAcls": [
+            dict.fromkeys(
+                ("ResourceTypeFilter", "PatternTypeFilter", "Operation", "PermissionType"), ANY
+            )
+        ],
         # These would change the cluster, which other scenarios use.
         "DeleteTopics": [{"Topics": [], "TopicNames": []}],
         "CreateAcls": [{"Creations": []}],
@@ -66,6 +107,7 @@ def filler(testbed, topic, topic_id):
         if field.get("entityType") in ("groupId", "transactionalId") or name == "Key":
             return None if field.get("default") == "null" else testbed.name("key")
         return {"TopicId": topic_id, "Acks": 1, "Records": BATCH}.get(name)
+
     return fill
 
 
@@ -105,8 +147,9 @@ def play(testbed):
                 closing.add(api)
             elif reply.get("NodeEndpoints"):
                 moved.add(api)
-            if found := {text for text in texts(reply)
-                         if testbed.kafka_host in text or text in secrets}:
+            if found := {
+                text for text in texts(reply) if testbed.kafka_host in text or text in secrets
+            }:
                 telling[api] |= found
     testbed.say(f"{count} requests; a connection was closed after {sorted(closing)}")
     expect(moved == {"Produce", "Fetch"}, f"Only replies to {moved} have named another leader.")

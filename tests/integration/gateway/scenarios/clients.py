@@ -12,21 +12,28 @@ from testbed import expect
 
 IS_SHORT = True
 AT_ONCE = 7
-SETTINGS = {"group.consumer.min.heartbeat.interval.ms": 2000,
-            "group.consumer.heartbeat.interval.ms": 2000}
+SETTINGS = {
+    "group.consumer.min.heartbeat.interval.ms": 2000,
+    "group.consumer.heartbeat.interval.ms": 2000,
+}
 
 
 def install(options):
-    return readers.install(options.clients or [
-        client.name for client in (clients.USUAL if options.short else clients.EVERY)
-        if client not in (clients.KAFKA_TOOLS, clients.MIGRATION)])
+    return readers.install(
+        options.clients
+        or [
+            client.name
+            for client in (clients.USUAL if options.short else clients.EVERY)
+            if client not in (clients.KAFKA_TOOLS, clients.MIGRATION)
+        ]
+    )
 
 
 def play(testbed):
     chosen = install(testbed.options)
     for at in range(0, len(chosen), AT_ONCE):
         feed = readers.Feed(testbed, f"records{at}")
-        groups = [readers.Group(testbed, client, feed) for client in chosen[at:at + AT_ONCE]]
+        groups = [readers.Group(testbed, client, feed) for client in chosen[at : at + AT_ONCE]]
         in_calm(feed, groups)
         through_a_kill(testbed, feed, groups)
         for process in [feed.process, *(p for group in groups for p in group.members.values())]:
@@ -35,8 +42,12 @@ def play(testbed):
 
 def in_calm(feed, groups):
     feed.write()
-    for change, member in (readers.Group.join, "a"), (readers.Group.join, "b"), \
-            (readers.Group.leave, "a"), (readers.Group.join, "c"):
+    for change, member in (
+        (readers.Group.join, "a"),
+        (readers.Group.join, "b"),
+        (readers.Group.leave, "a"),
+        (readers.Group.join, "c"),
+    ):
         for group in groups:
             change(group, member)
         for group in groups:
@@ -56,5 +67,7 @@ def through_a_kill(testbed, feed, groups):
         readers.work(feed, groups)
     readers.work(feed, groups)
     for group in groups:
-        testbed.say(f"{group} has read all {feed.count} records; after the kill {group.twice()}"
-                  f" twice, and {len(group.rebalanced(began))} of 2 members have rebalanced")
+        testbed.say(
+            f"{group} has read all {feed.count} records; after the kill {group.twice()}"
+            f" twice, and {len(group.rebalanced(began))} of 2 members have rebalanced"
+        )

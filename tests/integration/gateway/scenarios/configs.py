@@ -18,8 +18,9 @@ def play(testbed):
         return ["--entity-type", "groups", "--entity-name", name, "--alter", *words]
 
     def described(name):
-        lines = testbed.tool("configs", "--entity-type", "groups", "--entity-name", name,
-                             "--describe")
+        lines = testbed.tool(
+            "configs", "--entity-type", "groups", "--entity-name", name, "--describe"
+        )
         return sorted(line.split()[0] for line in lines if "sensitive=" in line)
 
     testbed.tool("configs", *alter(group, "--add-config", ",".join(OWN)))
@@ -33,8 +34,14 @@ def play(testbed):
     shown = testbed.rosterctl("group", "describe", group)
     expect(re.search(r"session_timeout_ms +50000", shown) and "max_shards" not in shown, shown)
 
-    testbed.spawn("refused", brokers.java(
-        brokers.TOOLS["configs"], "--bootstrap-server", testbed.bootstrap,
-        *alter(group, "--add-config", KAFKAS))).wait(WAIT_S)
+    testbed.spawn(
+        "refused",
+        brokers.java(
+            brokers.TOOLS["configs"],
+            "--bootstrap-server",
+            testbed.bootstrap,
+            *alter(group, "--add-config", KAFKAS),
+        ),
+    ).wait(WAIT_S)
     output = (testbed.directory / "refused.log").read_text()
     expect('has no setting "share.auto.offset.reset"' in output, output)

@@ -26,32 +26,51 @@ class Connect:
     def start(self, port):
         converter = "org.apache.kafka.connect.storage.StringConverter"
         settings = {
-            "bootstrap.servers": self.testbed.bootstrap, "group.id": self.testbed.name("workers"),
-            "listeners": f"http://127.0.0.1:{port}", "plugin.discovery": "service_load",
-            "key.converter": converter, "value.converter": converter,
-            "offset.flush.interval.ms": 500, "scheduled.rebalance.max.delay.ms": 0,
-            "session.timeout.ms": SESSION_MS, "consumer.session.timeout.ms": SESSION_MS,
-            "offset.storage.partitions": 1, "status.storage.partitions": 1}
+            "bootstrap.servers": self.testbed.bootstrap,
+            "group.id": self.testbed.name("workers"),
+            "listeners": f"http://127.0.0.1:{port}",
+            "plugin.discovery": "service_load",
+            "key.converter": converter,
+            "value.converter": converter,
+            "offset.flush.interval.ms": 500,
+            "scheduled.rebalance.max.delay.ms": 0,
+            "session.timeout.ms": SESSION_MS,
+            "consumer.session.timeout.ms": SESSION_MS,
+            "offset.storage.partitions": 1,
+            "status.storage.partitions": 1,
+        }
         for store in "config", "offset", "status":
-            settings |= {f"{store}.storage.topic": self.testbed.name(store),
-                         f"{store}.storage.replication.factor": 1}
+            settings |= {
+                f"{store}.storage.topic": self.testbed.name(store),
+                f"{store}.storage.replication.factor": 1,
+            }
         file = self.testbed.directory / f"worker-{port}.properties"
         file.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
-        return f"127.0.0.1:{port}", self.testbed.spawn(file.stem, brokers.java(
-            "org.apache.kafka.connect.cli.ConnectDistributed", file, level="info",
-            classes=[CLASSES]))
+        return f"127.0.0.1:{port}", self.testbed.spawn(
+            file.stem,
+            brokers.java(
+                "org.apache.kafka.connect.cli.ConnectDistributed",
+                file,
+                level="info",
+                classes=[CLASSES],
+            ),
+        )
 
     def ask(self, path, body=None, worker=None):
         request = urllib.request.Request(
-            f"http://{worker or min(self.workers)}/{path}", body and json.dumps(body).encode(),
-            {"Content-Type": "application/json"}, method="PUT" if body else "GET")
+            f"http://{worker or min(self.workers)}/{path}",
+            body and json.dumps(body).encode(),
+            {"Content-Type": "application/json"},
+            method="PUT" if body else "GET",
+        )
         with HTTP.open(request, timeout=60) as answer:
             return json.load(answer)
 
     def create(self, name, kind, **settings):
         settings["connector.class"] = f"org.apache.kafka.connect.file.FileStream{kind}Connector"
-        self.testbed.until(lambda: self.ask(f"connectors/{name}/config", settings),
-                           f"{name} exists")
+        self.testbed.until(
+            lambda: self.ask(f"connectors/{name}/config", settings), f"{name} exists"
+        )
 
     def committed(self, name, field):
         rows = self.ask(f"connectors/{name}/offsets")["offsets"]
@@ -63,11 +82,17 @@ class Connect:
         self.written += lines
         with self.source.open("a") as file:
             file.write("\n".join(lines) + "\n")
-        self.testbed.until(lambda: set(self.written) <= set(self.sink.read_text().splitlines()),
-                         f"{len(self.written)} lines have arrived")
-        self.testbed.until(lambda: self.committed(source, "position") == self.source.stat().st_size
-                         and self.committed(sink, "kafka_offset") >= len(self.written),
-                         "source and sink have committed")
+        self.testbed.until(
+            lambda: set(self.written) <= set(self.sink.read_text().splitlines()),
+            f"{len(self.written)} lines have arrived",
+        )
+        self.testbed.until(
+            lambda: (
+                self.committed(source, "position") == self.source.stat().st_size
+                and self.committed(sink, "kafka_offset") >= len(self.written)
+            ),
+            "source and sink have committed",
+        )
 
 
 def play(testbed):
@@ -81,10 +106,12 @@ def play(testbed):
     connect.copy(source, sink)
     with testbed.leader_killed():
         connect.copy(source, sink)
-    task, = connect.ask(f"connectors/{sink}/status")["tasks"]
+    (task,) = connect.ask(f"connectors/{sink}/status")["tasks"]
     testbed.kill(connect.workers.pop(task["worker_id"]))
     connect.copy(source, sink)
     arrived = connect.sink.read_text().splitlines()
-    expect(sorted(arrived) == sorted(connect.written),
-           f"{len(connect.written)} lines were written, and {len(arrived)} have arrived.")
+    expect(
+        sorted(arrived) == sorted(connect.written),
+        f"{len(connect.written)} lines were written, and {len(arrived)} have arrived.",
+    )
     testbed.say(f"{len(arrived)} lines have arrived, each once")

@@ -25,15 +25,20 @@ PROGRAM = CACHE / "kgo.test"
 PAUSE_S = 22  # between two kills; the test lets a request be tried for 20 s
 # The test asks for sessions of 20 s, but under the new protocol the server decides. Each new leader
 # starts them again, so with longer ones a static member that has gone would stay forever.
-SETTINGS = {"group.consumer.min.session.timeout.ms": 20_000,
-            "group.consumer.session.timeout.ms": 20_000}
+SETTINGS = {
+    "group.consumer.min.session.timeout.ms": 20_000,
+    "group.consumer.session.timeout.ms": 20_000,
+}
 CUT_S = 2  # about as long as a killed node is away
 
 
 def install(_):
     clients.install_tools([clients.FRANZ_GO])
-    subprocess.run(["go", "test", "-c", "-vet=off", "-o", PROGRAM,
-                    "github.com/twmb/franz-go/pkg/kgo"], cwd=clients.FRANZ_GO.folder(), check=True)
+    subprocess.run(
+        ["go", "test", "-c", "-vet=off", "-o", PROGRAM, "github.com/twmb/franz-go/pkg/kgo"],
+        cwd=clients.FRANZ_GO.folder(),
+        check=True,
+    )
 
 
 def unless_refusing(testbed, rule):
@@ -46,8 +51,10 @@ def cut_off_broker(testbed, turn):
     packets = f"ip daddr {host} tcp dport {port}"
     if not testbed.options.refusing:
         packets += " tcp flags & syn == 0"
-    with unless_refusing(testbed, firewall.hanging_up(testbed.mark, [port])), \
-            firewall.Rule(testbed.mark, f"{packets} reject with tcp reset"):
+    with (
+        unless_refusing(testbed, firewall.hanging_up(testbed.mark, [port])),
+        firewall.Rule(testbed.mark, f"{packets} reject with tcp reset"),
+    ):
         time.sleep(CUT_S)
 
 
@@ -56,8 +63,9 @@ def kill_leader(testbed):
     leader = roster.wait_leader()
     first = roster.first_ports[leader]
     silence = firewall.Rule(testbed.mark, f"tcp dport {roster.ports[leader]} tcp flags syn drop")
-    with unless_refusing(testbed,
-                         firewall.hanging_up(testbed.mark, range(first, first + roster.SLOTS))):
+    with unless_refusing(
+        testbed, firewall.hanging_up(testbed.mark, range(first, first + roster.SLOTS))
+    ):
         with unless_refusing(testbed, silence):
             roster.kill(leader)
             roster.wait_leader()
@@ -68,9 +76,16 @@ def kill_leader(testbed):
 
 def play(testbed, name="TestGroupETL"):
     records = testbed.options.records or (5_000 if testbed.is_short else 200_000)
-    test = testbed.spawn("test", [PROGRAM, f"-test.run=^{name}$", "-test.v"], {
-        "KGO_SEEDS": testbed.bootstrap, "KGO_TEST_RF": "1", "KGO_TEST_RECORDS": str(records),
-        **({"KGO_TEST_MAX_TOPIC_PARTS": "7"} if testbed.is_short else {})})
+    test = testbed.spawn(
+        "test",
+        [PROGRAM, f"-test.run=^{name}$", "-test.v"],
+        {
+            "KGO_SEEDS": testbed.bootstrap,
+            "KGO_TEST_RF": "1",
+            "KGO_TEST_RECORDS": str(records),
+            **({"KGO_TEST_MAX_TOPIC_PARTS": "7"} if testbed.is_short else {}),
+        },
+    )
     log = testbed.directory / "test.log"
     testbed.until(lambda: "synced" in log.read_text() or test.poll() is not None, "a group works")
     kills = 0
@@ -87,8 +102,12 @@ def play(testbed, name="TestGroupETL"):
     testbed.until(lambda: test.poll() is not None, "the test has ended", 3 * WAIT_S)
     lines = [line.strip() for line in log.read_text().splitlines()]
     passed = [line for line in lines if line.startswith(f"--- PASS: {name}/")]
-    problems = [line for line in lines if re.search(r"^--- FAIL|_test.go:", line)
-                and not re.search("deleting|completed in", line, re.IGNORECASE)]
+    problems = [
+        line
+        for line in lines
+        if re.search(r"^--- FAIL|_test.go:", line)
+        and not re.search("deleting|completed in", line, re.IGNORECASE)
+    ]
     expect(test.returncode == 0 and len(passed) == 6, "\n".join(problems[:20] or lines[-20:]))
     expect(kills, "The test has ended before the first kill.")
     faults = "leaders killed" if testbed.roster else "brokers cut off"

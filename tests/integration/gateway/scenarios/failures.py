@@ -13,8 +13,11 @@ import readers
 from testbed import expect
 
 CLIENTS = ["java", "confluent-kafka", "confluent-kafka-new"]
-KAFKA = {"n": 3, "has_own_controller": True, "settings": {
-    "broker.session.timeout.ms": 12_000, "auto.leader.rebalance.enable": "false"}}
+KAFKA = {
+    "n": 3,
+    "has_own_controller": True,
+    "settings": {"broker.session.timeout.ms": 12_000, "auto.leader.rebalance.enable": "false"},
+}
 ADDED, GONE_S = 4, 60  # which is longer than the members' sessions
 
 
@@ -26,8 +29,9 @@ class Failures:
     def __init__(self, testbed):
         self.testbed, self.kafka = testbed, testbed.kafka
         self.feed = readers.Feed(testbed, replicas=2)
-        self.groups = [readers.Group(testbed, client, self.feed)
-                       for client in install(testbed.options)]
+        self.groups = [
+            readers.Group(testbed, client, self.feed) for client in install(testbed.options)
+        ]
         for group in self.groups:
             group.join("a")
         self.work()
@@ -37,21 +41,36 @@ class Failures:
 
     def place(self, *brokers):
         """Gives the partitions to these brokers, two for each, and makes the first one lead."""
-        wanted = [[brokers[(p + k) % len(brokers)] for k in (0, 1)]
-                  for p in range(readers.PARTITIONS)]
+        wanted = [
+            [brokers[(p + k) % len(brokers)] for k in (0, 1)] for p in range(readers.PARTITIONS)
+        ]
 
         def is_placed():
             self.feed.write()
-            rows = sorted(self.testbed.partitions(self.feed.topic),
-                          key=lambda r: r["PartitionIndex"])
+            rows = sorted(
+                self.testbed.partitions(self.feed.topic), key=lambda r: r["PartitionIndex"]
+            )
             if [row["ReplicaNodes"] for row in rows] != wanted:
-                self.testbed.ask("AlterPartitionReassignments", 0, {"Topics": [{
-                    "Name": self.feed.topic, "Partitions": [
-                        {"PartitionIndex": p, "Replicas": ids} for p, ids in enumerate(wanted)]}]})
+                self.testbed.ask(
+                    "AlterPartitionReassignments",
+                    0,
+                    {
+                        "Topics": [
+                            {
+                                "Name": self.feed.topic,
+                                "Partitions": [
+                                    {"PartitionIndex": p, "Replicas": ids}
+                                    for p, ids in enumerate(wanted)
+                                ],
+                            }
+                        ]
+                    },
+                )
             self.testbed.ask("ElectLeaders", 2, {"TopicPartitions": None})
             time.sleep(0.5)
             return [(row["LeaderId"], len(row["IsrNodes"])) for row in rows] == [
-                (ids[0], 2) for ids in wanted]
+                (ids[0], 2) for ids in wanted
+            ]
 
         self.testbed.until(is_placed, f"the partitions are on {brokers}")
 
@@ -60,8 +79,11 @@ class Failures:
         with self.testbed.roster.connect(node) as connection:
             brokers = connection.metadata([])["brokers"]
         firsts = self.testbed.roster.first_ports
-        return {broker: max(i for i, first in firsts.items() if first <= port)
-                for broker, (_, port) in brokers.items() if broker in self.kafka.ids}
+        return {
+            broker: max(i for i, first in firsts.items() if first <= port)
+            for broker, (_, port) in brokers.items()
+            if broker in self.kafka.ids
+        }
 
     def leaders_moved(self):
         self.place(2, 3, 1)
@@ -106,8 +128,10 @@ class Failures:
         for node in victims:
             roster.kill(node)
         self.feed.write()
-        self.testbed.until(lambda: len(self.testbed.read(self.feed.topic)) == self.feed.count,
-                         "all records are written and can be read")
+        self.testbed.until(
+            lambda: len(self.testbed.read(self.feed.topic)) == self.feed.count,
+            "all records are written and can be read",
+        )
         roster.start()
 
     def broker_out_of_reach(self):
@@ -116,8 +140,10 @@ class Failures:
         node = self.endpoints(roster.wait_leader())[1]
         with firewall.Rule(roster.ports[node], f"tcp dport {self.kafka.port(1)} drop"):
             self.feed.write()
-            self.testbed.until(lambda: all(self.endpoints(i).get(1) not in (node, None)
-                                         for i in roster.ids), "another node serves the broker")
+            self.testbed.until(
+                lambda: all(self.endpoints(i).get(1) not in (node, None) for i in roster.ids),
+                "another node serves the broker",
+            )
             self.work()
 
     def kafka_gone(self):
@@ -137,8 +163,17 @@ class Failures:
 def play(testbed):
     ends = Failures(testbed)
     ends.place(1, 2, 3)
-    events = [ends.broker_out_of_reach, ends.majority_killed, ends.kafka_gone, ends.node_killed,
-              ends.nodes_restarted] if testbed.roster else []
+    events = (
+        [
+            ends.broker_out_of_reach,
+            ends.majority_killed,
+            ends.kafka_gone,
+            ends.node_killed,
+            ends.nodes_restarted,
+        ]
+        if testbed.roster
+        else []
+    )
     events += [ends.leaders_moved, ends.broker_added, ends.broker_removed, ends.broker_killed]
     for event in events:
         began, what = time.monotonic(), event.__name__.replace("_", " ")

@@ -11,11 +11,25 @@ IS_SHORT = True
 
 
 def play(testbed):
-    stored = testbed.run("listener", brokers.java(
-        "CommitAll", testbed.bootstrap, testbed.name("group"), testbed.create_topic("topic", 2),
-        classes=[CLASSES])).split()
-    expect(stored == ["30", "20" if testbed.roster else "10"],
-           f"Its own offset and the other member's are {stored}.")
+    stored = testbed.run(
+        "listener",
+        brokers.java(
+            "CommitAll",
+            testbed.bootstrap,
+            testbed.name("group"),
+            testbed.create_topic("topic", 2),
+            classes=[CLASSES],
+        ),
+    ).split()
+    expect(
+        stored == ["30", "20" if testbed.roster else "10"],
+        f"Its own offset and the other member's are {stored}.",
+    )
     if testbed.roster:
-        expect(any(Metrics(testbed.roster, i)("roster_commits_ignored_total")
-                   for i in testbed.roster.ids), "The ignored entry is not counted.")
+        expect(
+            any(
+                Metrics(testbed.roster, i)("roster_commits_ignored_total")
+                for i in testbed.roster.ids
+            ),
+            "The ignored entry is not counted.",
+        )

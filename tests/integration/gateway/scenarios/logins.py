@@ -34,17 +34,30 @@ KAFKA = {
         "ssl.keystore.type": "PEM",
         "sasl.enabled.mechanisms": ",".join(MECHANISMS),
         "listener.name.sasl_ssl.scram-sha-512.connections.max.reauth.ms": SESSION_MS,
-        **{f"listener.name.sasl_ssl.{mechanism}.sasl.jaas.config": f"{SECURITY}.{module};"
-           for mechanism, module in (
-               ("plain", 'plain.PlainLoginModule required user_pam="pam-secret"'),
-               ("scram-sha-256", "scram.ScramLoginModule required"),
-               ("scram-sha-512", "scram.ScramLoginModule required"),
-               ("oauthbearer", "oauthbearer.OAuthBearerLoginModule required "
-                               'unsecuredLoginStringClaim_sub="broker"'))}}}
-SETTINGS = {"gateway.security.protocol": "SASL_SSL", "gateway.sasl.username": "roster",
-            "gateway.sasl.password": "roster-secret", "gateway.refresh.interval.ms": 500,
-            "gateway.offsets.mirror.interval.ms": 500, "super.users": "User:ANONYMOUS",
-            **acls.RULES}
+        **{
+            f"listener.name.sasl_ssl.{mechanism}.sasl.jaas.config": f"{SECURITY}.{module};"
+            for mechanism, module in (
+                ("plain", 'plain.PlainLoginModule required user_pam="pam-secret"'),
+                ("scram-sha-256", "scram.ScramLoginModule required"),
+                ("scram-sha-512", "scram.ScramLoginModule required"),
+                (
+                    "oauthbearer",
+                    "oauthbearer.OAuthBearerLoginModule required "
+                    'unsecuredLoginStringClaim_sub="broker"',
+                ),
+            )
+        },
+    },
+}
+SETTINGS = {
+    "gateway.security.protocol": "SASL_SSL",
+    "gateway.sasl.username": "roster",
+    "gateway.sasl.password": "roster-secret",
+    "gateway.refresh.interval.ms": 500,
+    "gateway.offsets.mirror.interval.ms": 500,
+    "super.users": "User:ANONYMOUS",
+    **acls.RULES,
+}
 
 
 def install(_):
@@ -54,18 +67,27 @@ def install(_):
     hosts = [f"127.0.77.{100 + i}" for i in range(len(BASE_PORTS))]
     KEYS["nodes"] = Authority(CACHE / "keys", "Roster's CA")
     KAFKA["settings"]["ssl.keystore.location"] = of_kafka.node(hosts=hosts).pem
-    SETTINGS.update({"gateway.ssl.truststore.location": of_kafka.ca,
-                     "ssl.keystore.location": KEYS["nodes"].node().pem})
+    SETTINGS.update(
+        {
+            "gateway.ssl.truststore.location": of_kafka.ca,
+            "ssl.keystore.location": KEYS["nodes"].node().pem,
+        }
+    )
 
 
 def kcat(testbed, mechanism, *words, password=None):
     """Kafka 4 refuses the SCRAM of Debian's librdkafka, so Java's consumer tries that."""
     user = MECHANISMS[mechanism]
-    settings = {"security.protocol": "SASL_SSL", "ssl.ca.location": KEYS["nodes"].ca,
-                "sasl.mechanisms": mechanism}
+    settings = {
+        "security.protocol": "SASL_SSL",
+        "ssl.ca.location": KEYS["nodes"].ca,
+        "sasl.mechanisms": mechanism,
+    }
     if mechanism == "OAUTHBEARER":
-        settings |= {"enable.sasl.oauthbearer.unsecure.jwt": "true",
-                     "sasl.oauthbearer.config": f"principal={user}"}
+        settings |= {
+            "enable.sasl.oauthbearer.unsecure.jwt": "true",
+            "sasl.oauthbearer.config": f"principal={user}",
+        }
     else:
         settings |= {"sasl.username": user, "sasl.password": password or f"{user}-secret"}
     return ["kcat", "-b", testbed.bootstrap, *(f"-X{k}={v}" for k, v in settings.items()), *words]
@@ -73,44 +95,83 @@ def kcat(testbed, mechanism, *words, password=None):
 
 def java_consumer(testbed, mechanism, topic, count):
     user = MECHANISMS[mechanism]
-    settings = {"security.protocol": "SASL_SSL", "ssl.truststore.type": "PEM",
-                "ssl.truststore.location": KEYS["nodes"].ca, "sasl.mechanism": mechanism,
-                "sasl.jaas.config": f'{SECURITY}.scram.ScramLoginModule required '
-                                    f'username="{user}" password="{user}-secret";',
-                "heartbeat.interval.ms": 500}
+    settings = {
+        "security.protocol": "SASL_SSL",
+        "ssl.truststore.type": "PEM",
+        "ssl.truststore.location": KEYS["nodes"].ca,
+        "sasl.mechanism": mechanism,
+        "sasl.jaas.config": f"{SECURITY}.scram.ScramLoginModule required "
+        f'username="{user}" password="{user}-secret";',
+        "heartbeat.interval.ms": 500,
+    }
     return brokers.java(
-        brokers.TOOLS["console-consumer"], "--bootstrap-server", testbed.bootstrap, "--topic",
+        brokers.TOOLS["console-consumer"],
+        "--bootstrap-server",
+        testbed.bootstrap,
+        "--topic",
         topic,
-        "--group", f"{user}-group", "--from-beginning", "--max-messages", count,
-        *(f"--command-property={key}={value}" for key, value in settings.items()), level="info")
+        "--group",
+        f"{user}-group",
+        "--from-beginning",
+        "--max-messages",
+        count,
+        *(f"--command-property={key}={value}" for key, value in settings.items()),
+        level="info",
+    )
 
 
 def expect_error(testbed, name, command, problem):
     process = testbed.spawn(name, command, stdin=subprocess.PIPE)
     process.stdin.write("record\n")
     process.stdin.close()
-    testbed.until(lambda: problem in (testbed.directory / f"{name}.log").read_text(),
-                f"{name} says \"{problem}\"")
+    testbed.until(
+        lambda: problem in (testbed.directory / f"{name}.log").read_text(),
+        f'{name} says "{problem}"',
+    )
     testbed.kill(process)
 
 
 def give_rights(testbed):
     """Returns a topic that all users may use."""
-    made = testbed.ask("CreateTopics", 7, {"Topics": [
-        {"Name": name, "NumPartitions": 1, "ReplicationFactor": 1} for name in ("open", "closed")]},
-                     testbed.upstream)
+    made = testbed.ask(
+        "CreateTopics",
+        7,
+        {
+            "Topics": [
+                {"Name": name, "NumPartitions": 1, "ReplicationFactor": 1}
+                for name in ("open", "closed")
+            ]
+        },
+        testbed.upstream,
+    )
     expect(not any(topic["ErrorCode"] for topic in made["Topics"]), made)
     users = MECHANISMS.values()
     with wire.Connection(testbed.kafka_host, testbed.kafka.port(1)) as kafka:
-        expect(not any(acls.create(kafka, [
-            *(acls.allow("roster", operation, kind, "*") for operation in (acls.DESCRIBE, acls.READ)
-              for kind in (acls.TOPIC, acls.GROUP)),
-            *(acls.allow(user, acls.READ, acls.GROUP, f"{user}-*") for user in users),
-            acls.allow("sam", acls.DESCRIBE, acls.GROUP, "sue-group"),
-            *(acls.allow(user, operation, acls.TOPIC, "open") for user in users
-              for operation in (acls.READ, acls.WRITE))])), "Kafka refuses the ACLs.")
-    testbed.until(lambda: "open" in testbed.rosterctl("topic", "list"),
-                  "the gateway sees the topic")
+        expect(
+            not any(
+                acls.create(
+                    kafka,
+                    [
+                        *(
+                            acls.allow("roster", operation, kind, "*")
+                            for operation in (acls.DESCRIBE, acls.READ)
+                            for kind in (acls.TOPIC, acls.GROUP)
+                        ),
+                        *(acls.allow(user, acls.READ, acls.GROUP, f"{user}-*") for user in users),
+                        acls.allow("sam", acls.DESCRIBE, acls.GROUP, "sue-group"),
+                        *(
+                            acls.allow(user, operation, acls.TOPIC, "open")
+                            for user in users
+                            for operation in (acls.READ, acls.WRITE)
+                        ),
+                    ],
+                )
+            ),
+            "Kafka refuses the ACLs.",
+        )
+    testbed.until(
+        lambda: "open" in testbed.rosterctl("topic", "list"), "the gateway sees the topic"
+    )
     return "open"
 
 
@@ -118,34 +179,67 @@ def each_mechanism(testbed, topic):
     for mechanism in ("PLAIN", "OAUTHBEARER"):
         user = MECHANISMS[mechanism]
         testbed.run(user, kcat(testbed, mechanism, "-P", "-t", topic), f"{user}\n")
-        read = testbed.run(user, kcat(testbed, mechanism, "-q", "-e", "-G", f"{user}-group",
-                                    "-Xauto.offset.reset=earliest", topic))
+        read = testbed.run(
+            user,
+            kcat(
+                testbed,
+                mechanism,
+                "-q",
+                "-e",
+                "-G",
+                f"{user}-group",
+                "-Xauto.offset.reset=earliest",
+                topic,
+            ),
+        )
         expect(read.split()[-1:] == [user], f"{user} has read {read}.")
     read = testbed.run("sam", java_consumer(testbed, "SCRAM-SHA-256", topic, 2))
     expect(read.split()[-2:] == ["pam", "oli"], f"sam has read {read}.")
 
     def is_mirrored():
-        group, = testbed.ask("OffsetFetch", 8, {"Groups": [{"GroupId": "pam-group", "Topics": [
-            {"Name": topic, "PartitionIndexes": [0]}]}]}, testbed.upstream)["Groups"]
+        (group,) = testbed.ask(
+            "OffsetFetch",
+            8,
+            {
+                "Groups": [
+                    {"GroupId": "pam-group", "Topics": [{"Name": topic, "PartitionIndexes": [0]}]}
+                ]
+            },
+            testbed.upstream,
+        )["Groups"]
         return any(row["Partitions"][0]["CommittedOffset"] == 1 for row in group["Topics"])
+
     testbed.until(is_mirrored, "the gateway's user has copied an offset to Kafka")
     testbed.say("read in groups with PLAIN, OAUTHBEARER and SCRAM-SHA-256")
 
 
 def refusals(testbed, topic):
-    expect_error(testbed, "wrong-password", kcat(testbed, "PLAIN", "-L", password="no"),
-                 "Authentication failed")
-    expect_error(testbed, "closed-topic", kcat(testbed, "PLAIN", "-P", "-t", "closed"),
-                 "Topic authorization failed")
-    expect_error(testbed, "closed-group", kcat(testbed, "PLAIN", "-G", "sam-group", topic),
-                 "Group authorization failed")
+    expect_error(
+        testbed,
+        "wrong-password",
+        kcat(testbed, "PLAIN", "-L", password="no"),
+        "Authentication failed",
+    )
+    expect_error(
+        testbed,
+        "closed-topic",
+        kcat(testbed, "PLAIN", "-P", "-t", "closed"),
+        "Topic authorization failed",
+    )
+    expect_error(
+        testbed,
+        "closed-group",
+        kcat(testbed, "PLAIN", "-G", "sam-group", topic),
+        "Group authorization failed",
+    )
     testbed.say("a wrong password, and a topic and a group that Kafka denies, fail")
 
 
 def connect(testbed, node=1):
     connection = testbed.enter_context(testbed.roster.connect(node))
-    connection.socket = KEYS["nodes"].context().wrap_socket(connection.socket,
-                                                            server_hostname="127.0.0.1")
+    connection.socket = (
+        KEYS["nodes"].context().wrap_socket(connection.socket, server_hostname="127.0.0.1")
+    )
     return connection
 
 
@@ -166,23 +260,43 @@ def bare_logins(testbed):
 def transactional_ids(testbed, topic):
     """The gateway's user may write for both ids, and the client for one."""
     with wire.Connection(testbed.kafka_host, testbed.kafka.port(1)) as kafka:
-        expect(not any(acls.create(kafka, [
-            acls.allow("roster", acls.WRITE, TRANSACTIONAL_ID, "*"),
-            acls.allow("sam", acls.WRITE, TRANSACTIONAL_ID, "sams")])), "Kafka refuses the ACLs.")
+        expect(
+            not any(
+                acls.create(
+                    kafka,
+                    [
+                        acls.allow("roster", acls.WRITE, TRANSACTIONAL_ID, "*"),
+                        acls.allow("sam", acls.WRITE, TRANSACTIONAL_ID, "sams"),
+                    ],
+                )
+            ),
+            "Kafka refuses the ACLs.",
+        )
     logins.login(connection := connect(testbed, testbed.roster.wait_leader()), "sam", "sam-secret")
 
     def error_of(name):
         """Kafka's own port knows no logins, so the producer begins there."""
         testbed.ask("FindCoordinator", 3, {"Key": name, "KeyType": 1}, testbed.upstream)
         who = {"TransactionalId": name}
-        made = testbed.ask("InitProducerId", 4, {**who, "TransactionTimeoutMs": 60_000},
-                         testbed.upstream)
+        made = testbed.ask(
+            "InitProducerId", 4, {**who, "TransactionTimeoutMs": 60_000}, testbed.upstream
+        )
         if made["ErrorCode"]:
             return None
-        return messages.call(connection, "TxnOffsetCommit", 5, {
-            **made, **who, "GroupId": "sam-copies", "Topics": [
-                {"Name": topic, "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 1}]}]},
-                             None)["Topics"][0]["Partitions"][0]["ErrorCode"]
+        return messages.call(
+            connection,
+            "TxnOffsetCommit",
+            5,
+            {
+                **made,
+                **who,
+                "GroupId": "sam-copies",
+                "Topics": [
+                    {"Name": topic, "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 1}]}
+                ],
+            },
+            None,
+        )["Topics"][0]["Partitions"][0]["ErrorCode"]
 
     testbed.until(lambda: error_of("sams") == 0, "sam commits in his own transaction")
     expect(error_of("sues") == 53, "Sam has committed in another's transaction.")
@@ -191,6 +305,7 @@ def transactional_ids(testbed, topic):
 
 def renewals(testbed, topic):
     """Java's consumer stays one member, on connections that stay open."""
+
     def logins_so_far():
         port = testbed.roster.admin_ports[testbed.roster.wait_leader()]
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics") as page:
@@ -201,8 +316,9 @@ def renewals(testbed, topic):
         return state == "Stable" and [member["member_id"] for member in found]
 
     logins.login(watcher := connect(testbed, testbed.roster.wait_leader()), "sam", "sam-secret")
-    consumer = testbed.spawn("sue", java_consumer(testbed, "SCRAM-SHA-512", topic, 3),
-                           stdout=subprocess.PIPE)
+    consumer = testbed.spawn(
+        "sue", java_consumer(testbed, "SCRAM-SHA-512", topic, 3), stdout=subprocess.PIPE
+    )
     first = testbed.until(members, "the consumer is a member")
     before = logins_so_far()
     testbed.until(lambda: logins_so_far() >= before + 3, "the consumer has logged in again")

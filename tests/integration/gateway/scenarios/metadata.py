@@ -15,9 +15,13 @@ from testbed import expect
 
 NEEDS_ROSTER = True
 KAFKA = {"n": 3, "has_own_controller": True, "settings": {"broker.session.timeout.ms": 12_000}}
-SETTINGS = {"gateway.refresh.interval.ms": 200, "gateway.topic.drop.delay.ms": 2000,
-            "gateway.log.ends.interval.ms": 200, "gateway.offsets.takeover": "false",
-            "gateway.offsets.mirror": "false"}
+SETTINGS = {
+    "gateway.refresh.interval.ms": 200,
+    "gateway.topic.drop.delay.ms": 2000,
+    "gateway.log.ends.interval.ms": 200,
+    "gateway.offsets.takeover": "false",
+    "gateway.offsets.mirror": "false",
+}
 STOPPED, ADDED = 3, 4
 
 
@@ -33,27 +37,52 @@ class MetadataSync:
         return {row["topic"]: row["id"] for row in self.shown("topic", "list")["topics"]}
 
     def offsets(self, member="committed"):
-        return {row["topic"]: row[member]
-                for row in self.shown("group", "describe", self.group)["offsets"]}
+        return {
+            row["topic"]: row[member]
+            for row in self.shown("group", "describe", self.group)["offsets"]
+        }
 
     def create(self, topic):
         """Its one partition is on the first broker."""
+
         def is_made():
-            made, = self.testbed.ask("CreateTopics", 7, {"Topics": [{
-                "Name": topic, "NumPartitions": -1, "ReplicationFactor": -1,
-                "Assignments": [{"PartitionIndex": 0, "BrokerIds": [1]}]}]}, self.first)["Topics"]
+            (made,) = self.testbed.ask(
+                "CreateTopics",
+                7,
+                {
+                    "Topics": [
+                        {
+                            "Name": topic,
+                            "NumPartitions": -1,
+                            "ReplicationFactor": -1,
+                            "Assignments": [{"PartitionIndex": 0, "BrokerIds": [1]}],
+                        }
+                    ]
+                },
+                self.first,
+            )["Topics"]
             return made["ErrorCode"] == 0
 
         self.testbed.until(is_made, f"{topic} is made")
 
     def delete(self, topic):
-        self.testbed.ask("DeleteTopics", 5, {"TopicNames": [topic], "TimeoutMs": 60_000},
-                         self.first)
+        self.testbed.ask(
+            "DeleteTopics", 5, {"TopicNames": [topic], "TimeoutMs": 60_000}, self.first
+        )
 
     def commit(self, topic, offset):
         with groups.Coordinator(self.testbed.roster) as coordinator:
-            self.testbed.until(lambda: set(coordinator.ask(lambda client: client.commit(
-                self.group, {(topic, 0): offset})).values()) == {0}, f"{topic} takes a commit")
+            self.testbed.until(
+                lambda: (
+                    set(
+                        coordinator.ask(
+                            lambda client: client.commit(self.group, {(topic, 0): offset})
+                        ).values()
+                    )
+                    == {0}
+                ),
+                f"{topic} takes a commit",
+            )
 
     def broker_stopped(self):
         testbed = self.testbed
@@ -67,8 +96,10 @@ class MetadataSync:
         self.delete("again")
         self.create("again")
         self.commit("new", 6)
-        testbed.until(lambda: self.ids().get("again") not in (None, before["again"]),
-                    "the name has its new id")
+        testbed.until(
+            lambda: self.ids().get("again") not in (None, before["again"]),
+            "the name has its new id",
+        )
         expect("again" not in self.offsets(), "An offset has outlived its topic.")
         self.commit("again", 7)
         self.kafka.kill(STOPPED, signal.SIGCONT)
@@ -81,8 +112,9 @@ class MetadataSync:
         """rosterctl would fail after a refresh at the stopped broker."""
         port = self.testbed.roster.admin_ports[self.testbed.roster.wait_leader()]
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/v1/gateway") as reply:
-            return {row["id"]: (row["slot"], row["is_listed"])
-                    for row in json.load(reply)["brokers"]}
+            return {
+                row["id"]: (row["slot"], row["is_listed"]) for row in json.load(reply)["brokers"]
+            }
 
     def broker_added_and_removed(self):
         self.kafka.start(ADDED)
@@ -98,8 +130,15 @@ class MetadataSync:
         time.sleep(61 - time.time() % 60)
         minute = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%MZ")
         self.testbed.produce("timed", [("k", i) for i in range(2)])
-        self.testbed.ask("DeleteRecords", 2, {"TimeoutMs": 60_000, "Topics": [
-            {"Name": "timed", "Partitions": [{"PartitionIndex": 0, "Offset": 1}]}]}, self.first)
+        self.testbed.ask(
+            "DeleteRecords",
+            2,
+            {
+                "TimeoutMs": 60_000,
+                "Topics": [{"Name": "timed", "Partitions": [{"PartitionIndex": 0, "Offset": 1}]}],
+            },
+            self.first,
+        )
         for to, wanted in ("end", 5), ("earliest", 1), (minute, 3):
             self.testbed.rosterctl("group", "seek", self.group, to, "timed", "--execute")
             expect(self.offsets()["timed"] == wanted, f"A seek to {to} gives {self.offsets()}.")

@@ -19,19 +19,34 @@ class Migration:
         self.topic, self.written = testbed.create_topic("records", PARTITIONS), 0
 
     def consumer(self, bootstrap, name, *words):
-        return ["kcat", "-b", bootstrap, "-G", self.group, "-q", "-u", "-X", f"client.id={name}",
-                "-X", "auto.offset.reset=earliest", *words, self.topic]
+        return [
+            "kcat",
+            "-b",
+            bootstrap,
+            "-G",
+            self.group,
+            "-q",
+            "-u",
+            "-X",
+            f"client.id={name}",
+            "-X",
+            "auto.offset.reset=earliest",
+            *words,
+            self.topic,
+        ]
 
     def reads_only_news(self, at_kafka):
         news = list(range(self.written, self.written + BATCH))
         self.testbed.produce(self.topic, [(value, value) for value in news])
         self.written += BATCH
         if at_kafka:
-            output = subprocess.check_output(self.consumer(self.testbed.upstream, "at-home", "-e"),
-                                             text=True, timeout=WAIT_S)
+            output = subprocess.check_output(
+                self.consumer(self.testbed.upstream, "at-home", "-e"), text=True, timeout=WAIT_S
+            )
         else:
-            output = self.testbed.run("reader",
-                                      self.consumer(self.testbed.bootstrap, "moved", "-e"))
+            output = self.testbed.run(
+                "reader", self.consumer(self.testbed.bootstrap, "moved", "-e")
+            )
         read = sorted(map(int, output.split()))
         expect(read == news, f"The group should have read {news}, and has read {read}.")
 
@@ -39,17 +54,21 @@ class Migration:
         """Starts a member there that commits nothing."""
         process = subprocess.Popen(
             self.consumer(self.testbed.upstream, name, "-X", "enable.auto.offset.store=false"),
-            stdout=subprocess.DEVNULL, process_group=0)
+            stdout=subprocess.DEVNULL,
+            process_group=0,
+        )
         self.testbed.callback(self.testbed.kill, process)
         asked = {"Groups": [self.group]}
         self.testbed.until(lambda: self.kafkas("DescribeGroups", 5, asked)["Members"], "it joins")
         return process
 
     def kafkas(self, api, version, fields):
-        found, = self.testbed.ask("FindCoordinator", 4, {"CoordinatorKeys": [self.group]},
-                                self.testbed.upstream)["Coordinators"]
-        return self.testbed.ask(api, version, fields,
-                                f"{found['Host']}:{found['Port']}")["Groups"][0]
+        (found,) = self.testbed.ask(
+            "FindCoordinator", 4, {"CoordinatorKeys": [self.group]}, self.testbed.upstream
+        )["Coordinators"]
+        return self.testbed.ask(api, version, fields, f"{found['Host']}:{found['Port']}")["Groups"][
+            0
+        ]
 
     def mirrored(self):
         group = self.kafkas("OffsetFetch", 8, {"Groups": [{"GroupId": self.group, "Topics": None}]})
@@ -57,9 +76,15 @@ class Migration:
 
     def logged(self, *words):
         nodes = self.testbed.roster
-        return self.testbed.until(lambda: [
-            line for i in nodes.ids for line in nodes.log(i).read_text().splitlines()
-            if all(word in line for word in (self.group, *words))], f"a node logs {words}")
+        return self.testbed.until(
+            lambda: [
+                line
+                for i in nodes.ids
+                for line in nodes.log(i).read_text().splitlines()
+                if all(word in line for word in (self.group, *words))
+            ],
+            f"a node logs {words}",
+        )
 
 
 def stop(process):
@@ -76,8 +101,9 @@ def play(testbed):
     stop(old)
     migration.logged("group_taken_over", f"offsets={PARTITIONS}")
 
-    testbed.until(lambda: "moved" in testbed.rosterctl("group", "describe", migration.group),
-                  "it joins")
+    testbed.until(
+        lambda: "moved" in testbed.rosterctl("group", "describe", migration.group), "it joins"
+    )
     stray = migration.stays_at_kafka("forgotten")
     testbed.say(migration.logged("group_bypasses_gateway", "forgotten")[0])
     stop(stray)

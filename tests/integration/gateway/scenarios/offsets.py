@@ -5,11 +5,18 @@ import wire
 from testbed import expect
 
 NEEDS_ROSTER = True
-KAFKA = {"n": 1, "settings": {
-    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-    "allow.everyone.if.no.acl.found": "true"}}
-SETTINGS = {"gateway.refresh.interval.ms": 500, "gateway.offsets.mirror.interval.ms": 500,
-            "gateway.topic.drop.delay.ms": 3_600_000}
+KAFKA = {
+    "n": 1,
+    "settings": {
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found": "true",
+    },
+}
+SETTINGS = {
+    "gateway.refresh.interval.ms": 500,
+    "gateway.offsets.mirror.interval.ms": 500,
+    "gateway.topic.drop.delay.ms": 3_600_000,
+}
 GROUP = "billing"
 
 
@@ -18,18 +25,39 @@ def leader(testbed):
 
 
 def commit(testbed, address, topic, offset, partition=0):
-    request = {"GroupId": GROUP, "Topics": [
-        {"Name": topic, "Partitions": [{"PartitionIndex": partition, "CommittedOffset": offset}]}]}
-    testbed.until(lambda: not testbed.ask("OffsetCommit", 8, request, address)
-                  ["Topics"][0]["Partitions"][0]["ErrorCode"], f"{offset} is committed")
+    request = {
+        "GroupId": GROUP,
+        "Topics": [
+            {
+                "Name": topic,
+                "Partitions": [{"PartitionIndex": partition, "CommittedOffset": offset}],
+            }
+        ],
+    }
+    testbed.until(
+        lambda: (
+            not testbed.ask("OffsetCommit", 8, request, address)["Topics"][0]["Partitions"][0][
+                "ErrorCode"
+            ]
+        ),
+        f"{offset} is committed",
+    )
 
 
 def fetch(testbed, address, topic):
     """The offsets of both partitions; none after an error."""
-    reply = testbed.ask("OffsetFetch", 7, {"GroupId": GROUP, "Topics": [
-        {"Name": topic, "PartitionIndexes": [0, 1]}]}, address)
-    return [part["CommittedOffset"] for row in reply["Topics"] for part in row["Partitions"]
-            if not part["ErrorCode"]]
+    reply = testbed.ask(
+        "OffsetFetch",
+        7,
+        {"GroupId": GROUP, "Topics": [{"Name": topic, "PartitionIndexes": [0, 1]}]},
+        address,
+    )
+    return [
+        part["CommittedOffset"]
+        for row in reply["Topics"]
+        for part in row["Partitions"]
+        if not part["ErrorCode"]
+    ]
 
 
 def expect_offsets(testbed, topic, offsets):
@@ -66,8 +94,12 @@ def restore(testbed, topic):
 
 def deletion(testbed, topic):
     follower = next(i for i in testbed.roster.ids if i != testbed.roster.wait_leader())
-    testbed.ask("DeleteTopics", 6, {"Topics": [{"Name": topic}], "TimeoutMs": 60_000},
-                f"127.0.0.1:{testbed.roster.first_ports[follower]}")
+    testbed.ask(
+        "DeleteTopics",
+        6,
+        {"Topics": [{"Name": topic}], "TimeoutMs": 60_000},
+        f"127.0.0.1:{testbed.roster.first_ports[follower]}",
+    )
     testbed.until(lambda: fetch(testbed, leader(testbed), topic) == [-1, -1], "its offsets go")
     testbed.say("offsets went with a topic that was deleted at a follower's endpoint")
 

@@ -14,10 +14,16 @@ NEEDS_ROSTER = True
 SASL = "SASL_PLAINTEXT"
 TOPICS = ("open", "seen", "closed")
 USERS = ("admin", "reader", "viewer", "deleter", "lister", "barred", "root")
-RULES = [allow("reader", READ, GROUP, "g-*"), allow("viewer", DESCRIBE, GROUP, "g-*"),
-         allow("deleter", DELETE, GROUP, "g-*"), allow("lister", DESCRIBE, CLUSTER),
-         allow("barred", acls.ALL, GROUP, "*"), deny("barred", READ, GROUP, "g-*"),
-         allow("*", READ, TOPIC, "open*"), allow("*", DESCRIBE, TOPIC, "seen")]
+RULES = [
+    allow("reader", READ, GROUP, "g-*"),
+    allow("viewer", DESCRIBE, GROUP, "g-*"),
+    allow("deleter", DELETE, GROUP, "g-*"),
+    allow("lister", DESCRIBE, CLUSTER),
+    allow("barred", acls.ALL, GROUP, "*"),
+    deny("barred", READ, GROUP, "g-*"),
+    allow("*", READ, TOPIC, "open*"),
+    allow("*", DESCRIBE, TOPIC, "seen"),
+]
 KAFKA = {
     "n": 2,
     "listeners": {SASL: SASL},
@@ -26,20 +32,34 @@ KAFKA = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS;User:root",
         "sasl.enabled.mechanisms": logins.SHA_512,
-        "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config":
-            "org.apache.kafka.common.security.scram.ScramLoginModule required;"}}
-SETTINGS = {"gateway.security.protocol": SASL, "gateway.sasl.username": "root",
-            "gateway.sasl.password": "secret", "gateway.refresh.interval.ms": 500,
-            "super.users": "User:ANONYMOUS;User:admin", **acls.RULES}
+        "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required;",
+    },
+}
+SETTINGS = {
+    "gateway.security.protocol": SASL,
+    "gateway.sasl.username": "root",
+    "gateway.sasl.password": "secret",
+    "gateway.refresh.interval.ms": 500,
+    "super.users": "User:ANONYMOUS;User:admin",
+    **acls.RULES,
+}
 RETRIABLE, DENIALS = {7, 14, 15, 16}, {29, 30, 31}
 GROUP_OPERATIONS = 1 << READ | 1 << DELETE | 1 << DESCRIBE
 
 
 def calls(group, ids):
     """The first one creates the group."""
+
     def topics(names):
-        return [{"name": name, "topic_id": ids.get(name, bytes(16)), "partition_indexes": [0],
-                 "partitions": [{"committed_offset": 1}]} for name in names]
+        return [
+            {
+                "name": name,
+                "topic_id": ids.get(name, bytes(16)),
+                "partition_indexes": [0],
+                "partitions": [{"committed_offset": 1}],
+            }
+            for name in names
+        ]
 
     def only(field, rows):
         return [{key: row[key] for key in ("name", "topic_id", field)} for row in rows]
@@ -56,16 +76,37 @@ def calls(group, ids):
         ("ListGroups", 4, {}),
         ("DescribeGroups", 5, {"groups": [group], "include_authorized_operations": True}),
         ("ConsumerGroupDescribe", 1, {"group_ids": [group]}),
-        ("JoinGroup", 5, {**member, "session_timeout_ms": 30_000, "protocol_type": "consumer",
-                          "protocols": [{"name": "range"}]}),
-        ("SyncGroup", 3, member), ("Heartbeat", 4, member), ("LeaveGroup", 2, member),
-        *(("ConsumerGroupHeartbeat", 1,
-           {**member, "member_epoch": 5, "subscribed_topic_names": [name]}) for name in TOPICS),
-        ("OffsetDelete", 0, {**one, "topics": [{"name": name, "partitions": [{}]}
-                                               for name in TOPICS]}),
+        (
+            "JoinGroup",
+            5,
+            {
+                **member,
+                "session_timeout_ms": 30_000,
+                "protocol_type": "consumer",
+                "protocols": [{"name": "range"}],
+            },
+        ),
+        ("SyncGroup", 3, member),
+        ("Heartbeat", 4, member),
+        ("LeaveGroup", 2, member),
+        *(
+            (
+                "ConsumerGroupHeartbeat",
+                1,
+                {**member, "member_epoch": 5, "subscribed_topic_names": [name]},
+            )
+            for name in TOPICS
+        ),
+        (
+            "OffsetDelete",
+            0,
+            {**one, "topics": [{"name": name, "partitions": [{}]} for name in TOPICS]},
+        ),
         ("DeleteGroups", 2, {"groups_names": [group]}),
         # For some users the group no longer exists.
-        ("Heartbeat", 4, member), ("DeleteGroups", 2, {"groups_names": [group]})]
+        ("Heartbeat", 4, member),
+        ("DeleteGroups", 2, {"groups_names": [group]}),
+    ]
 
 
 def errors_of(part, topic=""):
@@ -89,12 +130,14 @@ def outcome(api, reply, group):
 
 def outcomes(testbed, address_of, user, group, ids):
     """Each call has a new connection, so that no decision is cached."""
+
     def ask(who, api, version, request):
         def attempt():
             with wire.Connection(*address_of(group)) as connection:
                 logins.login(connection, who, "secret", logins.SHA_512)
                 reply = call(connection, api, version, **request)
             return not any(error in RETRIABLE for _, error in errors_of(reply)) and reply
+
         return testbed.until(attempt, f"{who} gets an answer to {api}")
 
     ask("root", *calls(group, ids)[0])
@@ -102,21 +145,33 @@ def outcomes(testbed, address_of, user, group, ids):
 
 
 def play(testbed):
-    brokers = [testbed.enter_context(wire.Connection(testbed.kafka_host, testbed.kafka.port(i)))
-               for i in (1, 2)]
-    made = call(brokers[0], "CreateTopics", 7, timeout_ms=60_000, topics=[
-        {"name": name, "num_partitions": 1, "replication_factor": 1} for name in TOPICS])
+    brokers = [
+        testbed.enter_context(wire.Connection(testbed.kafka_host, testbed.kafka.port(i)))
+        for i in (1, 2)
+    ]
+    made = call(
+        brokers[0],
+        "CreateTopics",
+        7,
+        timeout_ms=60_000,
+        topics=[{"name": name, "num_partitions": 1, "replication_factor": 1} for name in TOPICS],
+    )
     ids = {topic["name"]: topic["topic_id"] for topic in made["topics"]}
     expect(not any(acls.create(brokers[0], RULES)), "Kafka refuses the ACLs.")
-    testbed.until(lambda: all(len(acls.describe(each)[1]) == len(RULES) for each in brokers),
-                  "both brokers have the ACLs")
-    testbed.until(lambda: all(name in testbed.rosterctl("topic", "list") for name in TOPICS),
-                  "the gateway sees the topics")
+    testbed.until(
+        lambda: all(len(acls.describe(each)[1]) == len(RULES) for each in brokers),
+        "both brokers have the ACLs",
+    )
+    testbed.until(
+        lambda: all(name in testbed.rosterctl("topic", "list") for name in TOPICS),
+        "the gateway sees the topics",
+    )
 
     def at_kafka(group):
         node = testbed.until(
             lambda: max(0, call(brokers[0], "FindCoordinator", 3, key=group)["node_id"]),
-            "the group has a coordinator")
+            "the group has a coordinator",
+        )
         return testbed.kafka_host, testbed.kafka.port(node, SASL)
 
     def at_roster(_):

@@ -17,23 +17,29 @@ class Group:
         self.seen = 0
 
     def ctl(self, verb, *words):
-        return json.loads(self.testbed.rosterctl("group", verb, self.name, *words, "-o", "json",
-                                                 "--timeout", "60"))
+        return json.loads(
+            self.testbed.rosterctl(
+                "group", verb, self.name, *words, "-o", "json", "--timeout", "60"
+            )
+        )
 
     def read(self):
         log = (self.testbed.directory / "follow.log").read_text()
         return [int(offset) for offset in re.findall(rf"read {self.name} 0 (\d+)\n", log)]
 
     def expect_read(self, first, last):
-        self.testbed.until(lambda: last in self.read()[self.seen:], f"{self.name} has read {last}")
-        read = self.read()[self.seen:]
+        self.testbed.until(lambda: last in self.read()[self.seen :], f"{self.name} has read {last}")
+        read = self.read()[self.seen :]
         expect(set(read) == set(range(first, last + 1)), f"{self.name} has read {read}.")
         self.seen += len(read)
 
     def is_settled(self):
         group = self.ctl("describe")
-        return (len(group["members"]) == 3 and group["state"] == "Stable"
-                and group["offsets"][0]["committed"] == 10)
+        return (
+            len(group["members"]) == 3
+            and group["state"] == "Stable"
+            and group["offsets"][0]["committed"] == 10
+        )
 
     def pause(self):
         self.expect_read(0, 9)
@@ -53,10 +59,25 @@ class Group:
 def play(testbed):
     topic, prefix = testbed.create_topic("topic", 3), testbed.name("group")
     groups = [Group(testbed, f"{prefix}-{protocol}", topic) for protocol in ("classic", "consumer")]
-    testbed.spawn("follow", brokers.java("Follow", testbed.bootstrap, prefix, topic,
-                                         classes=[CLASSES]))
+    testbed.spawn(
+        "follow", brokers.java("Follow", testbed.bootstrap, prefix, topic, classes=[CLASSES])
+    )
     with concurrent.futures.ThreadPoolExecutor() as pool:
         for step in Group.pause, Group.skip_and_undo:
-            testbed.run("kcat", ["kcat", "-P", "-b", testbed.bootstrap, "-t", topic, "-p", "0",
-                                 "-X", "enable.idempotence=true"], "record\n" * 10)
+            testbed.run(
+                "kcat",
+                [
+                    "kcat",
+                    "-P",
+                    "-b",
+                    testbed.bootstrap,
+                    "-t",
+                    topic,
+                    "-p",
+                    "0",
+                    "-X",
+                    "enable.idempotence=true",
+                ],
+                "record\n" * 10,
+            )
             list(pool.map(step, groups))

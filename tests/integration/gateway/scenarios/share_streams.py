@@ -20,34 +20,70 @@ KAFKA = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS;User:roster;User:sue",
         "sasl.enabled.mechanisms": "SCRAM-SHA-512",
-        "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config": f"{MODULE};"}}
-SETTINGS = {"gateway.security.protocol": "SASL_PLAINTEXT", "gateway.sasl.username": "roster",
-            "gateway.sasl.password": "roster-secret"}
-LOGIN = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512",
-         f'sasl.jaas.config={MODULE} username="sue" password="sue-secret";']
+        "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config": f"{MODULE};",
+    },
+}
+SETTINGS = {
+    "gateway.security.protocol": "SASL_PLAINTEXT",
+    "gateway.sasl.username": "roster",
+    "gateway.sasl.password": "roster-secret",
+}
+LOGIN = [
+    "security.protocol=SASL_PLAINTEXT",
+    "sasl.mechanism=SCRAM-SHA-512",
+    f'sasl.jaas.config={MODULE} username="sue" password="sue-secret";',
+]
 DENIED = 30
 
 
 def refuse_stranger(testbed):
     """Also checks Roster's error responses against Kafka's definitions."""
-    fields = {"GroupId": "g", "GroupIds": ["g", "h"], "Groups": [
-        {"GroupId": name, "Topics": [{"TopicName": "t", "Partitions": [1]}]} for name in "gh"]}
+    fields = {
+        "GroupId": "g",
+        "GroupIds": ["g", "h"],
+        "Groups": [
+            {"GroupId": name, "Topics": [{"TopicName": "t", "Partitions": [1]}]} for name in "gh"
+        ],
+    }
     with testbed.roster.connect(testbed.roster.wait_leader()) as connection:
         logins.login(connection, "eve", "eve-secret", "SCRAM-SHA-512")
-        for key, version in ((76, 1), (77, 1), (88, 0), (88, 1), (89, 0), (89, 1), (90, 0), (90, 1),
-                             (91, 0), (92, 0), (93, 0)):
+        for key, version in (
+            (76, 1),
+            (77, 1),
+            (88, 0),
+            (88, 1),
+            (89, 0),
+            (89, 1),
+            (90, 0),
+            (90, 1),
+            (91, 0),
+            (92, 0),
+            (93, 0),
+        ):
             reply = messages.call(connection, messages.name_of(key), version, fields)
             errors = {group["ErrorCode"] for group in reply.get("Groups", [reply])}
             expect(errors == {DENIED}, f"API {key} has answered a user without rights: {reply}")
 
 
 def play(testbed):
-    for way, bootstrap, login in (("direct", testbed.upstream, []),
-                                  ("gateway", testbed.bootstrap, LOGIN)):
-        client = testbed.spawn(way, brokers.java(
-            "KafkasGroups", way, testbed.name("t"), f"bootstrap.servers={bootstrap}", *login,
-            f"state.dir={testbed.directory / way}", classes=[CLASSES], level="info"),
-            is_guarded=way == "gateway")
+    for way, bootstrap, login in (
+        ("direct", testbed.upstream, []),
+        ("gateway", testbed.bootstrap, LOGIN),
+    ):
+        client = testbed.spawn(
+            way,
+            brokers.java(
+                "KafkasGroups",
+                way,
+                testbed.name("t"),
+                f"bootstrap.servers={bootstrap}",
+                *login,
+                f"state.dir={testbed.directory / way}",
+                classes=[CLASSES],
+                level="info",
+            ),
+            is_guarded=way == "gateway",
+        )
         testbed.until(lambda process=client: process.poll() is not None, f"the {way} run ends")
         expect(client.returncode == 0, f"See {way}.log.")
     refuse_stranger(testbed)

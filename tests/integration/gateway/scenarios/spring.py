@@ -14,21 +14,39 @@ BATCH = 10
 
 def install(_):
     brokers.install("spring")
-    subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", CLASSES, "-cp",
-                    f"{brokers.jars_of('spring')}/*", HERE / "spring/Copier.java"], check=True)
+    subprocess.run(
+        [
+            "javac",
+            "-J-XX:TieredStopAtLevel=1",
+            "-proc:none",
+            "-d",
+            CLASSES,
+            "-cp",
+            f"{brokers.jars_of('spring')}/*",
+            HERE / "spring/Copier.java",
+        ],
+        check=True,
+    )
 
 
 class Copier:
     def __init__(self, testbed, mode):
         self.testbed, self.mode, self.expected = testbed, mode, {"TARGET": [], "DEAD": []}
-        self.topics = {role: testbed.create_topic(f"{mode}-{role}", 2)
-                       for role in ("SOURCE", *self.expected)}
+        self.topics = {
+            role: testbed.create_topic(f"{mode}-{role}", 2) for role in ("SOURCE", *self.expected)
+        }
 
     def start(self):
         return self.testbed.spawn(
-            self.mode, brokers.java("Copier", classes=[CLASSES], project="spring"),
-            {"SERVERS": self.testbed.bootstrap, "GROUP": self.testbed.name(self.mode),
-             "MODE": self.mode, **self.topics})
+            self.mode,
+            brokers.java("Copier", classes=[CLASSES], project="spring"),
+            {
+                "SERVERS": self.testbed.bootstrap,
+                "GROUP": self.testbed.name(self.mode),
+                "MODE": self.mode,
+                **self.topics,
+            },
+        )
 
     def copies(self, stage):
         good, bad = [(f"{stage}-{i}", "good") for i in range(BATCH)], [(stage, "poison")]
@@ -38,8 +56,10 @@ class Copier:
             self.check(self.topics[role], self.expected[role])
 
     def check(self, topic, expected):
-        self.testbed.until(lambda: set(self.testbed.read(topic)) >= set(expected),
-                           f"{topic} has {len(expected)} records")
+        self.testbed.until(
+            lambda: set(self.testbed.read(topic)) >= set(expected),
+            f"{topic} has {len(expected)} records",
+        )
         found = self.testbed.read(topic)
         expect(sorted(found) == sorted(expected), f"{topic} has {found}, and not {expected}.")
 

@@ -22,19 +22,32 @@ class Application:
         self.testbed, self.guarantee, self.counts = testbed, guarantee, collections.Counter()
         self.topics = [testbed.create_topic(f"{guarantee}-{end}", 2) for end in ("lines", "counts")]
         self.instances = [self.start(f"{guarantee}-{i}") for i in (1, 2)]
-        testbed.until(lambda: all(self.works(f"{guarantee}-{i}") for i in (1, 2)),
-                    "both instances have tasks")
+        testbed.until(
+            lambda: all(self.works(f"{guarantee}-{i}") for i in (1, 2)), "both instances have tasks"
+        )
 
     def start(self, name):
         settings = {
-            "bootstrap.servers": self.testbed.bootstrap, "processing.guarantee": self.guarantee,
-            "application.id": self.testbed.name(self.guarantee), "commit.interval.ms": 200,
-            "state.dir": self.testbed.directory / name, "statestore.cache.max.bytes": 0,
-            "session.timeout.ms": 15_000}
+            "bootstrap.servers": self.testbed.bootstrap,
+            "processing.guarantee": self.guarantee,
+            "application.id": self.testbed.name(self.guarantee),
+            "commit.interval.ms": 200,
+            "state.dir": self.testbed.directory / name,
+            "statestore.cache.max.bytes": 0,
+            "session.timeout.ms": 15_000,
+        }
         with open(self.testbed.directory / f"{name}.states", "w") as states:
-            return self.testbed.spawn(name, brokers.java(
-                "WordCount", *self.topics, *(f"{key}={value}" for key, value in settings.items()),
-                classes=[CLASSES], level="info"), stdout=states)
+            return self.testbed.spawn(
+                name,
+                brokers.java(
+                    "WordCount",
+                    *self.topics,
+                    *(f"{key}={value}" for key, value in settings.items()),
+                    classes=[CLASSES],
+                    level="info",
+                ),
+                stdout=states,
+            )
 
     def works(self, name):
         states = (self.testbed.directory / f"{name}.states").read_text()
@@ -54,8 +67,10 @@ class Application:
         for word, count in self.testbed.until(output, f"{self.counts.total()} words are counted"):
             found[word].append(int(count))
         for word, count in self.counts.items():
-            expect(found[word] == list(range(1, count + 1)),
-                   f"{self.guarantee}: {word} came {count} times; its counts are {found[word]}.")
+            expect(
+                found[word] == list(range(1, count + 1)),
+                f"{self.guarantee}: {word} came {count} times; its counts are {found[word]}.",
+            )
 
     def end(self):
         self.write()  # what was counted twice before would show now at the latest
@@ -66,19 +81,29 @@ class Application:
 
 
 def ask(testbed, method, path, body=None):
-    return http_api.send(testbed.roster.admin_ports[testbed.roster.wait_leader()], method,
-                         f"/v1/groups/{testbed.name('at_least_once')}{path}", body)
+    return http_api.send(
+        testbed.roster.admin_ports[testbed.roster.wait_leader()],
+        method,
+        f"/v1/groups/{testbed.name('at_least_once')}{path}",
+        body,
+    )
 
 
 def set_policy(testbed):
-    return [ask(testbed, "PUT", "/settings", {"rebalance_delay_ms": 60_000}).status,
-            ask(testbed, "POST", "/pause", {"all": True}).status]
+    return [
+        ask(testbed, "PUT", "/settings", {"rebalance_delay_ms": 60_000}).status,
+        ask(testbed, "POST", "/pause", {"all": True}).status,
+    ]
 
 
 def check_stopped(testbed):
-    testbed.until(lambda: any(finding["code"] == "policy_ignored"
-                              for finding in ask(testbed, "GET", "/health").json["findings"]),
-                  "the doctor reports the policy")
+    testbed.until(
+        lambda: any(
+            finding["code"] == "policy_ignored"
+            for finding in ask(testbed, "GET", "/health").json["findings"]
+        ),
+        "the doctor reports the policy",
+    )
     testbed.until(lambda: ask(testbed, "GET", "").json["state"] == "Empty", "the group is empty")
     expect(set_policy(testbed) == [409, 409], "The stopped group accepts a policy.")
 

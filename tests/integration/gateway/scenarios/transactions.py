@@ -28,6 +28,7 @@ class Producer:
 
     def ask(self, kind, api, version, fields, errors=(0,)):
         """Asks the coordinator of the group (0) or of the transaction (1), until it agrees."""
+
         def attempt():
             key = self.who["TransactionalId"] if kind else self.group
             at = self.testbed.ask("FindCoordinator", 3, {"Key": key, "KeyType": kind})
@@ -36,22 +37,39 @@ class Producer:
             reply = messages.ask(f"{at['Host']}:{at['Port']}", api, version, fields)
             reply = reply["Topics"][0]["Partitions"][0] if reply.get("Topics") else reply
             return reply["ErrorCode"] in errors and reply
+
         return self.testbed.until(attempt, f"{api} succeeds")
 
     def offsets(self, offset):
-        return {"GroupId": self.group, "Topics": [
-            {"Name": self.topic, "Partitions": [{"PartitionIndex": 0, "CommittedOffset": offset}]}]}
+        return {
+            "GroupId": self.group,
+            "Topics": [
+                {
+                    "Name": self.topic,
+                    "Partitions": [{"PartitionIndex": 0, "CommittedOffset": offset}],
+                }
+            ],
+        }
 
     def fetch(self, errors=(0,)):
-        return self.ask(0, "OffsetFetch", 7, {
-            "GroupId": self.group, "RequireStable": True,
-            "Topics": [{"Name": self.topic, "PartitionIndexes": [0]}]}, errors)
+        return self.ask(
+            0,
+            "OffsetFetch",
+            7,
+            {
+                "GroupId": self.group,
+                "RequireStable": True,
+                "Topics": [{"Name": self.topic, "PartitionIndexes": [0]}],
+            },
+            errors,
+        )
 
     def write_late(self, offset):
         """Does at Kafka itself what a write of the mirror does that has been held up."""
         at = self.testbed.ask("FindCoordinator", 3, {"Key": self.group}, self.testbed.upstream)
-        reply = self.testbed.ask("OffsetCommit", 8, self.offsets(offset),
-                               f"{at['Host']}:{at['Port']}")
+        reply = self.testbed.ask(
+            "OffsetCommit", 8, self.offsets(offset), f"{at['Host']}:{at['Port']}"
+        )
         expect(reply["Topics"][0]["Partitions"][0]["ErrorCode"] == 0, f"Kafka answers {reply}.")
 
     def transact(self, offset, commits, reset=None, late=None):
@@ -70,8 +88,11 @@ def by_hand(testbed):
     producer = Producer(testbed)
     seen = [producer.transact(10, False), producer.transact(20, True), producer.transact(30, False)]
     producer.ask(0, "OffsetCommit", 8, producer.offsets(5))
-    seen += [producer.transact(20, False), producer.transact(40, True, reset=7),
-             producer.transact(50, False)]
+    seen += [
+        producer.transact(20, False),
+        producer.transact(40, True, reset=7),
+        producer.transact(50, False),
+    ]
     expect(seen == [-1, 20, 20, 5, 7, 7], f"The transactions have left the offsets {seen}.")
     if not testbed.options.direct:
         left = producer.transact(60, True, late=7)

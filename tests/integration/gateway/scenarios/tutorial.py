@@ -16,23 +16,43 @@ def play(testbed):
         testbed.tool("console-producer", "--topic", topic, text="\n".join(lines))
 
     def read(*wanted):
-        lines = testbed.tool("console-consumer", "--topic", topic, "--group", group,
-                           "--from-beginning", "--max-messages", len(wanted))
+        lines = testbed.tool(
+            "console-consumer",
+            "--topic",
+            topic,
+            "--group",
+            group,
+            "--from-beginning",
+            "--max-messages",
+            len(wanted),
+        )
         lines = [line for line in lines if "KIP-848" not in line]
         expect(lines == list(wanted), f"The consumer has read {lines}, and not {wanted}.")
 
     def describe(offset, end):
         lines = testbed.tool("consumer-groups", "--describe", "--group", group)
-        expect(f"{group} {topic} 0 {offset} {end} {end - offset} - - -" in lines,
-               f"The group is not at {offset} of {end}: {lines}")
+        expect(
+            f"{group} {topic} 0 {offset} {end} {end - offset} - - -" in lines,
+            f"The group is not at {offset} of {end}: {lines}",
+        )
         if testbed.roster:
             row = rf"{topic}\s+0\s+{offset}\s+{end}\s+{end - offset}\s"
-            testbed.until(lambda: re.search(row, testbed.rosterctl("group", "describe", group)),
-                        f"rosterctl shows the group at {offset} of {end}")
+            testbed.until(
+                lambda: re.search(row, testbed.rosterctl("group", "describe", group)),
+                f"rosterctl shows the group at {offset} of {end}",
+            )
 
     def reset(*how):
-        testbed.tool("consumer-groups", "--reset-offsets", "--group", group, "--topic", topic, *how,
-                   "--execute")
+        testbed.tool(
+            "consumer-groups",
+            "--reset-offsets",
+            "--group",
+            group,
+            "--topic",
+            topic,
+            *how,
+            "--execute",
+        )
 
     testbed.tool("topics", "--create", "--topic", topic, "--partitions", 1)
     write("one", "two", "three")
