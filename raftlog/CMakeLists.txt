@@ -5,37 +5,13 @@ add_library(raftlog STATIC
     batch.c
     channel.c
     clocks.c
-    cluster_identity.c
     config_epoch.c
     crc32c.c
     disk_space.c
-    divergence.c
-    entry_cache.c
-    entry_read.c
-    epoch_close.c
-    epoch_switch.c
-    fsm.c
-    initial_snapshot.c
-    leader_transfer.c
-    leadership.c
     libraft.c
-    members.c
-    membership_change.c
     network.c
-    open.c
-    options.c
     peer_exchange.c
-    preload.c
-    proposal_queue.c
-    read_index.c
-    recover.c
     report.c
-    snapshot_install.c
-    start.c
-    startup.c
-    submission.c
-    tail.c
-    voters.c
     wall_clock.c
     disk/data_dir.c
     disk/disk_error.c
@@ -72,6 +48,12 @@ add_library(raftlog STATIC
     guard/guard_verified.c
     guard/guard_votes.c
     guard/guard_write.c
+    membership/cluster_identity.c
+    membership/epoch_close.c
+    membership/epoch_switch.c
+    membership/members.c
+    membership/membership_change.c
+    membership/voters.c
     peer/close_first.c
     peer/dial.c
     peer/handshake.c
@@ -86,7 +68,25 @@ add_library(raftlog STATIC
     peer/peer_status.c
     peer/peer_transport.c
     peer/peers.c
-    peer/security_params.c)
+    peer/security_params.c
+    replication/divergence.c
+    replication/entry_cache.c
+    replication/entry_read.c
+    replication/fsm.c
+    replication/leader_transfer.c
+    replication/leadership.c
+    replication/proposal_queue.c
+    replication/read_index.c
+    replication/snapshot_install.c
+    replication/submission.c
+    replication/tail.c
+    startup/initial_snapshot.c
+    startup/open.c
+    startup/options.c
+    startup/preload.c
+    startup/recover.c
+    startup/start.c
+    startup/startup.c)
 target_link_libraries(raftlog PUBLIC roster_options rpc PkgConfig::UV
     PRIVATE raft_library PkgConfig::LZ4 PkgConfig::CRYPTO ${CMAKE_DL_LIBS})
 # Functions of the library that disk/raft_crc.c and disk/write_fallback.c replace.

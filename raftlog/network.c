@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "raftlog/members.h"
+#include "raftlog/membership/members.h"
 #include "raftlog/peer/peer_socket.h"
 #include "raftlog/peer_exchange.h"
 #include "raftlog/raftlog_state.h"

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "raftlog/clocks.h"
-#include "raftlog/cluster_identity.h"
 #include "raftlog/libraft.h"
-#include "raftlog/members.h"
+#include "raftlog/membership/cluster_identity.h"
+#include "raftlog/membership/members.h"
 #include "raftlog/raftlog_state.h"
-#include "raftlog/start.h"
+#include "raftlog/startup/start.h"
 #include "rpc/base/ensure.h"
 
 /* On the leader: records the last committed index that each peer has acknowledged. It is sent back

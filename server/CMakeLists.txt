@@ -23,9 +23,9 @@ target_link_libraries(kafka_local PUBLIC core rpc roster_options)
 # The node's own threads. Simulated nodes start none.
 find_package(Threads REQUIRED GLOBAL)
 add_library(threads STATIC
-    system/wakeup.c
-    system/async_writer.c
-    system/thread_pool.c)
+    system/log/async_writer.c
+    system/tasks/thread_pool.c
+    system/tasks/wakeup.c)
 target_link_libraries(threads PUBLIC rpc roster_options PkgConfig::UV Threads::Threads)
 
 # Configuration, logging and operating system services.
@@ -33,46 +33,46 @@ add_library(server_base STATIC
     config/cluster_id.c
     config/config.c
     config/config_access.c
+    config/config_addresses.c
     config/config_check.c
-    config/config_security.c
     config/config_gateway.c
     config/config_groups.c
     config/config_help.c
     config/config_listeners.c
     config/config_load.c
-    config/config_sasl.c
     config/config_peers.c
-    config/config_addresses.c
     config/config_reload.c
+    config/config_sasl.c
     config/config_secrets.c
+    config/config_security.c
     config/endpoint.c
     config/roles.c
     system/alarm.c
-    system/audit_dedup.c
-    system/audit_log.c
-    system/coroutine.c
     system/datadir.c
-    system/lazy_free.c
     system/entropy.c
-    system/fair_queue.c
-    system/log_hint.c
     system/ip_text.c
-    system/log.c
-    system/ocsf.c
     system/signals.c
-    system/scheduler.c)
+    system/log/audit_dedup.c
+    system/log/audit_log.c
+    system/log/log.c
+    system/log/log_hint.c
+    system/log/ocsf.c
+    system/tasks/coroutine.c
+    system/tasks/fair_queue.c
+    system/tasks/lazy_free.c
+    system/tasks/scheduler.c)
 target_link_libraries(server_base PUBLIC threads core raftlog)
 
 # TLS. Simulated nodes do not use it.
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET GLOBAL libssl>=3.0)
 add_library(tls STATIC
+    net/tls/tls_bio.c
     net/tls/tls_context.c
     net/tls/tls_handshake.c
     net/tls/tls_listeners.c
-    net/tls/tls_peers.c
-    net/tls/tls_bio.c
-    net/tls/tls_policy.c
     net/tls/tls_mapping.c
+    net/tls/tls_peers.c
+    net/tls/tls_policy.c
     net/tls/tls_session.c
     net/tls/tls_store.c
     net/tls/tls_subject.c)
@@ -80,7 +80,6 @@ target_link_libraries(tls PUBLIC server_base PkgConfig::SSL PkgConfig::CRYPTO Pk
 
 # The daemon: sockets, dispatch, and the driver that connects the log and the coordinator.
 add_library(server STATIC
-    kafka/dispatch.c
     server.c
     shutdown.c
     driver/audit_reply.c
@@ -90,38 +89,39 @@ add_library(server STATIC
     driver/driver_log.c
     driver/effect_log.c
     driver/leader_call.c
-    driver/quota_meter.c
     driver/pattern.c
     driver/pattern_syntax.c
+    driver/quota_meter.c
+    kafka/dispatch.c
     net/addresses.c
     net/conn.c
-    net/conn_memory.c
     net/conn_input.c
+    net/conn_memory.c
+    net/conn_pending.c
     net/conn_pipeline.c
     net/conn_queue.c
-    net/conn_user.c
     net/conn_reply.c
-    net/conn_pending.c
-    net/conn_unauth.c
+    net/conn_request.c
     net/conn_tls.c
+    net/conn_unauth.c
+    net/conn_user.c
     net/conns.c
     net/conns_reaper.c
     net/inbox.c
-    net/read_poller.c
     net/listen_socket.c
     net/listener.c
+    net/loop_budget.c
     net/outbox.c
-    net/conn_request.c
-    net/sources.c
-    net/loop_budget.c)
+    net/read_poller.c
+    net/sources.c)
 target_link_libraries(server PUBLIC tls server_base kafka_local PkgConfig::PCRE2)
 
 # Backups and restores. Simulated nodes have none.
 add_library(backup STATIC
     backup/backup_dir.c
     backup/backup_job.c
-    backup/restore.c
     backup/backup_schedule.c
+    backup/restore.c
     system/backup_file.c)
 target_link_libraries(backup PUBLIC server PkgConfig::JANSSON PRIVATE PkgConfig::CRYPTO)
 

@@ -13,9 +13,9 @@
 #include "server/core/state/records/feature_level.h"
 #include "server/core/state/state.h"
 #include "server/driver/driver_log.h"
-#include "server/system/audit_log.h"
 #include "server/system/clock.h"
-#include "server/system/log.h"
+#include "server/system/log/audit_log.h"
+#include "server/system/log/log.h"
 
 /* File descriptors other than client connections: log files, peers, listeners, the event loop. */
 enum { DESCRIPTORS_RESERVED = 128 };

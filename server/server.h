@@ -25,7 +25,7 @@
 #include "server/system/datadir.h"
 #include "server/system/signals.h"
 #include "server/system/stop_phase.h"
-#include "server/system/thread_pool.h"
+#include "server/system/tasks/thread_pool.h"
 
 /* Lifecycle hooks of a component that main.c adds after server_open(), such as the admin or workers
  * listener. Each hook may be NULL. */

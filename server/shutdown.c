@@ -18,7 +18,7 @@
 #include "rpc/base/ensure.h"
 #include "server/driver/driver_log.h"
 #include "server/server.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 #include "server/system/signals.h"
 
 /* Time between closing the other connections and closing those of members, so that a client's

@@ -167,7 +167,7 @@ static bool run_command(struct replay *replay,
     }
     const struct batch_header header = batch.header;
     int64_t stamp_ms = header.stamp_ms;
-    if (is_replayed) { /* as apply_batch() in raftlog/fsm.c */
+    if (is_replayed) { /* as apply_batch() in raftlog/replication/fsm.c */
         replay->stamp_ms = stamp_ms > replay->stamp_ms ? stamp_ms : replay->stamp_ms;
         stamp_ms = replay->stamp_ms;
         index = ++replay->index;

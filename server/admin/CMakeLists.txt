@@ -1,27 +1,12 @@
 # The admin port. It is a library of its own, because simulated nodes have no HTTP.
 add_library(admin STATIC
     admin.c
-    backup.c
-    cluster.c
-    cluster_change.c
-    group_plan.c
-    group_policy.c
-    group_policy_change.c
-    feature_level.c
-    group.c
-    group_delete.c
-    group_history.c
-    group_offsets.c
-    group_owners.c
-    group_remove_member.c
-    group_seek.c
-    group_shard_list.c
-    group_start.c
-    group_topics.c
-    groups.c
     gateway_status.c
-    gateway_lists.c
-    gateway_move.c
+    group_topics.c
+    kafka_offsets.c
+    lag.c
+    probes.c
+    web.c
     health/check_group.c
     health/check_history.c
     health/check_members.c
@@ -30,32 +15,47 @@ add_library(admin STATIC
     health/health.c
     health/report.c
     health/shard_status.c
-    kafka_offsets.c
-    lag.c
-    member.c
     metrics/exposition.c
     metrics/family_groups.c
     metrics/family_kafka.c
     metrics/family_node.c
-    metrics/top_k.c
+    metrics/group_scan.c
     metrics/metrics.c
     metrics/status.c
-    metrics/group_scan.c
-    named_shards.c
-    owner_epoch.c
-    probes.c
-    quotas.c
-    shard_change.c
-    shard_holders.c
-    grant.c
-    acl_routes.c
-    shards.c
-    topic_change.c
-    topic_offsets.c
-    topic_page.c
-    topics.c
-    users.c
-    web.c)
+    metrics/top_k.c
+    routes/acl_routes.c
+    routes/backup.c
+    routes/cluster.c
+    routes/cluster_change.c
+    routes/feature_level.c
+    routes/gateway_lists.c
+    routes/gateway_move.c
+    routes/grant.c
+    routes/group.c
+    routes/group_delete.c
+    routes/group_history.c
+    routes/group_offsets.c
+    routes/group_owners.c
+    routes/group_plan.c
+    routes/group_policy.c
+    routes/group_policy_change.c
+    routes/group_remove_member.c
+    routes/group_seek.c
+    routes/group_shard_list.c
+    routes/group_start.c
+    routes/groups.c
+    routes/member.c
+    routes/named_shards.c
+    routes/owner_epoch.c
+    routes/quotas.c
+    routes/shard_change.c
+    routes/shard_holders.c
+    routes/shards.c
+    routes/topic_change.c
+    routes/topic_offsets.c
+    routes/topic_page.c
+    routes/topics.c
+    routes/users.c)
 target_link_libraries(admin PUBLIC backup http gateway)
 embed(admin openapi_file ${PROJECT_SOURCE_DIR}/docs/openapi.json)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS web_files.def)

@@ -9,10 +9,10 @@
 #include "server/core/state/state.h"
 #include "server/gateway/proxy/proxy.h"
 #include "server/http/exchange.h"
-#include "server/http/page.h"
+#include "server/http/json/page.h"
+#include "server/http/json/to_json.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
-#include "server/http/to_json.h"
 
 const struct metadata_sync_status *gateway_status_refresh(const struct server *server)
 {

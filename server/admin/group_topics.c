@@ -3,7 +3,7 @@
 #include "rpc/base/reader.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/shard_names.h"
-#include "server/http/authz.h"
+#include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 
 struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t group)

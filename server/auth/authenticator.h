@@ -17,7 +17,7 @@
 #include "server/auth/read_wait.h"
 #include "server/auth/scram_keys.h"
 #include "server/core/containers/deadline.h"
-#include "server/system/fair_queue.h"
+#include "server/system/tasks/fair_queue.h"
 
 struct sasl_session;
 

@@ -1,7 +1,7 @@
 #include "server/auth/jwks_fetcher.h"
 
 #include "server/core/containers/deadline.h"
-#include "server/system/audit_log.h"
+#include "server/system/log/audit_log.h"
 
 enum { RETRY_MS = 10000 };
 

@@ -8,7 +8,7 @@
 #include "server/auth/jwks.h"
 #include "server/config/config.h"
 #include "server/system/alarm.h"
-#include "server/system/thread_pool.h"
+#include "server/system/tasks/thread_pool.h"
 
 struct jwks_fetcher {
     struct thread_pool_job job;

@@ -7,8 +7,8 @@
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_reply.h"
 #include "server/net/conn_user.h"
-#include "server/system/audit_log.h"
 #include "server/system/clock.h"
+#include "server/system/log/audit_log.h"
 
 void sasl_reply_cleanup(struct sasl_session *session)
 {

@@ -5,8 +5,8 @@
 #include "rpc/base/ensure.h"
 #include "server/backup/backup_dir.h"
 #include "server/backup/backup_job.h"
-#include "server/system/audit_log.h"
 #include "server/system/clock.h"
+#include "server/system/log/audit_log.h"
 
 enum { NOT_READY_MS = 1000, RETRY_MS = 60000 };
 

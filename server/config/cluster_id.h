@@ -4,7 +4,8 @@
  *
  * The parts are the restore count, the restore date and the backup id. Nodes reject peers and data
  * directories with another cluster id, so all nodes start from the same state and the old cluster's
- * nodes cannot join. raftlog/cluster_identity.h distinguishes two restores with the same id. */
+ * nodes cannot join. raftlog/membership/cluster_identity.h distinguishes two restores with the same
+ * id. */
 #ifndef SERVER_CONFIG_CLUSTER_ID_H
 #define SERVER_CONFIG_CLUSTER_ID_H
 

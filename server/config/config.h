@@ -19,7 +19,7 @@
 #include "server/config/config_secrets.h"
 #include "server/config/endpoint.h"
 #include "server/core/limits.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 enum {
     CONFIG_PEERS_MAX = 9,

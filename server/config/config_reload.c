@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/system/audit_log.h"
+#include "server/system/log/audit_log.h"
 
 #include "server/config/config_check.h"
 

@@ -1,63 +1,46 @@
 # The coordinator. Pure: no clock, socket, file, thread, random source, raft.
 add_library(core STATIC
-    handlers.c
     coordinator.c
-    leadership.c
+    handlers.c
     import_check.c
+    leadership.c
     nodes.c
     raise_epoch.c
     raise_level.c
     takeover.c
     txn_commit.c
     access/acl_change.c
-    access/change_users.c
     access/alter_client_quotas.c
+    access/change_users.c
     access/create_acls.c
     access/delete_acls.c
-    state/apply/apply.c
-    state/apply/apply_consumer.c
-    state/apply/apply_group_upgraded.c
-    state/apply/apply_consumer_current.c
-    state/apply/apply_group_downgraded.c
-    state/apply/apply_consumer_member.c
-    state/apply/apply_consumer_patterns.c
-    state/apply/apply_consumer_target.c
-    state/apply/apply_generation.c
-    state/apply/apply_group.c
-    state/apply/apply_group_policy.c
-    state/apply/apply_kafka.c
-    state/apply/apply_offset_sync.c
-    state/apply/apply_shard_names.c
-    state/apply/apply_offsets.c
-    state/apply/apply_shards.c
-    state/apply/apply_shards_group.c
-    state/apply/apply_staged.c
-    state/apply/apply_topic.c
-    state/apply/apply_security.c
-    state/apply/apply_seek.c
-    state/apply/apply_worker.c
-    state/apply/rebalance_tracker.c
-    state/apply/member_upgrade.c
-    state/apply/rebalance_edit.c
-    state/apply/assignment_diff.c
-    state/apply/state_apply.c
-    state/apply/state_fence.c
-    state/apply/worker_step.c
-    request/access.c
-    request/audit.c
-    request/audit_event.c
-    request/request.c
-    request/read_barrier.c
-    request/effect.c
-    request/authorize.c
-    request/principal.c
-    request/reservation.c
-    request/proposal.c
-    request/rate_quota.c
-    request/ready_queue.c
-    request/released_groups.c
-    request/reply.c
-    request/state_quota.c
+    containers/cow.c
+    containers/cow_array.c
+    containers/deadline.c
+    containers/hash.c
+    containers/ids.c
+    containers/intern.c
+    containers/key_hash.c
+    containers/names.c
+    containers/paged.c
+    containers/repeated.c
+    containers/sort.c
+    containers/sorted_array.c
+    containers/sparse.c
+    containers/table.c
+    containers/token_buckets.c
+    gateway/group_move.c
+    gateway/import_waits.c
+    gateway/kafka_forget.c
+    gateway/kafka_update.c
+    gateway/offset_sync_requests.c
+    group/admin/consumer_describe.c
+    group/admin/delete_groups.c
+    group/admin/describe_groups.c
+    group/admin/group_reader.c
+    group/admin/group_state.c
+    group/admin/linearizable_read.c
+    group/admin/list_groups.c
     group/classic/classic_runtime.c
     group/classic/heartbeat.c
     group/classic/join_check.c
@@ -65,145 +48,63 @@ add_library(core STATIC
     group/classic/join_new.c
     group/classic/join_reply.c
     group/classic/join_static.c
-    group/classic/rebalance_delay.c
     group/classic/leave_group.c
     group/classic/next_generation.c
     group/classic/rebalance.c
-    group/classic/rebalance_end.c
     group/classic/rebalance_advance.c
+    group/classic/rebalance_delay.c
+    group/classic/rebalance_end.c
     group/classic/removal.c
     group/classic/sync_assignment.c
     group/classic/sync_group.c
-    group/consumer/requester.c
-    group/consumer/balance.c
     group/consumer/batch.c
-    group/consumer/topic_names.c
-    group/consumer/subscription_scan.c
-    group/consumer/consumer_advance.c
-    group/consumer/consumer_compute.c
-    group/consumer/consumer_heartbeat.c
-    group/consumer/consumer_heartbeat_check.c
-    group/consumer/consumer_join.c
     group/consumer/consumer_runtime.c
-    group/consumer/consumer_member.c
-    group/consumer/consumer_reply.c
-    group/consumer/consumer_report.c
-    group/consumer/consumer_session.c
-    group/consumer/consumer_shards.c
-    group/consumer/failure_move.c
-    group/consumer/failures.c
-    group/consumer/fencing.c
-    group/consumer/child_grants.c
-    group/consumer/long_poll.c
-    group/consumer/group_plan.c
-    group/consumer/job.c
-    group/consumer/job_assign.c
-    group/consumer/job_compare.c
-    group/consumer/job_loads.c
-    group/consumer/job_subscriptions.c
     group/consumer/seek_end.c
-    group/consumer/strikes.c
-    group/consumer/deleted_topic.c
-    group/consumer/loads.c
-    group/consumer/patterns.c
-    group/consumer/placement.c
-    group/consumer/placement_assign.c
-    group/consumer/placement_eject.c
-    group/consumer/placement_limit.c
-    group/consumer/placement_pause.c
-    group/consumer/placement_roles.c
-    group/consumer/placement_warmup.c
-    group/consumer/plan.c
-    group/consumer/reconcile.c
-    group/consumer/regex_acl.c
-    group/consumer/assignable_shards.c
-    group/consumer/target.c
-    group/consumer/topic_changes.c
     group/consumer/wait.c
-    state/security/acl.c
-    state/security/acl_host.c
-    state/security/acls.c
-    state/consumer/mixed_subscriptions.c
-    state/consumer/consumer_assignment.c
-    state/consumer/consumer_check.c
-    state/consumer/consumer_edit.c
-    state/consumer/consumer_group.c
-    state/consumer/consumer_hash.c
-    state/consumer/consumer_owners.c
-    state/consumer/consumer_patterns.c
-    state/consumer/consumer_protocol.c
-    state/consumer/consumer_subscription.c
-    state/group/group.c
-    state/group/group_edit.c
-    state/group/group_index.c
-    state/group/group_cutover.c
-    state/group/group_pause.c
-    state/group/group_policy.c
-    state/group/group_policy_edit.c
-    state/group/group_seek.c
-    state/group/group_shards.c
-    state/group/group_subscribes.c
-    state/group/group_version.c
-    state/ranges/assigned_ranges.c
-    state/kafka_cluster.c
-    state/group_routes.c
-    state/topic/lineage.c
-    state/topic/lineage_edit.c
-    state/group/member.c
-    state/node.c
-    state/offsets/offset_row.c
-    state/offsets/offsets.c
-    state/offsets/offsets_edit.c
-    state/offsets/offsets_index.c
-    state/consumer/owner_epoch.c
-    state/consumer/owners_change.c
-    state/security/quota_entity.c
-    state/security/quotas.c
-    state/ranges/range_set.c
-    state/ranges/ranges.c
-    state/topic/shard_labels.c
-    state/topic/shard_names.c
-    state/staged_records.c
-    state/state.c
-    state/state_check.c
-    state/offsets/state_offsets.c
-    state/group/rebalance_history.c
-    state/group/standalone_commits.c
-    state/topic/topic.c
-    state/usage.c
-    state/security/user.c
-    state/state_size.c
-    gateway/group_move.c
-    gateway/kafka_forget.c
-    gateway/kafka_update.c
-    gateway/offset_sync_requests.c
-    gateway/import_waits.c
-    group/admin/consumer_describe.c
-    group/admin/delete_groups.c
-    group/admin/describe_groups.c
-    group/admin/group_state.c
-    group/admin/list_groups.c
-    group/admin/linearizable_read.c
-    group/admin/group_reader.c
-    group/runtime/member_principal.c
-    group/runtime/rebalance_limiter.c
-    group/runtime/rebalance_cause.c
-    group/runtime/pending_write.c
-    group/runtime/join_request.c
-    group/runtime/pending_leaves.c
-    group/runtime/runtime.c
-    group/runtime/runtime_check.c
-    group/runtime/member_id.c
-    group/runtime/protocol_set.c
-    group/runtime/protocols.c
-    group/runtime/rejection_log.c
-    group/runtime/session.c
-    group/runtime/session_fence.c
-    group/runtime/session_timeout.c
-    group/runtime/session_view.c
-    group/runtime/protocol_vote.c
-    group/migration/downgrade.c
+    group/consumer/member/consumer_advance.c
+    group/consumer/member/consumer_heartbeat.c
+    group/consumer/member/consumer_heartbeat_check.c
+    group/consumer/member/consumer_join.c
+    group/consumer/member/consumer_member.c
+    group/consumer/member/consumer_reply.c
+    group/consumer/member/consumer_report.c
+    group/consumer/member/consumer_session.c
+    group/consumer/member/fencing.c
+    group/consumer/member/long_poll.c
+    group/consumer/member/reconcile.c
+    group/consumer/member/requester.c
+    group/consumer/placement/failure_move.c
+    group/consumer/placement/failures.c
+    group/consumer/placement/placement.c
+    group/consumer/placement/placement_assign.c
+    group/consumer/placement/placement_eject.c
+    group/consumer/placement/placement_limit.c
+    group/consumer/placement/placement_pause.c
+    group/consumer/placement/placement_roles.c
+    group/consumer/placement/placement_warmup.c
+    group/consumer/placement/plan.c
+    group/consumer/placement/strikes.c
+    group/consumer/subscription/assignable_shards.c
+    group/consumer/subscription/child_grants.c
+    group/consumer/subscription/consumer_shards.c
+    group/consumer/subscription/deleted_topic.c
+    group/consumer/subscription/job_subscriptions.c
+    group/consumer/subscription/patterns.c
+    group/consumer/subscription/regex_acl.c
+    group/consumer/subscription/subscription_scan.c
+    group/consumer/subscription/topic_changes.c
+    group/consumer/subscription/topic_names.c
+    group/consumer/target/balance.c
+    group/consumer/target/consumer_compute.c
+    group/consumer/target/group_plan.c
+    group/consumer/target/job.c
+    group/consumer/target/job_assign.c
+    group/consumer/target/job_compare.c
+    group/consumer/target/job_loads.c
+    group/consumer/target/loads.c
+    group/consumer/target/target.c
     group/migration/classic_joiner.c
+    group/migration/downgrade.c
     group/migration/group_types.c
     group/migration/member_requests.c
     group/migration/mixed_heartbeat.c
@@ -216,18 +117,140 @@ add_library(core STATIC
     group/policy/seek_request.c
     group/policy/seek_select.c
     group/policy/seek_status.c
+    group/runtime/join_request.c
+    group/runtime/member_id.c
+    group/runtime/member_principal.c
+    group/runtime/pending_leaves.c
+    group/runtime/pending_write.c
+    group/runtime/protocol_set.c
+    group/runtime/protocol_vote.c
+    group/runtime/protocols.c
+    group/runtime/rebalance_cause.c
+    group/runtime/rebalance_limiter.c
+    group/runtime/rejection_log.c
+    group/runtime/runtime.c
+    group/runtime/runtime_check.c
+    group/runtime/session.c
+    group/runtime/session_fence.c
+    group/runtime/session_timeout.c
+    group/runtime/session_view.c
+    group/worker/departed.c
+    group/worker/offset_metadata.c
+    group/worker/shard_id.c
+    group/worker/worker_check.c
+    group/worker/worker_heartbeat.c
+    group/worker/worker_join.c
+    group/worker/worker_leave.c
+    group/worker/worker_offsets.c
+    group/worker/worker_poll.c
+    group/worker/worker_prepare.c
+    group/worker/worker_reconcile.c
+    group/worker/worker_reply.c
+    group/worker/worker_requests.c
     offsets/commit_check.c
     offsets/commit_records.c
     offsets/expiry.c
-    offsets/expiry_rule.c
     offsets/expiry_batch.c
+    offsets/expiry_rule.c
     offsets/offset_commit.c
     offsets/offset_delete.c
     offsets/offset_fetch.c
     offsets/offset_history.c
     offsets/rewind.c
+    request/access.c
+    request/audit.c
+    request/audit_event.c
+    request/authorize.c
+    request/effect.c
+    request/principal.c
+    request/proposal.c
+    request/rate_quota.c
+    request/read_barrier.c
+    request/ready_queue.c
+    request/released_groups.c
+    request/reply.c
+    request/request.c
+    request/reservation.c
+    request/state_quota.c
+    state/group_routes.c
+    state/kafka_cluster.c
+    state/node.c
+    state/staged_records.c
+    state/state.c
+    state/state_check.c
+    state/state_size.c
+    state/usage.c
+    state/apply/apply.c
+    state/apply/apply_consumer.c
+    state/apply/apply_consumer_current.c
+    state/apply/apply_consumer_member.c
+    state/apply/apply_consumer_patterns.c
+    state/apply/apply_consumer_target.c
+    state/apply/apply_generation.c
+    state/apply/apply_group.c
+    state/apply/apply_group_downgraded.c
+    state/apply/apply_group_policy.c
+    state/apply/apply_group_upgraded.c
+    state/apply/apply_kafka.c
+    state/apply/apply_offset_sync.c
+    state/apply/apply_offsets.c
+    state/apply/apply_security.c
+    state/apply/apply_seek.c
+    state/apply/apply_shard_names.c
+    state/apply/apply_shards.c
+    state/apply/apply_shards_group.c
+    state/apply/apply_staged.c
+    state/apply/apply_topic.c
+    state/apply/apply_worker.c
+    state/apply/assignment_diff.c
+    state/apply/member_upgrade.c
+    state/apply/rebalance_edit.c
+    state/apply/rebalance_tracker.c
+    state/apply/state_apply.c
+    state/apply/state_fence.c
+    state/apply/worker_step.c
+    state/consumer/consumer_assignment.c
+    state/consumer/consumer_check.c
+    state/consumer/consumer_edit.c
+    state/consumer/consumer_group.c
+    state/consumer/consumer_hash.c
+    state/consumer/consumer_owners.c
+    state/consumer/consumer_patterns.c
+    state/consumer/consumer_protocol.c
+    state/consumer/consumer_subscription.c
+    state/consumer/mixed_subscriptions.c
+    state/consumer/owner_epoch.c
+    state/consumer/owners_change.c
+    state/group/group.c
+    state/group/group_cutover.c
+    state/group/group_edit.c
+    state/group/group_index.c
+    state/group/group_pause.c
+    state/group/group_policy.c
+    state/group/group_policy_edit.c
+    state/group/group_seek.c
+    state/group/group_shards.c
+    state/group/group_subscribes.c
+    state/group/group_version.c
+    state/group/member.c
+    state/group/rebalance_history.c
+    state/group/standalone_commits.c
+    state/offsets/offset_row.c
+    state/offsets/offsets.c
+    state/offsets/offsets_edit.c
+    state/offsets/offsets_index.c
+    state/offsets/state_offsets.c
+    state/ranges/assigned_ranges.c
+    state/ranges/range_set.c
+    state/ranges/ranges.c
     state/records/feature_level.c
     state/records/record.c
+    state/security/acl.c
+    state/security/acl_host.c
+    state/security/acls.c
+    state/security/quota_entity.c
+    state/security/quotas.c
+    state/security/user.c
     state/snapshot/consumer_restore.c
     state/snapshot/consumer_rows.c
     state/snapshot/restore_group.c
@@ -235,46 +258,23 @@ add_library(core STATIC
     state/snapshot/snapshot_restore.c
     state/snapshot/state_freeze.c
     state/snapshot/state_restore.c
-    containers/token_buckets.c
-    containers/deadline.c
-    containers/cow.c
-    containers/hash.c
-    containers/ids.c
-    containers/key_hash.c
-    containers/names.c
-    containers/paged.c
-    containers/repeated.c
-    containers/sorted_array.c
-    containers/intern.c
-    containers/cow_array.c
-    containers/sort.c
-    containers/sparse.c
-    containers/table.c
+    state/topic/lineage.c
+    state/topic/lineage_edit.c
+    state/topic/shard_labels.c
+    state/topic/shard_names.c
+    state/topic/topic.c
     topics/create_partitions.c
     topics/create_topics.c
     topics/delete_topics.c
     topics/reclaim.c
     topics/retirement.c
-    topics/shard_requests.c
     topics/shard_describe.c
     topics/shard_end.c
     topics/shard_naming.c
+    topics/shard_requests.c
     topics/shard_scan.c
     topics/shard_seal.c
     topics/shard_start.c
-    topics/topics.c
-    group/worker/worker_reply.c
-    group/worker/worker_check.c
-    group/worker/worker_join.c
-    group/worker/worker_poll.c
-    group/worker/worker_prepare.c
-    group/worker/worker_offsets.c
-    group/worker/worker_reconcile.c
-    group/worker/departed.c
-    group/worker/offset_metadata.c
-    group/worker/shard_id.c
-    group/worker/worker_heartbeat.c
-    group/worker/worker_requests.c
-    group/worker/worker_leave.c)
+    topics/topics.c)
 target_link_libraries(core PUBLIC rpc)
 add_subdirectory(assignor)

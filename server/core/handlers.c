@@ -6,7 +6,7 @@
 #include "server/core/gateway/kafka_requests.h"
 #include "server/core/gateway/offset_sync_requests.h"
 #include "server/core/group/admin/linearizable_read.h"
-#include "server/core/group/consumer/group_plan.h"
+#include "server/core/group/consumer/target/group_plan.h"
 #include "server/core/group/worker/worker_requests.h"
 #include "server/core/import_check.h"
 #include "server/core/raise_epoch.h"

@@ -4,7 +4,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/coordinator.h"
 #include "server/core/gateway/import_waits.h"
-#include "server/core/group/consumer/topic_names.h"
+#include "server/core/group/consumer/subscription/topic_names.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"

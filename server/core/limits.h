@@ -55,7 +55,8 @@ enum {
     LIMIT_ACL_PRINCIPAL_BYTES = 1024, /* INVALID_REQUEST */
     LIMIT_ACL_LOOKS = 40000,          /* ACLs that one DeleteAcls compares with its filters:
                                        * INVALID_REQUEST for each further filter */
-    /* none: principals whose ACLs filter the matches of a regex (group/consumer/regex_acl.h) */
+    /* none: principals whose ACLs filter the matches of a regex
+       (group/consumer/subscription/regex_acl.h) */
     LIMIT_SAMPLE_PRINCIPALS = 8,
 
     /* The gateway's upstream Kafka (state/kafka_cluster.h). Apply uses these, so they must never
@@ -94,7 +95,7 @@ enum {
     LIMIT_PREPARE_MS = 3600000, /* INVALID_REQUEST */
     LIMIT_PREPARE_SHARDS = 100, /* none: shards that a worker is asked to prepare at a time */
 
-    /* Load balancing (group/consumer/balance.h). */
+    /* Load balancing (group/consumer/target/balance.h). */
     LIMIT_CALM_ROUNDS = 2,          /* without moves after a join or a failover */
     LIMIT_PINNED_ROUNDS = 10,       /* before a moved shard may move again */
     LIMIT_LOAD_MEMORY_MS = 1800000, /* a load expires this long after its last report */
@@ -111,7 +112,7 @@ enum {
     LIMIT_WAITING_REQUESTS = 10000,
     LIMIT_LOADING_REQUESTS = 20000, /* delayed until a new leader is ready: NOT_COORDINATOR */
     LIMIT_OFFSET_HISTORY = 1 << 17, /* none: the oldest overwritten offsets are evicted */
-    LIMIT_TOPIC_NAME_COPIES = 4,    /* none: see group/consumer/topic_names.h */
+    LIMIT_TOPIC_NAME_COPIES = 4,    /* none: see group/consumer/subscription/topic_names.h */
     LIMIT_COMBINED_MATCHES = 100,   /* none: per member, before its group's scan is queued */
     LIMIT_NODES = 64,               /* none: further nodes are ignored and logged */
 
@@ -191,7 +192,7 @@ enum {
     LIMIT_DEPARTED = 4096,      /* none: ids of departed workers that are kept ... */
     LIMIT_DEPARTED_MS = 60000,  /* ... this long, to reject late duplicates of their joins */
 
-    /* Failing shards (group/consumer/failures.h). */
+    /* Failing shards (group/consumer/placement/failures.h). */
     LIMIT_FAILURE_ERROR_BYTES = 512,  /* none: truncated */
     LIMIT_GROUP_FAILURES = 1000,      /* none: reports of further shards are ignored */
     LIMIT_FAILURES = 20000,           /* the same, over all groups */
@@ -200,7 +201,7 @@ enum {
     LIMIT_FAILURE_MEMORY_RUNS = 30,   /* and for this many times the interval of its failures */
     LIMIT_FAILURE_ATTEMPTS = 3,       /* consecutive failures before a shard moves */
 
-    /* Back-off of shards (group/consumer/strikes.h). */
+    /* Back-off of shards (group/consumer/placement/strikes.h). */
     LIMIT_CRASH_SHARDS = 1000000,   /* none: in the topics with strikes, over all groups */
     LIMIT_CRASH_RESET_MS = 60000,   /* strikes expire when an owner has survived this long, */
     LIMIT_CRASH_MEMORY_MS = 900000, /* or else this long after the back-off */

@@ -1,57 +1,57 @@
 # rosterctl, the operator's tool, and a worker.
 add_subdirectory(work)
 add_executable(rosterctl
+    commands.c
+    main.c
     ../config/cluster_id.c
     ../config/endpoint.c
     ../config/roles.c
     ../system/backup_file.c
-    acls.c
-    backup.c
-    certificate.c
-    client.c
-    cluster.c
-    cluster_change.c
-    cluster_files.c
-    cluster_init.c
-    commands.c
-    completion.c
-    cron_status.c
-    gateway.c
-    group_describe.c
-    group_doctor.c
-    group_export.c
-    group_history.c
-    group_import.c
-    group_members.c
-    group_pause.c
-    group_placement.c
-    group_plan.c
-    group_remove_member.c
-    group_rows.c
-    group_seek.c
-    groups.c
-    help.c
-    line.c
-    list.c
-    main.c
-    named_shards.c
-    output.c
-    password.c
-    plan.c
-    preview.c
-    quota.c
-    recover.c
-    restore.c
-    seek_report.c
-    suggestion.c
-    table.c
-    topic_describe.c
-    topic_holders.c
-    topic_import.c
-    topic_lineage.c
-    topics.c
-    upgrade.c
-    user.c)
+    cli/completion.c
+    cli/help.c
+    cli/line.c
+    cli/list.c
+    cli/output.c
+    cli/password.c
+    cli/preview.c
+    cli/suggestion.c
+    cli/table.c
+    client/client.c
+    commands/acls.c
+    commands/backup.c
+    commands/certificate.c
+    commands/cluster.c
+    commands/cluster_change.c
+    commands/cluster_files.c
+    commands/cluster_init.c
+    commands/cron_status.c
+    commands/gateway.c
+    commands/group_describe.c
+    commands/group_doctor.c
+    commands/group_export.c
+    commands/group_history.c
+    commands/group_import.c
+    commands/group_members.c
+    commands/group_pause.c
+    commands/group_placement.c
+    commands/group_plan.c
+    commands/group_remove_member.c
+    commands/group_rows.c
+    commands/group_seek.c
+    commands/groups.c
+    commands/named_shards.c
+    commands/plan.c
+    commands/quota.c
+    commands/recover.c
+    commands/restore.c
+    commands/seek_report.c
+    commands/topic_describe.c
+    commands/topic_holders.c
+    commands/topic_import.c
+    commands/topic_lineage.c
+    commands/topics.c
+    commands/upgrade.c
+    commands/user.c)
 target_link_libraries(rosterctl PRIVATE ctlwork rpc roster_options PkgConfig::CURL PkgConfig::JANSSON
     PkgConfig::CRYPTO)
 set_target_properties(rosterctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/server)
@@ -70,4 +70,4 @@ completion_script(bash rosterctl bash-completion/completions)
 completion_script(zsh _rosterctl zsh/site-functions)
 completion_script(fish rosterctl.fish fish/vendor_completions.d)
 file(GENERATE OUTPUT completion_scripts.inc CONTENT "${scripts}")
-set_source_files_properties(completion.c PROPERTIES INCLUDE_DIRECTORIES ${PROJECT_BINARY_DIR})
+set_source_files_properties(cli/completion.c PROPERTIES INCLUDE_DIRECTORIES ${PROJECT_BINARY_DIR})

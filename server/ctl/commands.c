@@ -53,7 +53,7 @@ const struct command_option commands_global_options[] = {
      "nodes to ask ($ROSTER_BOOTSTRAP, or localhost); the default port is 9094", 0, 'b'},
     {"output", "table|json", "the format of results and errors (table)", 0, 'o'},
     {"timeout", "SECONDS", "gives up after this time (15)", 0, 0},
-#include "server/ctl/credentials.def"
+#include "server/ctl/client/credentials.def"
     {"help", "", "explains the command", 0, 'h'},
     {0},
 };
@@ -61,7 +61,7 @@ const struct command_option commands_global_options[] = {
 static const struct command_option work_options[] = {
 #include "server/ctl/work/options.def"
 
-#include "server/ctl/credentials.def"
+#include "server/ctl/client/credentials.def"
     {0},
 };
 

@@ -2,7 +2,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/value.h"
-#include "server/system/audit_log.h"
+#include "server/system/log/audit_log.h"
 
 struct search {
     struct audit_event event;

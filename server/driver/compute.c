@@ -4,8 +4,8 @@
 
 #include "rpc/base/ensure.h"
 #include "server/core/containers/cow.h"
-#include "server/core/group/consumer/job.h"
-#include "server/core/group/consumer/topic_names.h"
+#include "server/core/group/consumer/subscription/topic_names.h"
+#include "server/core/group/consumer/target/job.h"
 #include "server/driver/pattern.h"
 #include "server/system/clock.h"
 

@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "server/core/containers/key_hash.h"
-#include "server/system/audit_log.h"
 #include "server/system/ip_text.h"
+#include "server/system/log/audit_log.h"
 
 enum { RULE_BYTES = 3 * sizeof(struct log_text) + 80 };
 

@@ -4,7 +4,7 @@
 #define SERVER_DENIAL_LOG_H
 
 #include "server/core/request/access.h"
-#include "server/system/log_hint.h"
+#include "server/system/log/log_hint.h"
 
 struct denial_log {
     struct log_hints recent;

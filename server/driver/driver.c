@@ -5,9 +5,9 @@
 #include "rpc/base/ensure.h"
 #include "server/core/coordinator.h"
 #include "server/core/request/ready_queue.h"
-#include "server/system/audit_log.h"
 #include "server/system/clock.h"
-#include "server/system/log.h"
+#include "server/system/log/audit_log.h"
+#include "server/system/log/log.h"
 
 /* Returns whether the log has accepted the proposal. [is_more]: it accepted the previous one of
  * this input. The queue limit then does not apply, since both may be parts of one write. */

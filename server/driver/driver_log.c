@@ -9,7 +9,7 @@
 #include "server/core/state/snapshot/snapshot.h"
 #include "server/core/state/state.h"
 #include "server/core/state/state_size.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 /* EX_SOFTWARE of <sysexits.h>: the service manager restarts the node. */
 enum { EXIT_FATAL = 70 };

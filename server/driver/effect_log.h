@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "server/core/request/effect.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 enum { EFFECT_LOG_NOTICES = 1000, EFFECT_LOG_EVENTS = 64, EFFECT_LOG_NAME_BYTES = 32 };
 

@@ -10,7 +10,7 @@
 #include "rpc/base/reader.h"
 #include "server/driver/driver.h"
 
-/* The first byte of every request. It differs from every type in http/envelope.h. */
+/* The first byte of every request. It differs from every type in http/forward/envelope.h. */
 enum { LEADER_CALL_TYPE = 0x80 };
 
 /* Like driver_request() on any node, for a GroupPolicy request that this node has authorized. [req]

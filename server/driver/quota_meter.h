@@ -8,8 +8,8 @@
 #include "server/core/containers/token_buckets.h"
 #include "server/core/request/principal.h"
 #include "server/core/state/security/quotas.h"
-#include "server/system/log.h"
-#include "server/system/request_quotas.h"
+#include "server/system/log/log.h"
+#include "server/system/tasks/request_quotas.h"
 
 enum {
     /* The burst window. As in Kafka it is also the longest throttle time, which bounds the delay of

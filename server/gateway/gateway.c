@@ -4,7 +4,7 @@
 #include "server/gateway/listener/sasl_relay.h"
 #include "server/gateway/metadata/metadata_sync.h"
 #include "server/gateway/proxy/proxy.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 static void report_topic(void *metadata_sync,
                          struct span name,

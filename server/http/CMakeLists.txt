@@ -1,39 +1,39 @@
 # What both HTTP ports share. Simulated nodes have no HTTP.
 add_library(http STATIC
-    ../system/worker_id.c
-    respond.c
     access_log.c
-    body.c
-    http_conn.c
-    transport.c
-    authz.c
-    keepalive.c
-    json_body.c
     exchange.c
-    envelope.c
-    forward.c
-    remote.c
-    host.c
-    authn.c
-    incoming.c
-    outgoing.c
-    page.c
-    percent.c
     inflight.c
+    percent.c
     port.c
     query.c
     rate_limit.c
     reject.c
+    respond.c
     route.c
-    csrf.c
-    to_json.c
-    idle_timeout.c
-    tokens.c
-    json_writer.c)
+    ../system/worker_id.c
+    auth/authn.c
+    auth/authz.c
+    auth/csrf.c
+    auth/host.c
+    auth/tokens.c
+    conn/http_conn.c
+    conn/idle_timeout.c
+    conn/incoming.c
+    conn/keepalive.c
+    conn/outgoing.c
+    conn/transport.c
+    forward/envelope.c
+    forward/forward.c
+    forward/remote.c
+    json/body.c
+    json/json_body.c
+    json/json_writer.c
+    json/page.c
+    json/to_json.c)
 target_link_libraries(http PUBLIC http_request_parser auth server tls PkgConfig::JANSSON)
 
 # A library of its own, so that its fuzzer needs no node.
-add_library(http_request_parser STATIC parser.c)
+add_library(http_request_parser STATIC conn/parser.c)
 target_link_libraries(http_request_parser PUBLIC roster_options ${HTTP_PARSER})
 
 # Makes a file a part of the target, as the bytes NAME[] and their number NAME_len.

@@ -4,14 +4,14 @@
 #include <string.h>
 
 #include "rpc/kafka/errors.h"
+#include "server/http/conn/http_conn.h"
 #include "server/http/exchange.h"
-#include "server/http/http_conn.h"
 #include "server/http/limits.h"
 #include "server/http/port.h"
 #include "server/http/port_env.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
-#include "server/system/audit_log.h"
+#include "server/system/log/audit_log.h"
 #include "server/system/worker_id.h"
 
 /* Keeps printable ASCII characters, and writes all others, quotes and blanks as \xNN. */

@@ -3,8 +3,8 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/admin/linearizable_read.h"
-#include "server/http/authz.h"
-#include "server/http/http_conn.h"
+#include "server/http/auth/authz.h"
+#include "server/http/conn/http_conn.h"
 #include "server/http/inflight.h"
 #include "server/http/limits.h"
 #include "server/http/port_env.h"
@@ -13,7 +13,7 @@
 #include "server/http/respond.h"
 #include "server/net/sources.h"
 #include "server/system/entropy.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 enum { METHOD_BYTES = 64, AGENT_BYTES = 255 };
 

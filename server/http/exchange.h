@@ -5,7 +5,8 @@
  * The connection is suspended while the coordinator works. The coordinator responds exactly once
  * and in bounded time, R11 (deadlines), so every exchange ends.
  *
- * The show() of a read runs as a task (system/scheduler.h), which also suspends the connection. */
+ * The show() of a read runs as a task (system/tasks/scheduler.h), which also suspends the
+ * connection. */
 #ifndef SERVER_HTTP_EXCHANGE_H
 #define SERVER_HTTP_EXCHANGE_H
 
@@ -18,11 +19,11 @@
 #include "rpc/base/buf.h"
 #include "server/auth/login.h"
 #include "server/core/request/request.h"
-#include "server/http/forward.h"
-#include "server/http/parser.h"
+#include "server/http/conn/parser.h"
+#include "server/http/forward/forward.h"
 #include "server/http/query.h"
 #include "server/http/route.h"
-#include "server/system/request_quotas.h"
+#include "server/system/tasks/request_quotas.h"
 
 struct http_conn;
 struct port;

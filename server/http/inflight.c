@@ -1,8 +1,8 @@
 #include "server/http/inflight.h"
 
+#include "server/http/conn/http_conn.h"
+#include "server/http/conn/idle_timeout.h"
 #include "server/http/exchange.h"
-#include "server/http/http_conn.h"
-#include "server/http/idle_timeout.h"
 #include "server/http/limits.h"
 #include "server/net/conn_user.h"
 #include "server/net/sources.h"

@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
-#include "server/http/authn.h"
-#include "server/http/http_conn.h"
-#include "server/http/idle_timeout.h"
+#include "server/http/auth/authn.h"
+#include "server/http/conn/http_conn.h"
+#include "server/http/conn/idle_timeout.h"
 #include "server/http/limits.h"
 #include "server/http/port_env.h"
 #include "server/net/listener.h"

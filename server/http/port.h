@@ -20,13 +20,13 @@
 #include "server/config/config_listener.h"
 #include "server/config/endpoint.h"
 #include "server/core/state/node.h"
+#include "server/http/auth/tokens.h"
 #include "server/http/port_env.h"
-#include "server/http/tokens.h"
 #include "server/net/addresses.h"
 #include "server/net/listener.h"
 #include "server/net/sources.h"
 #include "server/system/alarm.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 struct route;
 

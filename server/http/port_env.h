@@ -7,8 +7,8 @@
 #include "server/driver/driver.h"
 #include "server/driver/quota_meter.h"
 #include "server/net/conns.h"
-#include "server/system/scheduler.h"
 #include "server/system/stop_phase.h"
+#include "server/system/tasks/scheduler.h"
 
 struct port_env {
     struct server *server; /* opaque here; passed on to the route handlers */

@@ -1,8 +1,8 @@
 #include "server/http/rate_limit.h"
 
 #include "rpc/kafka/errors.h"
+#include "server/http/conn/http_conn.h"
 #include "server/http/exchange.h"
-#include "server/http/http_conn.h"
 #include "server/http/port_env.h"
 #include "server/http/respond.h"
 #include "server/net/conn_user.h"

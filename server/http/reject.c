@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "rpc/kafka/errors.h"
+#include "server/http/conn/http_conn.h"
 #include "server/http/exchange.h"
-#include "server/http/http_conn.h"
 #include "server/http/inflight.h"
 #include "server/http/port.h"
 #include "server/http/port_env.h"
 #include "server/http/respond.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 /* ---- This node does not lead ---- */
 

@@ -6,7 +6,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/http/exchange.h"
-#include "server/http/to_json.h"
+#include "server/http/json/to_json.h"
 
 enum { MESSAGE_BYTES = 600 };
 

@@ -16,7 +16,7 @@
 #include "server/net/conns_reaper.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 /* The context of one request during dispatch. */
 struct dispatch_op {

@@ -20,8 +20,8 @@
 #include "server/driver/quota_meter.h"
 #include "server/kafka/local.h"
 #include "server/net/conn_request.h"
-#include "server/system/log_hint.h"
-#include "server/system/scheduler.h"
+#include "server/system/log/log_hint.h"
+#include "server/system/tasks/scheduler.h"
 
 struct node;
 

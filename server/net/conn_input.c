@@ -5,7 +5,7 @@
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_queue.h"
 #include "server/net/conn_tls.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 /* ---- Backpressure ---- */
 

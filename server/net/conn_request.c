@@ -6,7 +6,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/frame.h"
 #include "rpc/kafka/limits.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 void conn_request_pool_init(struct conn_request_pool *pool, uv_loop_t *loop, deadline_fn *hold_over)
 {

@@ -19,7 +19,7 @@
 #include "rpc/kafka/api.h"
 #include "server/core/containers/deadline.h"
 #include "server/core/request/request.h"
-#include "server/system/request_quotas.h"
+#include "server/system/tasks/request_quotas.h"
 
 struct task;
 struct conn;

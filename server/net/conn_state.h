@@ -40,7 +40,7 @@
 #include "server/net/sources.h"
 #include "server/net/tls/tls_listeners.h"
 #include "server/system/alarm.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 /* config.def has a key for each of these limits. */
 struct conns_limits {

@@ -16,7 +16,7 @@
 #include "server/config/endpoint.h"
 #include "server/net/addresses.h"
 #include "server/system/alarm.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 enum { LISTENER_SOCKETS_MAX = 64 };
 

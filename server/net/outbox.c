@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 void outbox_pool_init(struct outbox_pool *pool, uv_loop_t *loop)
 {

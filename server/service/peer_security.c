@@ -3,8 +3,8 @@
 #include <sys/stat.h>
 
 #include "server/config/config_reload.h"
-#include "server/system/audit_log.h"
-#include "server/system/log.h"
+#include "server/system/log/audit_log.h"
+#include "server/system/log/log.h"
 
 void peer_security_apply(struct peer_security *security)
 {

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 /* Other names are not resolved, because DNS can change while the node runs. */
 static bool is_loopback(const char *host)

@@ -6,8 +6,8 @@
 
 #include "server/config/config_reload.h"
 #include "server/service/security_warnings.h"
-#include "server/system/audit_log.h"
-#include "server/system/log.h"
+#include "server/system/log/audit_log.h"
+#include "server/system/log/log.h"
 
 static void read_again(const struct config *config, struct config *fresh, struct buf *errors)
 {

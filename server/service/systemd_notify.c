@@ -9,7 +9,7 @@
 
 #include "rpc/base/ensure.h"
 #include "server/server.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 enum { POLL_MS = 100, PINGS_PER_WATCHDOG = 4 };
 

@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/http/json_writer.h"
+#include "server/http/json/json_writer.h"
 
 enum { STARTING_POLL_MS = 1, POLL_MS = 20, MEMORY_BYTES_MIN = 512 << 20 };
 

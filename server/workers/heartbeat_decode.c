@@ -2,8 +2,8 @@
 
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
-#include "server/http/body.h"
 #include "server/http/exchange.h"
+#include "server/http/json/body.h"
 #include "server/http/respond.h"
 #include "server/system/clock.h"
 #include "server/system/worker_id.h"

@@ -3,7 +3,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
 #include "server/http/exchange.h"
-#include "server/http/json_writer.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 #include "server/server.h"

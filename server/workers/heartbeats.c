@@ -4,10 +4,10 @@
  * client disconnects, the others are expedited. Submitting or expediting one heartbeat is a step.
  * Each step after the first is a scheduler task, so a large batch does not block the event loop. */
 #include "rpc/kafka/errors.h"
-#include "server/http/body.h"
+#include "server/http/conn/http_conn.h"
 #include "server/http/exchange.h"
-#include "server/http/http_conn.h"
-#include "server/http/json_writer.h"
+#include "server/http/json/body.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/limits.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"

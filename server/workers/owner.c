@@ -1,7 +1,7 @@
 #include "server/workers/owner.h"
 
 #include "server/core/group/worker/shard_id.h"
-#include "server/http/json_writer.h"
+#include "server/http/json/json_writer.h"
 
 const struct group *owner_group(const struct state *state, struct span name)
 {

@@ -8,10 +8,10 @@
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/request/access.h"
 #include "server/core/state/consumer/consumer_owners.h"
-#include "server/http/json_writer.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/limits.h"
 #include "server/server.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 #include "server/workers/limits.h"
 #include "server/workers/owner.h"
 

@@ -1,15 +1,15 @@
 # The load generator, the minimal programs with which Roster is compared, and a library that counts
 # allocations.
-add_executable(floor_echo floor_echo.c)
+add_executable(floor_echo baselines/floor_echo.c)
 target_link_libraries(floor_echo PRIVATE roster_options PkgConfig::UV)
 
-add_executable(floor_heartbeats floor_heartbeats.c)
+add_executable(floor_heartbeats baselines/floor_heartbeats.c)
 target_link_libraries(floor_heartbeats PRIVATE rpc)
 
-add_executable(floor_commit floor_commit.c)
+add_executable(floor_commit baselines/floor_commit.c)
 target_link_libraries(floor_commit PRIVATE roster_options)
 
-add_executable(floor_relay floor_relay.c)
+add_executable(floor_relay baselines/floor_relay.c)
 target_link_libraries(floor_relay PRIVATE roster_options Threads::Threads)
 
 add_library(malloc_count MODULE malloc_count.c)
@@ -23,23 +23,23 @@ add_library(clock_skip MODULE clock_skip.c)
 target_link_libraries(clock_skip PRIVATE roster_options)
 
 add_executable(roster_load
-    console.c
-    population.c
-    directory.c
-    failover.c
-    fill.c
-    fleet.c
-    histogram.c
-    link.c
-    link_tls.c
-    member.c
-    requests.c
-    roster_load.c
-    steady.c
-    subscribers.c
-    verify.c
-    watch.c
-    web_client.c)
+    loadgen/console.c
+    loadgen/directory.c
+    loadgen/failover.c
+    loadgen/fill.c
+    loadgen/fleet.c
+    loadgen/histogram.c
+    loadgen/link.c
+    loadgen/link_tls.c
+    loadgen/member.c
+    loadgen/population.c
+    loadgen/requests.c
+    loadgen/roster_load.c
+    loadgen/run_metrics.c
+    loadgen/steady.c
+    loadgen/subscribers.c
+    loadgen/verify.c
+    loadgen/web_client.c)
 target_link_libraries(roster_load PRIVATE rpc PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO
     PkgConfig::JANSSON)
 add_subdirectory(assignor)

@@ -55,7 +55,7 @@ build_for() { # BUILD OPTION...
 # The tests of the codec and the core, and the simulations, built as shipped. Without sanitizers they
 # run more seeds and measure memory. It also builds the programs that Kafka clients are tested with.
 shipped_tests() {
-    local tests='^(scenario_|rpc|core|sim|random)' targets
+    local tests='^(scenario|rpc|core|sim|random)' targets
     mapfile -t targets < <(programs "$shipped" -R "$tests")
     nice -n 19 ninja -C "$shipped" rosterd rosterctl "${targets[@]}"
     nice -n 19 ctest --test-dir "$shipped" --output-on-failure --no-tests=error -j 2 -R "$tests"

@@ -23,8 +23,8 @@ LAYERS = {
 
 # The folders within a layer, the highest first. A file may include headers of its own folder and of
 # folders further down. Folders on one line may not include each other. "*" stands for all files
-# that are in no folder, and a file can also have a line of its own. architecture.md explains
-# the folders.
+# that are in no folder, "" for all that no other line names, and a file can also have a line of its
+# own. architecture.md explains the folders.
 FOLDERS = {
     "server/core/": (
         ("*",),
@@ -62,7 +62,7 @@ FOLDERS = {
         ("limits.h",),
     ),
     "raftlog/": (
-        ("*",),
+        ("",),
         ("peer/", "guard/"),
         ("disk/",),
         ("batch.h", "bytes.h", "crc32c.h", "config_epoch.h", "report.h"),

@@ -121,7 +121,7 @@ class Invariants(unittest.TestCase):
                 re.M,
             )
         )
-        defined |= set(re.findall(r"(\w+_MAX) =", text_of("raftlog/proposal_queue.h")))
+        defined |= set(re.findall(r"(\w+_MAX) =", text_of("raftlog/replication/proposal_queue.h")))
         keys = re.findall(
             r'^(?:LISTENER_)?INT\(\w+, "([^"]+)"', text_of("server/config/config.def"), re.M
         )

@@ -9,7 +9,7 @@ import collections
 # first.
 Part = collections.namedtuple("Part", "rule what checks")
 
-SCENARIO = "scenario_"
+SCENARIO = "scenario."
 
 
 def part(rule, what, *checks):
@@ -20,68 +20,68 @@ RULES = {
     2011: part(
         "R1",
         "a new leader looks at no group that nobody calls for",
-        "scenario_failover_stable",
-        "scenario_failover_joins",
+        "scenario.failover.stable",
+        "scenario.failover.joins",
     ),
     2012: part(
         "R1",
         "a rebalance that began under the last leader is not gone on with",
-        "scenario_failover_joins",
+        "scenario.failover.joins",
     ),
     2013: part(
         "R1",
         "after a takeover a generation without assignment waits forever",
-        "scenario_failover_joins",
+        "scenario.failover.joins",
     ),
-    2021: part("R2", "the record holds the first protocol alone", "scenario_failover_rejoin"),
-    2022: part("R2", "the record holds one timeout", "scenario_failover_rejoin"),
-    2023: part("R2", "the record holds neither client id nor host", "scenario_failover_rejoin"),
+    2021: part("R2", "the record holds the first protocol alone", "scenario.failover.rejoin"),
+    2022: part("R2", "the record holds one timeout", "scenario.failover.rejoin"),
+    2023: part("R2", "the record holds neither client id nor host", "scenario.failover.rejoin"),
     2024: part(
         "R2",
         "the record holds no instance id",
-        "scenario_failover_rejoin",
-        "scenario_failover_stable",
+        "scenario.failover.rejoin",
+        "scenario.failover.stable",
     ),
     2031: part(
-        "R3", "a join without an id outlives its connection", "scenario_classic_initial_delay"
+        "R3", "a join without an id outlives its connection", "scenario.classic.initial_delay"
     ),
     2032: part(
         "R3",
         "a new leader waits for members that may not know their ids",
-        "scenario_failover_unlearned_ids",
+        "scenario.failover.unlearned_ids",
     ),
     2033: part(
         "R3",
         "a member whose connection closed before it learned its id stays",
-        "scenario_failover_unlearned_ids",
+        "scenario.failover.unlearned_ids",
     ),
     2041: part(
         "R4",
         "apply does not ask whether the group is there",
-        "scenario_offsets_fencing",
+        "scenario.offsets.fencing",
         "core.apply",
     ),
     2042: part(
         "R4",
         "apply does not ask whether the member is there",
-        "scenario_offsets_replaced",
+        "scenario.offsets.replaced",
         "core.apply",
     ),
     2043: part(
-        "R4", "apply does not ask for the generation", "scenario_offsets_fencing", "core.apply"
+        "R4", "apply does not ask for the generation", "scenario.offsets.fencing", "core.apply"
     ),
-    2044: part("R4", "a commit to a deleted topic is acknowledged", "scenario_offsets_fencing"),
+    2044: part("R4", "a commit to a deleted topic is acknowledged", "scenario.offsets.fencing"),
     2045: part("R4", "apply does not ask who holds the partition by now", "core.apply"),
-    2051: part("R5", "offsets expire though the group has changed", "scenario_expiry_races"),
-    2052: part("R5", "offsets expire though they were written again", "scenario_expiry_races"),
+    2051: part("R5", "offsets expire though the group has changed", "scenario.expiry.races"),
+    2052: part("R5", "offsets expire though they were written again", "scenario.expiry.races"),
     2053: part(
-        "R5", "a group is deleted though it is in use again", "scenario_admin_delete_groups"
+        "R5", "a group is deleted though it is in use again", "scenario.admin.delete_groups"
     ),
     2054: part(
         "R5",
         "a shard is retired though a group went back to it",
         "core.apply",
-        "scenario_shards_retired",
+        "scenario.shards.retired",
     ),
     2055: part(
         "R5",
@@ -91,17 +91,17 @@ RULES = {
     2061: part(
         "R6",
         "whoever is being removed is served meanwhile",
-        "scenario_classic_pending_write",
-        "scenario_classic_leave_refused",
+        "scenario.classic.pending_write",
+        "scenario.classic.leave_refused",
     ),
-    2062: part("R6", "whoever is being removed joins meanwhile", "scenario_classic_leave_refused"),
+    2062: part("R6", "whoever is being removed joins meanwhile", "scenario.classic.leave_refused"),
     2071: part("R7", "ids of what is gone are used again", "core.apply"),
     2072: part("R7", "a record makes a dead id a member again", "core.apply"),
-    2081: part("R8", "a generation is one record, however large", "scenario_classic_chunks"),
+    2081: part("R8", "a generation is one record, however large", "scenario.classic.chunks"),
     2082: part("R8", "chunks of an older term stay", "core.apply"),
     2083: part("R8", "chunks are not part of the hash", "core.state"),
     2084: part(
-        "R8", "chunks are not part of the snapshot", "scenario_classic_chunks", "core.snapshot"
+        "R8", "chunks are not part of the snapshot", "scenario.classic.chunks", "core.snapshot"
     ),
     2091: part(
         "R9",
@@ -109,26 +109,26 @@ RULES = {
         "server.daemon Signals.test_standing_still",
     ),
     2092: part(
-        "R9", "a leader that was paused serves without a new barrier", "scenario_failover_suspended"
+        "R9", "a leader that was paused serves without a new barrier", "scenario.failover.suspended"
     ),
-    2093: part("R9", "sessions end because the leader was paused", "scenario_failover_suspended"),
+    2093: part("R9", "sessions end because the leader was paused", "scenario.failover.suspended"),
     2101: part(
         "R10",
         "an entry of an older term completes the first pending request",
-        "scenario_failover_inflight",
+        "scenario.failover.inflight",
     ),
     2111: part(
         "R11",
         "what is proposed has no deadline",
-        "scenario_classic_timeouts",
-        "scenario_offsets_fencing",
+        "scenario.classic.timeouts",
+        "scenario.offsets.fencing",
     ),
     2112: part(
-        "R11", "what waits for a leader to settle has no deadline", "scenario_roles_settling"
+        "R11", "what waits for a leader to settle has no deadline", "scenario.roles.settling"
     ),
-    2113: part("R11", "what waits for a decision has no deadline", "scenario_classic_timeouts"),
+    2113: part("R11", "what waits for a decision has no deadline", "scenario.classic.timeouts"),
     2114: part("R11", "proposals in the queue have no limit", "raftlog.unit"),
-    2115: part("R11", "members are sent away while a leader settles", "scenario_roles_settling"),
+    2115: part("R11", "members are sent away while a leader settles", "scenario.roles.settling"),
     2121: part(
         "R12",
         "requests of a connection do not wait for those before",
@@ -152,10 +152,10 @@ RULES = {
     2161: part("R16", "the index is the library's", "sim.kafka"),
     2162: part("R16", "the index is not in the snapshot", "sim.kafka"),
     2171: part(
-        "R17", "groups change under the snapshot", "scenario_offsets_snapshot", "core.snapshot"
+        "R17", "groups change under the snapshot", "scenario.offsets.snapshot", "core.snapshot"
     ),
     2172: part(
-        "R17", "topics change under the snapshot", "scenario_offsets_snapshot", "core.snapshot"
+        "R17", "topics change under the snapshot", "scenario.offsets.snapshot", "core.snapshot"
     ),
     2173: part("R17", "the snapshot does not say which ids are used", "core.snapshot"),
     2181: part("R18", "a node that lost its disk votes", "raftlog.fault.G8"),
@@ -175,28 +175,28 @@ RULES = {
     2192: part("R19", "the clock is trusted, whatever the others' say", "raftlog.unit"),
     2201: part("R20", "each node names itself as the leader of all partitions", "local.unit"),
     2202: part("R20", "followers list offsets", "local.unit"),
-    2203: part("R20", 'ListGroups says "none" while there is no leader', "scenario_roles_follower"),
-    2204: part("R20", "ListGroups on a follower is an error", "scenario_roles_follower"),
+    2203: part("R20", 'ListGroups says "none" while there is no leader', "scenario.roles.follower"),
+    2204: part("R20", "ListGroups on a follower is an error", "scenario.roles.follower"),
     2205: part(
         "R20",
         "topic requests on a follower are not told to look for the controller",
-        "scenario_roles_follower",
+        "scenario.roles.follower",
     ),
     2206: part("R20", "followers do not answer Fetch", "local.unit"),
     2207: part(
-        "R20", "group requests are not told that there is no leader", "scenario_roles_follower"
+        "R20", "group requests are not told that there is no leader", "scenario.roles.follower"
     ),
     2211: part(
         "R21",
         "a parent counts as consumed one offset early",
         "core.apply",
-        "scenario_shards_retired",
+        "scenario.shards.retired",
     ),
     2212: part(
         "R21",
         "children are handed out while a member holds the parent",
         "core.apply",
-        "scenario_shards_ten",
+        "scenario.shards.ten",
     ),
     2221: part(
         "R22",
@@ -213,43 +213,43 @@ RULES = {
     2237: part("R23", "a disk that has lost entries stays listed", "raftlog.unit"),
     2238: part("R23", "nodes of two clusters with one name mix their logs", "raftlog.unit"),
     2241: part(
-        "R24", "an early answer without news needs no proof", "scenario_worker_read_barrier"
+        "R24", "an early answer without news needs no proof", "scenario.worker.read_barrier"
     ),
-    2242: part("R24", "a short session ends before its margin", "scenario_worker_lease_length"),
-    2251: part("R25", "a delta builds on the version of a former member", "scenario_worker_late"),
-    2261: part("R26", "a name is free while a member holds its shard", "scenario_names_lifecycle"),
-    2262: part("R26", "a commit to a deleted shard is stored", "scenario_names_lifecycle"),
+    2242: part("R24", "a short session ends before its margin", "scenario.worker.lease_length"),
+    2251: part("R25", "a delta builds on the version of a former member", "scenario.worker.late"),
+    2261: part("R26", "a name is free while a member holds its shard", "scenario.names.lifecycle"),
+    2262: part("R26", "a commit to a deleted shard is stored", "scenario.names.lifecycle"),
     2263: part(
-        "R26", "a late commit does not prolong a number's reuse delay", "scenario_names_lifecycle"
+        "R26", "a late commit does not prolong a number's reuse delay", "scenario.names.lifecycle"
     ),
-    2264: part("R26", "a member gains a shard that is ending", "scenario_names_races"),
+    2264: part("R26", "a member gains a shard that is ending", "scenario.names.races"),
     2271: part("R27", "a DENY implies what an ALLOW does", "core.request"),
     2272: part("R27", "a prefix also covers the names that it begins with", "core.request"),
-    2273: part("R27", "what a principal remembers outlives a change", "scenario_access_members"),
-    2274: part("R27", "a leader that settles accepts any heartbeat", "scenario_access_members"),
-    2275: part("R27", "a request is denied by state that may be old", "scenario_access_members"),
+    2273: part("R27", "what a principal remembers outlives a change", "scenario.access.members"),
+    2274: part("R27", "a leader that settles accepts any heartbeat", "scenario.access.members"),
+    2275: part("R27", "a request is denied by state that may be old", "scenario.access.members"),
     2276: part(
-        "R27", "a member is told of a topic that it may not describe", "scenario_access_patterns"
+        "R27", "a member is told of a topic that it may not describe", "scenario.access.patterns"
     ),
     2277: part(
-        "R27", "an expression without a witness matches everything", "scenario_access_patterns"
+        "R27", "an expression without a witness matches everything", "scenario.access.patterns"
     ),
     2278: part(
         "R27",
         "a heartbeat with another worker's id needs no right on its topics",
-        "scenario_access_members",
+        "scenario.access.members",
     ),
     2279: part("R27", "a node that has not caught up trusts its ACLs", "local.unit"),
     2281: part(
-        "R28", "a fetch of a group that is not taken over asks nobody", "scenario_cutover_takeover"
+        "R28", "a fetch of a group that is not taken over asks nobody", "scenario.cutover.takeover"
     ),
-    2282: part("R28", "a group is taken over twice", "scenario_cutover_takeover"),
+    2282: part("R28", "a group is taken over twice", "scenario.cutover.takeover"),
     2283: part(
         "R28",
         "a group with members at Kafka is taken over",
         "gateway.offsets Warnings.test_members_and_transactions_at_kafka_hold_it_up",
     ),
-    2291: part("R29", "a release loses a commit", "scenario_cutover_mirror"),
+    2291: part("R29", "a release loses a commit", "scenario.cutover.mirror"),
     2292: part("R29", "a new leader does not complete the mirror", "gateway.offsets Failover"),
     2293: part(
         "R29",
@@ -261,10 +261,10 @@ RULES = {
         "the mirror overwrites what a group has reached at Kafka",
         "gateway.offsets RosterDowntime",
     ),
-    2301: part("R30", "a mark does not check its member", "scenario_cutover_transactions"),
-    2302: part("R30", "an answer from before a mark settles it", "scenario_cutover_transactions"),
+    2301: part("R30", "a mark does not check its member", "scenario.cutover.transactions"),
+    2302: part("R30", "an answer from before a mark settles it", "scenario.cutover.transactions"),
     2303: part(
-        "R30", "a partition is marked that the mirror owes", "scenario_cutover_transactions"
+        "R30", "a partition is marked that the mirror owes", "scenario.cutover.transactions"
     ),
     2304: part(
         "R30",
@@ -278,12 +278,12 @@ RULES = {
         "gateway.offsets OneNode.test_an_abort_brings_back_no_earlier_series",
     ),
     2311: part(
-        "R31", "a seek is accepted before the target reflects the pause", "scenario_seek_consumers"
+        "R31", "a seek is accepted before the target reflects the pause", "scenario.seek.consumers"
     ),
-    2312: part("R31", "a commit after the resume undoes a seek", "scenario_seek_classic"),
-    2315: part("R31", "a seek ends earlier pauses", "scenario_seek_operation"),
-    2316: part("R31", "a seek completes after its deadline", "scenario_seek_operation"),
-    2317: part("R31", "a seek does not wait for the release", "scenario_seek_incidents"),
+    2312: part("R31", "a commit after the resume undoes a seek", "scenario.seek.classic"),
+    2315: part("R31", "a seek ends earlier pauses", "scenario.seek.operation"),
+    2316: part("R31", "a seek completes after its deadline", "scenario.seek.operation"),
+    2317: part("R31", "a seek does not wait for the release", "scenario.seek.incidents"),
     2321: part(
         "R32",
         "a takeover does not wait until every node has the route",

@@ -39,7 +39,7 @@ class Planted(unittest.TestCase):
             for check in part.checks:
                 test = check.split()[0]
                 name = test.removeprefix(rules.SCENARIO)
-                name = test if name == test else f"tests/scenarios/{name}.txt"
+                name = test if name == test else f"tests/scenarios/{name.replace('.', '/')}.txt"
                 self.assertIn(f"`{name}`", rows[part.rule], f"{part.rule}: {check}")
 
     def test_a_rule_without_a_result_is_named(self):

@@ -1,16 +1,15 @@
 # One program runs all transcripts, and ctest runs each file as a test of its own.
 add_executable(run_scenarios
-    commands.c
-    names.c
-    parse.c
-    print.c
-    run_scenarios.c
-    world.c)
+    runner/commands.c
+    runner/names.c
+    runner/parse.c
+    runner/print.c
+    runner/run_scenarios.c
+    runner/world.c)
 target_link_libraries(run_scenarios PRIVATE server core rpc)
 
-file(GLOB scenarios CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.txt)
-list(REMOVE_ITEM scenarios ${CMAKE_CURRENT_SOURCE_DIR}/CMakeLists.txt)
+file(GLOB scenarios CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*.txt)
 foreach(scenario ${scenarios})
-    get_filename_component(name ${scenario} NAME_WE)
-    add_test(NAME scenario_${name} COMMAND run_scenarios ${scenario})
+    string(REGEX REPLACE "(.*)/(.*)[.]txt" "scenario.\\1.\\2" name ${scenario})
+    add_test(NAME ${name} COMMAND run_scenarios ${CMAKE_CURRENT_SOURCE_DIR}/${scenario})
 endforeach()

@@ -10,8 +10,8 @@
 #include "server/admin/lag.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/failures.h"
-#include "server/core/group/consumer/strikes.h"
+#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/consumer/placement/strikes.h"
 #include "server/core/state/group/group_policy.h"
 
 enum { ROUND_SHARDS_MIN = 5, MISSED_ROUNDS = 6, SHARD_BYTES = 3 * YIELD_STEP_BYTES };

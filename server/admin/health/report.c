@@ -3,14 +3,14 @@
 #include <stdio.h>
 
 #include "server/admin/admin.h"
-#include "server/admin/group_summary.h"
 #include "server/admin/handlers.h"
+#include "server/admin/routes/group_summary.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/topic/shard_names.h"
-#include "server/http/authz.h"
+#include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
+#include "server/http/json/to_json.h"
 #include "server/http/respond.h"
-#include "server/http/to_json.h"
 #include "server/server.h"
 
 const struct health *health_of(const struct exchange *exchange)

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
-#include "server/http/to_json.h"
+#include "server/http/json/to_json.h"
 
 enum { NUMBER_BYTES = 24, PRINTED_BYTES = 256 };
 

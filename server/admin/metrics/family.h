@@ -6,7 +6,7 @@
 #include "server/admin/metrics/exposition.h"
 #include "server/admin/metrics/group_scan.h"
 #include "server/core/request/counters.h"
-#include "server/system/audit_log.h"
+#include "server/system/log/audit_log.h"
 
 enum family_column { FAMILY_MAX, FAMILY_USED, FAMILY_QUOTA };
 

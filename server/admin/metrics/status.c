@@ -10,8 +10,8 @@
 #include "server/core/state/state.h"
 #include "server/core/state/state_size.h"
 #include "server/server.h"
-#include "server/system/audit_log.h"
-#include "server/system/log.h"
+#include "server/system/log/audit_log.h"
+#include "server/system/log/log.h"
 
 #define STATUS(type, name, status, value, help) add(&line, "", status, (uint64_t)(value));
 #define EACH_COUNTER(prefix, status_prefix, name, value, help) \

@@ -1,8 +1,8 @@
 /* One event of the audit log: who did what, on what, from where, and with which outcome.
  *
  * The coordinator emits an event with effects_audit(). The daemon writes one with
- * audit_log_write() (system/audit_log.h). Both copy what they keep. Texts may be any bytes that a
- * client has sent, and each may be left out. No field may hold a password, a key or a token. */
+ * audit_log_write() (system/log/audit_log.h). Both copy what they keep. Texts may be any bytes that
+ * a client has sent, and each may be left out. No field may hold a password, a key or a token. */
 #ifndef SERVER_CORE_REQUEST_AUDIT_EVENT_H
 #define SERVER_CORE_REQUEST_AUDIT_EVENT_H
 

@@ -28,7 +28,8 @@ struct group_runtimes {
     int64_t named;  /* the same for topic names */
 };
 
-/* Serializes subscription scans that need much memory (group/consumer/subscription_scan.h). */
+/* Serializes subscription scans that need much memory
+ * (group/consumer/subscription/subscription_scan.h). */
 struct scan_queue {
     bool is_taken;
     uint64_t next;    /* the group that has waited longest, ... */
@@ -79,7 +80,7 @@ struct coordinator {
     uint64_t released;                 /* the group that was last released to Kafka, ... */
     uint64_t released_by; /* ... by the proposal with this number; 0: none in this term */
     struct released_groups releases; /* all of this term */
-    uint64_t next_job;               /* the number of the last job (group/consumer/job.h) */
+    uint64_t next_job;               /* the number of the last job (group/consumer/target/job.h) */
 
     /* Leadership. */
     bool is_elected;       /* the first entry of the term is committed */
@@ -101,12 +102,13 @@ struct coordinator {
     uint64_t rewound_index; /* offsets/rewind.c: the entry and the group of its last line */
     uint64_t rewound_group;
     uint64_t last_commits[256]; /* offsets/offset_commit.c: their sequences, by the group's id */
-    struct topic_names *topic_names[LIMIT_TOPIC_NAME_COPIES]; /* group/consumer/topic_names.c */
+    struct topic_names
+        *topic_names[LIMIT_TOPIC_NAME_COPIES]; /* group/consumer/subscription/topic_names.c */
     struct scan_queue scan_queue;
-    struct long_polls *long_polls;     /* group/consumer/long_poll.c */
-    struct departed *departed;         /* group/worker/departed.c; NULL: no worker has left */
-    int32_t failures_count;            /* entries of group/consumer/failures.h in all groups */
-    int32_t crash_shards;              /* the same for group/consumer/strikes.h */
+    struct long_polls *long_polls; /* group/consumer/member/long_poll.c */
+    struct departed *departed;     /* group/worker/departed.c; NULL: no worker has left */
+    int32_t failures_count; /* entries of group/consumer/placement/failures.h in all groups */
+    int32_t crash_shards;   /* the same for group/consumer/placement/strikes.h */
     struct retirement *retirement;     /* topics/retirement.c */
     struct reclaim *reclaim;           /* topics/reclaim.c */
     struct import_waits *import_waits; /* gateway/import_waits.c */

@@ -34,7 +34,8 @@ struct effect {
     uint64_t number;
     struct span records; /* valid until effects_reset() */
     /* EFFECT_COMPUTE */
-    struct job *job; /* group/consumer/job.h; owned by the driver until coordinator_computed() */
+    struct job
+        *job; /* group/consumer/target/job.h; owned by the driver until coordinator_computed() */
     /* EFFECT_AUDIT */
     const struct audit_event *event;
     /* EFFECT_LOG */

@@ -1,13 +1,6 @@
 # rosterctl work: a client of the worker protocol. It takes only three files from the daemon's
 # library, so that machines with workers need none of the daemon's packages.
 add_library(ctlwork STATIC
-    ../../system/entropy.c
-    ../../system/log.c
-    ../../system/worker_id.c
-    ../addresses.c
-    ../credentials.c
-    ../kafka_port.c
-    ../nodes.c
     assignment.c
     backoff.c
     children.c
@@ -30,6 +23,13 @@ add_library(ctlwork STATIC
     transport.c
     watchdog.c
     work.c
-    worker.c)
+    worker.c
+    ../../system/entropy.c
+    ../../system/worker_id.c
+    ../../system/log/log.c
+    ../client/addresses.c
+    ../client/credentials.c
+    ../client/kafka_port.c
+    ../client/nodes.c)
 target_link_libraries(ctlwork PUBLIC rpc roster_options PkgConfig::UV PkgConfig::CURL
     PkgConfig::JANSSON PkgConfig::CRYPTO)

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "server/ctl/work/worker.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 /* A longer text is saved before the release, so that the offset can be sent again without it if the
  * node finds it too long. */

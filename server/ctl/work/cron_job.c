@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "server/ctl/work/worker.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 enum { SECOND_MS = 1000, BEGUN = 0, OVER = 1, TEXT_BYTES = 128 };
 

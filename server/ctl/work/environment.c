@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
-#include "server/ctl/credentials.h"
+#include "server/ctl/client/credentials.h"
 #include "server/ctl/work/cron_job.h"
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/task.h"

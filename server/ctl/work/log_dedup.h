@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 enum { LOG_DEDUP_MS = 60000 };
 

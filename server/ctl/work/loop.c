@@ -13,7 +13,7 @@
 #include "server/ctl/work/children.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 /* Polling interval while output is blocked or killed processes have not exited yet. */
 enum { POLL_MS = 10 };

@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
-#include "server/ctl/kafka_port.h"
+#include "server/ctl/client/kafka_port.h"
 #include "server/ctl/work/log_dedup.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 enum { REFUSED_PAUSE_MS = 500, PROBE_MS = 2000 };
 enum {

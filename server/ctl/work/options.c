@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/ctl/credentials.h"
+#include "server/ctl/client/credentials.h"
 
 enum {
     STOP_TIMEOUT_MS = 10000,
@@ -53,7 +53,7 @@ static const struct option table[] = {
 #define WORK_OPTION(key, name, value, help) \
     {name, sizeof value > 1 ? required_argument : no_argument, NULL, key},
 #define CREDENTIAL(name, value, help) {name, required_argument, NULL, CREDENTIALS_OPTION},
-#include "server/ctl/credentials.def"
+#include "server/ctl/client/credentials.def"
 #include "server/ctl/work/options.def"
     {"help", no_argument, NULL, 'h'},
     {NULL, 0, NULL, 0},

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "server/ctl/nodes.h"
+#include "server/ctl/client/nodes.h"
 #include "server/ctl/work/cron.h"
 #include "server/ctl/work/shim.h"
 

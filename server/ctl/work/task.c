@@ -12,7 +12,7 @@
 #include "server/ctl/work/lines.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 /* A shim that is later than this is killed. LEASE_KILL_MARGIN_MS leaves time for that. */
 enum { RESTART_FIRST_MS = 500, SHIM_LATE_MS = 100 };

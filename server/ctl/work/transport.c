@@ -8,12 +8,12 @@
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
 #include "rpc/build.h"
-#include "server/ctl/addresses.h"
-#include "server/ctl/credentials.h"
+#include "server/ctl/client/addresses.h"
+#include "server/ctl/client/credentials.h"
 #include "server/ctl/work/backoff.h"
 #include "server/ctl/work/log_dedup.h"
 #include "server/system/clock.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 enum { PAUSE_FIRST_MS = 2, PAUSE_MAX_MS = 200, RESPONSE_BYTES_MAX = 256 << 20 };
 

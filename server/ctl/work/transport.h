@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "server/ctl/nodes.h"
+#include "server/ctl/client/nodes.h"
 
 struct transport;
 

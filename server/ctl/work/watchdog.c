@@ -9,7 +9,7 @@
 #include "rpc/base/ensure.h"
 #include "server/ctl/work/transport.h"
 #include "server/system/clock.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 #include "server/system/worker_id.h"
 
 enum {

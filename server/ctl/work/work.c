@@ -7,7 +7,7 @@
 #include "server/ctl/work/loop.h"
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/worker.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 int work_run(int argc, char **argv)
 {

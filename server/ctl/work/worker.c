@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "server/system/clock.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms)
 {

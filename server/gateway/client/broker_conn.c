@@ -7,7 +7,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/frame.h"
 #include "server/gateway/client/broker_conn_state.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 static void serve_some(uv_idle_t *idle);
 

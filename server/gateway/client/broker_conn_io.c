@@ -4,7 +4,7 @@
 #include "rpc/kafka/frame.h"
 #include "server/gateway/client/broker_conn_state.h"
 #include "server/net/tls/tls_record.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 _Static_assert((int)BROKER_CONN_CHUNK_BYTES <= (int)TLS_READ_BYTES, "TLS takes a piece at once");
 

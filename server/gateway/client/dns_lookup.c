@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
-#include "server/system/thread_pool.h"
+#include "server/system/tasks/thread_pool.h"
 
 enum { CLOSE_POLL_MS = 10 };
 

@@ -13,7 +13,7 @@
 #include "server/core/containers/key_hash.h"
 #include "server/gateway/client/kafka_client_state.h"
 #include "server/gateway/client/response_errors.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 enum target { TO_ANY, TO_BROKER, TO_COORDINATOR };
 

@@ -4,7 +4,7 @@
 #define SERVER_GATEWAY_CLIENT_SASL_CLIENT_H
 
 #include "server/config/config.h"
-#include "server/system/thread_pool.h"
+#include "server/system/tasks/thread_pool.h"
 
 enum sasl_client_state {
     SASL_CLIENT_CONTINUE, /* send the message, and pass the response to the next step */

@@ -3,7 +3,7 @@
 #define SERVER_GATEWAY_CLIENT_UPSTREAM_ERROR_H
 
 #include "server/config/endpoint.h"
-#include "server/system/log_hint.h"
+#include "server/system/log/log_hint.h"
 
 enum upstream_error {
     UPSTREAM_ERROR_NONE,

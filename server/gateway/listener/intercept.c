@@ -9,7 +9,7 @@
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_reply.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 enum stage { AWAITING_METADATA, BEGINNING, AWAITING_MEMORY, FORWARDED, CALLING, ENDING };
 

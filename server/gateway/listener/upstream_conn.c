@@ -5,7 +5,7 @@
 #include "rpc/kafka/frame.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conns_reaper.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 enum {
     /* Larger requests are not copied, and so cannot be retried. */

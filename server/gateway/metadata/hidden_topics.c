@@ -3,7 +3,7 @@
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"
 #include "server/gateway/metadata/limits.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 static const struct {
     const char *name;

@@ -11,7 +11,7 @@
 #include "server/core/containers/deadline.h"
 #include "server/core/gateway/offset_sync_requests.h"
 #include "server/gateway/client/kafka_request.h"
-#include "server/system/coroutine.h"
+#include "server/system/tasks/coroutine.h"
 
 struct offset_sync;
 struct group_sync;

@@ -10,7 +10,7 @@
 #include "server/gateway/proxy/downstream_intercept.h"
 #include "server/net/conn_unauth.h"
 #include "server/net/conn_user.h"
-#include "server/system/audit_log.h"
+#include "server/system/log/audit_log.h"
 
 static const char FILES[] = "the limit on open files";
 

@@ -1,7 +1,7 @@
 #include "server/gateway/proxy/downstream_intercept.h"
 
 #include "server/gateway/listener/intercept.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 static void send_frame(struct downstream *downstream, enum message_kind kind, struct buf *frame)
 {

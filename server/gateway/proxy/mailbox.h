@@ -8,7 +8,7 @@
 #include <uv.h>
 
 #include "rpc/base/buf.h"
-#include "server/system/wakeup.h"
+#include "server/system/tasks/wakeup.h"
 
 enum message_kind {
     /* From the main loop; the target is a proxy_session. */

@@ -5,7 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "server/gateway/proxy/downstream.h"
-#include "server/system/lazy_free.h"
+#include "server/system/tasks/lazy_free.h"
 
 /* ---- Broker listeners ---- */
 

@@ -3,7 +3,7 @@
 #include <openssl/ssl.h>
 
 #include "rpc/base/ensure.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 
 struct tls_session *tls_handshake_begin(struct tls_handshake *handshake,
                                         bool is_low_priority,

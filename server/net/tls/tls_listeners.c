@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "rpc/base/ensure.h"
-#include "server/system/audit_log.h"
+#include "server/system/log/audit_log.h"
 
 #define LACKS_HOST                                                                              \
     "clients that check the host will refuse the certificate; add the host to its alternative " \

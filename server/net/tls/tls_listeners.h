@@ -12,7 +12,7 @@
 #include "server/net/tls/tls_context.h"
 #include "server/net/tls/tls_session.h"
 #include "server/system/alarm.h"
-#include "server/system/thread_pool.h"
+#include "server/system/tasks/thread_pool.h"
 
 struct principal;
 

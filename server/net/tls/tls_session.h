@@ -16,7 +16,7 @@
 #include <stdbool.h>
 
 #include "rpc/base/buf.h"
-#include "server/system/thread_pool.h"
+#include "server/system/tasks/thread_pool.h"
 
 enum {
     /* Give a session at most this much at once: so many bytes may be 900 records, and each costs a

@@ -1,15 +1,15 @@
 # The coordinator simulation. See README.md.
 add_library(sim_core OBJECT
-    ../../unit/rpc/dump.c
-    ../cluster/runner/events.c
     cluster.c
     incidents.c
-    stages.c
+    main.c
     nemesis.c
     options.c
     pool.c
-    main.c
-    wire.c)
+    stages.c
+    wire.c
+    ../../unit/rpc/dump.c
+    ../cluster/runner/events.c)
 target_link_libraries(sim_core PRIVATE core)
 add_executable(sim_random)
 target_link_libraries(sim_random PRIVATE sim_core sim_clients_oracle core)
@@ -22,10 +22,10 @@ set(SLICED
     server/core/group/classic/rebalance_advance.c
     server/core/group/classic/removal.c
     server/core/group/consumer/batch.c
-    server/core/group/consumer/subscription_scan.c
-    server/core/group/consumer/job.c
-    server/core/group/consumer/assignable_shards.c
-    server/core/group/consumer/topic_changes.c
+    server/core/group/consumer/subscription/assignable_shards.c
+    server/core/group/consumer/subscription/subscription_scan.c
+    server/core/group/consumer/subscription/topic_changes.c
+    server/core/group/consumer/target/job.c
     server/core/group/runtime/pending_write.c
     server/core/request/ready_queue.c
     server/core/state/group/group_edit.c)

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
-#include "server/core/group/consumer/job.h"
-#include "server/core/group/consumer/topic_names.h"
+#include "server/core/group/consumer/subscription/topic_names.h"
+#include "server/core/group/consumer/target/job.h"
 #include "tests/simulation/cluster/clients/subscriber.h"
 
 enum { MOSTLY_MS = 5, LATE_MS = 6000 };

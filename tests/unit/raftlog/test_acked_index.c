@@ -4,9 +4,9 @@
 #include <signal.h>
 
 #include "directory.h"
-#include "raftlog/leadership.h"
 #include "raftlog/raftlog_state.h"
-#include "raftlog/start.h"
+#include "raftlog/replication/leadership.h"
+#include "raftlog/startup/start.h"
 #include "status.h"
 #include "syncs.h"
 

@@ -2,8 +2,8 @@
  * committed. */
 #include <criterion/criterion.h>
 
-#include "raftlog/entry_cache.h"
-#include "raftlog/fsm.h"
+#include "raftlog/replication/entry_cache.h"
+#include "raftlog/replication/fsm.h"
 #include "tests/unit/rpc/leaks.h"
 
 /* Each command costs a quarter of an iteration. The first entry of the log is none. */

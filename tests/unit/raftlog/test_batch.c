@@ -4,8 +4,8 @@
 
 #include "raftlog/batch.h"
 #include "raftlog/crc32c.h"
-#include "raftlog/proposal_queue.h"
 #include "raftlog/raftlog_state.h"
+#include "raftlog/replication/proposal_queue.h"
 #include "tests/unit/rpc/leaks.h"
 
 TestSuite(crc32c, .fini = leaks_abort);

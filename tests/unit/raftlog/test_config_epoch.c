@@ -1,9 +1,9 @@
 /* R23 (configuration epochs): the record, who belongs together, and G12 (one epoch). */
 #include <criterion/criterion.h>
 
-#include "raftlog/cluster_identity.h"
 #include "raftlog/guard/guard_rules.h"
-#include "raftlog/members.h"
+#include "raftlog/membership/cluster_identity.h"
+#include "raftlog/membership/members.h"
 #include "raftlog/raftlog_state.h"
 
 enum { BASE = 50, BASE_TERM = 7, DISK = 100 }; /* node n has the disk DISK + n */

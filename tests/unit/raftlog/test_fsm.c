@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "directory.h"
-#include "raftlog/fsm.h"
+#include "raftlog/replication/fsm.h"
 #include "tests/unit/rpc/leaks.h"
 
 TestSuite(fsm, .fini = leaks_abort);

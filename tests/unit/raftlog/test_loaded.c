@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "raftlog/entry_cache.h"
+#include "raftlog/replication/entry_cache.h"
 #include "tests/unit/rpc/leaks.h"
 
 /* The file has the entries up to LOADED. The message has those from HELD on. */

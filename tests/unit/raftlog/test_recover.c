@@ -8,7 +8,7 @@
 #include "raftlog/disk/epoch_file.h"
 #include "raftlog/disk/raft_files.h"
 #include "raftlog/raftlog_state.h"
-#include "raftlog/recover.h"
+#include "raftlog/startup/recover.h"
 #include "segment_bytes.h"
 
 static struct raftlog log_;

@@ -1,10 +1,10 @@
 /* Decisions that need no I/O: how a node starts, clocks, states that differ, and options. */
 #include <criterion/criterion.h>
 
-#include "raftlog/divergence.h"
-#include "raftlog/options.h"
 #include "raftlog/peer/hello.h"
-#include "raftlog/startup.h"
+#include "raftlog/replication/divergence.h"
+#include "raftlog/startup/options.h"
+#include "raftlog/startup/startup.h"
 #include "raftlog/wall_clock.h"
 #include "tests/unit/rpc/leaks.h"
 

@@ -1,7 +1,7 @@
 /* Which proposals a leader takes, and when they go to libraft. */
 #include <criterion/criterion.h>
 
-#include "raftlog/leadership.h"
+#include "raftlog/replication/leadership.h"
 #include "tests/unit/raftlog/leader.h"
 
 static void set_up(void)

@@ -8,15 +8,15 @@
 #ifndef SERVER_CORE_GROUP_CONSUMER_CONSUMER_RUNTIME_H
 #define SERVER_CORE_GROUP_CONSUMER_CONSUMER_RUNTIME_H
 
-#include "server/core/group/consumer/balance.h"
 #include "server/core/group/consumer/batch.h"
-#include "server/core/group/consumer/consumer_shards.h"
-#include "server/core/group/consumer/failures.h"
-#include "server/core/group/consumer/job.h"
-#include "server/core/group/consumer/placement.h"
+#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/consumer/placement/placement.h"
+#include "server/core/group/consumer/placement/strikes.h"
 #include "server/core/group/consumer/seek_end.h"
-#include "server/core/group/consumer/strikes.h"
-#include "server/core/group/consumer/subscription_scan.h"
+#include "server/core/group/consumer/subscription/consumer_shards.h"
+#include "server/core/group/consumer/subscription/subscription_scan.h"
+#include "server/core/group/consumer/target/balance.h"
+#include "server/core/group/consumer/target/job.h"
 #include "server/core/group/runtime/runtime.h"
 
 /* Flags in req->done: the completed steps of a heartbeat, or of a classic member's JoinGroup. */

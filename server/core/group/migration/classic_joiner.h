@@ -3,7 +3,7 @@
 #ifndef SERVER_CORE_GROUP_MIGRATION_CLASSIC_JOINER_H
 #define SERVER_CORE_GROUP_MIGRATION_CLASSIC_JOINER_H
 
-#include "server/core/group/consumer/consumer_member.h"
+#include "server/core/group/consumer/member/consumer_member.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 

@@ -2,7 +2,7 @@
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/consumer_session.h"
+#include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/migration/migration.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"

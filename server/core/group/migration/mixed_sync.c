@@ -1,7 +1,7 @@
 /* Handles a classic SyncGroup for a consumer group: returns the member's current assignment. */
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
-#include "server/core/group/consumer/consumer_session.h"
+#include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/migration/migration.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/rejection_log.h"

@@ -1,5 +1,5 @@
 /* Reports which members a pause or a drain still waits for. */
-#include "server/core/group/consumer/placement.h"
+#include "server/core/group/consumer/placement/placement.h"
 #include "server/core/group/policy/policy_request.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/request/authorize.h"

@@ -2,7 +2,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/consumer_session.h"
+#include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/migration/migration.h"
 #include "server/core/group/runtime/pending_write.h"
@@ -149,8 +149,8 @@ static void set_at_once(struct coordinator *c,
     }
 }
 
-/* The owners are removed as by an operator's LeaveGroup (group/consumer/fencing.h), in the same
- * proposal, so that no failover separates the two. */
+/* The owners are removed as by an operator's LeaveGroup (group/consumer/member/fencing.h), in the
+ * same proposal, so that no failover separates the two. */
 static void propose_waiting(struct coordinator *c,
                             struct group_runtime *runtime,
                             struct request *req,

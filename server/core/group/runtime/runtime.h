@@ -91,7 +91,7 @@ struct group_runtime {
     struct buf vote; /* the protocol that the members vote for */
     bool vote_is_known;
 
-    uint64_t sample_changes;           /* group/consumer/regex_acl.h */
+    uint64_t sample_changes;           /* group/consumer/subscription/regex_acl.h */
     uint64_t rejoin_batch;             /* the open batch, if a member rejoins in it; else 0 */
     struct consumer_runtime *consumer; /* NULL for a classic group */
 };

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "rpc/kafka/errors.h"
-#include "server/core/group/consumer/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_reply.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/request/authorize.h"
 

@@ -14,7 +14,7 @@
 #ifndef SERVER_CORE_GROUP_WORKER_WORKER_HEARTBEAT_H
 #define SERVER_CORE_GROUP_WORKER_WORKER_HEARTBEAT_H
 
-#include "server/core/group/consumer/long_poll.h"
+#include "server/core/group/consumer/member/long_poll.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_requests.h"
 #include "server/core/request/reply.h"

@@ -1,7 +1,7 @@
 /* Adds a worker to its group, and drains or unsubscribes it before it leaves. */
 #include "rpc/kafka/errors.h"
-#include "server/core/group/consumer/consumer_join.h"
-#include "server/core/group/consumer/consumer_member.h"
+#include "server/core/group/consumer/member/consumer_join.h"
+#include "server/core/group/consumer/member/consumer_member.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/migration/migration.h"
 #include "server/core/group/runtime/member_principal.h"

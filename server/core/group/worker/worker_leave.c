@@ -2,7 +2,7 @@
  * The handler runs again until the member is removed or marked as away. */
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/batch.h"
-#include "server/core/group/consumer/consumer_session.h"
+#include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/rebalance_cause.h"
 #include "server/core/group/worker/departed.h"

@@ -1,8 +1,8 @@
 /* Decides when a worker heartbeat is answered. The server controls the rate by long polling, so a
  * client never sleeps and cannot spin. */
 #include "rpc/kafka/errors.h"
-#include "server/core/group/consumer/consumer_session.h"
-#include "server/core/group/consumer/placement.h"
+#include "server/core/group/consumer/member/consumer_session.h"
+#include "server/core/group/consumer/placement/placement.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/request/read_barrier.h"
 

@@ -1,6 +1,6 @@
 /* The `prepare` and `ready` fields of a worker that warms up before it takes over a shard. */
 #include "server/core/containers/cow.h"
-#include "server/core/group/consumer/target.h"
+#include "server/core/group/consumer/target/target.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/state/topic/lineage.h"

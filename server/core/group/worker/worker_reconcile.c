@@ -1,7 +1,7 @@
 /* Reconciles a worker with its target assignment. Unlike a Kafka consumer, it gains free shards
  * while it still has others to release, and each released shard is free immediately. */
-#include "server/core/group/consumer/deleted_topic.h"
-#include "server/core/group/consumer/placement.h"
+#include "server/core/group/consumer/placement/placement.h"
+#include "server/core/group/consumer/subscription/deleted_topic.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/state/consumer/consumer_owners.h"

@@ -2,7 +2,7 @@
  * which the worker gained it, so any leader can compute a delta from the state alone. */
 #include "rpc/base/yield.h"
 #include "rpc/kafka/errors.h"
-#include "server/core/group/consumer/consumer_session.h"
+#include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/worker/offset_metadata.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_heartbeat.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftlog/members.h"
+#include "raftlog/membership/members.h"
 #include "raftlog/raftlog_state.h"
 #include "server/server.h"
 #include "tests/simulation/cluster/oracle/durability.h"

@@ -5,7 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/sanitizer.h"
-#include "server/system/coroutine.h"
+#include "server/system/tasks/coroutine.h"
 #include "tests/simulation/cluster/world/heap.h"
 
 /* The guard is a multiple of every page size of amd64 and arm64. */

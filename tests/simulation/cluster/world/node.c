@@ -9,7 +9,7 @@
 #include "rpc/base/ensure.h"
 #include "server/config/config.h"
 #include "server/server.h"
-#include "server/system/log.h"
+#include "server/system/log/log.h"
 #include "tests/simulation/cluster/world/kernel.h"
 
 enum { WORDS_BYTES = 600, STATUS_USAGE = 78 };

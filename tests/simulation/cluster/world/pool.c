@@ -106,7 +106,8 @@ void pool_run_done(struct loop *loop)
     }
 }
 
-/* There are no other threads, so a start does one thing after the other (raftlog/preload.h). */
+/* There are no other threads, so a start does one thing after the other
+ * (raftlog/startup/preload.h). */
 int uv_thread_create(uv_thread_t *thread, uv_thread_cb run, void *arg)
 {
     (void)thread;

@@ -6,9 +6,9 @@
 #include "server/admin/limits.h"
 #include "server/admin/metrics/exposition.h"
 #include "server/admin/metrics/top_k.h"
+#include "server/http/json/to_json.h"
 #include "server/http/percent.h"
 #include "server/http/query.h"
-#include "server/http/to_json.h"
 
 static struct span text(const char *of)
 {

@@ -6,7 +6,7 @@
 #include "server/auth/base64.h"
 #include "server/auth/jwks.h"
 #include "server/auth/scram.h"
-#include "server/system/fair_queue.h"
+#include "server/system/tasks/fair_queue.h"
 
 #define NONCE "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
 

@@ -8,7 +8,7 @@
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/schema.h"
-#include "server/core/group/consumer/loads.h"
+#include "server/core/group/consumer/target/loads.h"
 #include "server/core/group/worker/worker_requests.h"
 #include "server/core/limits.h"
 #include "server/core/request/coordinator_private.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
-#include "server/core/group/consumer/job.h"
+#include "server/core/group/consumer/target/job.h"
 #include "tests/unit/server/core/limits.h"
 
 enum { NODE = 1, TERM = 1 };

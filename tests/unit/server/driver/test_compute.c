@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "server/core/containers/cow.h"
-#include "server/core/group/consumer/job.h"
+#include "server/core/group/consumer/target/job.h"
 #include "server/driver/compute.h"
 #include "tests/unit/rpc/leaks.h"
 

@@ -1,7 +1,7 @@
 /* The scheduler: time slices, order and completion of tasks. */
 #include <criterion/criterion.h>
 
-#include "server/system/scheduler.h"
+#include "server/system/tasks/scheduler.h"
 
 struct work {
     int64_t steps;

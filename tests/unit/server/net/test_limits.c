@@ -8,8 +8,8 @@
 #include "server/driver/effect_log.h"
 #include "server/net/addresses.h"
 #include "server/net/memory_budget.h"
-#include "server/system/log.h"
-#include "server/system/log_hint.h"
+#include "server/system/log/log.h"
+#include "server/system/log/log_hint.h"
 
 Test(budget, at_and_over)
 {

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "server/system/audit_dedup.h"
-#include "server/system/ocsf.h"
+#include "server/system/log/audit_dedup.h"
+#include "server/system/log/ocsf.h"
 
 static struct audit_dedup dedup;
 static uint64_t repeats, omitted, omitted_of_nobody;

@@ -5,7 +5,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "server/system/thread_pool.h"
+#include "server/system/tasks/thread_pool.h"
 
 static uv_loop_t loop;
 static struct thread_pool threads;

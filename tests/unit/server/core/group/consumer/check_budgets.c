@@ -5,7 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "server/core/coordinator.h"
-#include "server/core/group/consumer/job.h"
+#include "server/core/group/consumer/target/job.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/state/records/record.h"
 #include "server/core/state/state.h"

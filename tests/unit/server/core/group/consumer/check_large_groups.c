@@ -1,5 +1,5 @@
 /* Consumer groups with many members, topics or partitions. */
-#include "server/core/group/consumer/group_plan.h"
+#include "server/core/group/consumer/target/group_plan.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "tests/unit/server/core/group/consumer/fixture.h"

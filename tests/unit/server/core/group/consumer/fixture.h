@@ -9,7 +9,7 @@
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/coordinator.h"
-#include "server/core/group/consumer/job.h"
+#include "server/core/group/consumer/target/job.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/state/records/record.h"
 #include "server/core/state/state.h"

@@ -17,7 +17,7 @@
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/coordinator.h"
-#include "server/core/group/consumer/job.h"
+#include "server/core/group/consumer/target/job.h"
 #include "server/core/state/records/record.h"
 #include "server/core/state/state.h"
 #include "tests/unit/server/core/allocations.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "rpc/base/reader.h"
-#include "server/core/group/consumer/job.h"
-#include "server/core/group/consumer/job_subscriptions.h"
+#include "server/core/group/consumer/subscription/job_subscriptions.h"
+#include "server/core/group/consumer/target/job.h"
 #include "server/core/state/records/record.h"
 #include "server/core/state/state.h"
 

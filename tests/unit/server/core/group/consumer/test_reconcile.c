@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 #include <ctype.h>
 
-#include "server/core/group/consumer/reconcile.h"
+#include "server/core/group/consumer/member/reconcile.h"
 
 enum { OLD = 10, NEW = 11 };
 

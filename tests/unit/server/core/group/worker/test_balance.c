@@ -3,7 +3,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/group_plan.h"
+#include "server/core/group/consumer/target/group_plan.h"
 #include "tests/unit/server/core/group/worker/fixture.h"
 
 TestSuite(balance, .init = fixture_init, .fini = fixture_close);

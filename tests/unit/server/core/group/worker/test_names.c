@@ -1,4 +1,4 @@
-/* Named shards in large numbers. tests/scenarios/names_lifecycle.txt shows a single one. */
+/* Named shards in large numbers. tests/scenarios/names/lifecycle.txt shows a single one. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 

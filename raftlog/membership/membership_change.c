@@ -1,0 +1,225 @@
+/* raftlog_change(): validates a membership change, and starts it (epoch_close.h), defers it or
+ * rejects it. No state is kept between calls, so any leader can continue a change. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "raftlog/membership/members.h"
+#include "raftlog/raftlog_state.h"
+
+struct plan {
+    struct raftlog *log;
+    const struct raftlog_change *change;
+    struct config_epoch next; /* only its ids */
+    enum raftlog_outcome outcome;
+    char *message;
+    size_t message_len;
+};
+
+/* Always returns false, which ends the chain of checks. */
+__attribute__((format(printf, 3, 4))) static bool set_outcome(struct plan *plan,
+                                                              enum raftlog_outcome outcome,
+                                                              const char *format,
+                                                              ...)
+{
+    va_list args;
+    va_start(args, format);
+    vsnprintf(plan->message, plan->message_len, format, args);
+    va_end(args);
+    plan->outcome = outcome;
+    return false;
+}
+
+static bool is_removed(const struct raftlog_change *change, uint64_t id)
+{
+    bool is = false;
+    for (size_t i = 0; i < change->remove_count; i++) {
+        is = is || change->remove[i] == id;
+    }
+    return is;
+}
+
+static bool make_list(struct plan *plan)
+{
+    const struct raftlog_change *change = plan->change;
+    const struct config_epoch *epoch = &plan->log->epoch;
+    struct config_epoch *next = &plan->next;
+    for (size_t i = 0; i < epoch->count; i++) {
+        if (!is_removed(change, epoch->nodes[i].id)) {
+            config_epoch_add(next, &epoch->nodes[i]);
+        }
+    }
+    for (size_t i = 0; i < change->add_count; i++) {
+        if (config_epoch_find(next, change->add[i]) != NULL) {
+            continue;
+        }
+        if (next->count >= change->nodes_max) {
+            return set_outcome(plan, RAFTLOG_REFUSED,
+                               "A cluster has at most %zu nodes; three or five are usual.",
+                               change->nodes_max);
+        }
+        config_epoch_add(next, &(struct config_epoch_node){.id = change->add[i]});
+    }
+    if (next->count == 2 && epoch->count != 2 && !change->is_forced) {
+        return set_outcome(
+            plan, RAFTLOG_REFUSED,
+            "A cluster of two nodes stops when either of them fails. Make it three or five in "
+            "one change, replace a node, or force the change.");
+    }
+    return next->count > 0 || set_outcome(plan, RAFTLOG_REFUSED,
+                                          "No node would be left. Keep one, or add others first.");
+}
+
+static bool has_new_node(const struct plan *plan)
+{
+    bool has = false;
+    for (size_t i = 0; i < plan->change->add_count; i++) {
+        has = has || config_epoch_find(&plan->log->epoch, plan->change->add[i]) == NULL;
+    }
+    return has;
+}
+
+/* Returns a member that was named and is expected to vote, but does not; 0: there is none. */
+static uint64_t find_late(const struct plan *plan)
+{
+    for (size_t i = 0; i < plan->change->add_count; i++) {
+        const struct peer *peer = peers_find(&plan->log->peers, plan->change->add[i]);
+        if (peer != NULL &&
+            (raftlog_members_is_up(plan->log, peer) ? peer->join_state != HELLO_VOTER
+                                                    : is_removed(plan->change, peer->id))) {
+            return peer->id;
+        }
+    }
+    return 0;
+}
+
+/* With a mistyped id, a replacement would only add a node. */
+static bool check_replaced(struct plan *plan)
+{
+    const struct raftlog_change *change = plan->change;
+    bool replaces = change->add_count == 1 && change->remove_count == 1 && has_new_node(plan);
+    return !replaces || config_epoch_find(&plan->log->epoch, change->remove[0]) != NULL ||
+           set_outcome(plan, RAFTLOG_REFUSED,
+                       "Node %" PRIu64
+                       " does not belong to the cluster, so no node can replace it. "
+                       "Check the id, or only add the new node.",
+                       change->remove[0]);
+}
+
+static bool check_majority(struct plan *plan)
+{
+    struct config_epoch down = {.count = 0};
+    char ids[CONFIG_EPOCH_IDS_TEXT_BYTES];
+    for (size_t i = 0; i < plan->next.count; i++) {
+        const struct peer *peer = peers_find(&plan->log->peers, plan->next.nodes[i].id);
+        if (peer != NULL && (peer->is_down || peer->is_disk_low)) {
+            config_epoch_add(&down, &plan->next.nodes[i]);
+        }
+    }
+    return 2 * down.count < plan->next.count ||
+           set_outcome(
+               plan, RAFTLOG_REFUSED,
+               "The cluster would have no majority, because these nodes have a full disk or are "
+               "down: %s. Fix that, or remove them first.",
+               config_epoch_format_ids(&down, ids));
+}
+
+/* Epoch 1 cannot list a disk id that the leader does not know. That node could not vote until it
+ * reached a leader, so one more failure could stop the cluster permanently. */
+static bool check_disks(struct plan *plan)
+{
+    const struct raftlog *log = plan->log;
+    for (size_t i = 0; log->epoch.number == 0 && i < log->peers.count; i++) {
+        const struct peer *peer = &log->peers.items[i];
+        if (!peer->is_known && !is_removed(plan->change, peer->id) && !plan->change->is_forced) {
+            return set_outcome(
+                plan, peer->is_down ? RAFTLOG_REFUSED : RAFTLOG_PENDING,
+                "The leader has not met node %" PRIu64
+                ", which would lose its vote. Start, replace or remove it first, or force "
+                "the change.",
+                peer->id);
+        }
+    }
+    return true;
+}
+
+static bool check_new_node(struct plan *plan, uint64_t id)
+{
+    const struct raftlog *log = plan->log;
+    const struct peer *learner = peers_find(&log->learners, id);
+    if (!log->has_control) {
+        return set_outcome(
+            plan, RAFTLOG_REFUSED,
+            "Node %" PRIu64
+            " has no port for peers. Start it again with all nodes in cluster.nodes, "
+            "cluster.nodes.strict=false and a peer.secret.file.",
+            log->options.node_id);
+    }
+    if (learner == NULL || !raftlog_members_is_up(log, learner)) {
+        return set_outcome(
+            plan, RAFTLOG_PENDING,
+            "Node %" PRIu64
+            " has not asked to join, or cannot be reached. Start it with this cluster's cluster.id "
+            "and peer secret, and with itself and the present nodes in cluster.nodes.",
+            id);
+    }
+    if (learner->is_disk_low) {
+        return set_outcome(plan, RAFTLOG_REFUSED,
+                           "The disk of node %" PRIu64 " is nearly full. Make room on it.", id);
+    }
+    return log->epoch.number == 0 || raftlog_members_keeps_up(log, id) ||
+           set_outcome(plan, RAFTLOG_PENDING, "Node %" PRIu64 " is copying the state.", id);
+}
+
+static bool check_new_nodes(struct plan *plan)
+{
+    for (size_t i = 0; i < plan->change->add_count; i++) {
+        uint64_t id = plan->change->add[i];
+        if (config_epoch_find(&plan->log->epoch, id) == NULL && !check_new_node(plan, id)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Epoch 0 lists no disks and has no learners. So an epoch with the same nodes comes before the
+ * first new node, and before the first node that moves with an empty disk. */
+static void decide(struct plan *plan)
+{
+    struct raftlog *log = plan->log;
+    char ids[CONFIG_EPOCH_IDS_TEXT_BYTES];
+    bool is_same = !has_new_node(plan) && plan->next.count == log->epoch.count;
+    uint64_t late = find_late(plan);
+    config_epoch_format_ids(&plan->next, ids);
+    if (is_same && late == 0 && plan->next.count == 1) {
+        set_outcome(plan, RAFTLOG_DONE,
+                    "Node %s is the only node. Its disk has the only copy that counts.", ids);
+    } else if (is_same && late == 0) {
+        set_outcome(plan, RAFTLOG_DONE, "The nodes are %s.", ids);
+    } else if (is_same && (log->epoch.number > 0 || !is_removed(plan->change, late))) {
+        set_outcome(plan, RAFTLOG_PENDING,
+                    "Node %" PRIu64 " has not caught up yet. It must run and reach the others.",
+                    late);
+    } else if (check_majority(plan) && check_disks(plan) && check_new_nodes(plan)) {
+        raftlog_epoch_close_begin(
+            log, log->epoch.number == 0 && has_new_node(plan) ? &log->epoch : &plan->next);
+        set_outcome(plan, RAFTLOG_PENDING,
+                    "The change is made when most of the nodes %s have the whole log.", ids);
+    }
+}
+
+enum raftlog_outcome raftlog_change(struct raftlog *log,
+                                    const struct raftlog_change *change,
+                                    char *message,
+                                    size_t message_len)
+{
+    struct plan plan = {
+        .log = log, .change = change, .message = message, .message_len = message_len};
+    if (!raftlog_epoch_close_may_begin(log)) {
+        set_outcome(&plan, RAFTLOG_PENDING,
+                    "A change of the nodes or of the leader is in progress.");
+    } else if (check_replaced(&plan) && make_list(&plan)) {
+        decide(&plan);
+    }
+    return plan.outcome;
+}

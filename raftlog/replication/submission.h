@@ -1,0 +1,44 @@
+/* Group commit: proposals are queued and submitted as one batch, which becomes one log entry
+ * (batch.h). Only one batch is in flight, because libraft can starve with more: L1 (starved
+ * commits).
+ *
+ * The cost of a batch barely depends on its size. When one commits, half of the busy clients have a
+ * proposal queued and the others are receiving responses. Submitting immediately would keep these
+ * halves alternating. So submission waits while each loop iteration brings more proposals. A single
+ * client waits for one iteration, which takes microseconds. */
+#ifndef RAFTLOG_REPLICATION_SUBMISSION_H
+#define RAFTLOG_REPLICATION_SUBMISSION_H
+
+#include <raft.h>
+#include <uv.h>
+
+#include "raftlog/replication/proposal_queue.h"
+
+struct raftlog;
+
+struct submission {
+    struct proposal_queue queue;
+    struct raft_apply request;
+    bool is_in_flight;
+    uint64_t submitted_ns; /* since when, by uv_hrtime() */
+    struct buf scratch;
+    uv_idle_t gatherer; /* while active, the loop does not block */
+    size_t gathered;    /* queue length at the last check; 0: not gathering */
+    uint64_t gather_ms; /* when that began, by the loop's clock */
+    uint64_t batches;   /* submitted so far */
+    uint64_t proposals;
+};
+
+void raftlog_submission_open(struct raftlog *log);
+
+/* Call in each loop iteration, before it waits for events and after that. */
+void raftlog_submission_prepare(struct raftlog *log);
+void raftlog_submission_check(struct raftlog *log);
+
+/* Submits the closing entry with [record]. Nothing may wait or be in flight. */
+void raftlog_submission_close_epoch(struct raftlog *log, struct span record);
+
+/* Forgets the proposals that wait, since this node does not lead any more. */
+void raftlog_submission_drop(struct raftlog *log);
+
+#endif

@@ -1,0 +1,257 @@
+#include "raftlog/startup/recover.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "raftlog/disk/disk_error.h"
+#include "raftlog/disk/epoch_file.h"
+#include "raftlog/disk/raft_dir.h"
+#include "raftlog/disk/raft_dir_repair.h"
+#include "raftlog/membership/members.h"
+#include "raftlog/raftlog_state.h"
+#include "rpc/base/ensure.h"
+
+/* ---- The join state ---- */
+
+/* There is no marker, so this node has never voted, or its disk was emptied. */
+static bool classify_unmarked(struct raftlog *log,
+                              const struct raft_dir *found,
+                              char *message,
+                              size_t len)
+{
+    if (found->term > 1) { /* an emptied node that rejoins takes a term first (STARTUP_TAKE_TERM) */
+        log->startup.join_state = HELLO_REJOINING;
+        return true;
+    }
+    if (found->has_log) {
+        snprintf(message, len, "%s holds a log but neither a term nor the file %s/voter: %s",
+                 log->data.raft_dir, log->data.dir, raftlog_recovery_hint(log->epoch.count));
+        return false;
+    }
+    int rv = raft_files_remove_all(log->data.raft_dir); /* what a crash left of a bootstrap */
+    if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot remove the files in %s",
+                                 log->data.raft_dir);
+    }
+    log->startup = (struct startup_state){.join_state = HELLO_EMPTY};
+    return true;
+}
+
+/* A voter that has lost its log, or a part of it. */
+static bool mark_rejoining(struct raftlog *log, char *message, size_t len)
+{
+    int rv = data_dir_set_marker(&log->data, DATA_DIR_MARKER_REJOIN);
+    if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot write %s/voter", log->data.dir);
+    }
+    log->startup.join_state = HELLO_REJOINING;
+    log->startup.needs_term = true;
+    return true;
+}
+
+static bool determine_join_state(struct raftlog *log,
+                                 const struct raft_dir *found,
+                                 char *message,
+                                 size_t len)
+{
+    log->startup = (struct startup_state){.join_state = HELLO_VOTER, .term = found->term};
+    bool ok = true;
+    switch (log->data.marker) {
+        case DATA_DIR_MARKER_NONE:
+            ok = classify_unmarked(log, found, message, len);
+            break;
+        case DATA_DIR_MARKER_FRESH:
+            log->startup.join_state = found->term == 0 ? HELLO_EMPTY : HELLO_BOOTSTRAPPED;
+            break;
+        case DATA_DIR_MARKER_VOTER:
+            if (found->term == 0 || found->health == RAFT_DIR_LOST_TAIL) {
+                ok = mark_rejoining(log, message, len);
+            }
+            break;
+        case DATA_DIR_MARKER_REJOIN:
+            log->startup.join_state = HELLO_REJOINING;
+            log->startup.needs_term = true;
+            break;
+    }
+    bool is_only_copy_lost =
+        log->epoch.number == 0
+            ? log->startup.join_state == HELLO_REJOINING
+            : log->startup.join_state != HELLO_VOTER &&
+                  config_epoch_has_voter(&log->epoch, log->options.node_id, log->disk);
+    if (ok && log->epoch.count == 1 && is_only_copy_lost) {
+        snprintf(message, len, "%s has lost entries (%s): %s", log->data.raft_dir, found->file,
+                 raftlog_recovery_hint(log->epoch.count));
+        return false;
+    }
+    return ok;
+}
+
+/* ---- The epoch and the disk id ---- */
+
+static bool read_epoch(struct raftlog *log, char *message, size_t len)
+{
+    int rv = epoch_file_read(&log->data, &log->disk, &log->epoch);
+    if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot read %s/config_epoch", log->data.dir);
+    }
+    raftlog_members_rebuild(log);
+    return raftlog_voters_check_options(log, message, len);
+}
+
+/* From epoch 1 on, a disk that has lost data gives up its vote by taking a new disk id. */
+static bool assign_disk_id(struct raftlog *log, char *message, size_t len)
+{
+    bool is_empty = log->startup.join_state == HELLO_EMPTY;
+    if (config_epoch_of_term(log->startup.term) > log->epoch.number ||
+        (!is_empty && log->epoch.identity == 0)) {
+        snprintf(message, len, "%s/config_epoch is damaged or missing: %s", log->data.dir,
+                 raftlog_recovery_hint(log->epoch.count));
+        return false;
+    }
+    if (is_empty && log->epoch.number == 0) {
+        raftlog_voters_from_options(log); /* an identity must not outlive its log */
+    }
+    if (log->epoch.number > 0 && log->startup.join_state != HELLO_VOTER) {
+        log->disk = 0;
+    }
+    if (log->disk != 0 || log->options.peers_count == 1) {
+        return true;
+    }
+    while (log->disk == 0) {
+        ensure(getrandom(&log->disk, sizeof log->disk, 0) == sizeof log->disk);
+    }
+    int rv = epoch_file_write(&log->data, log->disk, &log->epoch);
+    return rv == 0 ||
+           disk_error_format(message, len, rv, "cannot write %s/config_epoch", log->data.dir);
+}
+
+/* ---- Crash recovery ---- */
+
+/* Removes the segment with which libraft would not start (raft_dir.h). */
+static bool remove_torn(struct raftlog *log,
+                        const struct raft_dir *found,
+                        char *message,
+                        size_t len)
+{
+    if (found->torn[0] == '\0') {
+        return true;
+    }
+    int rv = raft_files_remove(log->data.raft_dir, found->torn);
+    if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot remove %s/%s", log->data.raft_dir,
+                                 found->torn);
+    }
+    report_log(&log->report, RAFTLOG_WARN,
+               "raftlog_torn_file_removed dir=%s file=%s: its first write was torn",
+               log->data.raft_dir, found->torn);
+    return true;
+}
+
+/* Makes our file and libraft's say the same about term and vote. */
+static bool reconcile_hard_state(struct raftlog *log,
+                                 struct raft_dir *found,
+                                 char *message,
+                                 size_t len)
+{
+    int rv = hard_state_open(&log->hard_state, log->data.dir);
+    if (rv == 0 && found->term != 0) {
+        switch (hard_state_compare(&log->hard_state, found)) {
+            case HARD_STATE_SAME:
+                break;
+            case HARD_STATE_UNKNOWN:
+                rv = hard_state_write(&log->hard_state, found->term, found->vote);
+                break;
+            case HARD_STATE_NEWER:
+                report_log(&log->report, RAFTLOG_WARN,
+                           "raftlog_hard_state_restored dir=%s term=%" PRIu64 " vote=%" PRIu64
+                           " found_term=%" PRIu64 " found_vote=%" PRIu64,
+                           log->data.dir, log->hard_state.term, log->hard_state.vote, found->term,
+                           found->vote);
+                rv = raft_dir_write_metadata(log->data.raft_dir, found, log->hard_state.term,
+                                             log->hard_state.vote);
+                break;
+            case HARD_STATE_DAMAGED:
+                snprintf(message, len,
+                         "%s/metadata1 or metadata2 is damaged (term %" PRIu64
+                         ", where %s/hard_state says %" PRIu64 "): %s",
+                         log->data.raft_dir, found->term, log->data.dir, log->hard_state.term,
+                         raftlog_recovery_hint(log->epoch.count));
+                return false;
+        }
+    }
+    return rv == 0 || disk_error_format(message, len, rv,
+                                        "cannot write the term to the files in %s", log->data.dir);
+}
+
+static bool finish_truncation(struct raftlog *log, char *message, size_t len)
+{
+    int rv = truncation_open(&log->truncation, log->data.dir);
+    uint64_t index = log->truncation.index;
+    int removed = rv == 0 && index != 0 ? truncation_finish(log->data.raft_dir, index) : 0;
+    if (removed > 0) {
+        report_log(&log->report, RAFTLOG_WARN,
+                   "raftlog_truncation_finished dir=%s index=%" PRIu64
+                   " files=%d: this node ended while it removed entries that were never committed",
+                   log->data.raft_dir, index, removed);
+    }
+    rv = removed < 0 ? removed : rv;
+    rv = rv == 0 && index != 0 ? truncation_record(&log->truncation, 0) : rv;
+    return rv == 0 ||
+           disk_error_format(message, len, rv,
+                             "cannot finish the truncation that is noted in %s/truncation",
+                             log->data.dir);
+}
+
+static bool repair(struct raftlog *log, char *message, size_t len)
+{
+    struct raft_dir_repair repair;
+    int rv;
+    while ((rv = raft_dir_repair(log->data.raft_dir, &repair)) > 0) {
+        report_log(&log->report, RAFTLOG_WARN, "raftlog_file_repaired dir=%s file=%s %s",
+                   log->data.raft_dir, repair.file, repair.what);
+    }
+    if (rv == -EUCLEAN && repair.file[0] != '\0') {
+        snprintf(message, len, "%s/%s is damaged: %s", log->data.raft_dir, repair.file,
+                 raftlog_recovery_hint(log->epoch.count));
+        return false;
+    }
+    return rv == 0 || disk_error_format(message, len, rv, "cannot check or repair %s/%s",
+                                        log->data.raft_dir, repair.file);
+}
+
+bool raftlog_recover(struct raftlog *log, char *message, size_t len)
+{
+    /* The order matters: a truncation is finished before anything else looks at the log, and a torn
+     * file is removed when it is recorded that this node may have lost entries. */
+    if (!read_epoch(log, message, len) || !finish_truncation(log, message, len) ||
+        !repair(log, message, len)) {
+        return false;
+    }
+    struct raft_dir found;
+    int rv = raft_dir_inspect(log->data.raft_dir, &found);
+    if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot read %s/%s", log->data.raft_dir,
+                                 found.file);
+    }
+    if (found.health == RAFT_DIR_CORRUPT) {
+        snprintf(message, len, "%s/%s is damaged: %s", log->data.raft_dir, found.file,
+                 raftlog_recovery_hint(log->epoch.count));
+        return false;
+    }
+    if (found.health == RAFT_DIR_LOST_TAIL) {
+        report_log(&log->report, RAFTLOG_ERROR,
+                   "raftlog_entries_damaged dir=%s file=%s: entries after a damaged one are "
+                   "dropped; this node catches up before it votes again",
+                   log->data.raft_dir, found.file);
+    }
+    if (!reconcile_hard_state(log, &found, message, len) ||
+        !determine_join_state(log, &found, message, len) || !assign_disk_id(log, message, len) ||
+        !remove_torn(log, &found, message, len)) {
+        return false;
+    }
+    raft_dir_remove_unused(log->data.raft_dir, &found);
+    return true;
+}

@@ -1,0 +1,236 @@
+#include "raftlog/startup/start.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "raftlog/clocks.h"
+#include "raftlog/disk/disk_error.h"
+#include "raftlog/disk/epoch_file.h"
+#include "raftlog/libraft.h"
+#include "raftlog/membership/cluster_identity.h"
+#include "raftlog/membership/members.h"
+#include "raftlog/raftlog_state.h"
+#include "raftlog/startup/initial_snapshot.h"
+#include "rpc/base/ensure.h"
+
+static const char *const join_state_texts[] = {"empty", "bootstrapped", "voter", "rejoining"};
+
+/* Logs the join states of this node and its peers. */
+static void log_wait(struct raftlog *log)
+{
+    uint64_t suppressed = 0;
+    if (!report_limit_allows(&log->waiting, uv_now(log->loop), &suppressed)) {
+        return;
+    }
+    if (cluster_identity_is_disputed(&log->peers, 0)) {
+        report_log(&log->report, RAFTLOG_ERROR,
+                   "raftlog_peers_disagree: the other nodes belong to different clusters, so this "
+                   "node joins none; see their logs, stop the wrong node, and restart this one");
+        return;
+    }
+    if (!raftlog_members_has_self(log)) {
+        report_log(&log->report, RAFTLOG_INFO,
+                   "raftlog_asks_to_join: the cluster was formed without this node; run: rosterctl "
+                   "cluster add %" PRIu64,
+                   log->options.node_id);
+        return;
+    }
+    char others[REPORT_LINE_MAX / 2] = "";
+    size_t at = 0;
+    for (size_t i = 0; i < log->peers.count && at < sizeof others; i++) {
+        const struct peer *peer = &log->peers.items[i];
+        int n = snprintf(others + at, sizeof others - at, "%s%" PRIu64 ":%s", i == 0 ? "" : ",",
+                         peer->id, peer->is_known ? join_state_texts[peer->join_state] : "unknown");
+        at += n > 0 ? (size_t)n : 0;
+    }
+    report_log(&log->report, RAFTLOG_INFO, "raftlog_waiting join_state=%s peers=%s%s",
+               join_state_texts[log->startup.join_state], others,
+               raftlog_awaits_initial_snapshot(log)
+                   ? ": cluster.id names a backup; send it with rosterctl backup restore"
+                   : "");
+}
+
+static bool set_marker(struct raftlog *log, enum data_dir_marker marker, char *message, size_t len)
+{
+    int rv = marker == DATA_DIR_MARKER_NONE ? data_dir_clear_marker(&log->data)
+                                            : data_dir_set_marker(&log->data, marker);
+    return rv == 0 || disk_error_format(message, len, rv, "cannot write %s/voter", log->data.dir);
+}
+
+/* Saves the identity of the cluster that a node with an empty disk joins. 0 draws a new one. */
+static bool save_identity(struct raftlog *log, uint64_t identity, char *message, size_t len)
+{
+    if (log->epoch.identity != 0) {
+        return true;
+    }
+    while (identity == 0) {
+        ensure(getrandom(&identity, sizeof identity, 0) == sizeof identity);
+    }
+    log->epoch.identity = identity;
+    log->record.len = 0;
+    config_epoch_encode(&log->epoch, &log->record);
+    int rv = epoch_file_write(&log->data, log->disk, &log->epoch);
+    return rv == 0 ||
+           disk_error_format(message, len, rv, "cannot write %s/config_epoch", log->data.dir);
+}
+
+/* Writes the first entry of a new cluster's log: the list of its voters. */
+static bool bootstrap(struct raftlog *log, char *message, size_t len)
+{
+    int rv = raft_bootstrap(&log->raft, &log->initial_voters);
+    if (rv != 0) {
+        snprintf(
+            message, len,
+            "cannot write the first entry to %s: %s (%s); check this disk, then start the node "
+            "again",
+            log->data.raft_dir, raft_strerror(rv), log->io.errmsg);
+        return false;
+    }
+    if (log->options.has_initial_snapshot && !raftlog_initial_snapshot_write(log, message, len)) {
+        return false;
+    }
+    log->startup.join_state = HELLO_BOOTSTRAPPED;
+    log->startup.term = 1;
+    report_log(&log->report, RAFTLOG_INFO, "raftlog_bootstrapped nodes=%zu", log->peers.count + 1);
+    return set_marker(log, DATA_DIR_MARKER_FRESH, message, len);
+}
+
+/* When libraft loads its files it first completes what a crash has interrupted. If it fails after
+ * that, a second load may succeed. */
+static int start_library(struct raftlog *log)
+{
+    int rv = raft_start(&log->raft);
+    if (rv != 0 && log->fsm.failure[0] == '\0' && log->raft.state == RAFT_UNAVAILABLE) {
+        report_log(&log->report, RAFTLOG_WARN, "raftlog_load_retried dir=%s error='%s' detail='%s'",
+                   log->data.raft_dir, raft_strerror(rv), log->io.errmsg);
+        rv = raft_start(&log->raft);
+    }
+    return rv;
+}
+
+static void on_votes_release(uv_timer_t *timer)
+{
+    struct raftlog *log = timer->data;
+    log->guard.hold_votes = false;
+}
+
+/* From epoch 1 on the marker means that this disk has a term, and has lost no data under its
+ * current disk id. */
+static bool enter_epoch(struct raftlog *log, char *message, size_t len)
+{
+    raftlog_epoch_switch_update_join_state(log);
+    return log->data.marker == DATA_DIR_MARKER_VOTER ||
+           set_marker(log, DATA_DIR_MARKER_VOTER, message, len);
+}
+
+static bool start(struct raftlog *log, char *message, size_t len)
+{
+    log->guard.is_rejoining = log->epoch.number == 0 && log->startup.join_state == HELLO_REJOINING;
+    /* This disk may have lost acknowledged entries (R18, lost disks). Votes are withheld until
+     * every peer has sent its acked_index, or for one election timeout. */
+    log->guard.hold_votes = log->peers.count > 0;
+    buf_close(&log->initial_snapshot);
+    int rv = start_library(log);
+    if (rv != 0) {
+        snprintf(message, len, "cannot load %s: %s", log->data.raft_dir,
+                 log->fsm.failure[0] != '\0' ? log->fsm.failure : raft_strerror(rv));
+        if (log->fsm.failure[0] == '\0') {
+            size_t at = strlen(message);
+            snprintf(message + at, len - at, " (%s); %s", log->io.errmsg,
+                     raftlog_libraft_advice(log, rv, log->io.errmsg));
+        }
+        return false;
+    }
+    entry_cache_begin(&log->entry_cache, &log->raft);
+    if (log->epoch.number > 0 && !enter_epoch(log, message, len)) {
+        return false;
+    }
+    log->is_started = true;
+    log->fsm.is_started = true;
+    report_log(&log->report, RAFTLOG_INFO,
+               "raftlog_started node=%" PRIu64 " term=%llu last_index=%" PRIu64
+               " join_state=%s cluster_identity=%016" PRIx64,
+               log->options.node_id, log->raft.current_term, raftlog_libraft_last_index(log),
+               join_state_texts[log->startup.join_state], log->epoch.identity);
+    if (log->has_control) {
+        peer_control_set_period(&log->control, PEER_CONTROL_PERIOD_MS);
+    }
+    uv_timer_start(&log->votes_release, on_votes_release, log->options.election_timeout_ms, 0);
+    raftlog_members_announce(log);
+    guard_poll(&log->guard);
+    return true;
+}
+
+/* Durably sets a term that is higher than every term in which this node may have voted before it
+ * lost its log. The new term also deposes a leader that still counts on entries which this disk
+ * once had. */
+static bool take_term(struct raftlog *log, uint64_t term, char *message, size_t len)
+{
+    int rv = log->io.set_term(&log->io, term);
+    if (rv != 0) {
+        snprintf(message, len,
+                 "cannot write the term to %s: %s; check this disk, then start the node again",
+                 log->data.raft_dir, log->io.errmsg);
+        return false;
+    }
+    report_log(&log->report, RAFTLOG_WARN,
+               "raftlog_rejoining term=%" PRIu64
+               ": this node's log was lost; it does not vote until it has caught up",
+               term);
+    log->startup.join_state = HELLO_REJOINING;
+    log->startup.needs_term = false;
+    log->startup.term = term;
+    return log->data.marker == DATA_DIR_MARKER_NONE ||
+           set_marker(log, DATA_DIR_MARKER_NONE, message, len);
+}
+
+bool raftlog_start_advance(struct raftlog *log, char *message, size_t len)
+{
+    if (log->startup.join_state == HELLO_EMPTY || log->startup.join_state == HELLO_BOOTSTRAPPED) {
+        raftlog_clocks_init(log); /* a cluster forms with the clock as it is set now */
+    }
+    while (!log->is_started && !log->is_closing && !log->guard.is_ending) {
+        struct startup_values values = {0};
+        bool ok = true;
+        enum startup_step step =
+            log->epoch.number > 0
+                ? STARTUP_START
+                : startup_decide(&log->startup, log->options.node_id, &log->peers, &values);
+        switch (step == STARTUP_BOOTSTRAP && raftlog_awaits_initial_snapshot(log) ? STARTUP_WAIT
+                                                                                  : step) {
+            case STARTUP_WAIT:
+                log_wait(log);
+                return true;
+            case STARTUP_BOOTSTRAP:
+                ok = save_identity(log, values.identity, message, len) &&
+                     bootstrap(log, message, len);
+                break;
+            case STARTUP_VOTE:
+                log->startup.join_state = HELLO_VOTER;
+                ok = set_marker(log, DATA_DIR_MARKER_VOTER, message, len);
+                break;
+            case STARTUP_TAKE_TERM:
+                ok = save_identity(log, values.identity, message, len) &&
+                     take_term(log, values.term, message, len);
+                break;
+            case STARTUP_START:
+            case STARTUP_STEPS:
+                ok = start(log, message, len);
+                break;
+        }
+        if (!ok) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void raftlog_start_if_possible(struct raftlog *log)
+{
+    char message[REPORT_LINE_MAX / 2];
+    if (!raftlog_start_advance(log, message, sizeof message)) {
+        report_fatal(&log->report, "raftlog_start_failed: %s", message);
+    }
+}

@@ -1,0 +1,155 @@
+/* GET /v1/acls, POST /v1/acls, POST /v1/acls/delete. Each answers with a list of ACLs: all, those
+ * that the body stands for (grant.h), or those that are gone. */
+#include "rpc/base/yield.h"
+#include "rpc/kafka/api.h"
+#include "rpc/kafka/errors.h"
+#include "rpc/kafka/schema.h"
+#include "server/admin/handlers.h"
+#include "server/admin/routes/grant.h"
+#include "server/core/group/admin/linearizable_read.h"
+#include "server/http/exchange.h"
+#include "server/http/json/page.h"
+#include "server/http/json/to_json.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+#include "server/server.h"
+
+static void begin_list(struct exchange *exchange)
+{
+    json_t *head = to_json_object();
+    to_json_set(head, "is_enforced",
+                json_boolean(access_is_on(driver_access(&exchange->server->driver))));
+    page_begin_object(exchange, head);
+    page_begin_list(exchange, "acls");
+}
+
+static void add(struct exchange *exchange, const struct acl *acl)
+{
+    json_t *json = to_json_object();
+    to_json_set(json, "principal", to_json_text(acl->principal));
+    to_json_set(json, "host", to_json_text(acl->host));
+    to_json_set(json, "permission",
+                json_string(acl_value_name(ACL_FIELD_PERMISSION, acl->permission)));
+    to_json_set(json, "operation",
+                json_string(acl_value_name(ACL_FIELD_OPERATION, acl->operation)));
+    to_json_set(json, "resource", json_string(acl_value_name(ACL_FIELD_RESOURCE, acl->resource)));
+    to_json_set(json, "pattern", json_string(acl_value_name(ACL_FIELD_PATTERN, acl->pattern)));
+    to_json_set(json, "name", to_json_text(acl->name));
+    page_add(exchange, json);
+}
+
+/* Not paginated: positions shift, so a cursor could skip an ACL. */
+void acl_routes_show(struct exchange *exchange, const void *response)
+{
+    struct acls_cursor walk = {0};
+    (void)response;
+    begin_list(exchange);
+    for (const struct acl *acl;
+         (acl = acls_next(acls_of(exchange_state(exchange)), &walk)) != NULL;) {
+        add(exchange, acl);
+    }
+    page_answer(exchange, false, 0, 0);
+}
+
+void acl_routes_add_begin(struct exchange *exchange)
+{
+    struct create_acls_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    struct grant grant;
+    if (!grant_read(exchange, false, &grant)) {
+        return;
+    }
+    request->creations_count = grant.count;
+    request->creations =
+        arena_alloc(&exchange->arena, (size_t)grant.count * sizeof *request->creations);
+    for (int32_t i = 0; i < grant.count; i++) {
+        request->creations[i] = (struct create_acls_request_acl){ACL_FIELDS(&grant.acls[i])};
+    }
+    exchange_call_large(exchange, API_CreateAcls, 3, request);
+}
+
+void acl_routes_add_show(struct exchange *exchange, const void *response)
+{
+    const struct create_acls_request *request = exchange->req.body;
+    const struct create_acls_response *created = response;
+    for (int32_t i = 0; i < created->results_count; i++) {
+        if (created->results[i].error_code != KAFKA_NONE) {
+            reject_with_error(exchange, created->results[i].error_code,
+                              created->results[i].error_message);
+            return;
+        }
+    }
+    begin_list(exchange);
+    for (int32_t i = 0; i < request->creations_count; i++) {
+        add(exchange, &ACL_OF(&request->creations[i]));
+    }
+    page_answer(exchange, false, 0, 0);
+}
+
+/* Lists the ACLs that [filters] would delete. */
+static void list_matches(struct exchange *exchange, const struct grant *filters)
+{
+    struct acls_cursor walk = {0};
+    begin_list(exchange);
+    for (const struct acl *acl;
+         (acl = acls_next(acls_of(exchange_state(exchange)), &walk)) != NULL;) {
+        for (int32_t i = 0; i < filters->count; i++) {
+            yield_steps(exchange->yield, 1);
+            if (acl_matches(&filters->acls[i], acl)) {
+                add(exchange, acl);
+                break;
+            }
+        }
+    }
+    page_answer(exchange, false, 0, 0);
+}
+
+void acl_routes_remove_begin(struct exchange *exchange)
+{
+    struct delete_acls_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    struct grant grant;
+    if (!grant_read(exchange, true, &grant)) {
+        return;
+    }
+    const json_t *dry_run = json_object_get(exchange->json, "dry_run");
+    if (dry_run != NULL && !json_is_boolean(dry_run)) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The field \"dry_run\" must be true or false.");
+        return;
+    }
+    if (json_is_true(dry_run)) {
+        struct grant *filters = arena_alloc(&exchange->arena, sizeof *filters);
+        *filters = grant;
+        exchange_call_large(exchange, REQUEST_READ, 0, filters);
+        return;
+    }
+    request->filters_count = grant.count;
+    request->filters =
+        arena_alloc(&exchange->arena, (size_t)grant.count * sizeof *request->filters);
+    for (int32_t i = 0; i < grant.count; i++) {
+        request->filters[i] = (struct delete_acls_request_filter){ACL_FIELDS(&grant.acls[i])};
+    }
+    exchange_call_large(exchange, API_DeleteAcls, 3, request);
+}
+
+void acl_routes_remove_show(struct exchange *exchange, const void *response)
+{
+    if (exchange->req.api_key == REQUEST_READ) {
+        list_matches(exchange, exchange->req.body);
+        return;
+    }
+    const struct delete_acls_response *deleted = response;
+    const struct delete_acls_response_result *results = deleted->filter_results;
+    for (int32_t i = 0; i < deleted->filter_results_count; i++) {
+        if (results[i].error_code != KAFKA_NONE) {
+            reject_with_error(exchange, results[i].error_code, results[i].error_message);
+            return;
+        }
+    }
+    begin_list(exchange);
+    for (int32_t i = 0; i < deleted->filter_results_count; i++) {
+        for (int32_t k = 0; k < results[i].matching_acls_count; k++) {
+            add(exchange, &ACL_OF(&results[i].matching_acls[k]));
+        }
+    }
+    page_answer(exchange, false, 0, 0);
+}

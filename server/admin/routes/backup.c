@@ -1,0 +1,164 @@
+/* The routes of operations/backup.md. GET /v1/backup is the leader's state. Without a majority,
+ * GET /node/log says how far a node's log goes, and GET /node/backup is the state at its end.
+ * PUT /node/backup gives a backup to a node that waits for it. */
+#include "rpc/kafka/errors.h"
+#include "server/admin/handlers.h"
+#include "server/backup/backup_job.h"
+#include "server/backup/restore.h"
+#include "server/http/exchange.h"
+#include "server/http/json/to_json.h"
+#include "server/http/respond.h"
+#include "server/server.h"
+
+/* A backup in transit is held in memory, so there is one at a time. */
+static bool acquire_transfer(struct exchange *exchange)
+{
+    struct server *server = exchange->server;
+    if (server->stop_phase != STOP_RUNNING || server->backups.is_in_transit) {
+        exchange->retry_later = true;
+        respond_error(exchange, 503, KAFKA_COORDINATOR_NOT_AVAILABLE, "This node %s. Try again.",
+                      server->stop_phase != STOP_RUNNING ? "is about to stop"
+                                                         : "is busy with another backup");
+        return false;
+    }
+    exchange->has_backup = server->backups.is_in_transit = true;
+    return true;
+}
+
+static void on_copied(void *ctx, struct buf file)
+{
+    struct exchange *exchange = ctx;
+    exchange->text = file;
+    if (file.len == 0) {
+        respond_error(exchange, 409, KAFKA_POLICY_VIOLATION,
+                      "This build cannot read all entries of this node's log. Ask another node.");
+    } else {
+        log_event(LOG_LEVEL_INFO, "backup_made bytes=%zu client=%s", file.len,
+                  exchange->client_host);
+        respond_written(exchange, 200, "application/octet-stream");
+    }
+    exchange_resume(exchange);
+}
+
+static void send_copy(struct exchange *exchange, bool with_tail)
+{
+    if (acquire_transfer(exchange)) {
+        exchange->is_suspended = true;
+        backup_job_start(exchange->env->config, exchange->env->driver, with_tail, on_copied,
+                         exchange);
+    }
+}
+
+void backup_show(struct exchange *exchange, const void *response)
+{
+    (void)response;
+    send_copy(exchange, false);
+}
+
+static bool find_end(const struct server *server, uint64_t *term, uint64_t *index)
+{
+    return server->stop_phase == STOP_RUNNING && raftlog_tail_end(server->driver.log, term, index);
+}
+
+static bool awaits_backup(const struct server *server)
+{
+    return server->stop_phase == STOP_RUNNING &&
+           raftlog_awaits_initial_snapshot(server->driver.log);
+}
+
+/* A non-voter never campaigns, so its leader id may refer to a dead node. */
+static uint64_t reachable_leader(const struct driver *driver)
+{
+    uint64_t id = driver->leader_id;
+    return id == driver->node_id || driver_is_peer_active(driver, id) ? id : 0;
+}
+
+static void add_nodes(const struct driver *driver, json_t *json)
+{
+    struct raftlog_node nodes[RAFTLOG_NODES_MAX];
+    size_t count = raftlog_nodes(driver->log, nodes);
+    json_t *heard = to_json_array();
+    size_t members = 0;
+    size_t voters = 0;
+    for (size_t i = 0; i < count; i++) {
+        uint64_t id = nodes[i].id;
+        members += nodes[i].is_member;
+        struct raftlog_progress progress;
+        if (nodes[i].is_member && (id == driver->node_id || driver_is_peer_active(driver, id))) {
+            to_json_add(heard, to_json_number(id));
+            voters += raftlog_progress(driver->log, id, &progress) && progress.may_vote;
+        }
+    }
+    to_json_set(json, "node", to_json_number(driver->node_id));
+    to_json_set(json, "hears", heard);
+    to_json_set(json, "hears_majority", json_boolean(2 * voters > members));
+}
+
+void backup_log_show(struct exchange *exchange, const void *response)
+{
+    const struct server *server = exchange->server;
+    json_t *json = to_json_object();
+    uint64_t term = 0;
+    uint64_t index = 0;
+    uint64_t leader = reachable_leader(&server->driver);
+    bool has_log = find_end(server, &term, &index);
+    (void)response;
+    to_json_set(json, "cluster_id", json_string(server->config->cluster_id));
+    to_json_set(json, "leader", leader == 0 ? json_null() : to_json_number(leader));
+    to_json_set(json, "last_term", has_log ? to_json_number(term) : json_null());
+    to_json_set(json, "last_index", has_log ? to_json_number(index) : json_null());
+    add_nodes(&server->driver, json);
+    to_json_set(json, "awaits_backup", json_boolean(awaits_backup(server)));
+    respond_json(exchange, 200, json);
+}
+
+void backup_salvage_show(struct exchange *exchange, const void *response)
+{
+    uint64_t term;
+    uint64_t index;
+    (void)response;
+    if (reachable_leader(&exchange->server->driver) != 0) {
+        respond_error(
+            exchange, 409, KAFKA_POLICY_VIOLATION,
+            "The cluster has a leader, and needs no recovery. rosterctl backup create or GET "
+            "/v1/backup makes a backup.");
+    } else if (!find_end(exchange->server, &term, &index)) {
+        respond_error(exchange, 409, KAFKA_POLICY_VIOLATION,
+                      "This node has no log. Ask another one.");
+    } else {
+        send_copy(exchange, true);
+    }
+}
+
+static bool refuses_backup(struct exchange *exchange)
+{
+    if (!awaits_backup(exchange->server)) {
+        respond_error(
+            exchange, 409, KAFKA_POLICY_VIOLATION,
+            "This node does not wait for a backup. Only a new cluster can begin with one; "
+            "rosterctl backup restore names its cluster.id.");
+    }
+    return exchange->is_answered;
+}
+
+void backup_restore_begin(struct exchange *exchange)
+{
+    if (!refuses_backup(exchange)) {
+        acquire_transfer(exchange);
+    }
+}
+
+void backup_restore_show(struct exchange *exchange, const void *response)
+{
+    (void)response;
+    if (refuses_backup(exchange)) {
+        return;
+    }
+    const char *problem =
+        restore_install(exchange->env->config, exchange->env->driver, buf_span(&exchange->body));
+    if (problem == NULL) {
+        respond_no_content(exchange);
+    } else {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "The file %s.", problem);
+    }
+}

@@ -1,0 +1,125 @@
+/* POST /v1/cluster/nodes changes membership, and POST /v1/cluster/leader transfers leadership. Each
+ * request advances the change by one step, and the client repeats it while the status is 202. A
+ * read barrier keeps a deposed leader from reporting success from stale state. */
+#include <stdio.h>
+#include <string.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/admin/handlers.h"
+#include "server/core/group/admin/linearizable_read.h"
+#include "server/core/state/state.h"
+#include "server/http/exchange.h"
+#include "server/http/json/body.h"
+#include "server/http/json/to_json.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+#include "server/server.h"
+
+enum { MESSAGE_BYTES = 600 };
+
+/* The members, as a value for cluster.nodes. */
+static json_t *show_members(const struct raftlog *log)
+{
+    struct raftlog_node nodes[RAFTLOG_NODES_MAX];
+    struct buf text = BUF_EMPTY;
+    for (size_t i = 0, count = raftlog_nodes(log, nodes); i < count && nodes[i].is_member; i++) {
+        char item[MESSAGE_BYTES];
+        bool is_v6 = strchr(nodes[i].host, ':') != NULL;
+        int len = snprintf(item, sizeof item, "%s%llu@%s%s%s:%d", i == 0 ? "" : ",",
+                           (unsigned long long)nodes[i].id, is_v6 ? "[" : "", nodes[i].host,
+                           is_v6 ? "]" : "", nodes[i].port);
+        buf_append(&text, item, (size_t)len);
+    }
+    json_t *json = to_json_text(buf_span(&text));
+    buf_close(&text);
+    return json;
+}
+
+static void answer(struct exchange *exchange, enum raftlog_outcome outcome, const char *message)
+{
+    if (outcome == RAFTLOG_REFUSED) {
+        respond_error(exchange, 409, KAFKA_POLICY_VIOLATION, "%s", message);
+        return;
+    }
+    json_t *json = to_json_object();
+    to_json_set(json, "is_done", json_boolean(outcome == RAFTLOG_DONE));
+    to_json_set(json, "message", json_string(message));
+    to_json_set(json, "cluster_nodes", show_members(exchange->server->driver.log));
+    respond_json(exchange, outcome == RAFTLOG_DONE ? 200 : 202, json);
+}
+
+/* ---- The nodes ---- */
+
+static bool read_ids(struct exchange *exchange,
+                     const char *name,
+                     const uint64_t **out,
+                     size_t *count)
+{
+    const json_t *list = json_object_get(exchange->json, name);
+    uint64_t *ids = arena_alloc(&exchange->arena, RAFTLOG_NODES_MAX * sizeof *ids);
+    *out = ids;
+    *count = json_array_size(list);
+    bool is_good = list == NULL || (json_is_array(list) && *count <= RAFTLOG_NODES_MAX);
+    for (size_t i = 0; is_good && i < *count; i++) {
+        ids[i] = (uint64_t)json_integer_value(json_array_get(list, i));
+        is_good = ids[i] >= 1 && ids[i] <= INT32_MAX;
+    }
+    if (!is_good) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "\"%s\" must be a list of at most %d node ids, each from 1 to %d.", name,
+                      RAFTLOG_NODES_MAX, INT32_MAX);
+    }
+    return is_good;
+}
+
+void cluster_change_nodes_begin(struct exchange *exchange)
+{
+    struct raftlog_change *change = arena_alloc(&exchange->arena, sizeof *change);
+    const json_t *force = json_object_get(exchange->json, "force");
+    *change =
+        (struct raftlog_change){.nodes_max = CONFIG_PEERS_MAX, .is_forced = json_is_true(force)};
+    if (force != NULL && !json_is_boolean(force)) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "\"force\" must be true or false.");
+    } else if (body_has_only(exchange, exchange->json, "add remove force") &&
+               read_ids(exchange, "add", &change->add, &change->add_count) &&
+               read_ids(exchange, "remove", &change->remove, &change->remove_count)) {
+        exchange_call(exchange, REQUEST_READ, 0, change);
+    }
+}
+
+void cluster_change_nodes_show(struct exchange *exchange, const void *response)
+{
+    const struct raftlog_change *change = exchange->req.body;
+    char message[MESSAGE_BYTES];
+    (void)response;
+    if (reject_if_follower(exchange)) {
+        return;
+    }
+    answer(exchange, raftlog_change(exchange->server->driver.log, change, message, sizeof message),
+           message);
+}
+
+/* ---- The leader ---- */
+
+void cluster_change_leader_begin(struct exchange *exchange)
+{
+    int64_t *id = arena_alloc(&exchange->arena, sizeof *id);
+    if (body_has_only(exchange, exchange->json, "node") &&
+        body_number(exchange, exchange->json, "node", 1, INT32_MAX, NULL, id)) {
+        exchange_call(exchange, REQUEST_READ, 0, id);
+    }
+}
+
+void cluster_change_leader_show(struct exchange *exchange, const void *response)
+{
+    const int64_t *id = exchange->req.body;
+    char message[MESSAGE_BYTES];
+    (void)response;
+    if (reject_if_follower(exchange)) {
+        return;
+    }
+    answer(
+        exchange,
+        raftlog_transfer_to(exchange->server->driver.log, (uint64_t)*id, message, sizeof message),
+        message);
+}

@@ -1,0 +1,66 @@
+/* POST /v1/gateway/groups/{group}/move {"to": "roster" or "kafka", "dry_run": true}. The client
+ * repeats the request while the status is 202. */
+#include "rpc/kafka/errors.h"
+#include "server/admin/handlers.h"
+#include "server/core/gateway/group_move.h"
+#include "server/core/request/reply.h"
+#include "server/core/state/state.h"
+#include "server/http/exchange.h"
+#include "server/http/json/body.h"
+#include "server/http/json/to_json.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+
+void gateway_move_begin(struct exchange *exchange)
+{
+    const json_t *dry_run = json_object_get(exchange->json, "dry_run");
+    struct span to;
+    if (!body_has_only(exchange, exchange->json, "to dry_run") ||
+        !body_text(exchange, exchange->json, "to", &to)) {
+        return;
+    }
+    bool to_kafka = span_equal(to, SPAN_LITERAL("kafka"));
+    if ((!to_kafka && !span_equal(to, SPAN_LITERAL("roster"))) ||
+        (dry_run != NULL && !json_is_boolean(dry_run))) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The field \"to\" must be roster or kafka, and \"dry_run\" true or false.");
+        return;
+    }
+    struct group_move_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    *request = (struct group_move_request){exchange->parts[0], to_kafka, json_is_true(dry_run)};
+    exchange_call(exchange, REQUEST_GROUP_MOVE, 0, request);
+}
+
+/* A name that Kafka does not know moves like any other, which would hide a typo. */
+static json_t *warning_of(struct exchange *exchange, const struct group_move_request *request)
+{
+    const struct group_slot *slot = state_group(exchange_state(exchange), request->group_id);
+    bool has_offsets = slot != NULL && slot->committed->offsets.count > 0;
+    return request->to_kafka || request->is_dry_run || has_offsets
+               ? json_null()
+               : json_string("The group has no offsets. Unless it is new, check its name.");
+}
+
+void gateway_move_show(struct exchange *exchange, const void *response)
+{
+    const struct group_move_request *request = exchange->req.body;
+    const struct request_error *result = response;
+    bool is_done = result->error == KAFKA_NONE;
+    if (result->error == KAFKA_POLICY_VIOLATION) {
+        respond_error(exchange, 409, result->error, "The group cannot move: %.*s.",
+                      (int)result->text.len, (const char *)result->text.data);
+    } else if (result->error == KAFKA_INVALID_GROUP_ID) {
+        respond_error(exchange, 400, result->error, "The group's name is empty or too long.");
+    } else if (is_done || result->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
+        json_t *json = to_json_object();
+        to_json_set(json, "group", to_json_text(request->group_id));
+        to_json_set(json, "to", json_string(request->to_kafka ? "kafka" : "roster"));
+        to_json_set(json, "dry_run", json_boolean(request->is_dry_run));
+        to_json_set(json, "message",
+                    is_done ? warning_of(exchange, request)
+                            : json_string("Waiting for Kafka, the nodes, or commits to stop."));
+        respond_json(exchange, is_done ? 200 : 202, json);
+    } else {
+        reject_with_error(exchange, result->error, result->text);
+    }
+}

@@ -1,0 +1,91 @@
+/* GET /v1/groups/{group}: a group, and a page of its members in the order in which they joined. */
+#include "server/admin/handlers.h"
+#include "server/admin/limits.h"
+#include "server/admin/routes/group_summary.h"
+#include "server/admin/routes/member.h"
+#include "server/core/state/consumer/consumer_group.h"
+#include "server/core/state/group/group_shards.h"
+#include "server/core/state/group/rebalance_history.h"
+#include "server/core/state/state.h"
+#include "server/http/exchange.h"
+#include "server/http/json/page.h"
+#include "server/http/json/to_json.h"
+
+/* The members are copied at one moment, so that no page shows a partition with two owners. */
+struct page {
+    const struct member_copy *members[HTTP_PAGE_ITEMS];
+    int64_t places[HTTP_PAGE_ITEMS + 1]; /* the cursor of each, and of the rest; -1: no rest */
+    int32_t count;
+};
+
+/* Returns the index of the first member at or after this position in join order. */
+static int32_t find_place(const struct group *group, uint64_t place)
+{
+    int32_t low = 0;
+    int32_t high = group->members_count;
+    while (low < high) {
+        int32_t middle = low + (high - low) / 2;
+        if (group->members[middle]->place < place) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static bool matches_filter(const struct exchange *exchange, const struct member *member)
+{
+    const struct query *query = &exchange->query;
+    struct yield *yield = exchange->yield;
+    yield->steps += 1 + (int64_t)(query->member.len / YIELD_STEP_BYTES);
+    return member_is_named(member, query->member) &&
+           (query_finds(query, rebalance_history_name(member), yield) ||
+            query_finds(query, member->client_id, yield) ||
+            query_finds(query, member->client_host, yield));
+}
+
+static void copy_page(struct exchange *exchange, const struct group_slot *slot, struct page *page)
+{
+    const struct group *group = slot->committed;
+    struct arena *arena = &exchange->arena;
+    size_t before = arena->used;
+    int32_t at = find_place(group, exchange->query.after[0]);
+    int64_t last_step = exchange->yield->steps + ADMIN_SCAN_ITEMS;
+    page->count = 0;
+    while (at < group->members_count && page->count < exchange->query.limit &&
+           arena->used - before <= ADMIN_PAGE_BYTES && exchange->yield->steps < last_step) {
+        const struct member *member = group->members[at++];
+        if (matches_filter(exchange, member)) {
+            page->members[page->count] = member_copy(arena, slot, member);
+            page->places[page->count++] = (int64_t)member->place;
+        }
+    }
+    page->places[page->count] = at < group->members_count ? (int64_t)group->members[at]->place : -1;
+    yield_step(exchange->yield, arena->used - before);
+}
+
+void group_show(struct exchange *exchange, const void *response)
+{
+    const struct group_slot *slot = group_summary_find(exchange);
+    (void)response;
+    if (slot == NULL) {
+        return;
+    }
+    const struct group *group = slot->committed;
+    json_t *json = group_summary(exchange, slot);
+    bool starts_latest = group_shards_starts_latest(group);
+    to_json_set(json, "assignor",
+                to_json_text(group->consumer == NULL ? group_protocol_name(group)
+                                                     : group->consumer->assignor));
+    to_json_set(json, "start", json_string(starts_latest ? "latest" : "earliest"));
+    page_begin_object(exchange, json);
+    page_begin_list(exchange, "members");
+    struct page page;
+    int32_t i = 0;
+    copy_page(exchange, slot, &page);
+    for (int32_t numbers = 0; i < page.count && numbers < ADMIN_PAGE_NUMBERS; i++) {
+        numbers += member_show(exchange, page.members[i]);
+    }
+    page_answer(exchange, page.places[i] >= 0, (uint64_t)page.places[i], 0);
+}

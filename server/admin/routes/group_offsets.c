@@ -1,0 +1,158 @@
+/* GET /v1/groups/{group}/offsets: a page of the partitions of the topics that the group works on,
+ * with its committed offsets, in the order of topics' creation and of partitions. */
+#include <stdlib.h>
+
+#include "server/admin/group_topics.h"
+#include "server/admin/handlers.h"
+#include "server/admin/lag.h"
+#include "server/admin/limits.h"
+#include "server/admin/routes/group_summary.h"
+#include "server/core/coordinator.h"
+#include "server/core/offsets/offset_history.h"
+#include "server/core/state/state.h"
+#include "server/core/state/topic/shard_names.h"
+#include "server/http/exchange.h"
+#include "server/http/json/page.h"
+#include "server/http/json/to_json.h"
+#include "server/server.h"
+#include "server/system/clock.h"
+
+/* A copy of one partition's state. */
+struct item {
+    uint64_t topic;
+    int32_t partition;
+    int32_t leader_epoch;
+    bool is_kafkas;
+    struct span name;
+    struct shard_label label;
+    struct span metadata;
+    struct lag lag;
+    int64_t commit_ms;
+    int64_t then; /* the offset at the time that the query names; -1: not known */
+};
+
+struct page {
+    struct item *items;
+    int32_t count;
+    struct group_topics_cursor next;
+};
+
+static void copy_page(const struct group_topics *topics,
+                      const struct group *group,
+                      struct page *page)
+{
+    struct exchange *exchange = topics->exchange;
+    struct arena *arena = &exchange->arena;
+    struct group_topics_cursor *at = &page->next;
+    int32_t limit = exchange->query.limit;
+    int64_t now_ms = clock_wall_ms();
+    size_t bytes = 0;
+    int32_t scanned = 0;
+    page->items = arena_alloc(arena, (size_t)limit * sizeof *page->items);
+    while (group_topics_next(topics, at) && page->count < limit && bytes <= ADMIN_PAGE_BYTES &&
+           scanned++ < ADMIN_SCAN_ITEMS) {
+        const struct topic *topic = state_topic_by_id(exchange_state(exchange), at->topic);
+        struct shard_label label = shard_names_label(topic, at->partition);
+        if (label.phase == SHARD_VACANT) {
+            continue;
+        }
+        label.name = arena_copy(arena, label.name);
+        const struct offset_row *row = offsets_find(&group->offsets, at->topic, at->partition);
+        page->items[page->count] = (struct item){
+            .topic = at->topic,
+            .partition = at->partition,
+            .leader_epoch = row == NULL ? -1 : offset_row_leader_epoch(row),
+            .name = arena_copy(arena, topic->name),
+            .label = label,
+            .is_kafkas = topic->is_kafkas,
+            .metadata = row == NULL ? SPAN_NULL : arena_copy(arena, offset_row_metadata(row)),
+            .lag = lag_of(exchange->server, topic, at->partition, row, now_ms),
+            .commit_ms = row == NULL ? -1 : offset_row_commit_ms(row),
+            .then = -1,
+        };
+        bytes += page->items[page->count++].metadata.len;
+    }
+    yield_steps(exchange->yield, SCHEDULER_SLICE_STEPS);
+}
+
+static int compare(const void *key, const void *element)
+{
+    const struct offset_history_entry *a = key;
+    const struct item *b = element;
+    return a->topic != b->topic ? (a->topic < b->topic ? -1 : 1) : a->partition - b->partition;
+}
+
+static void find_history(struct exchange *exchange, uint64_t group, struct page *page)
+{
+    const struct offset_history *past =
+        coordinator_offset_history(exchange->server->driver.coordinator);
+    const struct offset_history_entry *old;
+    uint32_t at = 0;
+    while ((old = offset_history_next(past, group, exchange->query.at_ms, &at)) != NULL) {
+        struct item *item = bsearch(old, page->items, (size_t)page->count, sizeof *item, compare);
+        /* Offsets replaced before the shard was created belong to an earlier shard. */
+        if (item != NULL && old->until_ms >= item->label.from_ms) {
+            item->then = old->offset;
+        }
+        yield_steps(exchange->yield, 1);
+    }
+}
+
+static json_t *show_item(const struct item *item, int64_t at_ms)
+{
+    const struct lag *lag = &item->lag;
+    json_t *json = to_json_object();
+    to_json_set(json, "topic", to_json_text(item->name));
+    to_json_set(json, "partition", json_integer(item->partition));
+    if (item->label.name.len > 0) {
+        to_json_set(json, "name", to_json_text(item->label.name));
+    }
+    if (item->is_kafkas) {
+        to_json_set(json, "is_kafkas", json_true());
+        to_json_set(json, "start", to_json_optional(lag->start));
+    }
+    to_json_set(json, "committed", to_json_optional(lag->committed));
+    to_json_set(json, "end", to_json_optional(lag->end));
+    to_json_set(json, "lag", to_json_optional(lag->offsets));
+    to_json_set(json, "time_lag_ms", to_json_optional(lag->time_ms));
+    to_json_set(json, "leader_epoch", to_json_optional(item->leader_epoch));
+    to_json_set(json, "metadata", to_json_text(item->metadata));
+    to_json_set(json, "committed_at", to_json_time(item->commit_ms));
+    to_json_set(json, "commit_age_ms", to_json_optional(lag->commit_age_ms));
+    if (at_ms >= 0) {
+        bool is_unchanged = item->commit_ms >= 0 && item->commit_ms <= at_ms;
+        to_json_set(json, "committed_then",
+                    to_json_optional(is_unchanged ? lag->committed : item->then));
+    }
+    return json;
+}
+
+void group_offsets_show(struct exchange *exchange, const void *response)
+{
+    const struct group_slot *slot = group_summary_find(exchange);
+    struct page page = {0};
+    (void)response;
+    if (slot == NULL) {
+        return;
+    }
+    struct group_topics topics = group_topics_of_page(exchange, slot->committed->id);
+    group_topics_add_committed(&topics);
+    group_topics_add_assigned(&topics);
+    group_topics_add_subscribed(&topics);
+    slot = state_group_by_id(exchange_state(exchange), topics.group);
+    if (slot == NULL) {
+        group_summary_not_found(exchange);
+        return;
+    }
+    copy_page(&topics, slot->committed, &page);
+    if (exchange->query.at_ms >= 0) {
+        find_history(exchange, topics.group, &page);
+    }
+    page_begin_object(exchange, to_json_object());
+    page_set(exchange, "group", to_json_text(exchange->parts[0]));
+    page_begin_list(exchange, "offsets");
+    for (int32_t i = 0; i < page.count; i++) {
+        page_add(exchange, show_item(&page.items[i], exchange->query.at_ms));
+    }
+    page_answer(exchange, page.next.topic != 0, page.next.topic, (uint64_t)page.next.partition);
+}

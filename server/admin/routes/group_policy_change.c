@@ -1,0 +1,172 @@
+/* The routes that change a group's settings, pauses, pins and drains. */
+#include "rpc/kafka/errors.h"
+#include "server/admin/handlers.h"
+#include "server/core/group/worker/shard_id.h"
+#include "server/core/limits.h"
+#include "server/core/state/group/group_policy.h"
+#include "server/core/topics/shard_requests.h"
+#include "server/http/exchange.h"
+#include "server/http/json/body.h"
+#include "server/http/json/to_json.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+#include "server/system/clock.h"
+
+static struct group_policy_request *request_new(struct exchange *exchange,
+                                                enum policy_kind kind,
+                                                bool removes)
+{
+    struct group_policy_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    request->group_id = exchange->parts[0];
+    request->kind = (int8_t)kind;
+    request->removes = removes;
+    request->wall_ms = clock_wall_ms();
+    return request;
+}
+
+static bool is_given(const struct exchange *exchange, const char *name)
+{
+    const json_t *value = json_object_get(exchange->json, name);
+    return value != NULL && !json_is_null(value);
+}
+
+void group_settings_begin(struct exchange *exchange)
+{
+    static const char names[] =
+#define SETTING(id_, name_, ...) " " name_
+#include "server/core/state/group/group_settings.def"
+#undef SETTING
+        ;
+    struct group_policy_request *request = request_new(exchange, POLICY_SETTING, false);
+    request->settings = arena_alloc(&exchange->arena, GROUP_SETTINGS * sizeof *request->settings);
+    if (!body_has_only(exchange, exchange->json, &names[1])) {
+        return;
+    }
+    for (int32_t key = 0; key < GROUP_SETTINGS; key++) {
+        const struct group_setting_info *info = &GROUP_SETTING_INFO[key];
+        int64_t value = -1;
+        bool is_on = false;
+        if (is_given(exchange, info->name)) {
+            if (info->is_boolean ? !body_flag(exchange, exchange->json, info->name, &is_on)
+                                 : !body_number(exchange, exchange->json, info->name, 0, info->max,
+                                                NULL, &value)) {
+                return;
+            }
+            value = info->is_boolean ? is_on : value;
+        }
+        if (json_object_get(exchange->json, info->name) != NULL) {
+            request->settings[request->settings_count++] =
+                (struct group_policy_request_setting){key, (int32_t)value};
+        }
+    }
+    exchange_call(exchange, SHARD_REQUEST_GroupPolicy, 0, request);
+}
+
+static void change_pauses(struct exchange *exchange, bool removes)
+{
+    struct group_policy_request *request = request_new(exchange, POLICY_PAUSE, removes);
+    const json_t *json = exchange->json;
+    if (!body_has_only(
+            exchange, json,
+            removes ? "shards topics all reason only_reason" : "shards topics all reason force") ||
+        !body_texts(exchange, json, "shards", LIMIT_PAUSES, &request->shards,
+                    &request->shards_count) ||
+        !body_texts(exchange, json, "topics", LIMIT_PAUSES, &request->topics,
+                    &request->topics_count) ||
+        !body_flag(exchange, json, "all", &request->all) ||
+        !body_flag(exchange, json, "force", &request->force) ||
+        !body_optional_text(exchange, exchange->json, removes ? "only_reason" : "reason",
+                            &request->reason)) {
+        return;
+    }
+    if (request->all == (request->shards_count + request->topics_count > 0)) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "Give either \"shards\" and \"topics\", or \"all\": true.");
+        return;
+    }
+    exchange_call(exchange, SHARD_REQUEST_GroupPolicy, 0, request);
+}
+
+void group_pause_begin(struct exchange *exchange)
+{
+    change_pauses(exchange, false);
+}
+
+void group_resume_begin(struct exchange *exchange)
+{
+    change_pauses(exchange, true);
+}
+
+static void change_drains(struct exchange *exchange, bool removes)
+{
+    struct group_policy_request *request = request_new(exchange, POLICY_DRAIN, removes);
+    if (!body_has_only(exchange, exchange->json, "member rack host wait_for_spare") ||
+        !body_optional_text(exchange, exchange->json, "member", &request->member) ||
+        !body_optional_text(exchange, exchange->json, "rack", &request->rack) ||
+        !body_optional_text(exchange, exchange->json, "host", &request->host) ||
+        !body_flag(exchange, exchange->json, "wait_for_spare", &request->wait_for_spare)) {
+        return;
+    }
+    if ((request->member.len > 0) + (request->rack.len > 0) + (request->host.len > 0) != 1) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "Give exactly one of \"member\", \"rack\" and \"host\".");
+        return;
+    }
+    exchange_call(exchange, SHARD_REQUEST_GroupPolicy, 0, request);
+}
+
+void group_drain_begin(struct exchange *exchange)
+{
+    change_drains(exchange, false);
+}
+
+void group_undrain_begin(struct exchange *exchange)
+{
+    change_drains(exchange, true);
+}
+
+void group_pin_begin(struct exchange *exchange)
+{
+    struct group_policy_request *request =
+        request_new(exchange, POLICY_PIN, !route_has_body(exchange->route));
+    request->shards = arena_alloc(&exchange->arena, sizeof *request->shards);
+    request->shards[request->shards_count++] =
+        shard_id_join(&exchange->arena, exchange->parts[1], exchange->parts[2]);
+    if (request->removes || (body_has_only(exchange, exchange->json, "member") &&
+                             body_text(exchange, exchange->json, "member", &request->member))) {
+        exchange_call(exchange, SHARD_REQUEST_GroupPolicy, 0, request);
+    }
+}
+
+static void respond_progress(struct exchange *exchange,
+                             const struct group_policy_response *result,
+                             bool is_pause)
+{
+    json_t *json = to_json_object();
+    json_t *rows = to_json_array();
+    for (int32_t i = 0; i < result->members_count; i++) {
+        json_t *row = to_json_object();
+        to_json_set(row, "member", to_json_text(result->members[i].member));
+        if (is_pause) {
+            to_json_set(row, "shard", to_json_text(result->members[i].shard));
+        } else {
+            to_json_set(row, "shards", json_integer(result->members[i].shards));
+        }
+        to_json_add(rows, row);
+    }
+    to_json_set(json, is_pause ? "waiting_for" : "members", rows);
+    respond_json(exchange, result->is_done ? 200 : 202, json);
+}
+
+void group_policy_change_show(struct exchange *exchange, const void *response)
+{
+    const struct group_policy_request *request = exchange->req.body;
+    const struct group_policy_response *result = response;
+    if (result->error_code != KAFKA_NONE) {
+        reject_with_error(exchange, result->error_code, result->error_message);
+    } else if (request->removes || request->kind == POLICY_SETTING || request->kind == POLICY_PIN) {
+        respond_no_content(exchange);
+    } else {
+        respond_progress(exchange, result, request->kind == POLICY_PAUSE);
+    }
+}

@@ -1,0 +1,65 @@
+/* POST /v1/groups/{group}/remove-member, with the body {"member": ID or NAME}. A member that owns
+ * shards keeps them until it has stopped or its lease has ended
+ * (core/group/consumer/member/fencing.h).
+ */
+#include "rpc/kafka/api.h"
+#include "rpc/kafka/errors.h"
+#include "rpc/kafka/schema.h"
+#include "server/admin/handlers.h"
+#include "server/core/state/consumer/consumer_group.h"
+#include "server/core/state/state.h"
+#include "server/http/exchange.h"
+#include "server/http/json/body.h"
+#include "server/http/json/to_json.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+
+static const struct member *find_member(const struct exchange *exchange, struct span id_or_name)
+{
+    const struct group_slot *slot = state_group(exchange_state(exchange), exchange->parts[0]);
+    if (slot == NULL) {
+        return NULL;
+    }
+    const struct member *member = group_find_member(slot->committed, id_or_name);
+    return member != NULL ? member : group_member_by_instance(slot->committed, id_or_name);
+}
+
+void group_remove_member_begin(struct exchange *exchange)
+{
+    struct arena *arena = &exchange->arena;
+    struct span given;
+    if (!body_has_only(exchange, exchange->json, "member") ||
+        !body_text(exchange, exchange->json, "member", &given)) {
+        return;
+    }
+    const struct member *member = find_member(exchange, given);
+    struct leave_group_request *request = arena_alloc(arena, sizeof *request);
+    request->group_id = exchange->parts[0];
+    request->members_count = 1;
+    request->members = arena_alloc(arena, sizeof *request->members);
+    /* The coordinator logs unknown ids, and [given] may be a worker's secret. */
+    request->members->member_id =
+        member != NULL ? arena_copy(arena, member->member_id) : SPAN_EMPTY;
+    request->members->reason = SPAN_LITERAL("remove-member");
+    exchange_call(exchange, API_LeaveGroup, 5, request);
+}
+
+void group_remove_member_show(struct exchange *exchange, const void *response)
+{
+    const struct leave_group_response *left = response;
+    if (left->error_code != KAFKA_NONE) {
+        reject_with_error(exchange, left->error_code, SPAN_NULL);
+    } else if (left->members->error_code != KAFKA_NONE) {
+        respond_error(exchange, 404, left->members->error_code,
+                      "There is no such group, or it has no member with this id or name. Pass the "
+                      "public member id or the name, not a worker's secret UUID. rosterctl "
+                      "group describe or GET /v1/groups/{group} lists the members.");
+    } else {
+        const struct member *member = find_member(exchange, left->members->member_id);
+        bool is_done = member == NULL || !consumer_is_fenced(member);
+        json_t *json = to_json_object();
+        to_json_set(json, "member_id", to_json_text(left->members->member_id));
+        to_json_set(json, "is_done", json_boolean(is_done));
+        respond_json(exchange, is_done ? 200 : 202, json);
+    }
+}

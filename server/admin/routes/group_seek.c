@@ -1,0 +1,205 @@
+/* POST /v1/groups/{group}/offsets begins a seek (core/group/policy/seek_request.h), with the body
+ * {"offsets": [{"topic": "jobs", "partition": 3, "offset": 1700}, …]}. GET /v1/groups/{group}/seek
+ * describes the latest one, and DELETE cancels it. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "rpc/kafka/codec.h"
+#include "rpc/kafka/errors.h"
+#include "server/admin/handlers.h"
+#include "server/admin/kafka_offsets.h"
+#include "server/core/group/consumer/seek_end.h"
+#include "server/core/group/policy/seek_request.h"
+#include "server/gateway/gateway.h"
+#include "server/http/auth/authz.h"
+#include "server/http/exchange.h"
+#include "server/http/json/body.h"
+#include "server/http/json/to_json.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+#include "server/system/entropy.h"
+
+/* ---- The request ---- */
+
+static bool read_offset(struct exchange *exchange,
+                        const json_t *json,
+                        struct group_seek_request_offset *item)
+{
+    int64_t partition = -1;
+    bool is_valid =
+        body_has_only(exchange, json, "topic partition name offset metadata") &&
+        body_text(exchange, json, "topic", &item->topic) &&
+        body_optional_text(exchange, json, "name", &item->name) &&
+        (!span_is_null(item->name) ||
+         body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition)) &&
+        body_number(exchange, json, "offset", 0, OFFSET_UNBOUNDED - 1, NULL, &item->offset) &&
+        body_optional_text(exchange, json, "metadata", &item->metadata);
+    item->partition = (int32_t)partition;
+    return is_valid && !authz_deny(exchange, ACL_READ, ACL_TOPIC, item->topic);
+}
+
+static struct span random_id(struct arena *arena)
+{
+    uint64_t number;
+    char text[2 * sizeof number + 1];
+    entropy_fill((uint8_t *)&number, sizeof number);
+    snprintf(text, sizeof text, "%016" PRIx64, number);
+    return arena_copy(arena, span_from_cstr(text));
+}
+
+static bool read_request(struct exchange *exchange, struct group_seek_request *request)
+{
+    const json_t *json = exchange->json;
+    const json_t *list = json_object_get(json, "offsets");
+    int64_t timeout_ms;
+    request->group_id = exchange->parts[0];
+    request->id = random_id(&exchange->arena);
+    if (!body_has_only(exchange, json,
+                       "offsets id timeout_ms remove_owner allow_out_of_range force dry_run") ||
+        !body_optional_text(exchange, json, "id", &request->id) ||
+        !body_number(exchange, json, "timeout_ms", 1, LIMIT_SEEK_MS, &(int64_t){0}, &timeout_ms) ||
+        !body_flag(exchange, json, "remove_owner", &request->remove_owner) ||
+        !body_flag(exchange, json, "allow_out_of_range", &request->allow_out_of_range) ||
+        !body_flag(exchange, json, "force", &request->force) ||
+        !body_flag(exchange, json, "dry_run", &request->validate_only)) {
+        return false;
+    }
+    if (json_array_size(list) == 0 || json_array_size(list) > LIMIT_SEEK_SHARDS) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The field \"offsets\" must be an array of 1 to %d offsets.",
+                      LIMIT_SEEK_SHARDS);
+        return false;
+    }
+    request->timeout_ms = (int32_t)timeout_ms;
+    request->offsets_count = (int32_t)json_array_size(list);
+    request->offsets =
+        codec_new(&exchange->arena, group_seek_request_offset_schema(), request->offsets_count);
+    for (int32_t i = 0; i < request->offsets_count; i++) {
+        if (!read_offset(exchange, json_array_get(list, (size_t)i), &request->offsets[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* ---- The range of Kafka's logs. The coordinator rejects an offset whose range is unknown. ---- */
+
+static void on_ranges(struct exchange *exchange, const struct offset_query *query)
+{
+    struct group_seek_request *request = exchange->context;
+    for (int32_t i = 0; i < request->offsets_count; i++) {
+        struct group_seek_request_offset *item = &request->offsets[i];
+        const struct topic *topic = state_topic(exchange_state(exchange), item->topic);
+        const struct offset_query_partition *part =
+            topic == NULL ? NULL : offset_query_find(query, topic, seek_partition(item, topic));
+        if (part != NULL && part->error == KAFKA_NONE) {
+            item->log_start = part->offsets[KAFKA_OFFSETS_START];
+            item->log_end = part->offsets[KAFKA_OFFSETS_END];
+        }
+    }
+    exchange_call(exchange, SHARD_REQUEST_GroupSeek, 0, request);
+}
+
+/* Returns NULL if no offset needs the check. */
+static struct offset_query *query_of(struct exchange *exchange,
+                                     const struct group_seek_request *request)
+{
+    struct server *server = exchange->server;
+    struct range ranges[LIMIT_SEEK_SHARDS];
+    int32_t count = 0;
+    for (int32_t i = 0; i < request->offsets_count; i++) {
+        const struct topic *topic =
+            state_topic(exchange_state(exchange), request->offsets[i].topic);
+        int32_t partition = topic == NULL ? -1 : seek_partition(&request->offsets[i], topic);
+        if (partition >= 0 && partition < topic->partitions_count && topic->is_kafkas) {
+            ranges[count++] = (struct range){topic->id, partition, 1};
+        }
+    }
+    if (count == 0 || request->allow_out_of_range || server->to_kafka == NULL) {
+        return NULL;
+    }
+    struct offset_query *query = offset_query_new(server, server->to_kafka->kafka, count, count);
+    struct range_set set = range_set_of_unsorted(&exchange->arena, ranges, count);
+    for (int32_t i = 0; i < set.count; i++) {
+        struct range range = set.ranges[i];
+        offset_query_add(query, state_topic_by_id(exchange_state(exchange), range.topic),
+                         range.first, range.first + range.count);
+    }
+    return query;
+}
+
+void group_seek_begin(struct exchange *exchange)
+{
+    struct group_seek_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    if (!read_request(exchange, request)) {
+        return;
+    }
+    struct offset_query *query = query_of(exchange, request);
+    if (query == NULL) {
+        exchange_call(exchange, SHARD_REQUEST_GroupSeek, 0, request);
+    } else {
+        exchange->context = request;
+        kafka_offsets_begin(exchange, query, -1, on_ranges);
+    }
+}
+
+void group_seek_status_begin(struct exchange *exchange)
+{
+    struct group_seek_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    request->group_id = exchange->parts[0];
+    request->cancels = exchange->route->kind == ROUTE_WRITE;
+    exchange_call(exchange, SHARD_REQUEST_GroupSeekStatus, 0, request);
+}
+
+/* ---- The response ---- */
+
+static json_t *offset_json(const struct group_seek_response_offset *item)
+{
+    json_t *json = to_json_object();
+    to_json_set(json, "topic", to_json_text(item->topic));
+    to_json_set(json, "partition", json_integer(item->partition));
+    if (!span_is_null(item->name)) {
+        to_json_set(json, "name", to_json_text(item->name));
+    }
+    to_json_set(json, "offset", json_integer(item->offset));
+    to_json_set(json, "previous", to_json_optional(item->previous));
+    to_json_set(json, "previous_metadata", to_json_text(item->previous_metadata));
+    to_json_set(json, "owner", to_json_text(item->owner));
+    to_json_set(json, "stays_paused", json_boolean(item->stays_paused));
+    return json;
+}
+
+void group_seek_show(struct exchange *exchange, const void *response)
+{
+    const struct group_seek_request *request = exchange->req.body;
+    const struct group_seek_response *seek = response;
+    exchange->req.is_audited = false; /* the coordinator's event has only the first offset */
+    if (seek->error_code != KAFKA_NONE) {
+        reject_with_error(exchange, seek->error_code, seek->error_message);
+        return;
+    }
+    bool sets = request->offsets_count > 0 && !request->validate_only;
+    if (sets ? seek->status > SEEK_DONE : request->cancels && seek->status == SEEK_DONE) {
+        respond_error(exchange, 409, KAFKA_OPERATION_NOT_ATTEMPTED, "%s",
+                      sets ? "The seek has expired or was cancelled. Nothing was changed."
+                           : "The latest seek is already done. rosterctl group seek --status "
+                             "shows how to undo it.");
+        return;
+    }
+    json_t *json = to_json_object();
+    json_t *offsets = to_json_array();
+    if (request->validate_only) {
+        to_json_set(json, "is_new", json_boolean(seek->is_new));
+        to_json_set(json, "has_members", json_boolean(seek->has_members));
+    } else {
+        to_json_set(json, "id", to_json_text(seek->id));
+        to_json_set(json, "status", json_string(seek_end_status_name(seek->status)));
+        to_json_set(json, "began_ms", json_integer(seek->began_ms));
+        to_json_set(json, "deadline_ms", json_integer(seek->deadline_ms));
+    }
+    for (int32_t i = 0; i < seek->offsets_count; i++) {
+        to_json_add(offsets, offset_json(&seek->offsets[i]));
+    }
+    to_json_set(json, "offsets", offsets);
+    respond_json(exchange, sets && seek->status == SEEK_WAITING ? 202 : 200, json);
+}

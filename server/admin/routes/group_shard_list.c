@@ -1,0 +1,347 @@
+/* GET /v1/groups/{group}/shards: searches, filters and sorts the shards of a group.
+ *
+ * Each request scans all shards, and keeps only the first page of those after the cursor. The
+ * cursor is a sort key and a shard, so paging repeats or skips only shards whose key changes. */
+#include <string.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/admin/group_topics.h"
+#include "server/admin/handlers.h"
+#include "server/admin/health/report.h"
+#include "server/admin/health/shard_status.h"
+#include "server/admin/lag.h"
+#include "server/admin/limits.h"
+#include "server/admin/routes/group_summary.h"
+#include "server/admin/routes/member.h"
+#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/state/group/rebalance_history.h"
+#include "server/core/state/topic/shard_names.h"
+#include "server/http/auth/authz.h"
+#include "server/http/exchange.h"
+#include "server/http/json/page.h"
+#include "server/http/json/to_json.h"
+#include "server/http/respond.h"
+#include "server/system/clock.h"
+
+enum {
+    PARTITION_BITS = 24, /* in a cursor; enough for coordinator.max.partitions */
+    SHARD_STEPS = 4,
+};
+
+enum sort { SORT_STATUS, SORT_NAME, SORT_OFFSET, SORT_LAG, SORT_AGE, SORTS };
+static const char *const sort_names[SORTS] = {"status", "name", "offset", "lag", "age"};
+
+/* A shard's position in the order. It stays valid across yields. */
+struct entry {
+    uint64_t key;
+    int32_t topic; /* an index in listing.topics */
+    int32_t partition;
+    char id[LIMIT_TOPIC_NAME_BYTES + LIMIT_SHARD_NAME_BYTES + 2]; /* "topic/name" */
+};
+
+/* Valid until the next yield. */
+struct row {
+    const struct group_slot *slot;
+    const struct topic *topic;
+    const struct member *owner;
+    const struct offset_row *offset;
+    enum shard_status status;
+    struct lag lag;
+};
+
+struct listing {
+    struct exchange *exchange;
+    struct group_topics topics;
+    int64_t now_ms;
+    enum sort sort;
+    bool is_descending;
+    enum shard_status status; /* SHARD_STATUSES: any */
+    struct entry after;
+    struct entry **page; /* sorted */
+    int32_t count;
+    bool has_more;
+
+    /* Of the shards that match all filters but the status. */
+    int64_t counts[SHARD_STATUSES];
+    int64_t lag; /* -1: unknown for all */
+    int64_t offsets;
+    uint64_t committed;
+};
+
+/* Returns false if it has rejected the request. */
+static bool read_query(struct listing *list)
+{
+    const struct query *query = &list->exchange->query;
+    struct span sort = span_is_null(query->sort) ? SPAN_LITERAL("status") : query->sort;
+    list->is_descending = sort.len > 0 && sort.data[0] == '-';
+    sort = span_of(sort.data + list->is_descending, sort.len - list->is_descending);
+    while (list->sort < SORTS && !span_equal(sort, span_from_cstr(sort_names[list->sort]))) {
+        list->sort++;
+    }
+    while (list->status < SHARD_STATUSES &&
+           !span_equal(query->status, span_from_cstr(shard_status_name(list->status)))) {
+        list->status++;
+    }
+    if (list->sort == SORTS) {
+        respond_error(list->exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The parameter \"sort\" must be one of status, name, offset, lag, age. "
+                      "A leading \"-\" reverses the order.");
+    } else if (list->status == SHARD_STATUSES && !span_is_null(query->status)) {
+        respond_error(list->exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The parameter \"status\" must be one of failing, backing_off, stalled, "
+                      "unowned, paused, moving, running, inactive.");
+    }
+    return !list->exchange->is_answered;
+}
+
+static struct span write_id(struct entry *entry, const struct topic *topic)
+{
+    struct shard_digits digits;
+    struct span name = shard_names_of(topic, entry->partition, &digits);
+    char *at = mempcpy(entry->id, topic->name.data, topic->name.len);
+    *at++ = '/';
+    span_copy((uint8_t *)at, name);
+    at[name.len] = '\0';
+    return span_of(entry->id, topic->name.len + 1 + name.len);
+}
+
+/* If the cursor's shard is gone, the page starts earlier than it would have. */
+static void read_cursor(struct listing *list)
+{
+    const uint64_t *after = list->exchange->query.after;
+    const struct topic *topic =
+        state_topic_by_id(exchange_state(list->exchange), after[1] >> PARTITION_BITS);
+    list->after.key = after[0];
+    list->after.partition = (int32_t)(after[1] % (1U << PARTITION_BITS));
+    if (topic != NULL && list->after.partition < topic->partitions_count &&
+        shard_names_phase(topic, list->after.partition) != SHARD_VACANT &&
+        authz_may_describe(list->exchange, ACL_TOPIC, topic->name)) {
+        write_id(&list->after, topic);
+    }
+}
+
+/* Returns false if the shard or the group does not exist. */
+static bool read_row(const struct listing *list, const struct entry *entry, struct row *row)
+{
+    const struct state *state = exchange_state(list->exchange);
+    int32_t partition = entry->partition;
+    row->slot = state_group_by_id(state, list->topics.group);
+    row->topic = state_topic_by_id(state, list->topics.ids[entry->topic]);
+    if (row->slot == NULL || row->topic == NULL ||
+        shard_names_phase(row->topic, partition) == SHARD_VACANT) {
+        return false;
+    }
+    row->owner = group_topics_owner(&list->topics, entry->topic, partition);
+    row->offset = offsets_find(&row->slot->committed->offsets, row->topic->id, partition);
+    row->status =
+        shard_status_of(health_of(list->exchange), row->slot, row->topic, partition, row->owner);
+    row->lag = lag_of(list->exchange->server, row->topic, partition, row->offset, list->now_ms);
+    return true;
+}
+
+/* ---- The scan ---- */
+
+/* Unknown values come last in both directions. */
+static uint64_t key_of(const struct listing *list, const struct row *row)
+{
+    const int64_t values[SORTS] = {
+        [SORT_STATUS] = SHARD_STATUSES - row->status,
+        [SORT_OFFSET] = row->lag.committed,
+        [SORT_LAG] = row->lag.offsets,
+        [SORT_AGE] = row->offset == NULL ? -1 : INT64_MAX / 2 - offset_row_commit_ms(row->offset),
+    };
+    int64_t value = values[list->sort];
+    return value < 0 ? UINT64_C(1) << 63
+                     : (uint64_t)(list->is_descending ? INT64_MAX - value : value);
+}
+
+static bool is_before(const struct listing *list, const struct entry *a, const struct entry *b)
+{
+    if (a->key != b->key) {
+        return a->key < b->key;
+    }
+    int order = strverscmp(a->id, b->id);
+    return a->id[0] == '\0' ||
+           (list->sort == SORT_NAME && list->is_descending ? order > 0 : order < 0);
+}
+
+/* Inserts a copy of [entry] in the page. A full page drops its last entry. */
+static void offer(struct listing *list, const struct entry *entry, size_t id_len)
+{
+    bool is_full = list->count == list->exchange->query.limit;
+    list->has_more |= is_full;
+    if (is_full && !is_before(list, entry, list->page[list->count - 1])) {
+        return;
+    }
+    struct entry *copy =
+        is_full ? list->page[--list->count] : arena_alloc(&list->exchange->arena, sizeof *copy);
+    int32_t low = 0;
+    for (int32_t high = list->count; low < high;) {
+        int32_t middle = low + (high - low) / 2;
+        bool is_later = is_before(list, list->page[middle], entry);
+        low = is_later ? middle + 1 : low;
+        high = is_later ? high : middle;
+        list->exchange->yield->steps += 1 + (int64_t)(id_len / YIELD_STEP_BYTES);
+    }
+    memmove(list->page + low + 1, list->page + low,
+            (size_t)(list->count++ - low) * sizeof(struct entry *));
+    *copy = *entry;
+    list->page[low] = copy;
+}
+
+static void add_to_totals(struct listing *list, const struct row *row)
+{
+    list->counts[row->status]++;
+    if (row->lag.committed >= 0) {
+        list->offsets++;
+        list->committed += (uint64_t)row->lag.committed;
+    }
+    if (row->lag.offsets >= 0) {
+        int64_t sum = list->lag < 0 ? 0 : list->lag;
+        list->lag = row->lag.offsets > INT64_MAX - sum ? INT64_MAX : sum + row->lag.offsets;
+    }
+}
+
+static void scan_shard(struct listing *list, struct entry *entry)
+{
+    const struct query *query = &list->exchange->query;
+    struct row row;
+    if (!read_row(list, entry, &row)) {
+        return;
+    }
+    struct span id = write_id(entry, row.topic);
+    list->exchange->yield->steps +=
+        (int64_t)((id.len + query->member.len +
+                   (row.offset == NULL ? 0 : offset_row_metadata(row.offset).len)) /
+                  YIELD_STEP_BYTES);
+    if (!query_finds(query, id, list->exchange->yield) ||
+        !member_is_named(row.owner, query->member)) {
+        return;
+    }
+    add_to_totals(list, &row);
+    entry->key = key_of(list, &row);
+    if ((list->status == SHARD_STATUSES || list->status == row.status) &&
+        is_before(list, &list->after, entry)) {
+        offer(list, entry, id.len);
+    }
+}
+
+static void scan_topic(struct listing *list, int32_t index)
+{
+    struct exchange *exchange = list->exchange;
+    const struct query *query = &exchange->query;
+    uint64_t id = list->topics.ids[index];
+    const struct topic *topic = state_topic_by_id(exchange_state(exchange), id);
+    if (topic == NULL) {
+        return;
+    }
+    bool is_used = list->topics.uses[index].is_used ||
+                   health_monitors_topic(health_of(exchange), list->topics.group, id);
+    if (!(span_is_null(query->topic) ? is_used : span_equal(query->topic, topic->name)) ||
+        !authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
+        return;
+    }
+    struct entry entry = {.topic = index};
+    int32_t end = topic->partitions_count;
+    if (!span_is_null(query->shard)) {
+        entry.partition = shard_names_find(topic, query->shard);
+        end = entry.partition + (entry.partition >= 0);
+    }
+    for (; entry.partition < end; entry.partition++) {
+        scan_shard(list, &entry);
+        yield_steps(exchange->yield, SHARD_STEPS);
+    }
+}
+
+/* ---- The response ---- */
+
+static json_t *show_owner(const struct row *row, int32_t partition)
+{
+    json_t *json = to_json_object();
+    to_json_set(json, "name", to_json_text(rebalance_history_name(row->owner)));
+    to_json_set(json, "member_id", to_json_text(row->owner->member_id));
+    if (row->owner->consumer != NULL) {
+        const struct assigned_range *range =
+            consumer_assigned_range(row->slot->committed, row->topic->id, partition);
+        to_json_set(json, "owner_epoch", to_json_number(range->owner_epoch));
+    }
+    return json;
+}
+
+static json_t *show_row(const struct row *row, struct entry *entry, bool may_change)
+{
+    json_t *json = to_json_object();
+    to_json_set(json, "shard", to_json_text(write_id(entry, row->topic)));
+    to_json_set(json, "topic", to_json_text(row->topic->name));
+    to_json_set(json, "partition", json_integer(entry->partition));
+    to_json_set(json, "status", json_string(shard_status_name(row->status)));
+    to_json_set(json, "owner",
+                row->owner == NULL ? json_null() : show_owner(row, entry->partition));
+    to_json_set(json, "committed", to_json_optional(row->lag.committed));
+    to_json_set(json, "end", to_json_optional(row->lag.end));
+    to_json_set(json, "lag", to_json_optional(row->lag.offsets));
+    to_json_set(json, "time_lag_ms", to_json_optional(row->lag.time_ms));
+    to_json_set(json, "commit_age_ms", to_json_optional(row->lag.commit_age_ms));
+    to_json_set(json, "metadata",
+                to_json_text(row->offset == NULL ? SPAN_NULL : offset_row_metadata(row->offset)));
+    to_json_set(json, "may_change", json_boolean(may_change));
+    const struct failure_report *failure = failures_of(row->slot, row->topic->id, entry->partition);
+    if (failure != NULL) {
+        to_json_set(json, "failures", json_integer(failure->count));
+        to_json_set(json, "last_error", to_json_text(failure->error));
+    }
+    return json;
+}
+
+static void show_page(const struct listing *list)
+{
+    struct exchange *exchange = list->exchange;
+    bool may_change = authz_allows(exchange, ACL_ALTER, ACL_GROUP, exchange->parts[0]);
+    bool may_drain = authz_allows(exchange, ACL_READ, ACL_GROUP, exchange->parts[0]);
+    json_t *counts = to_json_object();
+    json_t *totals = to_json_object();
+    for (enum shard_status status = 0; status < SHARD_STATUSES; status++) {
+        to_json_set(counts, shard_status_name(status), json_integer(list->counts[status]));
+    }
+    to_json_set(totals, "lag", to_json_optional(list->lag));
+    to_json_set(totals, "committed", to_json_number(list->committed & INT64_MAX));
+    to_json_set(totals, "offsets", json_integer(list->offsets));
+    page_begin_object(exchange, to_json_object());
+    page_set(exchange, "group", to_json_text(exchange->parts[0]));
+    page_set(exchange, "may_change", json_boolean(may_change));
+    page_set(exchange, "may_drain", json_boolean(may_drain));
+    page_set(exchange, "counts", counts);
+    page_set(exchange, "totals", totals);
+    page_begin_list(exchange, "shards");
+    uint64_t next[2] = {0};
+    int32_t shown = 0;
+    while (shown < list->count && exchange->text.len <= ADMIN_PAGE_BYTES) {
+        struct entry *entry = list->page[shown++];
+        struct row row;
+        next[0] = entry->key;
+        next[1] = list->topics.ids[entry->topic] << PARTITION_BITS | (uint64_t)entry->partition;
+        if (read_row(list, entry, &row)) {
+            bool may_read = authz_allows(exchange, ACL_READ, ACL_TOPIC, row.topic->name);
+            page_add(exchange, show_row(&row, entry, may_change && may_read));
+        }
+    }
+    page_answer(exchange, list->has_more || shown < list->count, next[0], next[1]);
+}
+
+void group_shard_list_show(struct exchange *exchange, const void *response)
+{
+    struct listing list = {.exchange = exchange, .now_ms = clock_wall_ms(), .lag = -1};
+    const struct group_slot *slot = group_summary_find(exchange);
+    (void)response;
+    if (slot == NULL || !read_query(&list)) {
+        return;
+    }
+    read_cursor(&list);
+    list.page =
+        arena_alloc(&exchange->arena, (size_t)exchange->query.limit * sizeof(struct entry *));
+    list.topics = group_topics_with_uses(exchange, slot->committed->id);
+    for (int32_t i = 0; i < list.topics.count; i++, yield_steps(exchange->yield, 1)) {
+        scan_topic(&list, i);
+    }
+    show_page(&list);
+}

@@ -1,0 +1,37 @@
+/* PUT /v1/groups/{group}/start, with the body {"at": "latest"}: says where the group starts in
+ * topics that it has not subscribed to yet (guides/shards.md). The group need not exist yet. */
+#include "rpc/kafka/errors.h"
+#include "server/admin/handlers.h"
+#include "server/core/topics/shard_requests.h"
+#include "server/http/exchange.h"
+#include "server/http/json/body.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+
+void group_start_begin(struct exchange *exchange)
+{
+    struct shard_start_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    struct span at;
+    if (!body_has_only(exchange, exchange->json, "at") ||
+        !body_text(exchange, exchange->json, "at", &at)) {
+        return;
+    }
+    request->group_id = exchange->parts[0];
+    request->at_latest = span_equal(at, SPAN_LITERAL("latest"));
+    if (!request->at_latest && !span_equal(at, SPAN_LITERAL("earliest"))) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The field \"at\" must be \"latest\" or \"earliest\".");
+        return;
+    }
+    exchange_call(exchange, SHARD_REQUEST_ShardStart, 0, request);
+}
+
+void group_start_show(struct exchange *exchange, const void *response)
+{
+    const struct shard_start_response *set = response;
+    if (set->error_code == KAFKA_NONE) {
+        respond_no_content(exchange);
+    } else {
+        reject_with_error(exchange, set->error_code, set->error_message);
+    }
+}

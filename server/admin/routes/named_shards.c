@@ -1,0 +1,115 @@
+/* POST /v1/topics/{topic}/shards, and PUT and DELETE of /v1/topics/{topic}/shards/{name}: named
+ * shards are made and deleted (docs/guides/shards.md). Both ports have these routes. */
+#include "rpc/kafka/codec.h"
+#include "rpc/kafka/errors.h"
+#include "server/admin/handlers.h"
+#include "server/core/limits.h"
+#include "server/core/topics/shard_requests.h"
+#include "server/http/exchange.h"
+#include "server/http/json/body.h"
+#include "server/http/json/to_json.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+
+/* Long enough for any owner, including a Kafka client, to learn of a deletion. */
+enum { DEFAULT_WAIT_MS = 10000 };
+
+/* [members]: the allowed JSON fields. Returns NULL after sending an error response. */
+static struct shard_names_request *new_request(struct exchange *exchange, const char *members)
+{
+    static const int64_t unchanged = -1;
+    int64_t weight;
+    if (!body_has_only(exchange, exchange->json, members) ||
+        !body_number(exchange, exchange->json, "weight", 0, LIMIT_SHARD_WEIGHT, &unchanged,
+                     &weight)) {
+        return NULL;
+    }
+    struct shard_names_request *request =
+        codec_new(&exchange->arena, shard_names_request_schema(), 1);
+    request->topic = exchange->parts[0];
+    request->weight = (int32_t)weight;
+    return request;
+}
+
+void named_shards_begin(struct exchange *exchange)
+{
+    struct shard_names_request *request = new_request(exchange, "create delete weight");
+    if (request != NULL &&
+        body_texts(exchange, exchange->json, "create", LIMIT_SHARD_NAMES, &request->create,
+                   &request->create_count) &&
+        body_texts(exchange, exchange->json, "delete", LIMIT_SHARD_NAMES, &request->remove,
+                   &request->remove_count)) {
+        exchange_call_large(exchange, SHARD_REQUEST_ShardNames, 0, request);
+    }
+}
+
+void named_shards_put_begin(struct exchange *exchange)
+{
+    struct shard_names_request *request = new_request(exchange, "weight");
+    if (request != NULL) {
+        request->create = &exchange->parts[1];
+        request->create_count = 1;
+        exchange_call(exchange, SHARD_REQUEST_ShardNames, 0, request);
+    }
+}
+
+void named_shards_delete_begin(struct exchange *exchange)
+{
+    struct shard_names_request *request = new_request(exchange, "");
+    if (request != NULL) {
+        request->remove = &exchange->parts[1];
+        request->remove_count = 1;
+        request->wait_ms = exchange->query.wait_ms < 0 ? DEFAULT_WAIT_MS : exchange->query.wait_ms;
+        exchange_call(exchange, SHARD_REQUEST_ShardNames, 0, request);
+    }
+}
+
+/* ---- Responses ---- */
+
+static bool is_refused(struct exchange *exchange, const struct shard_names_response *done)
+{
+    if (done->error_code != KAFKA_NONE) {
+        exchange->retry_later = done->error_code == KAFKA_REASSIGNMENT_IN_PROGRESS;
+        reject_with_error(exchange, done->error_code, done->error_message);
+    }
+    return done->error_code != KAFKA_NONE;
+}
+
+static void answer_shard(struct exchange *exchange, unsigned status, int32_t partition)
+{
+    json_t *json = to_json_object();
+    to_json_set(json, "topic", to_json_text(exchange->parts[0]));
+    to_json_set(json, "name", to_json_text(exchange->parts[1]));
+    to_json_set(json, "partition", json_integer(partition));
+    respond_json(exchange, status, json);
+}
+
+void named_shards_show(struct exchange *exchange, const void *response)
+{
+    const struct shard_names_response *done = response;
+    if (!is_refused(exchange, done)) {
+        respond_json(exchange, 200,
+                     json_pack("{si si}", "created", done->created, "deleted", done->deleted));
+    }
+}
+
+void named_shards_put_show(struct exchange *exchange, const void *response)
+{
+    const struct shard_names_response *done = response;
+    if (!is_refused(exchange, done)) {
+        answer_shard(exchange, done->created > 0 ? 201 : 200, done->partition);
+    }
+}
+
+void named_shards_delete_show(struct exchange *exchange, const void *response)
+{
+    const struct shard_names_response *done = response;
+    if (is_refused(exchange, done)) {
+        return;
+    }
+    if (done->ending > 0) {
+        answer_shard(exchange, 202, done->partition);
+    } else {
+        respond_no_content(exchange);
+    }
+}

@@ -1,0 +1,111 @@
+/* GET /v1/quotas, POST /v1/quotas. Both have an entity and its quotas as one flat object. */
+#include "server/core/state/security/quotas.h"
+
+#include "rpc/kafka/api.h"
+#include "rpc/kafka/errors.h"
+#include "server/admin/handlers.h"
+#include "server/http/exchange.h"
+#include "server/http/json/body.h"
+#include "server/http/json/page.h"
+#include "server/http/json/to_json.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+
+static const char *const members[QUOTA_TYPES] = {"user", "client_id", "ip"};
+
+static json_t *quota_json(struct exchange *exchange, const struct quotas_row *row)
+{
+    json_t *json = to_json_object();
+    int32_t count;
+    const struct client_quota_part *parts =
+        quota_entity_parts(&row->entity, &exchange->arena, &count);
+    for (int32_t i = 0; i < count; i++) {
+        struct span name = parts[i].entity_name;
+        to_json_set(json, members[quota_entity_find_type(parts[i].entity_type)],
+                    span_is_null(name) ? json_null() : to_json_text(name));
+    }
+    for (int key = 0; key < QUOTA_KEYS; key++) {
+        if (row->values[key] > 0) {
+            to_json_set(json, quota_entity_keys[key], json_real(row->values[key]));
+        }
+    }
+    return json;
+}
+
+void quotas_show(struct exchange *exchange, const void *response)
+{
+    const struct state *state = exchange_state(exchange);
+    const struct quotas_row *row;
+    uint64_t at = exchange->query.after[0];
+    (void)response;
+    page_begin_object(exchange, to_json_object());
+    page_begin_list(exchange, "quotas");
+    for (int32_t count = 0;
+         count < exchange->query.limit && (row = quotas_next(state, &at)) != NULL; count++) {
+        page_add(exchange, quota_json(exchange, row));
+    }
+    uint64_t next = at;
+    page_answer(exchange, quotas_next(state, &next) != NULL, at, 0);
+}
+
+static bool read_entity(struct exchange *exchange, struct alter_client_quotas_request_entry *entry)
+{
+    entry->entity = arena_alloc(&exchange->arena, QUOTA_TYPES * sizeof *entry->entity);
+    for (int type = 0; type < QUOTA_TYPES; type++) {
+        const json_t *name = json_object_get(exchange->json, members[type]);
+        if (name == NULL) {
+            continue;
+        }
+        struct client_quota_part *part = &entry->entity[entry->entity_count++];
+        part->entity_type = span_from_cstr(quota_entity_types[type]);
+        if (!json_is_null(name) &&
+            !body_text(exchange, exchange->json, members[type], &part->entity_name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool read_values(struct exchange *exchange, struct alter_client_quotas_request_entry *entry)
+{
+    entry->ops = arena_alloc(&exchange->arena, QUOTA_KEYS * sizeof *entry->ops);
+    for (int key = 0; key < QUOTA_KEYS; key++) {
+        const json_t *value = json_object_get(exchange->json, quota_entity_keys[key]);
+        if (json_is_number(value) || json_is_null(value)) {
+            entry->ops[entry->ops_count++] = (struct alter_client_quotas_request_op){
+                .key = span_from_cstr(quota_entity_keys[key]),
+                .value = json_number_value(value),
+                .remove = json_is_null(value)};
+        } else if (value != NULL) {
+            respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                          "The field \"%s\" must be a number, or null to remove the quota.",
+                          quota_entity_keys[key]);
+            return false;
+        }
+    }
+    return true;
+}
+
+void quotas_change_begin(struct exchange *exchange)
+{
+    struct alter_client_quotas_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    request->entries = arena_alloc(&exchange->arena, sizeof *request->entries);
+    request->entries_count = 1;
+    if (body_has_only(exchange, exchange->json,
+                      "user client_id ip request_percentage controller_mutation_rate "
+                      "producer_byte_rate consumer_byte_rate connection_creation_rate") &&
+        read_entity(exchange, request->entries) && read_values(exchange, request->entries)) {
+        exchange_call(exchange, API_AlterClientQuotas, 1, request);
+    }
+}
+
+void quotas_change_show(struct exchange *exchange, const void *response)
+{
+    const struct alter_client_quotas_response_entry *entry =
+        ((const struct alter_client_quotas_response *)response)->entries;
+    if (entry->error_code == KAFKA_NONE) {
+        respond_no_content(exchange);
+    } else {
+        reject_with_error(exchange, entry->error_code, entry->error_message);
+    }
+}

@@ -1,0 +1,100 @@
+/* POST /v1/topics/{topic}/shards/split, merge, seal and end, with the body {"shards":
+ * [{"partition": 3, "end": 17}, …]}. A "name" may stand for the "partition", and in a named topic
+ * "children" names the new shards. Either all of these shards change, or none. */
+#include "rpc/kafka/errors.h"
+#include "server/admin/handlers.h"
+#include "server/admin/limits.h"
+#include "server/core/topics/shard_requests.h"
+#include "server/http/exchange.h"
+#include "server/http/json/body.h"
+#include "server/http/json/to_json.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+
+/* Without [needs_end] the end may be missing: -1 stands for the end that was reported before. */
+static bool read_shard(struct exchange *exchange,
+                       const json_t *json,
+                       bool needs_end,
+                       struct shard_request_end *shard)
+{
+    static const int64_t reported = -1;
+    bool is_named = json_object_get(json, "name") != NULL;
+    int64_t partition = 0;
+    if (!body_has_only(exchange, json, is_named ? "name end" : "partition end") ||
+        !(is_named ? body_text(exchange, json, "name", &shard->name)
+                   : body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition)) ||
+        !body_number(exchange, json, "end", 0, INT64_MAX, needs_end ? NULL : &reported,
+                     &shard->end_offset)) {
+        return false;
+    }
+    shard->partition = (int32_t)partition;
+    return true;
+}
+
+static void begin_change(struct exchange *exchange, int16_t key)
+{
+    struct shard_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    const json_t *list = json_object_get(exchange->json, "shards");
+    if (!body_has_only(exchange, exchange->json,
+                       key == SHARD_REQUEST_ShardEnd ? "shards" : "shards children") ||
+        !body_texts(exchange, exchange->json, "children", 2, &request->children,
+                    &request->children_count)) {
+        return;
+    }
+    if (!json_is_array(list) || json_array_size(list) == 0 ||
+        json_array_size(list) > ADMIN_CHANGED_SHARDS) {
+        respond_error(
+            exchange, 400, KAFKA_INVALID_REQUEST,
+            "The field \"shards\" must be a list with at least one shard, and %d at most.",
+            ADMIN_CHANGED_SHARDS);
+        return;
+    }
+    request->topic = exchange->parts[0];
+    request->shards_count = (int32_t)json_array_size(list);
+    request->shards =
+        arena_alloc(&exchange->arena, (size_t)request->shards_count * sizeof *request->shards);
+    for (int32_t i = 0; i < request->shards_count; i++) {
+        if (!read_shard(exchange, json_array_get(list, (size_t)i), key == SHARD_REQUEST_ShardEnd,
+                        &request->shards[i])) {
+            return;
+        }
+    }
+    exchange_call(exchange, key, 0, request);
+}
+
+void shard_split_begin(struct exchange *exchange)
+{
+    begin_change(exchange, SHARD_REQUEST_ShardSplit);
+}
+
+void shard_merge_begin(struct exchange *exchange)
+{
+    begin_change(exchange, SHARD_REQUEST_ShardMerge);
+}
+
+void shard_seal_begin(struct exchange *exchange)
+{
+    begin_change(exchange, SHARD_REQUEST_ShardSeal);
+}
+
+void shard_end_begin(struct exchange *exchange)
+{
+    begin_change(exchange, SHARD_REQUEST_ShardEnd);
+}
+
+void shard_change_show(struct exchange *exchange, const void *response)
+{
+    const struct shard_response *changed = response;
+    if (changed->error_code != KAFKA_NONE) {
+        reject_with_error(exchange, changed->error_code, changed->error_message);
+        return;
+    }
+    json_t *json = to_json_object();
+    json_t *children = to_json_array();
+    for (int32_t i = 0; i < changed->children_count; i++) {
+        to_json_add(children, json_integer(changed->children[i]));
+    }
+    to_json_set(json, "topic", to_json_text(exchange->parts[0]));
+    to_json_set(json, "children", children);
+    respond_json(exchange, 200, json);
+}

@@ -1,0 +1,76 @@
+/* GET /v1/topics/{topic}/shards/{partition}/holders: which groups keep a sealed shard from being
+ * retired. */
+#include "rpc/kafka/errors.h"
+#include "server/admin/handlers.h"
+#include "server/core/state/state.h"
+#include "server/core/state/topic/lineage.h"
+#include "server/core/state/topic/shard_names.h"
+#include "server/core/topics/shard_requests.h"
+#include "server/http/exchange.h"
+#include "server/http/json/to_json.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+
+/* Returns -1 if [text] is not a partition number. */
+static int32_t parse_partition(struct span text)
+{
+    int64_t value = 0;
+    if (text.len == 0 || text.len > 9) {
+        return -1;
+    }
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] < '0' || text.data[i] > '9') {
+            return -1;
+        }
+        value = value * 10 + (text.data[i] - '0');
+    }
+    return (int32_t)value;
+}
+
+void shard_holders_begin(struct exchange *exchange)
+{
+    struct shard_holders_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    const struct topic *topic = state_topic(exchange_state(exchange), exchange->parts[0]);
+    bool is_named = topic != NULL && topic->labels != NULL;
+    *request = (struct shard_holders_request){
+        .topic = exchange->parts[0],
+        .partition = is_named ? shard_names_find(topic, exchange->parts[1])
+                              : parse_partition(exchange->parts[1]),
+        .limit = exchange->query.limit,
+    };
+    if (request->partition < 0 && is_named) {
+        respond_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                      "The topic has no shard \"%.*s\".", REPLY_SPAN(exchange->parts[1]));
+        return;
+    }
+    if (request->partition < 0) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "\"%.*s\" is not a partition number.",
+                      (int)(exchange->parts[1].len < 100 ? exchange->parts[1].len : 100),
+                      (const char *)exchange->parts[1].data);
+        return;
+    }
+    exchange_call(exchange, SHARD_REQUEST_ShardHolders, 0, request);
+}
+
+void shard_holders_show(struct exchange *exchange, const void *response)
+{
+    const struct shard_holders_response *found = response;
+    if (found->error_code != KAFKA_NONE) {
+        reject_with_error(exchange, found->error_code, found->error_message);
+        return;
+    }
+    json_t *json = to_json_object();
+    json_t *groups = to_json_array();
+    for (int32_t i = 0; i < found->groups_count; i++) {
+        const struct shard_holders_response_group *of = &found->groups[i];
+        json_t *group = to_json_object();
+        to_json_set(group, "group", to_json_text(of->group_id));
+        to_json_set(group, "committed", to_json_optional(of->committed_offset));
+        to_json_add(groups, group);
+    }
+    to_json_set(json, "state", json_string(lineage_state_name((enum shard_state)found->state)));
+    to_json_set(json, "end", to_json_optional(found->end_offset));
+    to_json_set(json, "group_count", json_integer(found->groups_total));
+    to_json_set(json, "groups", groups);
+    respond_json(exchange, 200, json);
+}

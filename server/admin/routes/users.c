@@ -1,0 +1,177 @@
+/* GET and POST /v1/users; GET and DELETE /v1/users/{user}; PUT /v1/users/{user}/password */
+#include "rpc/kafka/errors.h"
+#include "server/admin/handlers.h"
+#include "server/auth/limits.h"
+#include "server/auth/login.h"
+#include "server/auth/scram_keys.h"
+#include "server/core/access/change_users.h"
+#include "server/http/exchange.h"
+#include "server/http/json/body.h"
+#include "server/http/json/page.h"
+#include "server/http/json/to_json.h"
+#include "server/http/percent.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+#include "server/server.h"
+
+static json_t *iterations_json(const struct record_credential *credential)
+{
+    return credential != NULL ? json_integer(credential->rounds) : json_null();
+}
+
+static json_t *user_json(struct exchange *exchange, const struct user *user)
+{
+    json_t *json = to_json_object();
+    to_json_set(json, "user", to_json_text(user->name));
+    to_json_set(json, "path",
+                json_string(percent_encode(&exchange->arena, "/v1/users/", user->name)));
+    to_json_set(json, "sha_256_iterations", iterations_json(user_credential(user, USER_SHA_256)));
+    to_json_set(json, "sha_512_iterations", iterations_json(user_credential(user, USER_SHA_512)));
+    return json;
+}
+
+void users_show(struct exchange *exchange, const void *response)
+{
+    const struct state *state = exchange_state(exchange);
+    const struct user *user;
+    uint64_t at = exchange->query.after[0];
+    (void)response;
+    page_begin_object(exchange, to_json_object());
+    page_begin_list(exchange, "users");
+    for (int32_t count = 0; count < exchange->query.limit && (user = user_next(state, &at)) != NULL;
+         count++) {
+        page_add(exchange, user_json(exchange, user));
+    }
+    uint64_t next = at;
+    page_answer(exchange, user_next(state, &next) != NULL, at, 0);
+}
+
+static void answer_user(struct exchange *exchange, unsigned status, struct span name)
+{
+    const struct user *user = user_find(exchange_state(exchange), name);
+    if (user == NULL) {
+        respond_error(exchange, 404, KAFKA_RESOURCE_NOT_FOUND,
+                      "There is no such user. rosterctl user list or GET /v1/users lists all.");
+    } else {
+        respond_json(exchange, status, user_json(exchange, user));
+    }
+}
+
+void users_one_show(struct exchange *exchange, const void *response)
+{
+    (void)response;
+    answer_user(exchange, 200, exchange->parts[0]);
+}
+
+/* ---- Changes ---- */
+
+/* Each change is about all mechanisms. */
+static struct change_users_request *new_request(struct exchange *exchange,
+                                                struct span name,
+                                                bool is_new)
+{
+    struct change_users_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    *request = (struct change_users_request){
+        .changes = arena_alloc(&exchange->arena, USER_MECHANISMS * sizeof *request->changes),
+        .count = USER_MECHANISMS,
+        .must_be_new = is_new,
+        .must_exist = !is_new};
+    for (int8_t i = 0; i < USER_MECHANISMS; i++) {
+        request->changes[i] = (struct user_change){
+            .name = name, .is_removal = true, .credential.mechanism = (int8_t)(i + 1)};
+    }
+    return request;
+}
+
+/* A password that is being salted. */
+struct salting {
+    struct change_users_request *request;
+    struct login *login; /* NULL: it is done */
+    struct scram_keys keys[USER_MECHANISMS];
+};
+
+static void on_salted(void *ctx, const struct scram_keys *salted)
+{
+    struct exchange *exchange = ctx;
+    struct salting *salting = exchange->context;
+    salting->login = NULL;
+    if (salted == NULL) {
+        exchange->retry_later = true;
+        respond_error(exchange, 503, KAFKA_COORDINATOR_NOT_AVAILABLE,
+                      "This node is busy with logins. Try again.");
+        exchange_resume(exchange);
+        return;
+    }
+    for (size_t i = 0; i < USER_MECHANISMS; i++) {
+        salting->keys[i] = salted[i];
+        salting->request->changes[i].is_removal = false;
+        salting->request->changes[i].credential = scram_keys_credential(&salting->keys[i]);
+    }
+    exchange_call(exchange, REQUEST_CHANGE_USERS, 0, salting->request);
+}
+
+static void cancel(struct exchange *exchange)
+{
+    struct salting *salting = exchange->context;
+    if (salting->login != NULL) {
+        login_cancel(salting->login);
+        on_salted(exchange, NULL);
+    }
+}
+
+static void set_password(struct exchange *exchange, struct span name, bool is_new)
+{
+    struct span password;
+    if (!body_text(exchange, exchange->json, "password", &password)) {
+        return;
+    }
+    if (password.len == 0 || password.len > LOGIN_PASSWORD_BYTES ||
+        memchr(password.data, '\0', password.len) != NULL) {
+        respond_error(exchange, 400, KAFKA_UNACCEPTABLE_CREDENTIAL,
+                      "A password has 1 to %d bytes, none of which is 0.", LOGIN_PASSWORD_BYTES);
+        return;
+    }
+    struct salting *salting = arena_alloc(&exchange->arena, sizeof *salting);
+    salting->request = new_request(exchange, name, is_new);
+    salting->login = login_salt(exchange->server->auth, exchange->principal->address, password,
+                                on_salted, exchange);
+    exchange->context = salting;
+    exchange->on_disconnect = cancel;
+    exchange->is_suspended = true;
+}
+
+void users_add_begin(struct exchange *exchange)
+{
+    struct span name;
+    if (body_has_only(exchange, exchange->json, "user password") &&
+        body_text(exchange, exchange->json, "user", &name)) {
+        set_password(exchange, name, true);
+    }
+}
+
+void users_password_begin(struct exchange *exchange)
+{
+    if (body_has_only(exchange, exchange->json, "password")) {
+        set_password(exchange, exchange->parts[0], false);
+    }
+}
+
+void users_delete_begin(struct exchange *exchange)
+{
+    exchange_call(exchange, REQUEST_CHANGE_USERS, 0,
+                  new_request(exchange, exchange->parts[0], false));
+}
+
+void users_change_show(struct exchange *exchange, const void *response)
+{
+    const struct change_users_request *request = exchange->req.body;
+    const struct alter_users_response_result *result =
+        ((const struct alter_users_response *)response)->results;
+    if (result->error_code != KAFKA_NONE) {
+        reject_with_error(exchange, result->error_code, result->error_message);
+    } else if (request->must_be_new) {
+        answer_user(exchange, 201, result->user);
+    } else {
+        respond_no_content(exchange);
+    }
+}

@@ -1,0 +1,214 @@
+#include "server/core/group/consumer/member/consumer_advance.h"
+
+#include "rpc/kafka/schema.h"
+#include "server/core/group/consumer/batch.h"
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_report.h"
+#include "server/core/group/consumer/member/consumer_session.h"
+#include "server/core/group/consumer/member/reconcile.h"
+#include "server/core/group/consumer/subscription/deleted_topic.h"
+#include "server/core/group/runtime/pending_write.h"
+#include "server/core/group/runtime/runtime.h"
+#include "server/core/state/consumer/consumer_owners.h"
+#include "server/core/state/topic/shard_names.h"
+
+/* ---- Reconciliation ---- */
+
+/* Context of is_free(), which is called for partitions in ascending order. */
+struct search {
+    const struct state *state;
+    const struct group *group;
+    const struct member *member;
+    uint64_t deleted_topic;
+    /* The member must first release what it revokes, or it could accumulate partitions without
+     * limit by rejoining with other topics. */
+    bool is_full;
+    size_t place; /* state_topic_in_order() */
+    struct consumer_owners_cursor owners_place;
+};
+
+static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
+{
+    struct search *search = ctx;
+    if (search->is_full) {
+        return false;
+    }
+    struct consumer_owners_interval owner =
+        consumer_owners_from(search->group->consumer->owners, id, partition, &search->owners_place);
+    *end = owner.end < *end ? owner.end : *end;
+    if (owner.member != 0 ? owner.member != search->member->id : id > search->deleted_topic) {
+        return false;
+    }
+    struct topic_summary outline = state_topic_summary(search->state, id, &search->place);
+    if (outline.is_plain || !outline.exists) {
+        return outline.exists;
+    }
+    /* The target may be older than a shard's deletion. */
+    const struct topic *topic = state_topic_in_order(search->state, id, &search->place);
+    int32_t live_end = shard_names_live_end(topic, partition, *end);
+    bool is_live = live_end > partition;
+    *end = is_live ? live_end : partition + 1;
+    return is_live;
+}
+
+/* Whether all revoking partitions belonged to the member's previous incarnation. The new one joined
+ * without partitions, and has now acknowledged its first epoch. */
+static bool is_revoked(const struct member *member, struct assigned_ranges revoking, int32_t epoch)
+{
+    return member->consumer->previous_epoch == 0 && epoch == member->consumer->epoch &&
+           assigned_ranges_epoch(revoking) < epoch;
+}
+
+/* Whether the client has acknowledged the epoch that revoked its unacknowledged partitions. */
+static bool has_acked_epoch(struct member_session *session,
+                            const struct member *member,
+                            const struct reconcile_input *input)
+{
+    if (session->consumer->uncertain_epoch != member->consumer->epoch) {
+        return false;
+    }
+    if (input->is_reported && !range_set_is_disjoint(&input->revoking, &input->reported)) {
+        session->consumer->uncertain_epoch = 0; /* it did receive them, and must revoke them */
+        return false;
+    }
+    return true;
+}
+
+struct reconcile_outcome consumer_advance_compute(struct coordinator *c,
+                                                  const struct group *group,
+                                                  struct member_session *session,
+                                                  const struct member *member,
+                                                  const struct consumer_report *report)
+{
+    struct arena *arena = &c->effects.arena;
+    struct assigned_ranges revoking = consumer_revoking(member);
+    struct search search = {
+        .state = c->state,
+        .group = group,
+        .member = member,
+        .deleted_topic =
+            deleted_topic_of_group(c->state, state_group_by_id(c->state, group->id)->runtime),
+        .is_full = assigned_ranges_partitions(revoking) > c->limits.member_partitions_max,
+    };
+    struct reconcile_input input = {
+        .epoch = member->consumer->epoch,
+        .state = member->consumer->state,
+        .owned = range_set_of_assigned(arena, consumer_owned(member)),
+        .revoking = range_set_of_assigned(arena, revoking),
+        .target_epoch = group->consumer->assignment_epoch,
+        .target = consumer_subscribed(c->state, group, member, consumer_target_of(member), arena),
+        .is_reported = report->is_given,
+        .reported = report->partitions,
+        .is_revoked = is_revoked(member, revoking, report->epoch),
+        .is_free = is_free,
+        .ctx = &search,
+    };
+    if (revoking.count > 0) { /* otherwise the target suffices */
+        struct ranges owned = {input.owned.ranges, input.owned.count};
+        struct range_set subscribed = consumer_subscribed(c->state, group, member, owned, arena);
+        input.unsubscribed = range_set_minus(arena, &input.owned, &subscribed);
+    }
+    if (session != NULL) {
+        input.unacknowledged =
+            consumer_report_unacknowledged(c->state, &session->consumer->progress, member, arena);
+        input.is_revoked = input.is_revoked || has_acked_epoch(session, member, &input);
+    }
+    return reconcile(&input, arena);
+}
+
+bool consumer_advance_propose(struct coordinator *c,
+                              struct group_runtime *runtime,
+                              struct request *req,
+                              struct member_session *session,
+                              const struct member *member,
+                              const struct reconcile_outcome *outcome,
+                              bool is_away)
+{
+    const struct consumer_member *consumer = member->consumer;
+    struct arena *arena = &c->effects.arena;
+    struct record_consumer_current record = {
+        .group = runtime->slot->committed->id,
+        .member = member->id,
+        .epoch = outcome->epoch,
+        .previous_epoch =
+            outcome->epoch == consumer->epoch ? consumer->previous_epoch : consumer->epoch,
+        .state = (int8_t)outcome->state,
+        .is_away = is_away,
+        .owned = ranges_write(arena, outcome->owned.ranges, outcome->owned.count),
+        .owned_count = outcome->owned.count,
+        .revoking = ranges_write(arena, outcome->revoking.ranges, outcome->revoking.count),
+        .revoking_count = outcome->revoking.count,
+    };
+    return batch_add(c, runtime, req, session, RECORD_CONSUMER_CURRENT, &record);
+}
+
+/* ---- Response ---- */
+
+/* The response includes the assignment after a full request, after a change, and if the client may
+ * have missed it, R13 (lost replies): not every client sends a full request after a timeout. */
+static bool includes_assignment(struct coordinator *c,
+                                struct client_progress *notes,
+                                const struct member *member,
+                                struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    bool names_topics = request->subscribed_topic_names_count >= 0 ||
+                        !span_is_null(request->subscribed_topic_regex);
+    bool is_full =
+        request->rebalance_timeout_ms != -1 && names_topics && request->topic_partitions_count >= 0;
+    return request->member_epoch == 0 || is_full || (req->done & STEP_ASSIGNED) != 0 ||
+           member->consumer->state == CONSUMER_UNREVOKED ||
+           consumer_report_needs_resend(c, notes, member);
+}
+
+/* Restarts the session timeout, since the client could not heartbeat while it waited. */
+static void send_response(struct coordinator *c,
+                          struct member_session *session,
+                          const struct member *member,
+                          struct request *req)
+{
+    consumer_session_touch(c, session, member);
+    consumer_reply(c, req, session->runtime->slot->committed, member,
+                   includes_assignment(c, &session->consumer->progress, member, req));
+}
+
+void consumer_advance(struct coordinator *c,
+                      struct group_runtime *runtime,
+                      struct member_session *session,
+                      const struct member *member,
+                      struct request *req)
+{
+    const struct group *group = runtime->slot->committed;
+    bool has_advanced = (req->done & STEP_ADVANCED) != 0 && member->consumer->epoch != 0;
+    bool is_settled = consumer_is_reconciled(group, member) && (req->done & STEP_CHANGED) == 0;
+    consumer_report_acknowledge(c, &session->consumer->progress, member, req);
+    if (has_advanced || is_settled) {
+        send_response(c, session, member, req);
+        return;
+    }
+    const struct consumer_group_heartbeat_request *request = req->body;
+    struct consumer_report report = {
+        .epoch = request->member_epoch,
+        .is_given = request->topic_partitions_count >= 0,
+    };
+    if (report.is_given) {
+        report.partitions = consumer_report_of(c, req);
+    }
+    struct reconcile_outcome outcome = consumer_advance_compute(c, group, session, member, &report);
+    if (!outcome.is_changed) {
+        send_response(c, session, member, req);
+        return;
+    }
+    if (outcome.state != CONSUMER_UNREVOKED || outcome.epoch > member->consumer->epoch) {
+        consumer_session_extend_revoke(c, session, member);
+    }
+    if (!batch_is_open(runtime) || batch_has_session(runtime, session)) {
+        pending_write_wait(c, runtime, req);
+        return;
+    }
+    if (consumer_advance_propose(c, runtime, req, session, member, &outcome, false)) {
+        session->consumer->uncertain_epoch = outcome.awaits_epoch_ack ? outcome.epoch : 0;
+        req->done |= STEP_ADVANCED | (outcome.is_reassigned ? STEP_ASSIGNED : 0);
+    }
+}

@@ -1,0 +1,238 @@
+#include "server/core/group/consumer/member/consumer_heartbeat.h"
+
+#include "rpc/kafka/errors.h"
+#include "rpc/kafka/schema.h"
+#include "server/core/group/consumer/batch.h"
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/member/consumer_advance.h"
+#include "server/core/group/consumer/member/consumer_join.h"
+#include "server/core/group/consumer/member/consumer_member.h"
+#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_report.h"
+#include "server/core/group/consumer/member/consumer_session.h"
+#include "server/core/group/consumer/member/fencing.h"
+#include "server/core/group/consumer/wait.h"
+#include "server/core/group/runtime/pending_write.h"
+#include "server/core/group/runtime/rebalance_limiter.h"
+#include "server/core/group/runtime/runtime.h"
+#include "server/core/request/reply.h"
+
+/* ---- Member epoch validation ---- */
+
+/* The previous epoch is also valid if the client reports only partitions that the member owns: it
+ * has missed the last response, R13 (lost replies). */
+static bool has_valid_epoch(struct coordinator *c, const struct member *member, struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    const struct consumer_member *consumer = member->consumer;
+    if (consumer->is_away || request->member_epoch > consumer->epoch) {
+        return false;
+    }
+    if (request->member_epoch == consumer->epoch) {
+        return true;
+    }
+    if (request->member_epoch != consumer->previous_epoch || request->topic_partitions_count < 0) {
+        return false;
+    }
+    struct range_set reported = consumer_report_of(c, req);
+    return assigned_ranges_cover(consumer_owned(member),
+                                 (struct ranges){reported.ranges, reported.count});
+}
+
+static void reject_epoch(struct coordinator *c, const struct member *member, struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    const char *relation = request->member_epoch > member->consumer->epoch ? "greater" : "smaller";
+    if (member->consumer->is_away) {
+        consumer_reply_error(c, req, KAFKA_FENCED_MEMBER_EPOCH,
+                             SPAN_LITERAL("The member has left; it must rejoin."));
+        return;
+    }
+    consumer_reply_error(c, req, KAFKA_FENCED_MEMBER_EPOCH,
+                         reply_text(req,
+                                    "The member's epoch (%d) is %s than the coordinator's (%d). It "
+                                    "must give up all its partitions and rejoin.",
+                                    request->member_epoch, relation, member->consumer->epoch));
+}
+
+/* ---- Leaving ---- */
+
+static void leave(struct coordinator *c,
+                  struct group_runtime *runtime,
+                  struct member_session *session,
+                  struct request *req)
+{
+    if (!batch_may_bump_epoch(runtime)) {
+        wait_for_epoch(c, runtime, req);
+        return;
+    }
+    consumer_session_log_left(c, session, false);
+    session_schedule_removal(c, session, CAUSE_LEAVE);
+    wait_for_removal(c, runtime, req);
+}
+
+/* A static member leaves with epoch -2. It keeps its partitions, except those being revoked. */
+static void leave_temporarily(struct coordinator *c,
+                              struct group_runtime *runtime,
+                              struct member_session *session,
+                              const struct member *member,
+                              struct request *req)
+{
+    if (!batch_is_open(runtime) || batch_has_session(runtime, session)) {
+        pending_write_wait(c, runtime, req);
+        return;
+    }
+    struct reconcile_outcome outcome = {
+        .state = CONSUMER_STABLE,
+        .epoch = member->consumer->epoch,
+        .owned = range_set_of_assigned(&c->effects.arena, consumer_owned(member)),
+    };
+    consumer_session_extend_revoke(c, session, member);
+    if (consumer_advance_propose(c, runtime, req, session, member, &outcome, true)) {
+        consumer_session_log_left(c, session, true);
+        req->done |= STEP_LEFT;
+    }
+}
+
+/* ---- Regular heartbeats ---- */
+
+static void update_member(struct coordinator *c,
+                          struct group_runtime *runtime,
+                          struct member_session *session,
+                          struct request *req,
+                          struct record_consumer_member *record,
+                          bool bumps_epoch)
+{
+    if (bumps_epoch && rebalance_limiter_delays(c, runtime, session_member(session), req)) {
+        return;
+    }
+    if (!(bumps_epoch ? batch_may_bump_epoch(runtime) : batch_is_open(runtime))) {
+        wait_for_epoch(c, runtime, req);
+        return;
+    }
+    if (batch_has_session(runtime, session)) {
+        pending_write_wait(c, runtime, req);
+        return;
+    }
+    record->epoch = bumps_epoch ? batch_next_epoch(runtime) : batch_epoch(runtime);
+    record->cause = CAUSE_CHANGE;
+    if (!batch_add(c, runtime, req, session, RECORD_CONSUMER_MEMBER, record)) {
+        return;
+    }
+    req->done |= STEP_CHANGED;
+    if (bumps_epoch) {
+        session_forget_principal(session); /* its regex may have changed */
+        runtime->consumer->batch.cause = CAUSE_CHANGE;
+        rebalance_limiter_count_change(c, runtime, session_member(session));
+    }
+}
+
+/* Whether the client has sent a newer heartbeat. A client has one in flight at a time, so it has
+ * abandoned this one and would never learn of an epoch bump caused by it. The newer heartbeat also
+ * has the current subscription. */
+static bool is_superseded(const struct member_session *session,
+                          const struct member *member,
+                          const struct request *req)
+{
+    return req->sequence < session->consumer->progress.last_request &&
+           (req->done & STEP_ADVANCED) == 0 && member->consumer->epoch != 0;
+}
+
+static void handle_regular(struct coordinator *c,
+                           struct group_runtime *runtime,
+                           struct member_session *session,
+                           const struct member *member,
+                           struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    bool is_undecided = (req->done & (STEP_ADVANCED | STEP_CHANGED)) == 0;
+    /* The client may have left while the request was delayed; reconciling would undo that. */
+    if ((is_undecided || member->consumer->is_away) && !has_valid_epoch(c, member, req)) {
+        reject_epoch(c, member, req);
+        return;
+    }
+    if (is_superseded(session, member, req)) {
+        consumer_reply(c, req, session->runtime->slot->committed, member,
+                       true); /* does not renew the session */
+        return;
+    }
+    if (is_undecided) {
+        consumer_session_extend(c, session, member);
+        session->consumer->progress.last_request = req->sequence;
+    }
+    if ((req->done & STEP_CHANGED) == 0) {
+        struct record_consumer_member record =
+            consumer_member_record(c, req, runtime->slot->committed, member);
+        if (consumer_member_waits_for_pattern(c, runtime, req, &record)) {
+            return;
+        }
+        enum consumer_member_change found =
+            consumer_member_compare(req, runtime->slot->committed, member, &record);
+        if (found == MEMBER_SUBSCRIBES &&
+            consumer_member_is_too_large(c, runtime, req, member, &record)) {
+            return;
+        }
+        if (found != MEMBER_SAME) {
+            update_member(c, runtime, session, req, &record, found == MEMBER_SUBSCRIBES);
+            return;
+        }
+    }
+    bool is_lost_reply =
+        (req->done & STEP_ADVANCED) == 0 && request->member_epoch != member->consumer->epoch;
+    if (is_lost_reply) {
+        consumer_session_touch(c, session, member);
+        consumer_reply(c, req, session->runtime->slot->committed, member,
+                       true); /* repeats the last response (R13) */
+    } else {
+        consumer_advance(c, runtime, session, member, req);
+    }
+}
+
+static void handle_member(struct coordinator *c, struct group_slot *slot, struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    struct group_runtime *runtime = slot->runtime;
+    const struct member *member;
+    int16_t error = consumer_session_identify(c, slot, request->instance_id, request->member_id,
+                                              false, &member);
+    if (error != KAFKA_NONE) {
+        consumer_reply_error(c, req, error, SPAN_NULL);
+        return;
+    }
+    struct member_session *session = session_of(runtime, member);
+    consumer_runtime_charge(c, member);
+    if (session->removal != CAUSE_NONE) {
+        pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
+    } else if (request->member_epoch < 0 && req->sequence < session->consumer->progress.joined) {
+        consumer_reply_left(c, req); /* the client has rejoined since */
+    } else if (request->member_epoch == -1 ||
+               (request->member_epoch == -2 && member->consumer->epoch == 0)) {
+        leave(c, runtime, session, req); /* A member without an epoch cannot be marked as away. */
+    } else if (request->member_epoch == -2) {
+        leave_temporarily(c, runtime, session, member, req);
+    } else {
+        handle_regular(c, runtime, session, member, req);
+    }
+}
+
+void consumer_heartbeat(struct coordinator *c, struct group_slot *slot, struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    consumer_runtime_check_topics(c, runtime_of(c, slot));
+    const struct member *named = request->member_epoch > 0
+                                     ? NULL
+                                     : group_find_member(slot->committed, consumer_member_id(req));
+    if (named != NULL && consumer_is_worker(named)) {
+        consumer_reply_error(c, req, KAFKA_INVALID_REQUEST,
+                             SPAN_LITERAL("A worker has this member id."));
+    } else if (named != NULL && consumer_is_fenced(named)) {
+        fencing_on_heartbeat(c, session_of(slot->runtime, named), req);
+    } else if (request->member_epoch != 0) {
+        handle_member(c, slot, req);
+    } else {
+        named =
+            named != NULL ? named : group_member_by_instance(slot->committed, request->instance_id);
+        consumer_runtime_charge(c, named);
+        consumer_join(c, slot, req);
+    }
+}

@@ -1,0 +1,263 @@
+#include "server/core/group/consumer/member/consumer_join.h"
+
+#include "rpc/base/ensure.h"
+#include "rpc/kafka/errors.h"
+#include "rpc/kafka/schema.h"
+#include "server/core/group/consumer/batch.h"
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/member/consumer_advance.h"
+#include "server/core/group/consumer/member/consumer_member.h"
+#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_session.h"
+#include "server/core/group/consumer/member/requester.h"
+#include "server/core/group/consumer/wait.h"
+#include "server/core/group/runtime/join_request.h"
+#include "server/core/group/runtime/pending_write.h"
+#include "server/core/group/runtime/runtime.h"
+#include "server/core/request/authorize.h"
+#include "server/core/request/reply.h"
+#include "server/core/request/state_quota.h"
+
+/* ---- The group ---- */
+
+static void created(struct coordinator *c,
+                    struct proposal *proposal,
+                    const struct apply_result *apply_results,
+                    int count)
+{
+    const struct group_slot *slot = state_group_by_id(c->state, apply_results[0].group);
+    ensure(count == 2);
+    if (slot != NULL && apply_results[0].id != 0) { /* else an earlier request created it */
+        c->counters.groups_created++;
+        effects_log(&c->effects, EFFECT_INFO, "group_created group=%s",
+                    effect_text(&c->effects, slot->committed->name));
+        if (proposal->req != NULL) {
+            proposal->req->done |= STEP_CREATED;
+        }
+    }
+    if (proposal->req != NULL) {
+        request_dispatch(c, proposal->req);
+    }
+}
+
+static bool check_quota(struct coordinator *c, struct request *req)
+{
+    if (state_totals(c->state)->groups < (uint64_t)c->limits.groups_max) {
+        return true;
+    }
+
+    struct requester requester = requester_of(req);
+    join_request_log_refused(c, &c->counters.limit_groups, "coordinator.max.groups",
+                             requester.group_id, req);
+    consumer_reply_error(c, req, KAFKA_POLICY_VIOLATION,
+                         SPAN_LITERAL("The cluster has as many groups as it may."));
+    return false;
+}
+
+void consumer_join_create(struct coordinator *c, struct request *req)
+{
+    struct requester requester = requester_of(req);
+    struct record_group_created created_record = {.name = requester.group_id,
+                                                  .creator = state_quota_creator(c, req)};
+    struct record_group_upgraded begun_record = {.epoch = 1};
+    struct buf records = BUF_EMPTY;
+    if (!check_quota(c, req)) {
+        return;
+    }
+    struct request_error failure =
+        state_quota_reserve(c, req, STATE_QUOTA_NEW, requester.group_id, 0);
+    if (failure.error != KAFKA_NONE) {
+        consumer_reply_error(c, req, failure.error, failure.text);
+        return;
+    }
+    record_append(&records, RECORD_GROUP_CREATED, &created_record);
+    record_append(&records, RECORD_GROUP_UPGRADED, &begun_record);
+    proposal_submit(c, req, &records, created);
+}
+
+/* ---- The member ---- */
+
+/* Sets [*old] to the rejoining member, the static member being replaced, or NULL. Returns false if
+ * it has rejected the request. */
+static bool find_old(struct coordinator *c,
+                     struct group_slot *slot,
+                     struct request *req,
+                     const struct member **old)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    struct span member_id = consumer_member_id(req);
+    *old = group_find_member(slot->committed, member_id);
+    if (span_is_null(request->instance_id)) {
+        return true;
+    }
+    const struct member *holder = group_member_by_instance(slot->committed, request->instance_id);
+    if (holder == NULL && *old != NULL) {
+        consumer_reply_error(c, req, KAFKA_INVALID_REQUEST,
+                             SPAN_LITERAL("The member has no instance id, or another one."));
+        return false;
+    }
+    if (authorize_is_other_user(req, holder)) {
+        consumer_reply_error(
+            c, req, KAFKA_UNRELEASED_INSTANCE_ID,
+            SPAN_LITERAL(
+                "A worker of another user has or reserves this name. Choose another instance id."));
+        return false;
+    }
+    bool is_free = holder != NULL && (holder->consumer->is_away || holder->consumer->is_classic);
+    if (holder != NULL && *old != holder && !is_free) {
+        session_check_instance(c, slot, request->instance_id, member_id); /* for the log */
+        consumer_reply_error(c, req, KAFKA_UNRELEASED_INSTANCE_ID,
+                             reply_text(req,
+                                        "Static member %.*s is still alive. Either close it, or "
+                                        "wait until its session has ended.",
+                                        REPLY_SPAN(request->instance_id)));
+        return false;
+    }
+    *old = holder;
+    return true;
+}
+
+static bool is_full(struct coordinator *c, const struct group_runtime *runtime, struct request *req)
+{
+    const struct group *group = runtime->slot->committed;
+    if (group->members_count + runtime->consumer->batch.joins < c->limits.consumer_group_size_max) {
+        return false;
+    }
+
+    join_request_log_refused(c, &c->counters.limit_group_size, "group.consumer.max.size",
+                             group->name, req);
+    consumer_reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED,
+                         reply_text(req, "The group has as many members as it may: %d.",
+                                    c->limits.consumer_group_size_max));
+    return true;
+}
+
+void consumer_join_as_new(struct coordinator *c,
+                          struct group_runtime *runtime,
+                          struct request *req,
+                          struct record_consumer_member *record)
+{
+    if (is_full(c, runtime, req) || consumer_member_is_too_large(c, runtime, req, NULL, record)) {
+        return;
+    }
+    record->cause = CAUSE_JOIN;
+    if (batch_add_join(c, runtime, req, NULL, record, true)) {
+        req->done |= STEP_JOINED;
+    }
+}
+
+/* True for a member whose first join timed out before it was assigned anything. */
+static bool is_unassigned(const struct member *member)
+{
+    return member->consumer->epoch == 0 && consumer_count_ranges(member) == 0;
+}
+
+/* Starts a new incarnation of the member. Its epoch must exceed the old one, to fence the old
+ * incarnation's commits. A member that left with epoch -2 has no commits in flight and needs no
+ * bump. */
+static void rejoin(struct coordinator *c,
+                   struct group_runtime *runtime,
+                   struct request *req,
+                   const struct member *old,
+                   struct record_consumer_member *record)
+{
+    struct member_session *session = session_of(runtime, old);
+    bool is_replacement = !span_equal(old->member_id, record->member_id);
+    enum consumer_member_change change =
+        consumer_member_compare(req, runtime->slot->committed, old, record);
+    bool bumps_epoch = change == MEMBER_SUBSCRIBES || !old->consumer->is_away;
+    if (consumer_member_is_too_large(c, runtime, req, old, record)) {
+        return;
+    }
+    record->is_rejoin = true;
+    record->cause = CAUSE_JOIN;
+    if (batch_add_join(c, runtime, req, session, record, bumps_epoch)) {
+        c->counters.static_replacements += is_replacement;
+        req->done |= STEP_JOINED;
+    }
+}
+
+/* Whether the client disconnected before any response and has sent no newer join. Its member would
+ * hold partitions for a session timeout without consuming them. */
+static bool is_abandoned(const struct member_session *session, const struct request *req)
+{
+    return req->gone && session->consumer->is_unanswered &&
+           req->sequence >= session->consumer->progress.joined;
+}
+
+static void abandon(struct coordinator *c, struct member_session *session, struct request *req)
+{
+    consumer_session_log_left(c, session, false);
+    session_schedule_removal(c, session, CAUSE_LEAVE);
+    reply_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+}
+
+/* The join is committed: waits for a target, then reconciles the member. */
+static void continue_join(struct coordinator *c, struct group_runtime *runtime, struct request *req)
+{
+    const struct group *group = runtime->slot->committed;
+    const struct member *member = group_find_member(group, consumer_member_id(req));
+    struct member_session *session = member == NULL ? NULL : session_of(runtime, member);
+    if (member == NULL) {
+        /* It was removed meanwhile. */
+        consumer_reply_error(c, req, KAFKA_UNKNOWN_MEMBER_ID, SPAN_NULL);
+    } else if (session->removal != CAUSE_NONE) {
+        pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
+    } else if (group->consumer->assignment_epoch < req->epoch && (req->done & STEP_AWAITED) == 0) {
+        wait_for_target(c, runtime, req);
+    } else if (is_abandoned(session, req)) {
+        abandon(c, session, req);
+    } else if (member->consumer->epoch != 0 && (req->done & STEP_ADVANCED) == 0) {
+        /* Another join of this client was answered. Repeat that response, which may be lost,
+         * R13 (lost replies). */
+        consumer_session_touch(c, session, member);
+        consumer_reply(c, req, session->runtime->slot->committed, member, true);
+    } else {
+        consumer_advance(c, runtime, session, member, req);
+    }
+}
+
+void consumer_join(struct coordinator *c, struct group_slot *slot, struct request *req)
+{
+    struct group_runtime *runtime = slot->runtime;
+    const struct member *old;
+    if ((req->done & STEP_JOINED) != 0) {
+        continue_join(c, runtime, req);
+        return;
+    }
+    if (!find_old(c, slot, req, &old)) {
+        return;
+    }
+    struct record_consumer_member record = consumer_member_record(c, req, slot->committed, old);
+    if (consumer_member_waits_for_pattern(c, runtime, req, &record)) {
+        return;
+    }
+    struct member_session *session = old == NULL ? NULL : session_of(runtime, old);
+    if (session != NULL && span_equal(old->member_id, record.member_id)) {
+        consumer_session_extend(c, session, old);
+        if (req->sequence > session->consumer->progress.joined) {
+            session->consumer->progress.joined = req->sequence;
+        }
+    }
+    if (session != NULL && session->removal != CAUSE_NONE) {
+        pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
+    } else if (old == NULL && req->gone) {
+        consumer_reply_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE, SPAN_NULL);
+    } else if (old == NULL) {
+        consumer_join_as_new(c, runtime, req, &record);
+    } else if (old->consumer->epoch != 0 && req->sequence < session->consumer->progress.created &&
+               span_equal(old->member_id, record.member_id) &&
+               consumer_member_compare(req, slot->committed, old, &record) == MEMBER_SAME) {
+        /* This join predates the current incarnation, which a newer join created. Another
+         * incarnation would fence the client. */
+        consumer_session_touch(c, session, old);
+        consumer_reply(c, req, session->runtime->slot->committed, old, true);
+    } else if (is_unassigned(old) && span_equal(old->member_id, record.member_id) &&
+               consumer_member_compare(req, slot->committed, old, &record) == MEMBER_SAME) {
+        req->done |= STEP_JOINED;
+        req->epoch = slot->committed->generation;
+        continue_join(c, runtime, req);
+    } else {
+        rejoin(c, runtime, req, old, &record);
+    }
+}

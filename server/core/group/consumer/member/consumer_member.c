@@ -1,0 +1,196 @@
+#include "server/core/group/consumer/member/consumer_member.h"
+
+#include "rpc/kafka/errors.h"
+#include "rpc/kafka/schema.h"
+#include "rpc/kafka/uuid.h"
+#include "server/core/containers/names.h"
+#include "server/core/group/consumer/batch.h"
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/wait.h"
+#include "server/core/group/runtime/join_request.h"
+#include "server/core/group/runtime/runtime.h"
+#include "server/core/request/read_barrier.h"
+#include "server/core/request/reply.h"
+#include "server/core/state/group/group_policy.h"
+
+struct span consumer_member_id(struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    if (req->api_version >= 1 || request->member_id.len > 0) {
+        return request->member_id;
+    }
+    struct uuid id;
+    char *text = arena_alloc(req->arena, UUID_TEXT_LEN + 1);
+    memcpy(id.bytes, req->entropy, sizeof id.bytes);
+    uuid_format(id, text);
+    return span_of(text, UUID_TEXT_LEN);
+}
+
+/* The member's regex after this request. An empty one unsubscribes. */
+static struct span regex_of(const struct request *req, const struct member *member)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    if (req->api_version >= 1 && !span_is_null(request->subscribed_topic_regex)) {
+        return request->subscribed_topic_regex.len == 0 ? SPAN_NULL
+                                                        : request->subscribed_topic_regex;
+    }
+    return member == NULL ? SPAN_NULL : member->consumer->subscription->regex;
+}
+
+struct record_consumer_member consumer_member_record(struct coordinator *c,
+                                                     struct request *req,
+                                                     const struct group *group,
+                                                     const struct member *member)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    const struct consumer_subscription *had =
+        member == NULL ? NULL : member->consumer->subscription;
+    struct record_consumer_member record = {
+        .group = group->id,
+        .member = member == NULL ? 0 : member->id,
+        .member_id = consumer_member_id(req),
+        .instance_id = member == NULL ? request->instance_id : member->instance_id,
+        .rack_id = request->rack_id,
+        .client_id = req->client_id,
+        .client_host = req->client_host,
+        .session_timeout_ms = group_policy_setting(group, GROUP_SETTING_SESSION_TIMEOUT_MS,
+                                                   c->limits.consumer_session_timeout_ms),
+        .rebalance_timeout_ms = request->rebalance_timeout_ms,
+        .topics = request->subscribed_topic_names,
+        .topics_count = request->subscribed_topic_names_count,
+        .regex = regex_of(req, member),
+        .server_assignor = request->server_assignor,
+    };
+    if (had != NULL && request->subscribed_topic_names_count < 0) {
+        record.topics = had->topics;
+        record.topics_count = had->topics_count;
+    }
+    if (record.topics_count < 0) {
+        record.topics_count = 0;
+    }
+    if (had != NULL && span_is_null(request->rack_id)) {
+        record.rack_id = had->rack_id;
+    }
+    if (had != NULL && span_is_null(request->server_assignor)) {
+        record.server_assignor = had->server_assignor;
+    }
+    if (record.rebalance_timeout_ms < 0) {
+        record.rebalance_timeout_ms = member == NULL ? 0 : member->rebalance_timeout_ms;
+    }
+    return record;
+}
+
+static bool has_same_names(const struct consumer_subscription *had,
+                           const struct record_consumer_member *record)
+{
+    if (had->topics_count != record->topics_count) {
+        return false;
+    }
+    for (int32_t i = 0; i < had->topics_count; i++) {
+        if (span_compare(had->topics[i], record->topics[i]) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether a changed regex changes the subscribed topics. An unresolved regex matches nothing yet;
+ * the group epoch is bumped when it is resolved. */
+static bool regex_matters(const struct group *group,
+                          const struct consumer_subscription *had,
+                          const struct record_consumer_member *record)
+{
+    if (span_equal(had->regex, record->regex)) {
+        return false;
+    }
+    const struct consumer_pattern *pattern =
+        span_is_null(record->regex) ? NULL : consumer_pattern(group, record->regex);
+    return !span_is_null(had->regex) || (pattern != NULL && pattern->is_resolved);
+}
+
+enum consumer_member_change consumer_member_compare(struct request *req,
+                                                    const struct group *group,
+                                                    const struct member *member,
+                                                    struct record_consumer_member *record)
+{
+    const struct consumer_subscription *had = member->consumer->subscription;
+    if (record->topics != had->topics) {
+        record->topics = names_sort(req->arena, record->topics, &record->topics_count);
+        if (!has_same_names(had, record)) {
+            return MEMBER_SUBSCRIBES;
+        }
+    }
+    if (regex_matters(group, had, record) ||
+        !span_equal(had->server_assignor, record->server_assignor)) {
+        return MEMBER_SUBSCRIBES;
+    }
+    bool is_same = span_equal(had->regex, record->regex) &&
+                   span_equal(had->rack_id, record->rack_id) &&
+                   span_compare(member->client_id, record->client_id) == 0 &&
+                   span_compare(member->client_host, record->client_host) == 0 &&
+                   member->rebalance_timeout_ms == record->rebalance_timeout_ms;
+    return is_same ? MEMBER_SAME : MEMBER_OTHER;
+}
+
+/* Size of a subscription, as counted in group->bytes. */
+static int64_t bytes_of(const struct span *topics, int32_t topics_count, struct span regex)
+{
+    int64_t bytes = (int64_t)regex.len + topics_count * (int64_t)sizeof *topics;
+    for (int32_t i = 0; i < topics_count; i++) {
+        bytes += (int64_t)topics[i].len;
+    }
+    return bytes;
+}
+
+bool consumer_member_is_too_large(struct coordinator *c,
+                                  struct group_runtime *runtime,
+                                  struct request *req,
+                                  const struct member *member,
+                                  const struct record_consumer_member *record)
+{
+    const struct group *group = runtime->slot->committed;
+    int64_t more = bytes_of(record->topics, record->topics_count, record->regex);
+    if (member != NULL) {
+        const struct consumer_subscription *had = member->consumer->subscription;
+        more -= bytes_of(had->topics, had->topics_count, had->regex);
+    }
+    int64_t gathered = (int64_t)runtime->consumer->batch.records.len;
+    if (more <= 0 ||
+        (int64_t)group->bytes + gathered + more <= c->limits.consumer_metadata_bytes_max) {
+        return false;
+    }
+
+    join_request_log_refused(c, &c->counters.limit_group_metadata,
+                             "group.consumer.max.metadata.bytes", group->name, req);
+    consumer_reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED,
+                         SPAN_LITERAL("The subscriptions of the group's members are larger than "
+                                      "group.consumer.max.metadata.bytes."));
+    return true;
+}
+
+bool consumer_member_waits_for_pattern(struct coordinator *c,
+                                       struct group_runtime *runtime,
+                                       struct request *req,
+                                       const struct record_consumer_member *record)
+{
+    const struct group *group = runtime->slot->committed;
+    if (span_is_null(record->regex) || (req->done & STEP_PATTERN_SEEN) != 0 ||
+        consumer_pattern(group, record->regex) != NULL) {
+        return false;
+    }
+    if (group->consumer->patterns_count >= LIMIT_PATTERNS) {
+        c->counters.limit_patterns++;
+        consumer_reply_error(c, req, KAFKA_INVALID_REQUEST,
+                             reply_text(req, "The group has %d regular expressions already.",
+                                        group->consumer->patterns_count));
+    } else if (c->now_ms >= req->arrived_ms + LIMIT_FIRST_TARGET_MS) {
+        request_reject(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    } else {
+        req->done &= ~STEP_AWAITED; /* it may still wait for a target after this */
+        runtime->consumer->has_new_pattern = true;
+        wait_for_target(c, runtime, req);
+        runtime_mark_dirty(c, runtime);
+    }
+    return true;
+}

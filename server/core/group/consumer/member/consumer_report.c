@@ -1,0 +1,163 @@
+#include "server/core/group/consumer/member/consumer_report.h"
+
+#include "rpc/kafka/schema.h"
+#include "server/core/group/runtime/session.h"
+#include "server/core/request/read_barrier.h"
+
+/* ---- Reported partitions ---- */
+
+void consumer_report_begin(struct consumer_report_list *list, struct arena *arena, size_t max)
+{
+    list->ranges = arena_alloc_raw(arena, max * sizeof *list->ranges);
+    list->count = 0;
+}
+
+void consumer_report_add(struct consumer_report_list *list,
+                         const struct topic *topic,
+                         const int32_t *partitions,
+                         int32_t count)
+{
+    for (int32_t i = 0; topic != NULL && i < count; i++) {
+        if (partitions[i] < 0 || partitions[i] >= LIMIT_PARTITIONS) {
+            continue;
+        }
+        struct range *last = list->count == 0 ? NULL : &list->ranges[list->count - 1];
+        if (last != NULL && last->topic == topic->id &&
+            last->first + last->count == partitions[i]) {
+            last->count++;
+        } else {
+            list->ranges[list->count++] = (struct range){topic->id, partitions[i], 1};
+        }
+    }
+}
+
+size_t consumer_report_count(const struct consumer_group_heartbeat_request *request)
+{
+    size_t count = 0;
+    for (int32_t i = 0; i < request->topic_partitions_count; i++) {
+        count += (size_t)request->topic_partitions[i].partitions_count;
+    }
+    return count;
+}
+
+struct range_set consumer_report_of(struct coordinator *c, struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    if (req->report != NULL) {
+        return *req->report;
+    }
+    struct consumer_report_list list;
+    consumer_report_begin(&list, req->arena, consumer_report_count(request));
+    for (int32_t i = 0; i < request->topic_partitions_count; i++) {
+        const struct consumer_group_heartbeat_request_topic *owned = &request->topic_partitions[i];
+        if (owned->partitions_count > 0) {
+            consumer_report_add(&list, state_topic_by_uuid(c->state, &owned->topic_id),
+                                owned->partitions, owned->partitions_count);
+        }
+    }
+    req->report = arena_alloc_raw(req->arena, sizeof *req->report);
+    *req->report = range_set_of_unsorted(req->arena, list.ranges, list.count);
+    return *req->report;
+}
+
+/* ---- Acknowledgements ---- */
+
+/* The highest owner epoch of the member's reported partitions, or [newest] if that is higher. */
+static uint64_t newest_reported(const struct member *member,
+                                struct ranges reported,
+                                uint64_t newest)
+{
+    struct assigned_lists lists = consumer_lists(member);
+    for (struct assigned_ranges *held = lists.of; held < lists.of + 2; held++) {
+        for (int32_t i = 0; i < reported.count && held->count > 0; i++) {
+            const struct assigned_range *range;
+            while ((range = assigned_ranges_take(held, reported.at[i])) != NULL) {
+                newest = range->owner_epoch > newest ? range->owner_epoch : newest;
+            }
+        }
+    }
+    return newest;
+}
+
+/* Ignores the member epoch, because a client sends a new epoch while it is still installing the
+ * previous assignment. Partitions of deleted topics do not count. */
+static bool is_unacknowledged(const struct state *state,
+                              const struct client_progress *notes,
+                              const struct assigned_range *range,
+                              size_t *place)
+{
+    return range->owner_epoch > notes->acknowledged &&
+           state_topic_summary(state, range->topic, place).exists;
+}
+
+struct range_set consumer_report_unacknowledged(const struct state *state,
+                                                const struct client_progress *notes,
+                                                const struct member *member,
+                                                struct arena *arena)
+{
+    struct assigned_lists lists = consumer_lists(member);
+    struct range_set sets[2] = {{0}, {0}};
+    for (int list = 0; list < 2; list++) {
+        size_t place = 0;
+        for (int32_t i = 0; i < lists.of[list].count; i++) {
+            const struct assigned_range *range = &lists.of[list].at[i];
+            if (is_unacknowledged(state, notes, range, &place)) {
+                range_set_push(&sets[list], arena, assigned_range_plain(range));
+            }
+        }
+    }
+    return range_set_or(arena, &sets[0], &sets[1]);
+}
+
+/* The highest owner epoch in [held] that the client has not acknowledged; 0: there is none. */
+static uint64_t newest_unacknowledged(const struct state *state,
+                                      const struct client_progress *notes,
+                                      struct assigned_ranges held)
+{
+    uint64_t newest = 0;
+    size_t place = 0;
+    for (int32_t i = 0; i < held.count; i++) {
+        if (held.at[i].owner_epoch > newest &&
+            is_unacknowledged(state, notes, &held.at[i], &place)) {
+            newest = held.at[i].owner_epoch;
+        }
+    }
+    return newest;
+}
+
+/* A client installs an assignment atomically, so one reported partition acknowledges all others
+ * with the same owner epoch. */
+void consumer_report_acknowledge(struct coordinator *c,
+                                 struct client_progress *notes,
+                                 const struct member *member,
+                                 struct request *req)
+{
+    const struct consumer_group_heartbeat_request *request = req->body;
+    if (request->topic_partitions_count > 0 &&
+        (newest_unacknowledged(c->state, notes, consumer_owned(member)) != 0 ||
+         newest_unacknowledged(c->state, notes, consumer_revoking(member)) != 0)) {
+        struct range_set reported = consumer_report_of(c, req);
+        notes->acknowledged = newest_reported(
+            member, (struct ranges){reported.ranges, reported.count}, notes->acknowledged);
+    }
+}
+
+bool consumer_report_needs_resend(struct coordinator *c,
+                                  struct client_progress *notes,
+                                  const struct member *member)
+{
+    uint64_t newest = newest_unacknowledged(c->state, notes, consumer_owned(member));
+    if (newest == 0) {
+        return false;
+    }
+    if (newest != notes->unacknowledged) {
+        notes->unacknowledged = newest;
+        notes->unacknowledged_heartbeats = 0;
+    }
+    uint32_t heartbeats = notes->unacknowledged_heartbeats + 1;
+    bool is_due = (heartbeats & (heartbeats - 1)) == 0;
+    if (!is_due || !read_barrier_is_needed(c)) { /* else it is counted after the barrier */
+        notes->unacknowledged_heartbeats = heartbeats;
+    }
+    return is_due;
+}

@@ -1,0 +1,295 @@
+#include "server/core/group/consumer/member/consumer_session.h"
+
+#include "rpc/kafka/errors.h"
+#include "rpc/kafka/schema.h"
+#include "server/core/group/consumer/batch.h"
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/fencing.h"
+#include "server/core/group/consumer/member/long_poll.h"
+#include "server/core/group/runtime/pending_leaves.h"
+#include "server/core/group/runtime/rebalance_cause.h"
+#include "server/core/group/runtime/runtime.h"
+#include "server/core/state/group/group_policy.h"
+
+int16_t consumer_session_identify(struct coordinator *c,
+                                  struct group_slot *slot,
+                                  struct span instance_id,
+                                  struct span member_id,
+                                  bool is_classic,
+                                  const struct member **member)
+{
+    *member = group_find_member(slot->committed, member_id);
+    if (!span_is_null(instance_id)) {
+        int16_t error = session_check_instance(c, slot, instance_id, member_id);
+        if (error != KAFKA_NONE) {
+            return error;
+        }
+    }
+    bool is_one = *member != NULL && (*member)->consumer->is_classic == is_classic &&
+                  (*member)->consumer->state != CONSUMER_FENCED &&
+                  (*member)->consumer->worker == NULL;
+    return is_one ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
+}
+
+int32_t consumer_session_stale_leader_ms(const struct coordinator *c)
+{
+    return 2 * c->limits.election_timeout_ms + 100;
+}
+
+int32_t consumer_session_lease_ms(const struct coordinator *c, const struct member *member)
+{
+    int32_t session = member->session_timeout_ms;
+    int32_t margin = consumer_session_stale_leader_ms(c);
+    margin = margin > session / 10 ? margin : session / 10;
+    return session - (margin < session / 2 ? margin : session / 2);
+}
+
+/* A session timeout that is too short for the full safety margin is extended. */
+static int32_t worker_session_ms(const struct coordinator *c, const struct member *member)
+{
+    if (member->consumer->is_away) {
+        return member->consumer->worker->back_ms;
+    }
+    int32_t min = consumer_session_lease_ms(c, member) + consumer_session_stale_leader_ms(c);
+    return min > member->session_timeout_ms ? min : member->session_timeout_ms;
+}
+
+int32_t consumer_session_timeout_ms(const struct coordinator *c,
+                                    const struct member_session *session,
+                                    const struct member *member)
+{
+    if (member->consumer->worker != NULL) {
+        return worker_session_ms(c, member);
+    }
+    return member->consumer->is_classic
+               ? member->session_timeout_ms
+               : group_policy_setting(session->runtime->slot->committed,
+                                      GROUP_SETTING_SESSION_TIMEOUT_MS,
+                                      c->limits.consumer_session_timeout_ms);
+}
+
+void consumer_session_touch(struct coordinator *c,
+                            struct member_session *session,
+                            const struct member *member)
+{
+    session->consumer->is_unanswered = false;
+    session->consumer->heard_ms = c->now_ms;
+    deadline_set(&c->deadlines, &session->expiry,
+                 c->now_ms + consumer_session_timeout_ms(c, session, member));
+}
+
+void consumer_session_extend(struct coordinator *c,
+                             struct member_session *session,
+                             const struct member *member)
+{
+    deadline_set(&c->deadlines, &session->expiry,
+                 c->now_ms + consumer_session_timeout_ms(c, session, member) +
+                     2 * LIMIT_PROPOSAL_TIMEOUT_MS);
+}
+
+/* The client did not revoke its partitions within the rebalance timeout, so it is removed. */
+static void revoke_due(void *ctx, struct deadline *deadline)
+{
+    struct coordinator *c = ctx;
+    struct member_session *session =
+        container_of(deadline, struct consumer_session, revoke_due)->session;
+    const struct group *group = session->runtime->slot->committed;
+    const struct member *member = group_member_by_id(group, session->member);
+    if (member == NULL || session->removal != CAUSE_NONE || c->is_stopping) {
+        return; /* the next leader restarts the timeout */
+    }
+    effects_log(&c->effects, EFFECT_INFO,
+                "revocation_expired group=%s member=%s client_id=%s epoch=%d timeout_ms=%d",
+                effect_text(&c->effects, group->name),
+                effect_text(&c->effects, session_id(session)),
+                effect_text(&c->effects, member->client_id), member->consumer->epoch,
+                member->rebalance_timeout_ms);
+    c->counters.revocations_expired++;
+    session_schedule_removal(c, session, CAUSE_REJOIN);
+}
+
+void consumer_session_set_revoke_deadline(struct coordinator *c,
+                                          struct member_session *session,
+                                          int64_t at_ms)
+{
+    session->consumer->is_revoke_extended = false;
+    session->consumer->revoke_due.fire = revoke_due;
+    deadline_set(&c->deadlines, &session->consumer->revoke_due, at_ms);
+}
+
+void consumer_session_extend_revoke(struct coordinator *c,
+                                    struct member_session *session,
+                                    const struct member *member)
+{
+    if (member->consumer->state == CONSUMER_UNREVOKED) {
+        consumer_session_set_revoke_deadline(
+            c, session, c->now_ms + member->rebalance_timeout_ms + LIMIT_PROPOSAL_TIMEOUT_MS);
+    }
+}
+
+void consumer_session_arm_revoke(struct coordinator *c,
+                                 struct member_session *session,
+                                 const struct member *member)
+{
+    if (member->consumer->is_classic || consumer_is_worker(member)) {
+        return; /* their timeout starts when the client is notified */
+    }
+    if (member->consumer->state != CONSUMER_UNREVOKED || member->consumer->is_away) {
+        deadline_clear(&c->deadlines, &session->consumer->revoke_due);
+    } else if (!deadline_is_set(&session->consumer->revoke_due)) {
+        consumer_session_set_revoke_deadline(c, session, c->now_ms + member->rebalance_timeout_ms);
+    }
+}
+
+void consumer_session_arm(struct coordinator *c,
+                          struct member_session *session,
+                          const struct member *member)
+{
+    consumer_session_touch(c, session, member);
+    session->consumer->began_ms = c->now_ms;
+    session->consumer->heard_ms = -1;
+    session->consumer->is_inherited = false;
+    if (consumer_is_fenced(member) &&
+        member->session_timeout_ms > consumer_session_timeout_ms(c, session, member)) {
+        session_touch(c, session, member->session_timeout_ms); /* a classic client chose its own */
+    }
+    consumer_session_arm_revoke(c, session, member);
+}
+
+/* ---- Removal ---- */
+
+void consumer_session_log_left(struct coordinator *c,
+                               const struct member_session *session,
+                               bool comes_back)
+{
+    effects_log(
+        &c->effects, EFFECT_INFO, "member_left group=%s member=%s client_id=%s comes_back=%s",
+        effect_text(&c->effects, session->runtime->slot->committed->name),
+        effect_text(&c->effects, session_id(session)),
+        effect_text(&c->effects, session_member(session)->client_id), comes_back ? "yes" : "no");
+}
+
+/* Whether the lack of a leader may have cost the member its lease. A heartbeat shortly after an
+ * outage does not exclude that, since its response may have been too late. */
+static bool is_excused(const struct coordinator *c,
+                       const struct member_session *session,
+                       enum rebalance_cause cause)
+{
+    const struct consumer_session *consumer = session->consumer;
+    bool saw_outage = consumer->is_inherited || consumer->began_ms < c->serving_ms;
+    int64_t grace_ms = saw_outage && cause != CAUSE_CRASH
+                           ? consumer_session_timeout_ms(c, session, session_member(session))
+                           : 0;
+    return consumer->heard_ms < c->serving_ms + grace_ms;
+}
+
+void consumer_session_ended(struct coordinator *c,
+                            struct member_session *session,
+                            enum rebalance_cause cause)
+{
+    const struct member *member = session_member(session);
+    bool is_crash = cause == CAUSE_SESSION || cause == CAUSE_CRASH || cause == CAUSE_WATCHDOG;
+    bool was_stopping =
+        member->consumer->is_away || consumer_is_fenced(member) ||
+        (consumer_is_worker(member) && member->consumer->subscription->topics_count == 0);
+    if (is_crash && !was_stopping && !is_excused(c, session, cause)) {
+        strikes_add_crash(c, session->runtime, member);
+        session->consumer->heard_ms = -1; /* a retry of the record gives no further strike */
+    }
+}
+
+/* Appends one record per cause for the flagged sessions before [end]. */
+static void append_removed(struct coordinator *c,
+                           struct group_runtime *runtime,
+                           const struct member_session *end,
+                           bool is_fencing)
+{
+    struct record_consumer_removed record = {.group = runtime->slot->committed->id,
+                                             .epoch = batch_next_epoch(runtime)};
+    record.members = arena_alloc(&c->effects.arena, LIMIT_REMOVED_MEMBERS * sizeof *record.members);
+    for (record.cause = 0; record.cause < CAUSES; record.cause++) {
+        record.members_count = 0;
+        for (const struct member_session *session = runtime->removals; session != end;
+             session = session->next_removal) {
+            if ((int8_t)session->removal == record.cause &&
+                fencing_is_needed(session) == is_fencing) {
+                record.members[record.members_count++] = session->member;
+            }
+        }
+        if (record.members_count > 0 && is_fencing) {
+            struct record_consumer_fenced fenced = {
+                .group = record.group,
+                .members = record.members,
+                .members_count = record.members_count,
+                .epoch = record.epoch,
+                .cause = record.cause == CAUSE_OPERATOR ? CAUSE_NONE : record.cause};
+            record_append(&runtime->consumer->batch.records, RECORD_CONSUMER_FENCED, &fenced);
+        } else if (record.members_count > 0) {
+            record_append(&runtime->consumer->batch.records, RECORD_CONSUMER_REMOVED, &record);
+        }
+    }
+}
+
+enum { MEMBER_RANGES = 8 }; /* freeing this many ranges costs as much as removing a member */
+
+void consumer_session_remove(struct coordinator *c, struct group_runtime *runtime)
+{
+    struct consumer_runtime *cg = runtime->consumer;
+    struct member_session *session = runtime->removals;
+    int32_t n = 0;
+    for (; session != NULL && n < LIMIT_REMOVED_MEMBERS; n++) {
+        const struct member *member = session_member(session);
+        if (member != NULL) {
+            n += consumer_count_ranges(member) / MEMBER_RANGES;
+            consumer_session_ended(c, session, session->removal);
+        }
+        session = session->next_removal;
+    }
+    cg->batch.cause = runtime->removals->removal;
+    append_removed(c, runtime, session, true);
+    append_removed(c, runtime, session, false);
+    if (session == NULL) { /* else LeaveGroups wait for the rest, too */
+        pending_leaves_mark_proposed(runtime);
+    }
+}
+
+static void reply_to_leaves(struct coordinator *c, struct group_runtime *runtime)
+{
+    struct request_list *leaving = &runtime->consumer->for_removal;
+    for (size_t n = leaving->count; n > 0; n--) {
+        struct request *req = request_list_pop(leaving);
+        const struct consumer_group_heartbeat_request *request = req->body;
+        if (group_find_member(runtime->slot->committed, request->member_id) == NULL) {
+            consumer_reply_left(c, req);
+        } else {
+            request_list_push(leaving, req);
+        }
+    }
+}
+
+void consumer_session_removed(struct coordinator *c, struct group_runtime *runtime)
+{
+    const struct group *group = runtime->slot->committed;
+    int32_t left = LIMIT_REMOVED_MEMBERS; /* the records cover only the first sessions */
+    for (struct member_session *session = runtime->removals, *next; session != NULL && left-- > 0;
+         session = next) {
+        next = session->next_removal;
+        const struct member *member = group_member_by_id(group, session->member);
+        if (member == NULL) {
+            long_poll_wake(c, session);
+            session_free(c, session);
+        } else if (consumer_is_fenced(member) && !fencing_has_stopped(session->removal)) {
+            fencing_begin(c, session);
+            long_poll_wake(c, session);
+        }
+    }
+    reply_to_leaves(c, runtime);
+    pending_leaves_complete(c, &runtime->proposed_leaves, KAFKA_NONE);
+    if (group->members_count == 0 && runtime->cause != CAUSE_NONE) {
+        rebalance_cause_log_empty(c, runtime);
+    }
+    if (runtime->removals == NULL) {
+        rebalance_cause_clear(runtime);
+    }
+}

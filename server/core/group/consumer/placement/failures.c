@@ -1,0 +1,182 @@
+#include "server/core/group/consumer/placement/failures.h"
+
+#include <stdlib.h>
+
+#include "server/core/containers/cow.h"
+#include "server/core/containers/hash.h"
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/target/target.h"
+
+enum { SWEEP_MS = 500 };
+
+_Static_assert(LIMIT_FAILURE_REPORT_MS > 2 * LIMIT_HOLD_MS, "a report outlasts a long poll");
+
+/* A collision would only make two shards share a report. */
+static uint64_t key_of(uint64_t topic, int32_t partition)
+{
+    return (hash_of_id(topic) >> 1) + (uint64_t)partition + 1;
+}
+
+static bool is_failing(const struct group *group, const struct failure_report *report)
+{
+    const struct assigned_range *range =
+        group->consumer == NULL ? NULL
+                                : consumer_assigned_range(group, report->topic, report->partition);
+    return report->count > 0 && range != NULL && range->owner_epoch == report->owner_epoch;
+}
+
+bool failures_should_move(const struct group_slot *slot,
+                          const struct shard_failure *shard,
+                          int64_t now_ms)
+{
+    const struct failure_report *report = &shard->report;
+    return report->count >= LIMIT_FAILURE_ATTEMPTS && is_failing(slot->committed, report) &&
+           now_ms >= strikes_of(slot, report->topic, report->partition).until_ms;
+}
+
+static void drop(struct coordinator *c, struct failures *failures, struct shard_failure *shard)
+{
+    sorted_array_remove(&failures->shards, key_of(shard->report.topic, shard->report.partition));
+    free(shard);
+    c->failures_count--;
+}
+
+static void sweep(void *ctx, struct deadline *deadline)
+{
+    struct coordinator *c = ctx;
+    struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, failures.sweep);
+    struct failures *failures = &cg->failures;
+    const struct group *group = cg->runtime->slot->committed;
+    uint64_t at = 0;
+    failures->failing_count = 0;
+    for (struct shard_failure *shard;
+         (shard = sorted_array_next(&failures->shards, &at)) != NULL;) {
+        int64_t age_ms = c->now_ms - shard->reported_ms;
+        if (age_ms >= LIMIT_FAILURE_REPORT_MS) {
+            shard->report.count = 0;
+        }
+        if (is_failing(group, &shard->report)) {
+            failures->failing_count++;
+            failures->is_check_due |= failures_should_move(cg->runtime->slot, shard, c->now_ms);
+        } else if (shard->former_owners[0] == 0) {
+            drop(c, failures, shard);
+        } else if (age_ms >= LIMIT_FAILURE_MEMORY_MS &&
+                   age_ms >= LIMIT_FAILURE_MEMORY_RUNS * shard->interval_ms) {
+            target_request(c, cg->runtime, CAUSE_LOAD);
+            drop(c, failures, shard);
+        }
+    }
+    if (failures->shards.count > 0) {
+        deadline_set(&c->deadlines, deadline, c->now_ms + SWEEP_MS);
+    }
+    if (failures->is_check_due) {
+        runtime_mark_dirty(c, cg->runtime);
+    }
+}
+
+void failures_init(struct failures *failures)
+{
+    deadline_init(&failures->sweep, sweep);
+}
+
+void failures_close(struct coordinator *c, struct failures *failures)
+{
+    uint64_t at = 0;
+    for (struct shard_failure *shard;
+         (shard = sorted_array_next(&failures->shards, &at)) != NULL;) {
+        drop(c, failures, shard);
+    }
+    sorted_array_close(&failures->shards);
+    deadline_clear(&c->deadlines, &failures->sweep);
+}
+
+void failures_reset(struct coordinator *c,
+                    struct group_runtime *runtime,
+                    uint64_t topic,
+                    int32_t partition)
+{
+    uint64_t at = partition < 0 ? 0 : key_of(topic, partition);
+    for (struct shard_failure *shard;
+         (shard = sorted_array_next(&runtime->consumer->failures.shards, &at)) != NULL &&
+         (partition < 0 || shard->report.partition == partition);) {
+        if ((topic == 0 || shard->report.topic == topic) && shard->former_owners[0] != 0) {
+            memset(shard->former_owners, 0, sizeof shard->former_owners);
+            target_request(c, runtime, CAUSE_LOAD);
+        }
+    }
+}
+
+/* Returns NULL if a limit is reached. */
+static struct shard_failure *add(struct coordinator *c, struct failures *failures, uint64_t key)
+{
+    if (failures->shards.count >= LIMIT_GROUP_FAILURES || c->failures_count >= LIMIT_FAILURES) {
+        c->counters.limit_failures++;
+        return NULL;
+    }
+    struct shard_failure *shard = memory_new(sizeof *shard);
+    shard->waiting_ms = c->now_ms;
+    sorted_array_put(&failures->shards, key, shard);
+    c->failures_count++;
+    if (!deadline_is_set(&failures->sweep)) {
+        deadline_set(&c->deadlines, &failures->sweep, c->now_ms + SWEEP_MS);
+    }
+    return shard;
+}
+
+/* Cuts at a UTF-8 character boundary. */
+static struct span truncated(struct span error)
+{
+    size_t len = error.len < LIMIT_FAILURE_ERROR_BYTES ? error.len : LIMIT_FAILURE_ERROR_BYTES;
+    while (len > 0 && len < error.len && (error.data[len] & 0xc0) == 0x80) {
+        len--;
+    }
+    return span_of(error.data, len);
+}
+
+void failures_report(struct coordinator *c,
+                     struct group_runtime *runtime,
+                     const struct failure_report *report)
+{
+    struct failures *failures = &runtime->consumer->failures;
+    uint64_t key = key_of(report->topic, report->partition);
+    struct shard_failure *shard = sorted_array_find(&failures->shards, key);
+    if (shard == NULL && report->count > 0) {
+        shard = add(c, failures, key);
+    }
+    if (shard == NULL) {
+        return;
+    }
+    int32_t known = shard->report.owner_epoch == report->owner_epoch ? shard->report.count : 0;
+    if (report->count > known) {
+        c->counters.shard_failures += (uint64_t)(report->count - known);
+        if (known > 0 && c->now_ms - shard->failed_ms > shard->interval_ms) {
+            shard->interval_ms = c->now_ms - shard->failed_ms;
+        }
+        shard->failed_ms = c->now_ms;
+    }
+    uint8_t *text = shard->text;
+    shard->report = *report;
+    shard->report.error = memory_put(&text, truncated(report->error));
+    shard->reported_ms = report->count > 0 ? c->now_ms : shard->reported_ms;
+}
+
+static const struct failures *table_of(const struct group_slot *slot)
+{
+    static const struct failures none;
+    const struct group_runtime *runtime = slot->runtime;
+    return runtime == NULL || runtime->consumer == NULL ? &none : &runtime->consumer->failures;
+}
+
+const struct failure_report *failures_of(const struct group_slot *slot,
+                                         uint64_t topic,
+                                         int32_t partition)
+{
+    const struct shard_failure *shard =
+        sorted_array_find(&table_of(slot)->shards, key_of(topic, partition));
+    return shard != NULL && is_failing(slot->committed, &shard->report) ? &shard->report : NULL;
+}
+
+int32_t failures_count(const struct group_slot *slot)
+{
+    return table_of(slot)->failing_count;
+}

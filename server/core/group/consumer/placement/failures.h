@@ -1,0 +1,63 @@
+/* The shards of a group whose work fails, as reported in worker heartbeats. Operators see the
+ * reports, and failure_move.h acts on them. They are not replicated: workers repeat them, so a new
+ * leader rebuilds the table. A group without failures has no entries and no timer. */
+#ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_FAILURES_H
+#define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_FAILURES_H
+
+#include "server/core/containers/sorted_array.h"
+#include "server/core/group/runtime/runtime.h"
+
+enum { FAILURES_FORMER_OWNERS = 8 };
+
+struct failure_report {
+    uint64_t topic;
+    int32_t partition;
+    uint64_t owner_epoch;
+    int32_t count; /* consecutive failures; 0: the shard is not failing */
+    struct span error;
+};
+
+struct shard_failure {
+    struct failure_report report; /* the latest; its error points into [text] */
+    int64_t reported_ms;
+    int64_t failed_ms;   /* when its count last increased */
+    int64_t interval_ms; /* the longest between consecutive failures */
+    int64_t waiting_ms;  /* since its first report, or the last attempt to move it */
+    uint64_t former_owners[FAILURES_FORMER_OWNERS]; /* member.id, the latest first */
+    uint8_t text[LIMIT_FAILURE_ERROR_BYTES];
+};
+
+struct failures {
+    struct sorted_array shards; /* struct shard_failure, owned, by a hash of the shard */
+    struct deadline sweep;
+    int32_t failing_count; /* at the last sweep */
+    bool is_check_due;     /* failure_move_check() has work */
+};
+
+void failures_init(struct failures *failures);
+void failures_close(struct coordinator *c, struct failures *failures);
+
+/* Copies a report of the shard's current owner. Only a shard's first report allocates. */
+void failures_report(struct coordinator *c,
+                     struct group_runtime *runtime,
+                     const struct failure_report *report);
+/* Forgets on which workers shards have failed. Selects them like strikes_reset(). */
+void failures_reset(struct coordinator *c,
+                    struct group_runtime *runtime,
+                    uint64_t topic,
+                    int32_t partition);
+/* Whether the shard has failed often enough under its current owner, and its backoff is over. */
+bool failures_should_move(const struct group_slot *slot,
+                          const struct shard_failure *shard,
+                          int64_t now_ms);
+
+/* ---- For any group on any node; a follower knows no failures ---- */
+
+/* The current owner's report, valid until the next yield; NULL: the shard is not failing. */
+const struct failure_report *failures_of(const struct group_slot *slot,
+                                         uint64_t topic,
+                                         int32_t partition);
+/* The number of failing shards. O(1). */
+int32_t failures_count(const struct group_slot *slot);
+
+#endif

@@ -1,0 +1,106 @@
+#include "server/core/group/consumer/placement/plan.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/core/containers/cow.h"
+#include "server/core/containers/key_hash.h"
+#include "server/core/state/group/member.h"
+
+struct plan *plan_new(int32_t members_count)
+{
+    struct plan *plan = memory_new(sizeof *plan);
+    arena_init(&plan->arena, SIZE_MAX);
+    plan->references = 1;
+    plan->warmup_due_ms = PLAN_NEVER;
+    plan->members = arena_alloc(&plan->arena, (size_t)members_count * sizeof *plan->members);
+    plan->members_count = members_count;
+    return plan;
+}
+
+void plan_release(struct plan *plan)
+{
+    if (plan != NULL && --plan->references == 0) {
+        arena_close(&plan->arena);
+        free(plan);
+    }
+}
+
+/* Copies [size] bytes to [*at], and advances it. */
+static void *put(uint8_t **at, const void *from, size_t size)
+{
+    *at += size;
+    return size == 0 ? NULL : memcpy(*at - size, from, size);
+}
+
+static void put_set(uint8_t **at, struct range_set *set)
+{
+    set->ranges = put(at, set->ranges, (size_t)set->count * sizeof *set->ranges);
+    set->cap = set->count;
+}
+
+static size_t due_bytes(const struct plan_member *member)
+{
+    return (size_t)range_set_partitions(&member->incoming) * sizeof *member->incoming_due_ms;
+}
+
+struct plan *plan_compact(struct plan *plan)
+{
+    size_t members_bytes = (size_t)plan->members_count * sizeof *plan->members;
+    size_t bytes = sizeof *plan + members_bytes;
+    for (int32_t i = 0; i < plan->members_count; i++) {
+        const struct plan_member *member = &plan->members[i];
+        bytes += (size_t)(member->shards.count + member->incoming.count) * sizeof(struct range) +
+                 due_bytes(member);
+    }
+    uint8_t *at = memory_new(bytes);
+    struct plan *copy = put(&at, plan, sizeof *plan);
+    copy->references = 1;
+    arena_init(&copy->arena, SIZE_MAX);
+    copy->members = put(&at, plan->members, members_bytes);
+    for (int32_t i = 0; i < copy->members_count; i++) {
+        struct plan_member *member = &copy->members[i];
+        put_set(&at, &member->shards);
+        put_set(&at, &member->incoming);
+        member->incoming_due_ms = put(&at, member->incoming_due_ms, due_bytes(member));
+        member->ready = member->old_former = member->former = (struct range_set){0};
+    }
+    plan_release(plan);
+    return copy;
+}
+
+struct plan_member plan_identify(const struct member *member)
+{
+    struct span name = span_is_null(member->instance_id) ? member->member_id : member->instance_id;
+    return (struct plan_member){.place = member->place, .name_hash = key_hash(name)};
+}
+
+static int by_place(const void *left, const void *right)
+{
+    const struct plan_member *a = left;
+    const struct plan_member *b = right;
+    return (a->place > b->place) - (a->place < b->place);
+}
+
+const struct plan_member *plan_find(const struct plan *plan, const struct plan_member *key)
+{
+    if (plan == NULL || plan->members_count == 0) {
+        return NULL;
+    }
+    const struct plan_member *found =
+        bsearch(key, plan->members, (size_t)plan->members_count, sizeof *key, by_place);
+    return found != NULL && found->name_hash == key->name_hash ? found : NULL;
+}
+
+int64_t plan_due_ms(const struct plan *plan, int32_t delay_ms)
+{
+    int64_t first_ms = plan->warmup_due_ms;
+    for (int32_t i = 0; i < plan->members_count; i++) {
+        const struct plan_member *member = &plan->members[i];
+        int64_t due_ms = member->role == PLAN_SPARE    ? member->joined_ms + delay_ms
+                         : member->role == PLAN_ACTIVE ? member->drain_ms
+                                                       : PLAN_NEVER;
+        first_ms = due_ms < first_ms ? due_ms : first_ms;
+    }
+    return first_ms;
+}

@@ -1,0 +1,62 @@
+/* The result of placement (placement.h): each member's role and planned assignment. Only the leader
+ * has it. A plan is immutable once its job has run, so the next job reads it without a copy. */
+#ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_PLAN_H
+#define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_PLAN_H
+
+#include "server/core/state/ranges/range_set.h"
+
+struct member;
+
+#define PLAN_NEVER INT64_MAX
+
+enum plan_role {
+    PLAN_ACTIVE,   /* the assignor assigns to it */
+    PLAN_SPARE,    /* it waits for a member to replace */
+    PLAN_EXCLUDED, /* it is drained, or has no capacity or no topics */
+};
+
+/* Times are on the coordinator's monotonic clock. */
+struct plan_member {
+    /* Unlike member.id, these two survive the restart of a static member. */
+    uint32_t place;
+    uint64_t name_hash;
+
+    enum plan_role role;
+    bool is_away;
+    bool is_ejected;   /* see failure_move.h */
+    int64_t joined_ms; /* INT64_MIN: before the first plan */
+    int64_t drain_ms;  /* when it stops waiting for a spare; PLAN_NEVER: it is not draining */
+    bool was_retained, is_retained; /* group_policy_retains(), before and with this plan */
+    struct range_set shards;
+    struct range_set old_former, former; /* consumer_former_of(), before and with this plan */
+
+    /* Warm-up. */
+    int32_t prepare_ms;
+    struct range_set ready;    /* as last reported before the plan */
+    struct range_set incoming; /* those of [shards] that are still in another member's target */
+    int64_t *incoming_due_ms;  /* for each of these shards: when it moves at the latest */
+};
+
+struct plan {
+    int32_t references;          /* counted in the event loop */
+    struct plan_member *members; /* in the order of the group */
+    int32_t members_count;
+    int64_t warmup_due_ms; /* the earliest incoming_due_ms, or PLAN_NEVER */
+    struct arena arena;
+};
+
+/* A plan with one reference and zeroed members. */
+struct plan *plan_new(int32_t members_count);
+void plan_release(struct plan *plan); /* accepts NULL */
+/* Releases a finished plan, and returns a copy in one allocation, since an arena would be the
+ * largest part of a small group. Of the range sets, it keeps only [shards] and [incoming]. */
+struct plan *plan_compact(struct plan *plan);
+
+/* An entry in which only the member's identity is set. */
+struct plan_member plan_identify(const struct member *member);
+/* The entry of the same member, or NULL. [plan] may be NULL. O(log members). */
+const struct plan_member *plan_find(const struct plan *plan, const struct plan_member *key);
+/* When the first spare, draining member or move stops waiting, or PLAN_NEVER. */
+int64_t plan_due_ms(const struct plan *plan, int32_t delay_ms);
+
+#endif

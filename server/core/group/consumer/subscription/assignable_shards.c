@@ -1,0 +1,219 @@
+#include "server/core/group/consumer/subscription/assignable_shards.h"
+
+#include <string.h>
+
+#include <stdlib.h>
+
+#include "server/core/group/consumer/subscription/job_subscriptions.h"
+#include "server/core/state/group/group_policy.h"
+#include "server/core/state/state.h"
+#include "server/core/state/topic/lineage.h"
+#include "server/core/state/topic/shard_names.h"
+
+/* Costs, where a topic or a shard that needs no lookup has 1. */
+enum { WORK_UNIT = 2, LOOKUP = 8, CHILD = 4 * LOOKUP };
+
+struct pass {
+    struct assignable_shards *assignable;
+    struct arena *arena;
+    const struct group *group;
+    int64_t cost;
+    int64_t max;
+};
+
+static void add_awaited(struct awaited_parents *awaited, struct range parent)
+{
+    const struct range *last = awaited->count == 0 ? NULL : &awaited->parents[awaited->count - 1];
+    if (last != NULL && last->topic == parent.topic && last->first == parent.first) {
+        return; /* both children of a split wait for it */
+    }
+    if (awaited->count == LIMIT_AWAITED_SHARDS) {
+        awaited->is_cut = true;
+        return;
+    }
+    awaited->parents = memory_grow(awaited->parents, awaited->count, sizeof parent);
+    awaited->parents[awaited->count++] = parent;
+}
+
+static void await_parents(struct pass *pass, const struct topic *topic, const struct shard *child)
+{
+    for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
+        int32_t parent = child->parents[i];
+        if (lineage_is_consumed(pass->group, topic, parent) &&
+            consumer_owner(pass->group, topic->id, parent) != NULL) {
+            add_awaited(&pass->assignable->awaited, (struct range){topic->id, parent, 1});
+        }
+    }
+}
+
+static void scan_child(struct pass *pass, const struct topic *topic, int32_t child)
+{
+    struct assignable_shards *assignable = pass->assignable;
+    if (lineage_is_ready(pass->group, topic, child, assignable->ready_bits)) {
+        lineage_mark(assignable->ready_bits, child);
+        child_grants_add_child(&assignable->grants, topic->id, child);
+    } else if (!group_shards_is_granted(pass->group, topic->id, child)) {
+        await_parents(pass, topic, lineage_shard(topic, child));
+    }
+}
+
+/* For most shards the result does not depend on the group, and needs no lookup. */
+static void scan_shard(struct pass *pass, const struct topic *topic, int32_t partition)
+{
+    const struct shard *shard =
+        topic->lineage == NULL ? &lineage_default_shard : lineage_at(topic->lineage, partition);
+    bool is_withheld = shard->state != SHARD_ACTIVE;
+    pass->cost++;
+    if (topic->labels != NULL || shard->parents[0] >= 0 ||
+        (shard->state == SHARD_SEALED && shard->end > 0)) {
+        is_withheld = lineage_is_withheld(pass->group, topic, partition);
+        pass->cost += shard->state == SHARD_SEALED ? LOOKUP : 1;
+    }
+    if (is_withheld) {
+        lineage_mark(pass->assignable->withheld_bits, partition);
+        pass->assignable->has_withheld = true;
+    }
+    if (shard->parents[0] >= 0) {
+        scan_child(pass, topic, partition);
+        pass->cost += CHILD;
+    }
+}
+
+/* Returns whether the topic is complete. Ignores partitions added during the scan. */
+static bool scan_shards(struct pass *pass, const struct topic *topic, struct assignor_topic *out)
+{
+    struct assignable_shards *assignable = pass->assignable;
+    if (assignable->next == 0) {
+        pass->cost += LOOKUP;
+        assignable->has_weights = assignable->has_weights || shard_names_counts(topic).weighted > 0;
+        if (!lineage_may_withhold(topic)) {
+            return true;
+        }
+        assignable->shards_count += topic->partitions_count;
+        assignable->withheld_bits = lineage_new_bits(topic, pass->arena);
+        assignable->has_withheld = false;
+        assignable->ready_bits = lineage_new_bits(topic, pass->arena);
+    }
+    do {
+        scan_shard(pass, topic, assignable->next);
+    } while (++assignable->next < out->partition_count && pass->cost < pass->max);
+    out->withheld = assignable->has_withheld ? assignable->withheld_bits : NULL;
+    return assignable->next == out->partition_count;
+}
+
+/* Adds the paused partitions to the withheld ones of a topic whose scan is complete. */
+static void withhold_paused(struct pass *pass,
+                            const struct topic *topic,
+                            struct assignor_topic *out)
+{
+    struct range_set paused = {0};
+    group_policy_paused(pass->group, topic, &paused, pass->arena);
+    pass->cost += LOOKUP;
+    if (paused.count == 0) {
+        return;
+    }
+    size_t size = ((size_t)out->partition_count + 63) / 64 * sizeof(uint64_t);
+    uint64_t *bits = arena_alloc(pass->arena, size);
+    if (out->withheld != NULL) {
+        memcpy(bits, out->withheld, size);
+    }
+    for (int32_t i = 0; i < paused.count; i++) {
+        const struct range *range = &paused.ranges[i];
+        for (int32_t p = range->first; p < range->first + range->count && p < out->partition_count;
+             p++) {
+            lineage_mark(bits, p);
+        }
+        pass->cost += range->count;
+    }
+    out->withheld = bits;
+}
+
+/* Returns how many of a topic's partitions fit into the group's limit. */
+static int32_t admit(struct assignable_shards *assignable, int32_t partitions)
+{
+    int32_t admitted =
+        partitions < assignable->partitions_left ? partitions : assignable->partitions_left;
+    assignable->partitions_left -= admitted;
+    assignable->partitions_cut += partitions - admitted;
+    return admitted;
+}
+
+int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
+                                   const struct state *state,
+                                   const struct group *group,
+                                   int64_t max)
+{
+    struct assignable_shards *assignable = &subscriptions->assignable;
+    struct pass pass = {assignable, &subscriptions->arena, group, 0, max * WORK_UNIT};
+    bool starts_latest = group_shards_starts_latest(group);
+    bool has_pauses = group_policy_rules(group, POLICY_PAUSE).count > 0;
+    size_t place = 0;
+    if (assignable->topics == NULL) {
+        size_t size = (size_t)subscriptions->topics_count * sizeof *assignable->topics;
+        bool has_drains = group_policy_rules(group, POLICY_DRAIN).count > 0;
+        assignable->topics = arena_alloc_raw(pass.arena, size);
+        assignable->resumed = has_drains || has_pauses ? arena_alloc_raw(pass.arena, size) : NULL;
+        assignable->awaited.steps = group->consumer->steps_hash;
+    }
+    while (assignable->topics_count < subscriptions->topics_count && pass.cost < pass.max) {
+        uint64_t id = subscriptions->topics[assignable->topics_count];
+        struct assignor_topic *out = &assignable->topics[assignable->topics_count];
+        struct topic_summary outline = state_topic_summary(state, id, &place);
+        if (assignable->next == 0 || !outline.exists) {
+            *out = (struct assignor_topic){.partition_count =
+                                               admit(assignable, outline.partitions_count)};
+        }
+        bool is_cut = out->partition_count == 0 && outline.partitions_count > 0;
+        if (assignable->next == 0 && !is_cut && starts_latest &&
+            group_shards_is_new_to(group, id)) {
+            if (assignable->deferred_from == 0 || id < assignable->deferred_from) {
+                child_grants_add_topic(&assignable->grants, id);
+            } else {
+                assignable->has_deferred = true;
+                out->partition_count = 0;
+                outline.exists = false;
+            }
+        }
+        pass.cost += starts_latest ? LOOKUP : 1;
+        if (!outline.exists || is_cut || outline.is_plain ||
+            scan_shards(&pass, state_topic_in_order(state, id, &place), out)) {
+            if (assignable->resumed != NULL) {
+                assignable->resumed[assignable->topics_count] = *out;
+            }
+            if (has_pauses && out->partition_count > 0) {
+                withhold_paused(&pass, state_topic_in_order(state, id, &place), out);
+            }
+            assignable->topics_count++;
+            assignable->next = 0;
+        }
+    }
+    return (pass.cost + WORK_UNIT - 1) / WORK_UNIT;
+}
+
+void assignable_shards_take(struct assignable_shards *assignable,
+                            struct child_grants *grants,
+                            struct awaited_parents *awaited)
+{
+    *grants = assignable->grants;
+    *awaited = assignable->awaited;
+    assignable->grants = (struct child_grants){0};
+    assignable->awaited = (struct awaited_parents){0};
+    assignable->is_taken = true;
+}
+
+void assignable_shards_close(struct assignable_shards *assignable)
+{
+    child_grants_close(&assignable->grants);
+    free(assignable->awaited.parents);
+}
+
+int32_t assignable_shards_withheld(const struct assignor_topic *topic, int32_t first, int32_t count)
+{
+    int32_t end = first + count < topic->partition_count ? first + count : topic->partition_count;
+    int32_t found = 0;
+    for (int32_t at = first; topic->withheld != NULL && at < end; at += 64 - at % 64) {
+        uint64_t word = topic->withheld[at / 64] >> at % 64;
+        found += __builtin_popcountll(end - at < 64 ? word << (64 - (end - at)) : word);
+    }
+    return found;
+}

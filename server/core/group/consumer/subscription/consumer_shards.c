@@ -1,0 +1,160 @@
+#include "server/core/group/consumer/subscription/consumer_shards.h"
+
+#include <stdlib.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/core/containers/cow.h"
+#include "server/core/group/consumer/batch.h"
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/runtime/pending_write.h"
+
+void consumer_shards_close(struct consumer_shards *shards)
+{
+    child_grants_close(&shards->grants);
+    free(shards->awaited.parents);
+    shards->awaited = (struct awaited_parents){0};
+    shards->blocks_target = false;
+    shards->deferred_from = 0;
+}
+
+bool consumer_shards_are_pending(const struct group_runtime *runtime)
+{
+    return !child_grants_is_empty(&runtime->consumer->shards.grants);
+}
+
+/* ---- Scanning ---- */
+
+/* Returns false while the scan is incomplete. */
+static bool scan_shards(struct coordinator *c, struct group_runtime *runtime)
+{
+    const struct group *group = runtime->slot->committed;
+    struct consumer_shards *shards = &runtime->consumer->shards;
+    if (state_totals(c->state)->ended == 0 && !group_shards_starts_latest(group)) {
+        consumer_shards_close(shards);
+        return true;
+    }
+    struct job_subscriptions *subscriptions = subscription_scan_continue(c, runtime);
+    if (subscriptions == NULL) {
+        return false;
+    }
+    struct subscription_scan *scan = &runtime->consumer->scan;
+    struct assignable_shards *assignable = &subscriptions->assignable;
+    if (!assignable->is_taken) {
+        consumer_shards_close(shards);
+        assignable_shards_take(assignable, &shards->grants, &shards->awaited);
+        shards->blocks_target = shards->grants.topics.len > 0;
+        shards->deferred_from = shards->blocks_target ? scan->first_new_topic : 0;
+        scan->topics_version = assignable->has_deferred ? 0 : scan->topics_version;
+        c->runtime.looked += assignable->shards_count;
+    }
+    c->runtime.looked += group->members_count;
+    return true;
+}
+
+bool consumer_shards_scan(struct coordinator *c, struct group_runtime *runtime)
+{
+    return !scan_shards(c, runtime) || consumer_shards_are_pending(runtime);
+}
+
+bool consumer_shards_block_target(struct coordinator *c, struct group_runtime *runtime)
+{
+    struct consumer_shards *shards = &runtime->consumer->shards;
+    if (shards->blocks_target || !scan_shards(c, runtime) || shards->blocks_target) {
+        return true;
+    }
+    /* Block only once, since each scan may find more children. */
+    shards->blocks_target = !shards->has_blocked_target && consumer_shards_are_pending(runtime);
+    shards->has_blocked_target = shards->blocks_target;
+    return shards->blocks_target;
+}
+
+bool consumer_shards_is_due(const struct group_runtime *runtime)
+{
+    const struct group *group = runtime->slot->committed;
+    const struct awaited_parents *awaited = &runtime->consumer->shards.awaited;
+    if (awaited->is_cut) {
+        return awaited->steps != group->consumer->steps_hash;
+    }
+    for (int32_t i = 0; i < awaited->count; i++) {
+        if (consumer_owner(group, awaited->parents[i].topic, awaited->parents[i].first) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- The record ---- */
+
+/* Logs for each topic how many of the proposed children apply has accepted. */
+static void log_children(struct coordinator *c, const struct group *group, struct ranges children)
+{
+    for (int32_t i = 0; i < children.count;) {
+        uint64_t id = children.at[i].topic;
+        int32_t count = 0;
+        for (; i < children.count && children.at[i].topic == id; i++) {
+            for (int32_t k = 0; k < children.at[i].count; k++) {
+                count += group_shards_is_granted(group, id, children.at[i].first + k);
+            }
+        }
+        const struct topic *topic = state_topic_by_id(c->state, id);
+        if (topic != NULL && count > 0) {
+            c->counters.shards_granted += (uint64_t)count;
+            effects_log(&c->effects, EFFECT_INFO,
+                        "shards_granted group=%s topic=%s count=%d epoch=%d",
+                        effect_text(&c->effects, group->name),
+                        effect_text(&c->effects, topic->name), count, group->generation);
+        }
+    }
+}
+
+static void on_applied(struct coordinator *c,
+                       struct group_runtime *runtime,
+                       const struct write_result *outcome)
+{
+    if (outcome->error == KAFKA_NONE) {
+        log_children(c, runtime->slot->committed, child_grants_children(outcome->data));
+    } else {
+        runtime->consumer->topics_version = 0; /* the scan was out of date, so repeat it */
+    }
+    consumer_runtime_count_epoch(c, runtime, CAUSE_TOPICS);
+}
+
+static void free_grants(void *grants)
+{
+    child_grants_close(grants);
+    free(grants);
+}
+
+static void on_failed(struct coordinator *c,
+                      struct group_runtime *runtime,
+                      const struct write_result *outcome)
+{
+    if (outcome->is_rejected) {
+        consumer_shards_close(&runtime->consumer->shards);
+        runtime->consumer->topics_version = 0; /* forces another scan */
+        pending_write_retry(c, runtime);
+    }
+}
+
+void consumer_shards_propose(struct coordinator *c, struct group_runtime *runtime)
+{
+    struct consumer_runtime *cg = runtime->consumer;
+    struct consumer_shards *shards = &cg->shards;
+    const struct group *group = runtime->slot->committed;
+    if (!consumer_shards_are_pending(runtime)) {
+        return;
+    }
+    /* If no target is due, bump the group epoch so that the shards get assigned. */
+    bool may_bump = shards->grants.topics.len == 0 && !batch_is_epoch_locked(runtime);
+    bool is_due = group->consumer->assignment_epoch < group->generation;
+    int32_t epoch = may_bump && !is_due ? batch_next_epoch(runtime) : group->generation;
+    if (!may_bump) {
+        cg->topics_version = 0; /* the group scans again after the record */
+    }
+    struct buf records = child_grants_record(&shards->grants, group->id, epoch, &c->effects.arena);
+    struct proposal *proposal = pending_write_propose(c, runtime, &records, on_applied, on_failed);
+    proposal->data = memory_copy(&shards->grants, sizeof shards->grants);
+    proposal->drop = free_grants;
+    shards->grants = (struct child_grants){0};
+    shards->blocks_target = false;
+}

@@ -1,0 +1,40 @@
+/* Decides when shards with lineage (state/topic/lineage.h) become assignable to a consumer group.
+ *
+ * A child shard is granted to the group once the group has consumed and released its parents. A
+ * group with start=latest skips the shards that ended before it first saw the topic. One scan finds
+ * both, and one record writes the result (child_grants.h).
+ *
+ * New topics must be recorded first, and each scan may find more. To ensure progress, the scan
+ * after such a record defers topics created in the meantime to a further scan. */
+#ifndef SERVER_CORE_GROUP_CONSUMER_SUBSCRIPTION_CONSUMER_SHARDS_H
+#define SERVER_CORE_GROUP_CONSUMER_SUBSCRIPTION_CONSUMER_SHARDS_H
+
+#include "server/core/group/consumer/subscription/assignable_shards.h"
+#include "server/core/group/runtime/runtime.h"
+
+struct consumer_shards {
+    struct child_grants grants;     /* from the last scan, until proposed */
+    struct awaited_parents awaited; /* from the last scan; owned */
+    bool blocks_target;             /* the target waits until [grants] is proposed */
+    bool has_blocked_target;        /* the due target has already waited once for children */
+    uint64_t deferred_from;         /* the first topic id that the next scan defers */
+};
+
+void consumer_shards_close(struct consumer_shards *shards);
+
+/* Scans for newly assignable shards. Returns true if there are any, or if the scan is incomplete.
+ * No target job may be running. O(1) while no shard of any topic has ended. */
+bool consumer_shards_scan(struct coordinator *c, struct group_runtime *runtime);
+/* The same scan before a target is computed. Returns whether the target must wait: until all new
+ * topics are recorded, and once for children. */
+bool consumer_shards_block_target(struct coordinator *c, struct group_runtime *runtime);
+/* Proposes the pending grants, if any. The group must have no pending write. A new target or
+ * another scan follows. */
+void consumer_shards_propose(struct coordinator *c, struct group_runtime *runtime);
+
+/* Whether grants wait to be proposed. */
+bool consumer_shards_are_pending(const struct group_runtime *runtime);
+/* Whether an awaited parent may have been released since the last scan. */
+bool consumer_shards_is_due(const struct group_runtime *runtime);
+
+#endif

@@ -1,0 +1,37 @@
+/* The internal request for a dry run of a group's assignor. It writes nothing (balance.h). Errors:
+ * GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, and INVALID_REQUEST if the group is classic or empty. */
+#ifndef SERVER_CORE_GROUP_CONSUMER_TARGET_GROUP_PLAN_H
+#define SERVER_CORE_GROUP_CONSUMER_TARGET_GROUP_PLAN_H
+
+#include "server/core/group/consumer/target/job.h"
+#include "server/core/request/reply.h"
+
+enum { REQUEST_GROUP_PLAN = 20180 };
+
+struct group_plan_request {
+    struct span group_id;
+    struct span without; /* member id or instance id to drain; may be null */
+};
+
+struct planned_move {
+    struct span topic;
+    struct span shard;
+    double load;
+    const struct assignor_member *from; /* NULL: none */
+    const struct assignor_member *to;   /* NULL: none */
+};
+
+/* Allocated entirely in the request's arena. */
+struct group_plan_response {
+    struct request_error failure;
+    struct span assignor;
+    int64_t cooldown_ms; /* time until load-based moves are allowed */
+    const struct assignor_member *members;
+    const struct job_totals *totals; /* one for each member */
+    int32_t members_count;
+    struct planned_move *moves; /* the first LIMIT_PLANNED_MOVES */
+    int32_t moves_count;
+    int32_t moves_total;
+};
+
+#endif

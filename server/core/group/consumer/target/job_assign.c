@@ -1,0 +1,193 @@
+/* Runs a JOB_TARGET in any thread: calls the assignor and encodes the changed assignments as a
+ * record. */
+#include <string.h>
+
+#include "rpc/base/ensure.h"
+#include "server/core/group/consumer/placement/placement_steps.h"
+#include "server/core/group/consumer/target/job.h"
+#include "server/core/limits.h"
+#include "server/core/state/records/record.h"
+#include "server/core/state/state_size.h"
+
+static bool is_same(const struct assignor_member *member,
+                    const struct assignor_assignment *assignment)
+{
+    return member->current_count == assignment->range_count &&
+           (assignment->range_count == 0 ||
+            memcmp(member->current, assignment->ranges,
+                   (size_t)assignment->range_count * sizeof *assignment->ranges) == 0);
+}
+
+/* How many of the assigned partitions are new to the member. */
+static int64_t moved_to(const struct assignor_member *member,
+                        const struct assignor_assignment *assignment)
+{
+    int64_t moved = assignment->partition_count;
+    int32_t at = 0;
+    for (int32_t i = 0; i < assignment->range_count; i++) {
+        const struct assignor_range *range = &assignment->ranges[i];
+        int32_t end = range->first + range->count;
+        while (at < member->current_count) {
+            const struct assignor_range *had = &member->current[at];
+            int32_t had_end = had->first + had->count;
+            int32_t from = had->first > range->first ? had->first : range->first;
+            int32_t to = had_end < end ? had_end : end;
+            if (had->topic > range->topic || (had->topic == range->topic && had->first >= end)) {
+                break;
+            }
+            moved -= had->topic == range->topic && from < to ? to - from : 0;
+            if (had->topic == range->topic && had_end > end) {
+                break;
+            }
+            at++;
+        }
+    }
+    return moved;
+}
+
+/* ---- Records ---- */
+
+static const struct plan_member *plan_of(const struct job *job, int32_t member)
+{
+    static const struct plan_member none;
+    return job->plan == NULL ? &none : &job->plan->members[member];
+}
+
+static struct record_member_target assignment_record(const struct job *job,
+                                                     int32_t member,
+                                                     const struct assignor_assignment *assignment,
+                                                     struct arena *scratch)
+{
+    struct record_range *ranges =
+        arena_alloc(scratch, (size_t)assignment->range_count * sizeof *ranges);
+    for (int32_t i = 0; i < assignment->range_count; i++) {
+        const struct assignor_range *range = &assignment->ranges[i];
+        ranges[i] = (struct record_range){
+            .topic = job->topics[range->topic],
+            .first = (uint64_t)range->first,
+            .count = (uint64_t)range->count,
+        };
+    }
+    const struct plan_member *planned = plan_of(job, member);
+    return (struct record_member_target){
+        job->members[member],
+        ranges,
+        assignment->range_count,
+        planned->is_retained,
+        ranges_write(scratch, planned->former.ranges, planned->former.count),
+        planned->former.count};
+}
+
+/* Whether the record must list the member even if its target is the same. Listing one that is away
+ * voids the record if the member has returned meanwhile: R14 (computed results). */
+static bool must_list(const struct plan_member *member)
+{
+    return member->is_away || member->is_retained != member->was_retained ||
+           !range_set_is_subset(&member->former, &member->old_former) ||
+           !range_set_is_subset(&member->old_former, &member->former);
+}
+
+static void write_target(struct job *job, struct assignor_result result, struct arena *scratch)
+{
+    if (job->plan != NULL && job->plan->warmup_due_ms != PLAN_NEVER) {
+        job->pending_cause = CAUSE_WARMUP;
+    } else if (job->plan != NULL && job->pending_cause == CAUSE_NONE &&
+               plan_due_ms(job->plan, 0) != PLAN_NEVER) {
+        job->pending_cause = CAUSE_DELAY;
+    }
+    struct record_consumer_target record = {
+        .group = job->group,
+        .epoch = job->epoch,
+        .assignor = job->assignor_name,
+        .topics_version = job->topics_version,
+        .pending_cause = job->pending_cause,
+        .targets = arena_alloc(scratch, (size_t)job->input.member_count * sizeof *record.targets),
+    };
+    job->is_exhausted = result.is_exhausted;
+    for (int32_t i = 0; i < job->input.member_count; i++) {
+        const struct assignor_member *member = &job->input.members[i];
+        const struct plan_member *planned = plan_of(job, i);
+        job->weight +=
+            state_size_of_ranges(result.assignments[i].range_count + planned->former.count,
+                                 result.assignments[i].partition_count);
+        if (planned->is_away && record.pending_cause == CAUSE_NONE) {
+            record.pending_cause = CAUSE_JOIN;
+        }
+        if (job->is_reduced[i] || must_list(planned) || !is_same(member, &result.assignments[i])) {
+            job->moved += moved_to(member, &result.assignments[i]);
+            record.targets[record.targets_count++] =
+                assignment_record(job, i, &result.assignments[i], scratch);
+        }
+    }
+    record_append(&job->record, RECORD_CONSUMER_TARGET, &record);
+}
+
+/* ---- Running the assignor ---- */
+
+/* Returns the number of partitions removed. It keeps the oldest topics, so that a new topic never
+ * revokes anything. */
+static int64_t cut_topics(struct assignor_assignment *assignment, int32_t topics_max)
+{
+    int32_t ranges = 0;
+    int32_t partitions = 0;
+    for (int32_t topics = 0; ranges < assignment->range_count;
+         partitions += assignment->ranges[ranges++].count) {
+        topics +=
+            ranges == 0 || assignment->ranges[ranges].topic != assignment->ranges[ranges - 1].topic;
+        if (topics > topics_max) {
+            break;
+        }
+    }
+    int64_t unowned = assignment->partition_count - partitions;
+    assignment->range_count = ranges;
+    assignment->partition_count = partitions;
+    return unowned;
+}
+
+/* The same for the number of partitions. */
+static int64_t cut_partitions(struct assignor_assignment *assignment,
+                              int32_t max,
+                              struct arena *scratch)
+{
+    int64_t unowned = assignment->partition_count - max;
+    if (unowned <= 0) {
+        return 0;
+    }
+    struct assignor_range *ranges =
+        arena_alloc_raw(scratch, (size_t)assignment->range_count * sizeof *ranges);
+    int32_t count = 0;
+    for (int32_t left = max; left > 0; left -= ranges[count++].count) {
+        ranges[count] = assignment->ranges[count];
+        ranges[count].count = ranges[count].count < left ? ranges[count].count : left;
+    }
+    *assignment = (struct assignor_assignment){ranges, count, max};
+    return unowned;
+}
+
+void job_assign(struct job *job)
+{
+    if (job->loads != NULL) {
+        job_weigh(job);
+    }
+    struct arena scratch; /* may be large, so it is freed here and not in the event loop */
+    arena_init(&scratch, SIZE_MAX);
+    struct assignor_input input = job->input;
+    struct assignor_result result = job->placement != NULL
+                                        ? placement_assign(job, &scratch)
+                                        : assignor_assign(job->assignor, &input, &scratch);
+    for (int32_t i = 0; job->member_topics_max > 0 && i < input.member_count; i++) {
+        job->unowned.member_topics += cut_topics(&result.assignments[i], job->member_topics_max);
+    }
+    for (int32_t i = 0; job->member_partitions_max > 0 && i < input.member_count; i++) {
+        job->unowned.member_partitions +=
+            cut_partitions(&result.assignments[i], job->member_partitions_max, &scratch);
+    }
+    job->balancing_moves = result.moves;
+    if (job->is_plan || (!job->is_trial && result.moves > 0)) {
+        job_compare(job, result.assignments);
+    }
+    if (!job->is_trial) {
+        write_target(job, result, &scratch);
+    }
+    arena_close(&scratch);
+}

@@ -1,0 +1,54 @@
+/* Computes the per-partition difference between the current target and a job's. Runs in any
+ * thread. */
+#include "server/core/group/consumer/target/job.h"
+
+enum side { BEFORE, AFTER };
+
+/* [first] has the index of each topic's partition 0 in job->moves. */
+static void add_assignment(struct job *job,
+                           const size_t *first,
+                           int32_t member,
+                           enum side side,
+                           struct assignor_assignment assignment)
+{
+    for (int32_t i = 0; i < assignment.range_count; i++) {
+        struct assignor_range run = assignment.ranges[i];
+        int32_t count = job->input.topics[run.topic].partition_count;
+        for (int32_t p = run.first; p < run.first + run.count && p < count; p++) {
+            struct job_move *move = &job->moves[first[run.topic] + (size_t)p];
+            *(side == BEFORE ? &move->from : &move->to) = member;
+            job->totals[member].partitions[side]++;
+            job->totals[member].load[side] += (double)job->loads[run.topic][p];
+        }
+    }
+}
+
+void job_compare(struct job *job, const struct assignor_assignment *assignments)
+{
+    const struct assignor_input *input = &job->input;
+    size_t *first = arena_alloc(&job->arena, (size_t)input->topic_count * sizeof *first);
+    size_t count = 0;
+    for (int32_t t = 0; t < input->topic_count; t++) {
+        first[t] = count;
+        count += (size_t)input->topics[t].partition_count;
+    }
+    job->totals = arena_alloc(&job->arena, (size_t)input->member_count * sizeof *job->totals);
+    job->moves = arena_alloc_raw(&job->arena, count * sizeof *job->moves);
+    for (int32_t t = 0; t < input->topic_count; t++) {
+        for (int32_t p = 0; p < input->topics[t].partition_count; p++) {
+            job->moves[first[t] + (size_t)p] = (struct job_move){t, p, -1, -1};
+        }
+    }
+    for (int32_t i = 0; i < input->member_count; i++) {
+        const struct assignor_member *member = &input->members[i];
+        add_assignment(job, first, i, BEFORE,
+                       (struct assignor_assignment){member->current, member->current_count, 0});
+        add_assignment(job, first, i, AFTER, assignments[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct job_move move = job->moves[i];
+        if (move.from != move.to && (job->is_plan || (move.from >= 0 && move.to >= 0))) {
+            job->moves[job->moves_count++] = move;
+        }
+    }
+}

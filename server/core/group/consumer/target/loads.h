@@ -1,0 +1,41 @@
+/* Per-shard input for load-based balancing (balance.h): the smoothed load, and whether the shard
+ * has moved recently. It is not replicated; a new leader rebuilds it from heartbeats. */
+#ifndef SERVER_CORE_GROUP_CONSUMER_TARGET_LOADS_H
+#define SERVER_CORE_GROUP_CONSUMER_TARGET_LOADS_H
+
+#include "server/core/containers/sorted_array.h"
+#include "server/core/containers/sparse.h"
+#include "server/core/state/topic/topic.h"
+
+/* All zero: no load was reported, and the shard may move. */
+struct shard_load {
+    int64_t known_until_ms; /* LIMIT_LOAD_MEMORY_MS after the last report */
+    float load;
+    uint32_t pinned_until; /* the first round in which the shard may move for its load again */
+};
+
+struct topic_loads {
+    int64_t kept_until_ms;
+    struct sparse shards; /* struct shard_load, by partition */
+};
+
+/* Zeroed, it is empty. */
+struct loads {
+    struct sorted_array topics; /* struct topic_loads, by topic.id */
+};
+
+void loads_close(struct loads *loads);
+/* Finds or creates a shard's entry. The pointer is valid until the next call. */
+struct shard_load *loads_edit(struct loads *loads,
+                              const struct topic *topic,
+                              int32_t partition,
+                              int64_t now_ms);
+/* Updates the exponential moving average. A report is weighted by the time since the previous one,
+ * so the result does not depend on the reporting rate. */
+void loads_smooth(struct shard_load *shard, double load, int64_t half_life_ms, int64_t now_ms);
+/* Drops the topics that were not edited for LIMIT_LOAD_MEMORY_MS. */
+void loads_expire(struct loads *loads, int64_t now_ms);
+/* Drops all topics but those with these ids, which are sorted. */
+void loads_keep_only(struct loads *loads, const uint64_t *topics, int32_t count);
+
+#endif

@@ -1,0 +1,96 @@
+#include "server/ctl/cli/list.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "rpc/base/ensure.h"
+#include "server/ctl/cli/table.h"
+#include "server/ctl/client/client.h"
+
+/* Adds the parameter to the path, if [value] is not NULL. Takes ownership of [path]. */
+static char *add_parameter(char *path, const char *name, const char *value)
+{
+    char *longer;
+    char *encoded;
+    if (value == NULL) {
+        return path;
+    }
+    encoded = client_path("", value, "");
+    ensure(asprintf(&longer, "%s%s%s=%s", path, strchr(path, '?') == NULL ? "?" : "&", name,
+                    encoded) > 0);
+    free(encoded);
+    free(path);
+    return longer;
+}
+
+struct named {
+    const char *name;
+    json_t *item;
+};
+
+static int compare(const void *a, const void *b)
+{
+    return strcmp(((const struct named *)a)->name, ((const struct named *)b)->name);
+}
+
+/* Returns the items sorted by name. They borrow from [list]. */
+static struct named *sorted(const json_t *list, const char *name)
+{
+    size_t count = json_array_size(list);
+    struct named *items = calloc(count + 1, sizeof *items);
+    ensure(items != NULL);
+    for (size_t i = 0; i < count; i++) {
+        items[i].item = json_array_get(list, i);
+        items[i].name = ctl_text(items[i].item, name);
+    }
+    qsort(items, count, sizeof *items, compare);
+    return items;
+}
+
+void list_print(const json_t *list, const char *head, const char *members)
+{
+    char name[64];
+    struct table table;
+    size_t len = strcspn(members, " ");
+    snprintf(name, sizeof name, "%.*s", (int)len, members);
+    struct named *items = sorted(list, name);
+    table_open(&table, head);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        for (const char *at = members; *at != '\0'; at += len + strspn(at + len, " ")) {
+            len = strcspn(at, " ");
+            snprintf(name, sizeof name, "%.*s", (int)len, at);
+            table_cell(&table, ctl_text(items[i].item, name));
+        }
+    }
+    table_print(&table);
+    table_close(&table);
+    free(items);
+}
+
+enum ctl_status list_run(struct ctl *ctl,
+                         const char *path,
+                         const char *items,
+                         const char *head,
+                         const char *members)
+{
+    json_t *response;
+    char *asked = strdup(path);
+    ensure(asked != NULL);
+    asked = add_parameter(asked, "prefix", ctl->prefix);
+    asked = add_parameter(asked, "state", ctl->state);
+    asked = add_parameter(asked, "type", ctl->type);
+    asked = add_parameter(asked, "topic", ctl->topic);
+    enum ctl_status status = client_pages(ctl->client, asked, items, &response);
+    free(asked);
+    if (status != CTL_OK) {
+        return status;
+    }
+    if (ctl->is_json) {
+        ctl_print_json(response);
+    } else {
+        list_print(json_object_get(response, items), head, members);
+    }
+    json_decref(response);
+    return CTL_OK;
+}

@@ -1,0 +1,19 @@
+/* Gets a list from the admin port and prints it as a table. */
+#ifndef SERVER_CTL_CLI_LIST_H
+#define SERVER_CTL_CLI_LIST_H
+
+#include "server/ctl/ctl.h"
+
+/* [items]: the member of the response that has the list. [head]: the names of the columns.
+ * [members]: the item's member for each column. Both are separated by blanks. The rows are sorted
+ * by the first column. */
+enum ctl_status list_run(struct ctl *ctl,
+                         const char *path,
+                         const char *items,
+                         const char *head,
+                         const char *members);
+
+/* Only prints such a list. */
+void list_print(const json_t *list, const char *head, const char *members);
+
+#endif

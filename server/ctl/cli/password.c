@@ -1,0 +1,87 @@
+#include "server/ctl/cli/password.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "rpc/base/ensure.h"
+
+enum { GENERATED_LETTERS = 26 }; /* of five bits each */
+
+char *password_generate(void)
+{
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyz234567";
+    unsigned char *password = calloc(GENERATED_LETTERS + 1, 1);
+    ensure(password != NULL && getrandom(password, GENERATED_LETTERS, 0) == GENERATED_LETTERS);
+    for (size_t i = 0; i < GENERATED_LETTERS; i++) {
+        password[i] = (unsigned char)letters[password[i] % (sizeof letters - 1)];
+    }
+    return (char *)password;
+}
+
+static char *ask(const char *question)
+{
+    const char *typed = getpass(question);
+    char *copy = strdup(typed != NULL ? typed : "");
+    ensure(copy != NULL);
+    return copy;
+}
+
+static char *prompt_twice(const char *user)
+{
+    fprintf(stderr, "New password of %s", user);
+    char *password = ask(": ");
+    char *again = ask("The same again: ");
+    if (strcmp(password, again) != 0) {
+        ctl_error("the two passwords differ");
+        free(password);
+        password = NULL;
+    }
+    free(again);
+    return password;
+}
+
+static char *read_line(const char *path)
+{
+    FILE *file = path != NULL ? fopen(path, "re") : stdin;
+    if (file == NULL) {
+        ctl_error("cannot read %s: %s", path, strerror(errno));
+        return NULL;
+    }
+    char *line = NULL;
+    size_t cap = 0;
+    if (getline(&line, &cap, file) < 0) {
+        free(line);
+        line = strdup("");
+        ensure(line != NULL);
+    }
+    line[strcspn(line, "\r\n")] = '\0';
+    if (path != NULL) {
+        fclose(file);
+    }
+    return line;
+}
+
+char *password_get(const struct ctl *ctl, const char *user)
+{
+    if (ctl->generates && ctl->new_password_file != NULL) {
+        ctl_error("give either --generate or --new-password-file");
+        return NULL;
+    }
+    if (ctl->generates) {
+        return password_generate();
+    }
+    bool is_typed = ctl->new_password_file == NULL && isatty(STDIN_FILENO);
+    char *password = is_typed ? prompt_twice(user) : read_line(ctl->new_password_file);
+    if (password != NULL && password[0] == '\0') {
+        ctl_error(
+            "the password is empty; give it on stdin or with --new-password-file, or let "
+            "--generate make one");
+        free(password);
+        return NULL;
+    }
+    return password;
+}

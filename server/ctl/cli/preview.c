@@ -1,0 +1,140 @@
+#include "server/ctl/cli/preview.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/ctl/client/client.h"
+
+enum { NAMED_GROUPS = 10 };
+
+static enum ctl_status check_deletable(struct ctl *ctl, const char *kind, const char *name)
+{
+    json_t *response;
+    char prefix[32];
+    snprintf(prefix, sizeof prefix, "/v1/%ss/", kind);
+    char *path = client_path(prefix, name, "");
+    enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &response);
+    if (json_array_size(json_object_get(response, "members")) > 0) {
+        ctl_error("group %s has members, so it cannot be deleted; stop them first", name);
+        status = CTL_REFUSED;
+    }
+    json_decref(response);
+    free(path);
+    return status;
+}
+
+static bool has_group(struct ctl *ctl, const char *name)
+{
+    char *path = client_path("/v1/groups/", name, "");
+    json_t *response = client_probe(ctl->client, path);
+    bool exists = response != NULL;
+    json_decref(response);
+    free(path);
+    return exists;
+}
+
+static enum ctl_status fetch_groups(struct ctl *ctl, const char *topic, json_t **response)
+{
+    char *path = client_path("/v1/groups?topic=", topic, "");
+    enum ctl_status status = client_pages(ctl->client, path, "groups", response);
+    free(path);
+    return status;
+}
+
+void preview_warn(void)
+{
+    fflush(stdout);
+    ctl_error("Nothing was changed. Add --execute to delete.");
+}
+
+static void print_groups(const json_t *groups, const char *topic)
+{
+    for (size_t i = 0; i < json_array_size(groups) && i < NAMED_GROUPS; i++) {
+        const json_t *group = json_array_get(groups, i);
+        char *name = json_dumps(json_object_get(group, "group"), JSON_ENCODE_ANY);
+        printf("group %s uses this topic (members: %s)\n", name, ctl_text(group, "member_count"));
+        free(name);
+    }
+    if (json_array_size(groups) > NAMED_GROUPS) {
+        printf("rosterctl group list --topic %s lists all %zu groups\n", topic,
+               json_array_size(groups));
+    }
+}
+
+enum ctl_status preview_deletion(struct ctl *ctl,
+                                 const char *kind,
+                                 const char *name,
+                                 bool must_exist,
+                                 const char *loss)
+{
+    json_t *response = NULL;
+    enum ctl_status status =
+        must_exist || has_group(ctl, name) ? check_deletable(ctl, kind, name) : CTL_OK;
+    if (status == CTL_OK && strcmp(kind, "topic") == 0) {
+        status = fetch_groups(ctl, name, &response);
+    }
+    json_t *groups = json_object_get(response, "groups");
+    if (status == CTL_OK && ctl->is_json) {
+        json_t *json =
+            json_pack("{sb so? sO*}", "executed", false, kind, json_string(name), "groups", groups);
+        ctl_print_json(json);
+        json_decref(json);
+    } else if (status == CTL_OK) {
+        printf("%s %s: this would delete %s\n", kind, name, loss);
+        print_groups(groups, name);
+    }
+    if (status == CTL_OK) {
+        preview_warn();
+    }
+    json_decref(response);
+    return status;
+}
+
+static bool has_shard(const json_t *shards, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(shards); i++) {
+        const json_t *shard = json_array_get(shards, i);
+        const char *listed = json_string_value(json_object_get(shard, "name"));
+        if (listed != NULL && strcmp(listed, name) == 0) {
+            return strcmp(ctl_text(shard, "phase"), "ending") != 0;
+        }
+    }
+    return false;
+}
+
+enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int count, char **names)
+{
+    json_t *shards = NULL;
+    json_t *groups = NULL;
+    char *path = client_path("/v1/topics/", topic, "/shards");
+    enum ctl_status status = client_pages(ctl->client, path, "shards", &shards);
+    free(path);
+    if (status == CTL_OK) {
+        status = fetch_groups(ctl, topic, &groups);
+    }
+    if (status == CTL_OK) {
+        json_t *json = json_pack("{sb ss s[] s[] sO*}", "executed", false, "topic", topic, "shards",
+                                 "unknown", "groups", json_object_get(groups, "groups"));
+        for (int i = 0; i < count; i++) {
+            bool exists = has_shard(json_object_get(shards, "shards"), names[i]);
+            json_array_append_new(json_object_get(json, exists ? "shards" : "unknown"),
+                                  json_string(names[i]));
+            if (!ctl->is_json) {
+                printf("shard %s/%s: %s\n", topic, names[i],
+                       exists ? "this would delete the shard, and its offset in every group"
+                              : "unknown, or already being deleted");
+            }
+        }
+        if (ctl->is_json) {
+            ctl_print_json(json);
+        } else {
+            print_groups(json_object_get(groups, "groups"), topic);
+        }
+        preview_warn();
+        json_decref(json);
+    }
+    json_decref(shards);
+    json_decref(groups);
+    return status;
+}

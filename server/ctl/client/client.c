@@ -1,0 +1,650 @@
+#include "server/ctl/client/client.h"
+
+#include <curl/curl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "rpc/base/buf.h"
+#include "rpc/base/ensure.h"
+#include "rpc/build.h"
+#include "server/ctl/client/addresses.h"
+#include "server/ctl/client/credentials.h"
+#include "server/ctl/client/kafka_port.h"
+#include "server/system/backup_file.h"
+#include "server/system/clock.h"
+
+enum {
+    REDIRECTS_MAX = 5,
+    CONNECT_TIMEOUT_MS = 2000,
+    ATTEMPT_MS = 2000, /* timeout of a read in the first round */
+    ROUND_PAUSE_MS = 200,
+    POLL_PAUSE_MS = 20, /* the first one; each is a half longer, up to POLL_PAUSE_MS_MAX */
+    POLL_PAUSE_MS_MAX = 1000,
+    RESPONSE_BYTES_MAX = 256 << 20, /* no JSON is nearly as long as this */
+    MESSAGE_BYTES = 1024,
+};
+
+struct client {
+    CURL *curl;
+    struct addresses addresses;
+    struct nodes nodes;
+    size_t at;                   /* the node that answered last */
+    char asked[NODES_URL_BYTES]; /* the last attempt's node, after redirects */
+    int64_t timeout_ms;
+    int64_t probed_ms; /* what client_probe() has used of the next request's time */
+    bool was_probe_refused;
+    struct buf response;
+    size_t response_bytes_max;
+    bool is_too_long;
+    bool is_late;                 /* a node of this round has not answered in time */
+    size_t tls_failures;          /* attempts of this round that have failed in TLS */
+    bool has_changed;             /* a change was made */
+    bool has_response;            /* the message comes from a node */
+    char message[MESSAGE_BYTES];  /* why the request has not succeeded yet */
+    char reported[MESSAGE_BYTES]; /* the last one that client_probe_at() has printed */
+    char code[64];                /* the admin API's name for that error */
+    curl_off_t shown_percent;     /* of a transfer; -1: no progress is shown */
+    char error[CURL_ERROR_SIZE];
+};
+
+/* ---- Nodes ---- */
+
+static size_t on_data(char *data, size_t size, size_t count, void *ctx)
+{
+    struct client *client = ctx;
+    size_t len = size * count;
+    if (client->response.len + len > client->response_bytes_max) {
+        client->is_too_long = true;
+        return 0;
+    }
+    buf_append(&client->response, data, len);
+    return len;
+}
+
+struct client *client_new(const char *nodes, int64_t timeout_s, const char **problem)
+{
+    struct client *client = calloc(1, sizeof *client);
+    ensure(client != NULL);
+    client->timeout_ms = timeout_s * 1000;
+    *problem = nodes_parse(&client->nodes, nodes, CLIENT_PORT);
+    if (*problem != NULL) {
+        client_free(client);
+        return NULL;
+    }
+    ensure(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
+    client->curl = curl_easy_init();
+    ensure(client->curl != NULL);
+    return client;
+}
+
+void client_free(struct client *client)
+{
+    if (client == NULL) {
+        return;
+    }
+    if (client->curl != NULL) {
+        curl_easy_cleanup(client->curl);
+        curl_global_cleanup();
+    }
+    buf_close(&client->response);
+    free(client);
+}
+
+/* ---- One attempt ---- */
+
+struct request {
+    const char *method;
+    const char *path;
+    const char *body; /* NULL: none */
+    bool is_change;
+    bool is_transfer;
+    struct span file; /* to send; null: none */
+    bool is_pinned;   /* only the node client->at is asked */
+    int64_t wait_ms;  /* how long a healthy node may delay its response */
+};
+
+static void report_error(struct client *client, const char *node, const char *why)
+{
+    snprintf(client->message, sizeof client->message, "%s: %s", node, why);
+}
+
+static int on_progress(void *ctx,
+                       curl_off_t to_receive,
+                       curl_off_t received,
+                       curl_off_t to_send,
+                       curl_off_t sent)
+{
+    struct client *client = ctx;
+    long status = 0;
+    curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
+    curl_off_t total = to_send > 0 ? to_send : to_receive;
+    curl_off_t done = to_send > 0 ? sent : received;
+    if (status < 300 && total > 0 && 100 * done / total != client->shown_percent) {
+        client->shown_percent = 100 * done / total;
+        fprintf(stderr, "\r%s %s: %3d%% of %.1f MiB", to_send > 0 ? "sending to" : "receiving from",
+                nodes_address(client->asked), (int)client->shown_percent,
+                (double)total / (1 << 20));
+    }
+    return 0;
+}
+
+static void set_up(struct client *client,
+                   const struct request *request,
+                   const char *url,
+                   int64_t max_ms)
+{
+    CURL *curl = client->curl;
+    curl_easy_reset(curl);
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    curl_easy_setopt(curl, CURLOPT_USERAGENT, "rosterctl/" ROSTER_VERSION);
+    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, client->error);
+    credentials_apply(curl);
+    addresses_apply(&client->addresses, curl);
+    curl_easy_setopt(curl, CURLOPT_PROXY, "");
+    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)max_ms);
+    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS,
+                     (long)(max_ms < CONNECT_TIMEOUT_MS ? max_ms : CONNECT_TIMEOUT_MS));
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, client);
+    if (request->is_change) {
+        /* If an old connection breaks, libcurl would send the change a second time. */
+        curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, 1L);
+        curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
+    }
+    if (request->is_transfer) {
+        curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
+        curl_easy_setopt(curl, CURLOPT_NOPROGRESS, (long)!isatty(STDERR_FILENO));
+        curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+        curl_easy_setopt(curl, CURLOPT_XFERINFODATA, client);
+        curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
+        curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)(client->timeout_ms / 1000));
+    }
+    if (!span_is_null(request->file)) {
+        curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, "PUT");
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->file.len);
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, (const void *)request->file.data);
+    }
+    client->response_bytes_max = request->is_transfer ? BACKUP_FILE_BYTES_MAX : RESPONSE_BYTES_MAX;
+    client->response.len = 0;
+    client->is_too_long = false;
+}
+
+enum outcome { DONE, REFUSED, TRY_NEXT, LOST, KAFKA_PORT, WORKERS_PORT, REDIRECTED, DISTRUSTED };
+
+/* Copies the message of a JSON error response, or else the HTTP status. */
+static enum outcome explain(struct client *client, long status, bool is_change)
+{
+    json_t *json = json_loadb(client->response.len == 0 ? "" : (const char *)client->response.data,
+                              client->response.len, 0, NULL);
+    const char *message = json_string_value(json_object_get(json, "message"));
+    char text[64];
+    snprintf(text, sizeof text, "HTTP status %ld; is this a node's admin port?", status);
+    if (message != NULL) {
+        snprintf(client->message, sizeof client->message, "%s%s", message,
+                 credentials_hint_on_status(status));
+    } else {
+        report_error(client, client->asked, text);
+    }
+    bool is_redirected = nodes_follow(client->asked, client->curl, json);
+    if (status == 307 && !is_redirected) {
+        report_error(client, client->asked,
+                     "its redirection leads from https to http, or is not that of a node");
+    }
+    bool is_for_workers = message != NULL && (status == 404 || status == 405) &&
+                          strstr(message, "on this port (workers.listen)") != NULL;
+    bool is_from_proxy = message == NULL && (status == 502 || status == 504);
+    client->has_response = true;
+    snprintf(client->code, sizeof client->code, "%s",
+             message != NULL ? ctl_text(json, "error") : "");
+    json_decref(json);
+    if (is_from_proxy) {
+        return is_change ? LOST : TRY_NEXT;
+    }
+    return is_redirected                    ? REDIRECTED
+           : is_for_workers                 ? WORKERS_PORT
+           : status == 503 || status == 307 ? TRY_NEXT
+           : status == 504                  ? LOST
+                                            : REFUSED;
+}
+
+/* Handles a transport error. If any byte of a write was sent, its outcome is unknown. */
+static enum outcome handle_transport_error(struct client *client,
+                                           const struct request *request,
+                                           const char *node,
+                                           CURLcode code)
+{
+    long sent = 0;
+    curl_easy_getinfo(client->curl, CURLINFO_REQUEST_SIZE, &sent);
+    bool is_lost = request->is_change && sent > 0;
+    bool was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
+    if (was_closed && !is_lost && kafka_port_answers(node, CONNECT_TIMEOUT_MS)) {
+        return KAFKA_PORT;
+    }
+    /* An error response is more informative than another node's timeout. */
+    const char *hint = credentials_hint_on_failure(code, client->error);
+    if (hint[0] != '\0') {
+        snprintf(client->message, sizeof client->message, "%s: %s.%s", node, client->error, hint);
+        client->tls_failures++;
+        client->has_response = true;
+    } else if (is_lost || !client->has_response) {
+        report_error(client, node, curl_easy_strerror(code));
+    }
+    client->is_late |= code == CURLE_OPERATION_TIMEDOUT;
+    return is_lost ? LOST : TRY_NEXT;
+}
+
+static enum outcome prompt(struct client *client, const struct request *request, int64_t max_ms)
+{
+    const char *node = client->asked;
+    struct curl_slist *headers = NULL;
+    char *url;
+    long status = 0;
+    ensure(asprintf(&url, "%s%s", node, request->path) > 0);
+    set_up(client, request, url, max_ms);
+    if (request->body != NULL) {
+        headers = curl_slist_append(NULL, "Content-Type: application/json");
+        curl_easy_setopt(client->curl, CURLOPT_HTTPHEADER, headers);
+        curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, request->body);
+    }
+    CURLcode code;
+    do {
+        code = curl_easy_perform(client->curl);
+    } while (addresses_finish(&client->addresses, client->curl, code));
+    curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
+    curl_slist_free_all(headers);
+    free(url);
+    if (client->is_too_long) {
+        report_error(client, node, "the response is too long");
+        return request->is_change ? LOST : REFUSED;
+    }
+    if (code != CURLE_OK) {
+        return handle_transport_error(client, request, node, code);
+    }
+    return status >= 200 && status < 300 ? DONE : explain(client, status, request->is_change);
+}
+
+/* A write follows no redirect. */
+static enum outcome attempt(struct client *client,
+                            const struct request *request,
+                            const char *node,
+                            int64_t max_ms)
+{
+    int64_t until_ms = clock_monotonic_ms() + max_ms;
+    bool had_response = client->has_response;
+    snprintf(client->asked, sizeof client->asked, "%s", node);
+    for (int left = request->is_change ? 0 : REDIRECTS_MAX;; left--) {
+        enum outcome outcome = prompt(client, request, max_ms);
+        max_ms = until_ms - clock_monotonic_ms();
+        if (outcome != REDIRECTED || left == 0 || max_ms <= 0) {
+            return outcome == REDIRECTED ? TRY_NEXT : outcome;
+        }
+        client->has_response = had_response; /* prefer the leader's error */
+    }
+}
+
+/* Finds the leader and sends the write there, with all the remaining time as its timeout. A write
+ * sent just before the deadline gets extra time, since its outcome would be unknown. */
+static enum outcome attempt_change(struct client *client,
+                                   const struct request *request,
+                                   int64_t max_ms,
+                                   int64_t until_ms)
+{
+    const struct request question = {.method = "GET", .path = "/v1/cluster"};
+    char leader[NODES_URL_BYTES];
+    enum outcome outcome = attempt(client, &question, client->nodes.urls[client->at], max_ms);
+    int64_t left_ms = until_ms - clock_monotonic_ms();
+    if (outcome != DONE || left_ms <= 0) {
+        return outcome == DONE ? TRY_NEXT : outcome;
+    }
+    memcpy(leader, client->asked, sizeof leader);
+    outcome = attempt(client, request, leader, left_ms > ATTEMPT_MS ? left_ms : ATTEMPT_MS);
+    client->has_changed |= outcome == DONE;
+    return outcome;
+}
+
+/* ---- Retries ---- */
+
+static void pause_ms(long ms)
+{
+    struct timespec wait = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
+    nanosleep(&wait, NULL);
+}
+
+/* Asks each node [rounds] times at most. */
+static enum outcome retry(struct client *client, const struct request *request, size_t rounds)
+{
+    int64_t until_ms = clock_monotonic_ms() + client->timeout_ms - client->probed_ms;
+    int64_t max_ms = ATTEMPT_MS + request->wait_ms;
+    client->has_response = false;
+    client->is_late = false;
+    client->tls_failures = 0;
+    for (size_t tried = 1;; tried++) {
+        int64_t left_ms = until_ms - clock_monotonic_ms();
+        if (left_ms <= 0) {
+            return TRY_NEXT;
+        }
+        int64_t share_ms = left_ms < max_ms ? left_ms : max_ms;
+        enum outcome outcome =
+            request->is_change ? attempt_change(client, request, share_ms, until_ms)
+                               : attempt(client, request, client->nodes.urls[client->at], share_ms);
+        if (outcome != TRY_NEXT) {
+            return outcome;
+        }
+        if (client->tls_failures == client->nodes.count) {
+            return DISTRUSTED;
+        }
+        client->at = (client->at + !request->is_pinned) % client->nodes.count;
+        if (tried / client->nodes.count == rounds) {
+            return TRY_NEXT;
+        }
+        if (tried % client->nodes.count == 0) {
+            max_ms *= client->is_late ? 2 : 1; /* the node may just be slow or far away */
+            client->is_late = false;
+            client->tls_failures = 0;
+            pause_ms(ROUND_PAUSE_MS);
+        }
+    }
+}
+
+bool client_has_changed(const struct client *client)
+{
+    return client->has_changed;
+}
+
+static enum ctl_status read_response(const struct client *client, bool is_change, json_t **response)
+{
+    json_error_t error;
+    if (client->response.len == 0) {
+        return CTL_OK;
+    }
+    *response = json_loadb((const char *)client->response.data, client->response.len,
+                           JSON_ALLOW_NUL, &error);
+    if (*response == NULL) {
+        ctl_error("%s: the response is not JSON: %s", client->nodes.urls[client->at], error.text);
+        return is_change ? CTL_UNKNOWN : CTL_UNREACHABLE;
+    }
+    return CTL_OK;
+}
+
+static enum ctl_status report(const struct client *client, enum outcome outcome)
+{
+    switch (outcome) {
+        case DONE:
+            return CTL_OK;
+        case REFUSED:
+            ctl_errors_set_code(client->code);
+            ctl_error("%s", client->message);
+            return CTL_REFUSED;
+        case DISTRUSTED:
+            ctl_error("%s", client->message);
+            return CTL_UNREACHABLE;
+        case KAFKA_PORT:
+        case WORKERS_PORT:
+            ctl_error(
+                "%s is a port for %s. This command needs the admin port (admin.listen, by default "
+                "%d).",
+                nodes_address(client->nodes.urls[client->at]),
+                outcome == KAFKA_PORT ? "Kafka clients" : "workers", CLIENT_PORT);
+            return CTL_USAGE;
+        case LOST:
+            ctl_error("%s\nIt may have happened: look before you repeat it.", client->message);
+            return CTL_UNKNOWN;
+        default:
+            if (client->has_response) {
+                ctl_error("gave up after %lld s: %s", (long long)(client->timeout_ms / 1000),
+                          client->message);
+            } else {
+                ctl_error(
+                    "no node answered within %lld s; the last one tried: %s\nName the nodes with "
+                    "--bootstrap or ROSTER_BOOTSTRAP. Other machines reach an admin port only if "
+                    "the node's admin.listen allows it.",
+                    (long long)(client->timeout_ms / 1000), client->message);
+            }
+            return CTL_UNREACHABLE;
+    }
+}
+
+static bool is_dry_run(const char *method, const char *path, const json_t *body)
+{
+    return strcmp(method, "POST") == 0 && (json_is_true(json_object_get(body, "dry_run")) ||
+                                           strcmp(strrchr(path, '/'), "/plan") == 0);
+}
+
+enum ctl_status client_request(struct client *client,
+                               const char *method,
+                               const char *path,
+                               const json_t *body,
+                               json_t **response)
+{
+    char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
+    bool is_change = strcmp(method, "GET") != 0 && !is_dry_run(method, path, body);
+    const struct request request = {
+        .method = method, .path = path, .body = text, .is_change = is_change};
+    enum outcome outcome = retry(client, &request, SIZE_MAX);
+    client->probed_ms = 0;
+    free(text);
+    *response = NULL;
+    return outcome == DONE ? read_response(client, is_change, response) : report(client, outcome);
+}
+
+enum ctl_status client_transfer(struct client *client,
+                                size_t node,
+                                const char *path,
+                                struct span *file)
+{
+    const struct request request = {
+        .path = path, .is_transfer = true, .file = *file, .is_pinned = node != CLIENT_ANY_NODE};
+    client->at = request.is_pinned ? node : client->at;
+    client->shown_percent = -1;
+    enum outcome outcome = retry(client, &request, SIZE_MAX);
+    if (client->shown_percent >= 0) {
+        fputc('\n', stderr);
+    }
+    *file = buf_span(&client->response);
+    return report(client, outcome);
+}
+
+const char *client_node(const struct client *client, size_t node)
+{
+    return node < client->nodes.count ? nodes_address(client->nodes.urls[node]) : NULL;
+}
+
+static json_t *peek(const struct client *client, enum outcome outcome)
+{
+    return outcome != DONE
+               ? NULL
+               : json_loadb((const char *)client->response.data, client->response.len, 0, NULL);
+}
+
+/* [step] is the body of a 202, or NULL if the response was lost. */
+static void describe_pending(const json_t *step, char text[MESSAGE_BYTES])
+{
+    const json_t *holder = json_array_get(json_object_get(step, "waiting_for"), 0);
+    const char *message = json_string_value(json_object_get(step, "message"));
+    if (holder != NULL) {
+        snprintf(text, MESSAGE_BYTES, "Waiting for %s to release %s.", ctl_text(holder, "member"),
+                 ctl_text(holder, "shard"));
+    } else {
+        snprintf(text, MESSAGE_BYTES, "%s",
+                 step == NULL      ? "The leader was lost."
+                 : message != NULL ? message
+                                   : "The group is still rebalancing.");
+    }
+}
+
+static enum ctl_status post_repeatedly(struct client *client,
+                                       const char *path,
+                                       const json_t *body,
+                                       int64_t wait_ms,
+                                       bool polls,
+                                       json_t **response)
+{
+    char *text = json_dumps(body, JSON_COMPACT);
+    const struct request request = {
+        .method = "POST", .path = path, .body = text, .wait_ms = wait_ms};
+    int64_t began_ms = clock_monotonic_ms();
+    char pending[MESSAGE_BYTES] = "";
+    enum outcome outcome;
+    for (long ms = POLL_PAUSE_MS;; ms += ms < POLL_PAUSE_MS_MAX ? ms / 2 : 0) {
+        outcome = retry(client, &request, SIZE_MAX);
+        json_t *step = peek(client, outcome);
+        long status = 0;
+        curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
+        bool goes_on = outcome == LOST || (polls && outcome == DONE && status == 202);
+        if (goes_on) {
+            describe_pending(step, pending);
+        }
+        json_decref(step);
+        if (!goes_on) {
+            break;
+        }
+        pause_ms(ms);
+        client->probed_ms = clock_monotonic_ms() - began_ms;
+    }
+    free(text);
+    client->probed_ms = 0;
+    *response = NULL;
+    if (polls && outcome == TRY_NEXT && pending[0] != '\0') {
+        ctl_error(
+            "not complete after %lld s: %s\n"
+            "Run the command again to continue, if necessary with a longer --timeout.",
+            (long long)(client->timeout_ms / 1000), pending);
+        return CTL_UNKNOWN;
+    }
+    return outcome == DONE ? read_response(client, true, response) : report(client, outcome);
+}
+
+enum ctl_status client_post_until_done(struct client *client,
+                                       const char *path,
+                                       const json_t *body,
+                                       int64_t wait_ms,
+                                       json_t **response)
+{
+    return post_repeatedly(client, path, body, wait_ms, true, response);
+}
+
+enum ctl_status client_post_idempotent(struct client *client,
+                                       const char *path,
+                                       const json_t *body,
+                                       json_t **response)
+{
+    return post_repeatedly(client, path, body, 0, false, response);
+}
+
+json_t *client_get_from(struct client *client, const char *host, int port, const char *path)
+{
+    char *node;
+    ensure(asprintf(&node, strchr(host, ':') != NULL ? "%s://[%s]:%d" : "%s://%s:%d",
+                    nodes_has_tls(client->nodes.urls[client->at]) ? "https" : "http", host,
+                    port) > 0);
+    enum outcome outcome =
+        attempt(client, &(struct request){.method = "GET", .path = path}, node, ATTEMPT_MS);
+    free(node);
+    return peek(client, outcome);
+}
+
+json_t *client_probe_at(struct client *client, size_t node, const char *path)
+{
+    const struct request request = {.method = "GET", .path = path};
+    int64_t max_ms = 1000 * CLIENT_TIMEOUT_S; /* a hung node must not use up a long --timeout */
+    int64_t timeout_ms = client->timeout_ms < max_ms ? client->timeout_ms : max_ms;
+    long status = 0;
+    client->tls_failures = 0;
+    enum outcome outcome = attempt(client, &request, client->nodes.urls[node], timeout_ms);
+    curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
+    if ((client->tls_failures > 0 || status >= 400) &&
+        strcmp(client->reported, client->message) != 0) {
+        memcpy(client->reported, client->message, sizeof client->reported);
+        ctl_error("%s", client->reported);
+    }
+    return peek(client, outcome);
+}
+
+json_t *client_probe(struct client *client, const char *path)
+{
+    int64_t began_ms = clock_monotonic_ms();
+    enum outcome outcome = retry(client, &(struct request){.method = "GET", .path = path}, 1);
+    client->probed_ms += clock_monotonic_ms() - began_ms;
+    client->was_probe_refused |= outcome != DONE && outcome != TRY_NEXT;
+    return peek(client, outcome);
+}
+
+bool client_pause(struct client *client)
+{
+    if (client->was_probe_refused || 2 * client->probed_ms >= client->timeout_ms ||
+        client->probed_ms >= CLIENT_PROBES_MS) {
+        return false;
+    }
+    pause_ms(ROUND_PAUSE_MS);
+    client->probed_ms += ROUND_PAUSE_MS;
+    return true;
+}
+
+void client_reset_probes(struct client *client)
+{
+    client->probed_ms = 0;
+    client->was_probe_refused = false;
+}
+
+enum ctl_status client_pages(struct client *client,
+                             const char *path,
+                             const char *items,
+                             json_t **response)
+{
+    const char *mark = strchr(path, '?') == NULL ? "?" : "&";
+    char after[64] = "0";
+    *response = NULL;
+    for (;;) {
+        json_t *page;
+        char *url;
+        ensure(asprintf(&url, "%s%safter=%s", path, mark, after) > 0);
+        enum ctl_status status = client_request(client, "GET", url, NULL, &page);
+        free(url);
+        if (status != CTL_OK) {
+            json_decref(*response);
+            *response = NULL;
+            return status;
+        }
+        const char *next = json_string_value(json_object_get(page, "next"));
+        bool is_last = next == NULL;
+        snprintf(after, sizeof after, "%s", is_last ? "" : next);
+        if (*response == NULL) {
+            *response = page;
+            json_object_del(page, "next");
+        } else {
+            json_array_extend(json_object_get(*response, items), json_object_get(page, items));
+            json_decref(page);
+        }
+        if (is_last) {
+            return CTL_OK;
+        }
+    }
+}
+
+char *client_path(const char *before, const char *segment, const char *after)
+{
+    static const char digits[] = "0123456789ABCDEF";
+    size_t len = strlen(before);
+    size_t size = len + 3 * strlen(segment) + strlen(after) + 1;
+    bool is_dots = strcmp(segment, ".") == 0 || strcmp(segment, "..") == 0;
+    char *path = malloc(size);
+    ensure(path != NULL);
+    memcpy(path, before, len);
+    for (const char *ch = segment; *ch != '\0'; ch++) {
+        bool is_plain = (*ch >= 'a' && *ch <= 'z') || (*ch >= 'A' && *ch <= 'Z') ||
+                        (*ch >= '0' && *ch <= '9') || strchr("-._~", *ch) != NULL;
+        if (is_plain && !is_dots) {
+            path[len++] = *ch;
+        } else {
+            path[len++] = '%';
+            path[len++] = digits[(uint8_t)*ch >> 4];
+            path[len++] = digits[(uint8_t)*ch & 15];
+        }
+    }
+    memcpy(path + len, after, strlen(after) + 1);
+    return path;
+}

@@ -1,0 +1,91 @@
+/* Blocking HTTP client for the admin ports of the nodes in --bootstrap.
+ *
+ * It follows redirects. If a node is unreachable, unresponsive or knows no leader, it retries the
+ * others until --timeout. A write is sent only once, to a node that has just responded as the
+ * leader. If the response is lost, the outcome is unknown. */
+#ifndef SERVER_CTL_CLIENT_CLIENT_H
+#define SERVER_CTL_CLIENT_CLIENT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "rpc/base/span.h"
+#include "server/ctl/client/nodes.h"
+#include "server/ctl/ctl.h"
+
+enum {
+    CLIENT_PORT = 9094,
+    CLIENT_TIMEOUT_S = 15,
+    CLIENT_PROBES_MS = 7000, /* longer than a node takes to detect a dead peer */
+};
+
+/* [nodes] is as for nodes_parse(). Returns NULL if it is invalid, with a message in [*problem]. */
+struct client *client_new(const char *nodes, int64_t timeout_s, const char **problem);
+void client_free(struct client *client);
+
+/* Sends one request; [body] may be NULL. With CTL_OK, [*response] is the JSON body or NULL, and the
+ * caller frees it. Errors are printed to stderr. A dry run or a plan is retried like a read. */
+enum ctl_status client_request(struct client *client,
+                               const char *method,
+                               const char *path,
+                               const json_t *body,
+                               json_t **response);
+
+/* Like client_request(), but repeats an idempotent POST while the response is 202 or lost. Returns
+ * CTL_UNKNOWN if the timeout expires first. [wait_ms] is how long the route may delay a 202. */
+enum ctl_status client_post_until_done(struct client *client,
+                                       const char *path,
+                                       const json_t *body,
+                                       int64_t wait_ms,
+                                       json_t **response);
+
+/* The same, but a 202 is final. After CTL_UNREACHABLE the outcome is unknown. */
+enum ctl_status client_post_idempotent(struct client *client,
+                                       const char *path,
+                                       const json_t *body,
+                                       json_t **response);
+
+/* Asks the one node at [host] and [port], once, and prints nothing. Returns its response, or NULL.
+ */
+json_t *client_get_from(struct client *client, const char *host, int port, const char *path);
+
+/* Asks each node only once, and prints nothing. Returns the first response, or NULL. The time
+ * counts towards the --timeout of the next client_request(). */
+json_t *client_probe(struct client *client, const char *path);
+/* Sleeps before another probe. Returns false at once if a probe was rejected, or if the probes have
+ * used half of --timeout or CLIENT_PROBES_MS. */
+bool client_pause(struct client *client);
+/* Forgets the earlier probes, before a command is repeated. */
+void client_reset_probes(struct client *client);
+
+/* The host:port of a node of --bootstrap, counted from 0; NULL: there are no more. */
+const char *client_node(const struct client *client, size_t node);
+/* Probes that node once. Returns its response, or NULL. Prints only rejections and TLS errors, and
+ * not the same one twice in a row. */
+json_t *client_probe_at(struct client *client, size_t node, const char *path);
+
+#define CLIENT_ANY_NODE SIZE_MAX
+
+/* Downloads a file, or uploads [*file] if it is not null. --timeout limits stalls, not the total
+ * time. Errors are as in client_request(). [*file] is then the response, valid until the next
+ * request. Shows the progress if stderr is a terminal. */
+enum ctl_status client_transfer(struct client *client,
+                                size_t node,
+                                const char *path,
+                                struct span *file);
+
+/* Whether a change has been made. A later error does not undo it. */
+bool client_has_changed(const struct client *client);
+
+/* Gets all pages of a list. [*response] is the first page, and its member [items] has the items of
+ * all pages. [path] may have a query. */
+enum ctl_status client_pages(struct client *client,
+                             const char *path,
+                             const char *items,
+                             json_t **response);
+
+/* Returns [before], [segment] with percent-encoding, and [after]. The caller frees the text. */
+char *client_path(const char *before, const char *segment, const char *after);
+
+#endif

@@ -1,0 +1,176 @@
+#include "server/ctl/client/credentials.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "rpc/base/ensure.h"
+
+enum setting { CA_FILE, CERT_FILE, KEY_FILE, PASSWORD_FILE, TOKEN_FILE, USER, PASSWORD, SETTINGS };
+
+/* A node accepts no longer token. */
+enum { SECRET_BYTES_MAX = 32768 };
+
+static const struct {
+    const char *variable;
+    const char *option;
+} settings[SETTINGS] = {
+    [CA_FILE] = {"ROSTER_CA_FILE", "ca-file"},
+    [CERT_FILE] = {"ROSTER_CERT_FILE", "cert-file"},
+    [KEY_FILE] = {"ROSTER_KEY_FILE", "key-file"},
+    [PASSWORD_FILE] = {"ROSTER_PASSWORD_FILE", "password-file"},
+    [TOKEN_FILE] = {"ROSTER_TOKEN_FILE", "token-file"},
+    [USER] = {"ROSTER_USER", "user"},
+    [PASSWORD] = {"ROSTER_PASSWORD", ""},
+};
+
+/* An empty variable counts as none. */
+static const char *value_of(enum setting setting)
+{
+    const char *value = getenv(settings[setting].variable);
+    return value != NULL && value[0] != '\0' ? value : NULL;
+}
+
+void credentials_set_option(const char *option, const char *value)
+{
+    for (enum setting i = 0; i < SETTINGS; i++) {
+        if (strcmp(option, settings[i].option) == 0) {
+            ensure(setenv(settings[i].variable, value, 1) == 0);
+        }
+    }
+    if (strcmp(option, settings[USER].option) == 0) { /* a token would take precedence */
+        unsetenv(settings[TOKEN_FILE].variable);
+    }
+}
+
+bool credentials_are_given(void)
+{
+    bool are_given = false;
+    for (enum setting i = 0; i < SETTINGS; i++) {
+        are_given |= value_of(i) != NULL;
+    }
+    return are_given;
+}
+
+bool credentials_has_entry(const char *entry)
+{
+    for (enum setting i = 0; i < SETTINGS; i++) {
+        size_t len = strlen(settings[i].variable);
+        if (strncmp(entry, settings[i].variable, len) == 0 && entry[len] == '=') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The first line of the file of the token or the password. A pipe can be read only once. */
+static const char *read_secret(const char *path)
+{
+    static char secret[SECRET_BYTES_MAX + 1];
+    char line[SECRET_BYTES_MAX + 2] = "";
+    struct stat about;
+    bool is_spent = secret[0] != '\0' && (stat(path, &about) != 0 || !S_ISREG(about.st_mode));
+    FILE *file = is_spent ? NULL : fopen(path, "re");
+    if (file != NULL) {
+        size_t len = fgets(line, sizeof line, file) == NULL ? 0 : strcspn(line, "\r\n");
+        if (len > 0 && len <= SECRET_BYTES_MAX) {
+            memcpy(secret, line, len);
+            secret[len] = '\0';
+        }
+        fclose(file);
+    }
+    return secret;
+}
+
+static const char *check_files(void)
+{
+    static char problem[512];
+    const char *secret = value_of(value_of(TOKEN_FILE) != NULL ? TOKEN_FILE : PASSWORD_FILE);
+    for (enum setting i = 0; i <= TOKEN_FILE; i++) {
+        if (value_of(i) != NULL && access(value_of(i), R_OK) != 0) {
+            snprintf(problem, sizeof problem, "--%s or %s: %.300s: %s", settings[i].option,
+                     settings[i].variable, value_of(i), strerror(errno));
+            return problem;
+        }
+    }
+    if (secret != NULL && read_secret(secret)[0] == '\0') {
+        snprintf(problem, sizeof problem, "%.300s: the first line must have 1 to %d bytes", secret,
+                 SECRET_BYTES_MAX);
+        return problem;
+    }
+    return NULL;
+}
+
+const char *credentials_check(void)
+{
+    bool has_password = value_of(PASSWORD_FILE) != NULL || value_of(PASSWORD) != NULL;
+    if (value_of(KEY_FILE) != NULL && value_of(CERT_FILE) == NULL) {
+        return "a key needs its certificate: --cert-file or ROSTER_CERT_FILE";
+    }
+    if (value_of(TOKEN_FILE) == NULL && has_password != (value_of(USER) != NULL)) {
+        return has_password ? "a password needs its user: --user or ROSTER_USER"
+                            : "the user needs a password: --password-file, ROSTER_PASSWORD_FILE "
+                              "or ROSTER_PASSWORD";
+    }
+    return check_files();
+}
+
+void credentials_apply(CURL *curl)
+{
+    if (value_of(CA_FILE) != NULL) {
+        curl_easy_setopt(curl, CURLOPT_CAINFO, value_of(CA_FILE));
+        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL); /* no other CA counts */
+    }
+    curl_easy_setopt(curl, CURLOPT_SSLCERT, value_of(CERT_FILE));
+    curl_easy_setopt(curl, CURLOPT_SSLKEY, value_of(KEY_FILE));
+    curl_easy_setopt(curl, CURLOPT_KEYPASSWD, ""); /* OpenSSL would prompt for a passphrase */
+    if (value_of(TOKEN_FILE) != NULL) {
+        curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, read_secret(value_of(TOKEN_FILE)));
+    } else if (value_of(USER) != NULL) {
+        const char *file = value_of(PASSWORD_FILE);
+        curl_easy_setopt(curl, CURLOPT_USERNAME, value_of(USER));
+        curl_easy_setopt(curl, CURLOPT_PASSWORD,
+                         file != NULL ? read_secret(file) : value_of(PASSWORD));
+    }
+}
+
+const char *credentials_hint_on_failure(CURLcode code, const char *error)
+{
+    switch (code) {
+        case CURLE_PEER_FAILED_VERIFICATION:
+            return " Name the CA that has signed the node's certificate with --ca-file, and ask "
+                   "the node by a name that the certificate has.";
+        case CURLE_SSL_CACERT_BADFILE:
+            return " The file of --ca-file must have certificates in PEM.";
+        case CURLE_SSL_CERTPROBLEM:
+            return " The files of --cert-file and --key-file must have a certificate and its key "
+                   "in PEM, without a passphrase.";
+        case CURLE_SSL_CONNECT_ERROR:
+            return " If this port has no TLS, write http:// before the node.";
+        case CURLE_RECV_ERROR: /* with TLS 1.3 the refusal comes after the client's handshake */
+            return value_of(CERT_FILE) != NULL && strstr(error, " alert ") != NULL
+                       ? " The node has refused the certificate of --cert-file; its log line "
+                         "handshake_failed says why."
+                       : "";
+        default:
+            return "";
+    }
+}
+
+const char *credentials_hint_on_status(long status)
+{
+    if (status == 403) {
+        return " A super user grants rights with rosterctl acl add.";
+    }
+    if (status != 401 || value_of(USER) != NULL || value_of(TOKEN_FILE) != NULL) {
+        return "";
+    }
+    return value_of(CERT_FILE) == NULL
+               ? " rosterctl takes --user and --password-file, --token-file, or --cert-file."
+               : " A certificate is enough only if the node has "
+                 "listener.name.NAME.ssl.client.auth=requested for this port.";
+}

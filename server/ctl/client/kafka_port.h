@@ -1,0 +1,10 @@
+/* Recognises a node's port for Kafka clients, which users mistake for one of its ports for HTTP. */
+#ifndef SERVER_CTL_CLIENT_KAFKA_PORT_H
+#define SERVER_CTL_CLIENT_KAFKA_PORT_H
+
+#include <stdbool.h>
+
+/* Whether the host and port of [url] answer ApiVersions, over TLS if it has https. */
+bool kafka_port_answers(const char *url, int timeout_ms);
+
+#endif

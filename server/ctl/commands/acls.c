@@ -1,0 +1,181 @@
+#include "server/ctl/commands/acls.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "server/ctl/cli/preview.h"
+#include "server/ctl/cli/table.h"
+#include "server/ctl/client/client.h"
+
+/* These two return false if the text is not valid UTF-8. NULL adds nothing. */
+static bool set_text(json_t *body, const char *name, const char *text)
+{
+    return text == NULL || json_object_set_new(body, name, json_string(text)) == 0;
+}
+
+static bool set_list(json_t *body, const char *name, const char *text)
+{
+    if (text == NULL) {
+        return true;
+    }
+    json_t *list = json_array();
+    json_object_set_new(body, name, list);
+    for (size_t len;; text += len + 1) {
+        len = strcspn(text, ",");
+        if (json_array_append_new(list, json_stringn(text, len)) != 0) {
+            return false;
+        }
+        if (text[len] == '\0') {
+            return true;
+        }
+    }
+}
+
+/* With CTL_OK, [*response] lists the ACLs. The caller frees it. */
+static enum ctl_status change(struct ctl *ctl, const char *user, bool removes, json_t **response)
+{
+    json_t *body = json_object();
+    enum ctl_status status = CTL_USAGE;
+    *response = NULL;
+    if (removes && !ctl->executes) {
+        json_object_set_new(body, "dry_run", json_true());
+    }
+    if (ctl->is_cluster) {
+        json_object_set_new(body, "cluster", json_true());
+    }
+    if (set_text(body, "user", user) && set_text(body, "role", ctl->role) &&
+        set_text(body, "host", ctl->host) && set_list(body, "allow", ctl->allow) &&
+        set_list(body, "deny", ctl->deny) && set_list(body, "groups", ctl->group) &&
+        set_list(body, "topics", ctl->topic)) {
+        status = client_request(ctl->client, "POST", removes ? "/v1/acls/delete" : "/v1/acls", body,
+                                response);
+    } else {
+        ctl_error("a name is not valid UTF-8");
+    }
+    json_decref(body);
+    return status;
+}
+
+static void warn_if_off(const json_t *response)
+{
+    if (json_is_false(json_object_get(response, "is_enforced"))) {
+        ctl_error(
+            "ACLs are not enforced: set authorizer.class.name=StandardAuthorizer on all nodes");
+    }
+}
+
+static size_t count_of(const json_t *response)
+{
+    return json_array_size(json_object_get(response, "acls"));
+}
+
+static void print(const json_t *response)
+{
+    static const char *const members[] = {"principal", "permission", "operation", "resource",
+                                          "pattern",   "name",       "host"};
+    const json_t *acls = json_object_get(response, "acls");
+    struct table table;
+    table_open(&table, "PRINCIPAL PERMISSION OPERATION RESOURCE PATTERN NAME HOST");
+    for (size_t i = 0; i < json_array_size(acls); i++) {
+        for (size_t k = 0; k < sizeof members / sizeof members[0]; k++) {
+            table_cell(&table, ctl_text(json_array_get(acls, i), members[k]));
+        }
+    }
+    table_print(&table);
+    table_close(&table);
+    warn_if_off(response);
+}
+
+/* Takes ownership of [response]. */
+static enum ctl_status show(const struct ctl *ctl, enum ctl_status status, json_t *response)
+{
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(response);
+    } else if (status == CTL_OK) {
+        print(response);
+    }
+    json_decref(response);
+    return status;
+}
+
+static void filter_by_user(json_t *acls, const char *user, const char *other)
+{
+    for (size_t i = json_array_size(acls); i-- > 0;) {
+        const char *principal = ctl_text(json_array_get(acls, i), "principal");
+        if (strncmp(principal, "User:", 5) != 0 ||
+            (strcmp(principal + 5, user) != 0 && strcmp(principal + 5, other) != 0)) {
+            json_array_remove(acls, i);
+        }
+    }
+}
+
+enum ctl_status acls_list(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *response = NULL;
+    enum ctl_status status = client_request(ctl->client, "GET", "/v1/acls", NULL, &response);
+    if (status == CTL_OK && argc > 0) {
+        filter_by_user(json_object_get(response, "acls"), argv[0], "*");
+    }
+    return show(ctl, status, response);
+}
+
+enum ctl_status acls_add(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *response;
+    (void)argc;
+    enum ctl_status status = change(ctl, argv[0], false, &response);
+    return show(ctl, status, response);
+}
+
+enum ctl_status acls_remove(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *response;
+    (void)argc;
+    enum ctl_status status = change(ctl, argv[0], true, &response);
+    if (status == CTL_OK && count_of(response) == 0) {
+        ctl_error("no ACL of %s matches, so nothing was removed; rosterctl acl list shows all",
+                  argv[0]);
+        status = CTL_REFUSED;
+    }
+    json_object_set_new(response, "executed", json_boolean(ctl->executes));
+    if (show(ctl, status, response) == CTL_OK && !ctl->executes) {
+        preview_warn();
+    }
+    return status;
+}
+
+enum ctl_status acls_on_user_added(struct ctl *ctl, const char *user)
+{
+    json_t *response = NULL;
+    enum ctl_status status = client_request(ctl->client, "GET", "/v1/acls", NULL, &response);
+    filter_by_user(json_object_get(response, "acls"), user, user);
+    if (count_of(response) > 0) {
+        ctl_error("%zu older ACLs name this user; rosterctl acl list shows them",
+                  count_of(response));
+    }
+    json_decref(response);
+    if (ctl->role == NULL) {
+        return status;
+    }
+    status = change(ctl, user, false, &response);
+    warn_if_off(response);
+    json_decref(response);
+    if (status != CTL_OK) {
+        ctl_error("the user exists, but may lack its role; rosterctl acl add gives it one");
+    }
+    return status;
+}
+
+enum ctl_status acls_on_user_deleted(struct ctl *ctl, const char *user)
+{
+    json_t *response;
+    ctl->allow = "any";
+    enum ctl_status status = change(ctl, user, true, &response);
+    if (status != CTL_OK) {
+        ctl_error("the user is gone, but may have left ACLs; rosterctl acl remove deletes them");
+    } else if (count_of(response) > 0 && !ctl->is_json) {
+        printf("%zu ACLs removed\n", count_of(response));
+    }
+    json_decref(response);
+    return status;
+}

@@ -1,0 +1,125 @@
+/* rosterctl backup create, rosterctl backup verify */
+#include "server/ctl/commands/backup.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/restore.h"
+
+enum { PIECE_BYTES = 1 << 20 };
+
+static enum ctl_status check(const char *name, struct span bytes, struct backup_file *file)
+{
+    const char *problem = backup_file_read(bytes, file);
+    if (problem != NULL) {
+        ctl_error("%s %s", name, problem);
+    }
+    return problem == NULL ? CTL_OK : CTL_REFUSED;
+}
+
+static void describe(const struct ctl *ctl, const struct backup_file *file, FILE *out)
+{
+    json_t *about = file->about;
+    char next[CLUSTER_ID_BYTES_MAX + 1];
+    if (ctl->is_json && out == stdout) {
+        restore_suggest(ctl->client, file, next);
+        json_object_set_new(about, "id", json_string(file->id));
+        json_object_set_new(about, "restore_as", json_string(next));
+        ctl_print_json(about);
+        return;
+    }
+    fprintf(out,
+            "backup %s of cluster %s, made %s\n%s topics, %s groups, %s offsets; index %s, state "
+            "hash %s, feature level %s\n",
+            file->id, ctl_text(about, "cluster_id"), ctl_text(about, "made"),
+            ctl_text(about, "topics"), ctl_text(about, "groups"), ctl_text(about, "offsets"),
+            ctl_text(about, "index"), ctl_text(about, "state_hash"),
+            ctl_text(about, "feature_level"));
+}
+
+enum ctl_status backup_load(const char *name, struct buf *bytes, struct backup_file *file)
+{
+    FILE *in = strcmp(name, "-") == 0 ? stdin : fopen(name, "r");
+    *bytes = BUF_EMPTY;
+    file->about = NULL;
+    while (in != NULL && feof(in) == 0 && ferror(in) == 0 && bytes->len <= BACKUP_FILE_BYTES_MAX) {
+        uint8_t *to = buf_reserve(bytes, PIECE_BYTES);
+        bytes->len += fread(to, 1, PIECE_BYTES, in);
+    }
+    bool is_read = in != NULL && ferror(in) == 0;
+    if (!is_read) {
+        ctl_error("cannot read %s: %s", name, strerror(errno));
+    }
+    if (in != NULL && in != stdin) {
+        fclose(in);
+    }
+    return is_read ? check(name, buf_span(bytes), file) : CTL_USAGE;
+}
+
+static enum ctl_status save(const char *name, struct span bytes)
+{
+    char part[PATH_MAX];
+    if (strcmp(name, "-") == 0) { /* main.c reports a write error */
+        return fwrite(bytes.data, bytes.len, 1, stdout) == 1 && fflush(stdout) == 0
+                   ? CTL_OK
+                   : CTL_UNREACHABLE;
+    }
+    snprintf(part, sizeof part, "%s.%d.part", name, (int)getpid());
+    int error = backup_file_write(name, part, bytes);
+    if (error != 0) {
+        ctl_error("cannot write %s (%zu bytes): %s", name, bytes.len, strerror(error));
+    }
+    return error == 0 ? CTL_OK : CTL_UNREACHABLE;
+}
+
+enum ctl_status backup_fetch(struct ctl *ctl, size_t node, const char *path, const char *name)
+{
+    struct span bytes = SPAN_NULL;
+    struct backup_file file = {0};
+    bool is_output = strcmp(name, "-") == 0;
+    if (is_output && isatty(STDOUT_FILENO)) {
+        ctl_error(
+            "a terminal would damage the backup; redirect the output, without ssh -t or kubectl "
+            "exec -t");
+        return CTL_USAGE;
+    }
+    if (!is_output && access(name, F_OK) == 0) {
+        ctl_error("%s exists, and is not overwritten; name another file", name);
+        return CTL_USAGE;
+    }
+    enum ctl_status status = client_transfer(ctl->client, node, path, &bytes);
+    status = status == CTL_OK ? check("what the node has sent", bytes, &file) : status;
+    status = status == CTL_OK ? save(name, bytes) : status;
+    if (status == CTL_OK) {
+        describe(ctl, &file, is_output ? stderr : stdout);
+    }
+    json_decref(file.about);
+    return status;
+}
+
+/* Probes first, because a transfer would spend all of --timeout on an unresponsive node. */
+enum ctl_status backup_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *cluster;
+    (void)argc;
+    enum ctl_status status = client_request(ctl->client, "GET", "/v1/cluster", NULL, &cluster);
+    json_decref(cluster);
+    return status == CTL_OK ? backup_fetch(ctl, CLIENT_ANY_NODE, "/v1/backup", argv[0]) : status;
+}
+
+enum ctl_status backup_verify_run(struct ctl *ctl, int argc, char **argv)
+{
+    struct buf bytes;
+    struct backup_file file;
+    (void)argc;
+    enum ctl_status status = backup_load(argv[0], &bytes, &file);
+    if (status == CTL_OK) {
+        describe(ctl, &file, stdout);
+    }
+    json_decref(file.about);
+    buf_close(&bytes);
+    return status;
+}

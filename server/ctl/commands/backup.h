@@ -1,0 +1,16 @@
+/* Reads, verifies and downloads backup files. The name "-" is standard input or output. All
+ * functions print their errors. */
+#ifndef SERVER_CTL_COMMANDS_BACKUP_H
+#define SERVER_CTL_COMMANDS_BACKUP_H
+
+#include "server/ctl/ctl.h"
+#include "server/system/backup_file.h"
+
+/* Reads and checks a file. The caller closes [bytes] and frees file->about, also after a failure.
+ */
+enum ctl_status backup_load(const char *name, struct buf *bytes, struct backup_file *file);
+
+/* Gets a backup with client_transfer(), checks it, writes a new file, and describes it. */
+enum ctl_status backup_fetch(struct ctl *ctl, size_t node, const char *path, const char *name);
+
+#endif

@@ -1,0 +1,97 @@
+/* rosterctl cluster add, remove, replace, transfer and owner-epoch */
+#include <stdio.h>
+
+#include "server/ctl/client/client.h"
+#include "server/ctl/ctl.h"
+
+static bool read_id(const char *text, int64_t *id)
+{
+    bool is_good = ctl_parse_number(text, INT32_MAX, id);
+    if (!is_good) {
+        ctl_error("a node's id is a number from 1 to %d, not %s", INT32_MAX, text);
+    }
+    return is_good;
+}
+
+/* Takes ownership of [body]. */
+static enum ctl_status post_until_done(struct ctl *ctl, const char *path, json_t *body)
+{
+    json_t *response;
+    enum ctl_status status = client_post_until_done(ctl->client, path, body, 0, &response);
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(response);
+    } else if (status == CTL_OK) {
+        puts(ctl_text(response, "message"));
+        if (json_object_get(body, "add") != NULL) {
+            printf(
+                "Any other node may be switched off. Put this into each node's configuration, for "
+                "its next start:\n"
+                "cluster.nodes=%s\n",
+                ctl_text(response, "cluster_nodes"));
+        }
+    }
+    json_decref(response);
+    json_decref(body);
+    return status;
+}
+
+/* The first [removed] operands are removed, and the others added. */
+static enum ctl_status change(struct ctl *ctl, int argc, char **argv, int removed)
+{
+    json_t *body = json_pack("{s:[],s:[],s:b}", "add", "remove", "force", ctl->is_forced);
+    for (int i = 0; i < argc; i++) {
+        int64_t id;
+        if (!read_id(argv[i], &id)) {
+            json_decref(body);
+            return CTL_USAGE;
+        }
+        json_array_append_new(json_object_get(body, i < removed ? "remove" : "add"),
+                              json_integer(id));
+    }
+    return post_until_done(ctl, "/v1/cluster/nodes", body);
+}
+
+enum ctl_status cluster_change_add(struct ctl *ctl, int argc, char **argv)
+{
+    return change(ctl, argc, argv, 0);
+}
+
+enum ctl_status cluster_change_remove(struct ctl *ctl, int argc, char **argv)
+{
+    return change(ctl, argc, argv, argc);
+}
+
+enum ctl_status cluster_change_replace(struct ctl *ctl, int argc, char **argv)
+{
+    return change(ctl, argc, argv, 1);
+}
+
+enum ctl_status cluster_change_transfer(struct ctl *ctl, int argc, char **argv)
+{
+    int64_t id;
+    (void)argc;
+    return read_id(argv[0], &id) ? post_until_done(ctl, "/v1/cluster/leader",
+                                                   json_pack("{s:I}", "node", (json_int_t)id))
+                                 : CTL_USAGE;
+}
+
+enum ctl_status cluster_change_owner_epoch(struct ctl *ctl, int argc, char **argv)
+{
+    int64_t epoch = 0;
+    if (argc > 0 && !ctl_parse_number(argv[0], INT64_MAX, &epoch)) {
+        ctl_error("an owner epoch is a positive number, not \"%s\"", argv[0]);
+        return CTL_USAGE;
+    }
+    json_t *body = argc > 0 ? json_pack("{s:I}", "owner_epoch", (json_int_t)epoch) : NULL;
+    json_t *response = NULL;
+    enum ctl_status status = client_request(ctl->client, argc > 0 ? "PUT" : "GET",
+                                            "/v1/cluster/owner-epoch", body, &response);
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(response);
+    } else if (status == CTL_OK) {
+        puts(ctl_text(response, "owner_epoch"));
+    }
+    json_decref(response);
+    json_decref(body);
+    return status;
+}

@@ -1,0 +1,169 @@
+/* rosterctl cluster init: checks the hosts, and creates the directory of a new cluster's files. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "rpc/base/ensure.h"
+#include "server/ctl/commands/certificate.h"
+#include "server/ctl/commands/cluster_files.h"
+#include "server/ctl/ctl.h"
+
+#define LOOPBACK "127.0.0.1"
+#define ID_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+
+/* The functions that return a text return NULL, or an error message. */
+
+static const char *parse_node(struct span item, struct endpoint *node)
+{
+    bool has_port = memchr(item.data, ':', item.len) != NULL && item.data[item.len - 1] != ']';
+    char *text;
+    ensure(asprintf(&text, "%.*s%s", (int)item.len, (const char *)item.data,
+                    has_port ? "" : ":9092") > 0);
+    const char *problem = endpoint_parse(span_from_cstr(text), node);
+    free(text);
+    if (problem != NULL) {
+        return problem;
+    }
+    if (endpoint_is_any(node)) {
+        return "give the name or address by which clients reach the node";
+    }
+    if (node->port > UINT16_MAX - CLUSTER_PORT_WORKERS) {
+        return "a node needs four consecutive ports; give a lower one";
+    }
+    if (strcmp(node->host, "localhost") == 0) {
+        memcpy(node->host, LOOPBACK, sizeof LOOPBACK);
+    }
+    return NULL;
+}
+
+static const char *add_node(struct cluster_files *cluster, struct span item)
+{
+    struct endpoint node;
+    const char *problem = parse_node(item, &node);
+    if (problem != NULL) {
+        return problem;
+    }
+    bool is_local = strcmp(node.host, LOOPBACK) == 0;
+    if (cluster->nodes_count > 0 && is_local != cluster->is_local) {
+        return "other machines cannot reach localhost; use it for all nodes or for none";
+    }
+    for (int i = 0; i < cluster->nodes_count; i++) {
+        if (!is_local && strcasecmp(cluster->nodes[i].host, node.host) == 0) {
+            return "it is given twice; for several nodes on one machine, write localhost:PORT";
+        }
+        if (is_local && abs(cluster->nodes[i].port - node.port) <= CLUSTER_PORT_WORKERS) {
+            return "each node needs four ports of its own, as in localhost:9092,localhost:9102";
+        }
+    }
+    cluster->is_local = is_local;
+    cluster->nodes[cluster->nodes_count++] = node;
+    return NULL;
+}
+
+static bool add_nodes(struct cluster_files *cluster, const char *hosts)
+{
+    struct span list = span_from_cstr(hosts);
+    struct span item;
+    while (endpoint_next_item(&list, &item)) {
+        if (cluster->nodes_count == CONFIG_PEERS_MAX) {
+            ctl_error("a cluster has at most %d nodes; three or five are usual", CONFIG_PEERS_MAX);
+            return false;
+        }
+        const char *problem = add_node(cluster, item);
+        if (problem != NULL) {
+            ctl_error("host \"%.*s\": %s", (int)item.len, (const char *)item.data, problem);
+            return false;
+        }
+    }
+    if (cluster->nodes_count == 0) {
+        ctl_error("give the hosts, as in roster-1,roster-2,roster-3");
+    }
+    return cluster->nodes_count > 0;
+}
+
+static const char *check_directory(const struct cluster_files *cluster)
+{
+    size_t len = strlen(cluster->id);
+    if (len > CLUSTER_ID_NAME_BYTES || strspn(cluster->id, ID_LETTERS) != len) {
+        return "its name becomes the cluster.id; use up to 63 letters, digits, '_' or '-'";
+    }
+    if (strpbrk(cluster->directory, "'\\\r\n") != NULL) {
+        return "use a path without quotes, backslashes and line breaks";
+    }
+    return NULL;
+}
+
+static void print_next_steps(const struct cluster_files *cluster)
+{
+    const char *directory = cluster->directory;
+    puts(cluster->is_local ? "\nStart the nodes:\n"
+                           : "\nInstall Roster on each host, and copy its directory there:\n");
+    for (int i = 0; i < cluster->nodes_count; i++) {
+        if (cluster->is_local) {
+            printf("    rosterd --config '%s/node-%d/roster.properties' &\n", directory, i + 1);
+        } else {
+            printf("    %s/node-%d to %s\n", directory, i + 1, cluster->nodes[i].host);
+        }
+    }
+    if (!cluster->is_local) {
+        puts(
+            "\nOn each host, run as root:\n\n"
+            "    install -m 640 -g roster node-N/* /etc/roster\n"
+            "    systemctl enable --now --no-block roster");
+    }
+    printf("\nWhen all are up:\n\n    . '%s/admin.env'\n    rosterctl cluster status\n\n",
+           directory);
+    if (cluster->is_secure) {
+        printf("Keep ca.key and recovery.token safe. The nodes' certificates expire in %d days.\n",
+               CERTIFICATE_NODE_DAYS);
+    } else {
+        puts("Anyone who reaches a node can read and change everything.");
+    }
+    if (cluster->nodes_count % 2 == 0) {
+        printf("%d nodes tolerate no more failures than %d; three or five are usual.\n",
+               cluster->nodes_count, cluster->nodes_count - 1);
+    }
+}
+
+static enum ctl_status fill_directory(const struct ctl *ctl, const struct cluster_files *cluster)
+{
+    const char *problem = check_directory(cluster);
+    if (problem != NULL) {
+        ctl_error("%s: %s", cluster->directory, problem);
+        rmdir(cluster->directory);
+        return CTL_USAGE;
+    }
+    int result = cluster_files_write(cluster);
+    if (result < 0) {
+        ctl_error("cannot write to %s: %s; it is incomplete, so delete it before you try again",
+                  cluster->directory, strerror(-result));
+        return CTL_REFUSED;
+    }
+    ctl_print_done(ctl, "directory", cluster->directory, "created");
+    if (!ctl->is_json) {
+        print_next_steps(cluster);
+    }
+    return CTL_OK;
+}
+
+enum ctl_status cluster_init_run(struct ctl *ctl, int argc, char **argv)
+{
+    struct cluster_files cluster = {.is_secure = !ctl->is_plaintext};
+    (void)argc;
+    if (!add_nodes(&cluster, argv[1])) {
+        return CTL_USAGE;
+    }
+    char *directory = mkdir(argv[0], 0700) == 0 ? realpath(argv[0], NULL) : NULL;
+    if (directory == NULL) {
+        ctl_error("cannot create %s: %s; name a new directory in an existing one", argv[0],
+                  strerror(errno));
+        return CTL_USAGE;
+    }
+    cluster.directory = directory;
+    cluster.id = strrchr(directory, '/') + 1;
+    enum ctl_status status = fill_directory(ctl, &cluster);
+    free(directory);
+    return status;
+}

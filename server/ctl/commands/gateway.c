@@ -1,0 +1,214 @@
+/* rosterctl gateway status, groups, move and forget */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/core/limits.h"
+#include "server/ctl/cli/list.h"
+#include "server/ctl/cli/preview.h"
+#include "server/ctl/cli/table.h"
+#include "server/ctl/client/client.h"
+
+static void address_cell(struct table *table, const json_t *at)
+{
+    char text[320];
+    snprintf(text, sizeof text, "%s:%s", ctl_text(at, "host"), ctl_text(at, "port"));
+    table_cell(table, at == NULL ? "-" : text);
+}
+
+static void ids_cell(struct table *table, const json_t *ids)
+{
+    char text[200] = "-";
+    for (size_t i = 0, len = 0; i < json_array_size(ids) && len < sizeof text; i++) {
+        len += (size_t)snprintf(text + len, sizeof text - len, "%s%lld", i == 0 ? "" : ",",
+                                json_integer_value(json_array_get(ids, i)));
+    }
+    table_cell(table, text);
+}
+
+static const char *state_of(const json_t *broker, const json_t *endpoint)
+{
+    return !json_is_true(json_object_get(broker, "is_listed"))    ? "unlisted"
+           : endpoint == NULL                                     ? "no-port"
+           : json_is_true(json_object_get(endpoint, "is_served")) ? "served"
+                                                                  : "unserved";
+}
+
+/* A broker has a row for each listener. */
+static void print_brokers(const json_t *brokers)
+{
+    struct table table;
+    table_open(&table, "BROKER ADDRESS RACK STATE LISTENER ENDPOINT NODE NOT-SERVED-BY");
+    for (size_t i = 0; i < json_array_size(brokers); i++) {
+        const json_t *broker = json_array_get(brokers, i);
+        const json_t *endpoints = json_object_get(broker, "endpoints");
+        for (size_t k = 0; k == 0 || k < json_array_size(endpoints); k++) {
+            const json_t *endpoint = json_array_get(endpoints, k);
+            table_cell(&table, ctl_text(broker, "id"));
+            address_cell(&table, broker);
+            table_cell(&table, ctl_text(broker, "rack"));
+            table_cell(&table, state_of(broker, endpoint));
+            table_cell(&table, ctl_text(endpoint, "listener"));
+            address_cell(&table, endpoint);
+            table_cell(&table, ctl_text(endpoint, "node"));
+            ids_cell(&table, json_object_get(broker, "unserved_by"));
+        }
+    }
+    table_print(&table);
+    table_close(&table);
+}
+
+static void print_list(const json_t *list, const char *head, const char *members)
+{
+    if (json_array_size(list) > 0) {
+        printf("\n");
+        list_print(list, head, members);
+    }
+}
+
+static void print(const json_t *gateway)
+{
+    const json_t *refresh = json_object_get(gateway, "refresh");
+    const json_t *groups = json_object_get(gateway, "groups");
+    bool is_known = json_is_string(json_object_get(gateway, "cluster_id"));
+    if (!json_is_true(json_object_get(gateway, "is_on"))) {
+        printf("The leader is no gateway: gateway.bootstrap.servers is not set.%s\n",
+               is_known ? " rosterctl gateway forget deletes what is left of this Kafka." : "");
+    }
+    if (!is_known) {
+        return;
+    }
+    printf("KAFKA %s  TOPICS %s  HIDDEN %s  REFRESHED %s\n", ctl_text(gateway, "cluster_id"),
+           ctl_text(gateway, "topics"), ctl_text(refresh, "hidden_topics"),
+           ctl_text(refresh, "at"));
+    printf("GROUPS-TAKEN-OVER %s  BEHIND %s  MIRROR-LAG-MS %s  WITH-MEMBERS-AT-KAFKA %s\n\n",
+           ctl_text(groups, "taken"), ctl_text(groups, "behind"), ctl_text(groups, "mirror_lag_ms"),
+           ctl_text(groups, "bypassing"));
+    print_brokers(json_object_get(gateway, "brokers"));
+    print_list(json_object_get(gateway, "hidden"), "HIDDEN-TOPIC REASON REMEDY",
+               "topic reason remedy");
+    print_list(json_object_get(gateway, "mirror"),
+               "GROUP MIRROR-LAG-MS ERROR MEMBERS-AT-KAFKA CLIENT-ID HOST",
+               "group lag_ms error direct_members direct_client_id direct_host");
+}
+
+/* Adds the [items] of a further list to [gateway], as [name]. */
+static enum ctl_status add_list(struct ctl *ctl,
+                                json_t *gateway,
+                                const char *name,
+                                const char *items)
+{
+    json_t *response;
+    char *path = client_path("/v1/gateway/", name, "");
+    enum ctl_status status = client_pages(ctl->client, path, items, &response);
+    json_object_set(gateway, name, json_object_get(response, items));
+    json_decref(response);
+    free(path);
+    return status;
+}
+
+static enum ctl_status check_metadata_sync(const json_t *gateway)
+{
+    const json_t *refresh = json_object_get(gateway, "refresh");
+    if (!json_is_true(json_object_get(gateway, "is_on")) ||
+        !json_is_string(json_object_get(refresh, "problem"))) {
+        return CTL_OK;
+    }
+    ctl_error("the leader's last refresh of Kafka's metadata failed (%s)\nRemedy: %s",
+              ctl_text(refresh, "problem"), ctl_text(refresh, "remedy"));
+    return CTL_REFUSED;
+}
+
+enum ctl_status gateway_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *gateway;
+    (void)argc;
+    (void)argv;
+    enum ctl_status status = client_pages(ctl->client, "/v1/gateway", "brokers", &gateway);
+    status = status != CTL_OK ? status : add_list(ctl, gateway, "hidden", "topics");
+    status = status != CTL_OK ? status : add_list(ctl, gateway, "mirror", "groups");
+    if (status == CTL_OK) {
+        (ctl->is_json ? ctl_print_json : print)(gateway);
+        status = check_metadata_sync(gateway);
+    }
+    json_decref(gateway);
+    return status;
+}
+
+enum ctl_status gateway_groups(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    (void)argv;
+    return list_run(ctl, "/v1/gateway/groups", "groups",
+                    "GROUP COORDINATOR ROUTE STAGE TRANSACTS MIRRORED MIRRORED-AT",
+                    "group coordinator route stage transacts is_mirrored mirrored_at");
+}
+
+enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    if (ctl->to == NULL || (strcmp(ctl->to, "roster") != 0 && strcmp(ctl->to, "kafka") != 0)) {
+        ctl_error("gateway move needs --to roster or --to kafka");
+        return CTL_USAGE;
+    }
+    json_t *response;
+    json_t *body = json_pack("{s:s,s:b}", "to", ctl->to, "dry_run", !ctl->executes);
+    char *path = client_path("/v1/gateway/groups/", argv[0], "/move");
+    enum ctl_status status =
+        client_post_until_done(ctl->client, path, body, LIMIT_IMPORT_MS, &response);
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(response);
+    } else if (status == CTL_OK) {
+        printf(ctl->executes ? "Group %s is now coordinated by %s.\n"
+                             : "Group %s can move to %s. Nothing was changed; add --execute.\n",
+               argv[0], strcmp(ctl->to, "kafka") == 0 ? "Kafka" : "Roster");
+        const char *warning = json_string_value(json_object_get(response, "message"));
+        if (warning != NULL) {
+            ctl_error("%s", warning);
+        }
+    }
+    free(path);
+    json_decref(body);
+    json_decref(response);
+    return status;
+}
+
+static enum ctl_status preview_forget(struct ctl *ctl, const char *cluster_id)
+{
+    json_t *gateway;
+    enum ctl_status status = client_request(ctl->client, "GET", "/v1/gateway", NULL, &gateway);
+    const char *known = json_string_value(json_object_get(gateway, "cluster_id"));
+    if (status == CTL_OK && (known == NULL || strcmp(known, cluster_id) != 0)) {
+        ctl_error(
+            "Roster knows no Kafka cluster with this id; rosterctl gateway status shows its own");
+        status = CTL_REFUSED;
+    } else if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(gateway);
+    } else if (status == CTL_OK) {
+        printf(
+            "Roster would forget %s topics of Kafka, and all offsets that groups have in them. "
+            "Kafka itself stays as it is.\n",
+            ctl_text(gateway, "topics"));
+    }
+    if (status == CTL_OK) {
+        preview_warn();
+    }
+    json_decref(gateway);
+    return status;
+}
+
+enum ctl_status gateway_forget(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *response;
+    (void)argc;
+    if (!ctl->executes) {
+        return preview_forget(ctl, argv[0]);
+    }
+    char *path = client_path("/v1/gateway/clusters/", argv[0], "");
+    enum ctl_status status = client_request(ctl->client, "DELETE", path, NULL, &response);
+    free(path);
+    json_decref(response);
+    if (status == CTL_OK) {
+        ctl_print_done(ctl, "cluster", argv[0], "forgotten");
+    }
+    return status;
+}

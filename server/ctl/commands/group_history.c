@@ -1,0 +1,145 @@
+/* rosterctl group history: the last rebalances, the oldest first, and then what they have moved. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/ctl/cli/table.h"
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
+#include "server/ctl/ctl.h"
+
+enum { CELL_BYTES = 512 };
+
+__attribute__((format(printf, 2, 3))) static void cell(struct table *table, const char *format, ...)
+{
+    char text[CELL_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    table_cell(table, text);
+}
+
+static long long number(const json_t *object, const char *name)
+{
+    return json_integer_value(json_object_get(object, name));
+}
+
+/* Returns the names of the members that have caused a rebalance, by their ids. */
+static json_t *name_members(const json_t *history)
+{
+    const json_t *rebalances = json_object_get(history, "rebalances");
+    json_t *members = json_array();
+    json_t *names = json_object();
+    for (size_t i = 0; i < json_array_size(rebalances); i++) {
+        json_array_append(members, json_object_get(json_array_get(rebalances, i), "member"));
+    }
+    group_members_add_names(members);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        json_object_set(names, ctl_text(member, "member_id"), json_object_get(member, "name"));
+    }
+    json_decref(members);
+    return names;
+}
+
+static void member_cell(struct table *table, const json_t *names, const char *member)
+{
+    table_cell(table, json_object_get(names, member) == NULL ? member : ctl_text(names, member));
+}
+
+static void add_rebalance(struct table *table, const json_t *names, const json_t *rebalance)
+{
+    const json_t *member = json_object_get(rebalance, "member");
+    const json_t *phase;
+    char phases[CELL_BYTES] = "";
+    size_t i;
+    json_array_foreach(json_object_get(rebalance, "phases"), i, phase)
+    {
+        size_t len = strlen(phases);
+        snprintf(phases + len, sizeof phases - len, "%s%s=%lld", i == 0 ? "" : ",",
+                 ctl_text(phase, "phase"), number(phase, "took_ms"));
+    }
+    table_cell(table, ctl_text(rebalance, "began_at"));
+    table_cell(table, ctl_text(rebalance, "epoch"));
+    table_cell(table, ctl_text(rebalance, "cause"));
+    table_cell(table, group_members_name(member));
+    table_cell(table, ctl_text(member, "client_id"));
+    table_cell(table, ctl_text(member, "host"));
+    cell(table, "%lld->%lld", number(rebalance, "members_before"),
+         number(rebalance, "members_after"));
+    table_cell(table, ctl_text(rebalance, "moved"));
+    table_cell(table, ctl_text(rebalance, "outcome"));
+    table_cell(table, ctl_text(rebalance, "took_ms"));
+    table_cell(table, phases);
+    const json_t *awaited = json_object_get(rebalance, "waited_for");
+    member_cell(table, names, ctl_text(awaited, "member"));
+    table_cell(table, ctl_text(awaited, "shard"));
+    table_cell(table, ctl_text(rebalance, "reason"));
+}
+
+static void add_moves(struct table *table, const json_t *names, const json_t *rebalance)
+{
+    const json_t *move;
+    size_t i;
+    json_array_foreach(json_object_get(rebalance, "moves"), i, move)
+    {
+        const char *name = json_string_value(json_object_get(move, "name"));
+        long long first = number(move, "partition");
+        long long last = first + number(move, "count") - 1;
+        table_cell(table, ctl_text(rebalance, "epoch"));
+        if (name != NULL) {
+            cell(table, "%s/%s", ctl_text(move, "topic"), name);
+        } else if (last > first) {
+            cell(table, "%s/%lld-%lld", ctl_text(move, "topic"), first, last);
+        } else {
+            cell(table, "%s/%lld", ctl_text(move, "topic"), first);
+        }
+        member_cell(table, names, ctl_text(move, "from"));
+        member_cell(table, names, ctl_text(move, "to"));
+    }
+    if (json_is_true(json_object_get(rebalance, "has_more_moves"))) {
+        table_cell(table, ctl_text(rebalance, "epoch"));
+        table_cell(table, "(more)");
+        table_cell(table, "?");
+        table_cell(table, "?");
+    }
+}
+
+static void print(const json_t *history,
+                  const char *head,
+                  void (*add)(struct table *, const json_t *, const json_t *))
+{
+    const json_t *rebalances = json_object_get(history, "rebalances");
+    json_t *names = name_members(history);
+    struct table table;
+    table_open(&table, head);
+    for (size_t i = json_array_size(rebalances); i > 0; i--) {
+        add(&table, names, json_array_get(rebalances, i - 1));
+    }
+    table_print(&table);
+    table_close(&table);
+    json_decref(names);
+}
+
+enum ctl_status group_history_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *history;
+    char *path = client_path("/v1/groups/", argv[0], "/history");
+    enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &history);
+    (void)argc;
+    free(path);
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(history);
+    } else if (status == CTL_OK) {
+        print(history,
+              "BEGAN EPOCH CAUSE MEMBER CLIENT-ID HOST MEMBERS MOVES OUTCOME TOOK-MS PHASES-MS "
+              "WAITED-FOR TO-RELEASE REASON",
+              add_rebalance);
+        putchar('\n');
+        print(history, "EPOCH SHARDS FROM TO", add_moves);
+    }
+    json_decref(history);
+    return status;
+}

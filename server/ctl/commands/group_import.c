@@ -1,0 +1,123 @@
+/* rosterctl group import: reads the JSON of `group export`, or lines [GROUP,]TOPIC,PARTITION,OFFSET
+ * as kafka-consumer-groups.sh exports them. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/core/limits.h"
+#include "server/ctl/commands/plan.h"
+
+/* Removes the quotes around a field, and one of each two inside it. */
+static char *unquote(char *field)
+{
+    size_t len = strlen(field);
+    if (len >= 2 && field[0] == '"' && field[len - 1] == '"') {
+        char *to = field;
+        for (size_t i = 1; i < len - 1; i += field[i] == '"' ? 2 : 1) {
+            *to++ = field[i];
+        }
+        *to = '\0';
+    }
+    return field;
+}
+
+/* Cuts the last field off [*line], which becomes NULL after its first. Only a group's name can have
+ * a comma, so a line is read from its end. */
+static const char *cut_last(char **line)
+{
+    if (*line == NULL) {
+        return "";
+    }
+    char *comma = strrchr(*line, ',');
+    char *field = comma == NULL ? *line : comma + 1;
+    if (comma == NULL) {
+        *line = NULL;
+    } else {
+        *comma = '\0';
+    }
+    return unquote(field);
+}
+
+/* Returns what is wrong with the line, or NULL. A line of another group adds nothing. */
+static const char *add_line(json_t *plan, const char *group, char *line)
+{
+    json_int_t offset = plan_number(cut_last(&line));
+    json_int_t partition = plan_number(cut_last(&line));
+    const char *topic = cut_last(&line);
+    if (topic[0] == '\0') {
+        return "write TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET";
+    }
+    if (partition < 0 || partition > INT32_MAX) {
+        return "the partition must be a number from 0 to 2147483647, also if the shard has a name";
+    }
+    if (offset < 0 || offset >= OFFSET_UNBOUNDED) {
+        return "the offset must be a number from 0 to 9223372036854775805";
+    }
+    if (line != NULL && strcmp(unquote(line), group) != 0) {
+        return NULL;
+    }
+    json_t *row = json_pack("{ss sI sI}", "topic", topic, "partition", partition, "offset", offset);
+    return json_array_append_new(plan, row) == 0 ? NULL : "the topic's name is not valid UTF-8";
+}
+
+static bool read_csv(FILE *file, const char *name, const char *group, json_t *plan)
+{
+    char *line = NULL;
+    size_t size = 0;
+    bool is_good = true;
+    for (size_t number = 1; is_good && getline(&line, &size, file) >= 0; number++) {
+        line[strcspn(line, "\r\n")] = '\0';
+        const char *problem = line[0] == '\0' ? NULL : add_line(plan, group, line);
+        if (problem != NULL) {
+            ctl_error("%s:%zu: %s", name, number, problem);
+            is_good = false;
+        }
+    }
+    free(line);
+    return is_good;
+}
+
+/* The leader checks the items. */
+static bool read_json(FILE *file, const char *name, json_t *plan)
+{
+    json_error_t error;
+    json_t *json = json_loadf(file, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+    if (json == NULL) {
+        ctl_error("%s:%d: %s", name, error.line, error.text);
+        return false;
+    }
+    json_array_extend(plan, json_object_get(json, "offsets"));
+    json_decref(json);
+    return true;
+}
+
+static bool read_file(const char *name, const char *group, json_t *plan)
+{
+    FILE *file = strcmp(name, "-") == 0 ? stdin : fopen(name, "r");
+    bool is_good = false;
+    if (file != NULL) {
+        is_good = ungetc(getc(file), file) == '{' ? read_json(file, name, plan)
+                                                  : read_csv(file, name, group, plan);
+    }
+    if (file == NULL || ferror(file) != 0) {
+        ctl_error("cannot read %s: %s", name, strerror(errno));
+        is_good = false;
+    } else if (is_good && json_array_size(plan) == 0) {
+        ctl_error("%s has no offsets for the group %s", name, group);
+        is_good = false;
+    }
+    if (file != NULL && file != stdin) {
+        fclose(file);
+    }
+    return is_good;
+}
+
+enum ctl_status group_import_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *plan = json_array();
+    (void)argc;
+    enum ctl_status status =
+        read_file(argv[1], argv[0], plan) ? plan_run(ctl, argv[0], plan) : CTL_USAGE;
+    json_decref(plan);
+    return status;
+}

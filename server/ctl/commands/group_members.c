@@ -1,0 +1,155 @@
+#include "server/ctl/commands/group_members.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/ctl/cli/list.h"
+#include "server/ctl/client/client.h"
+
+enum { ID_END_BYTES = 6 };
+
+enum ctl_status group_members_fetch(struct client *client, const char *name, json_t **group)
+{
+    char *path = client_path("/v1/groups/", name, "");
+    enum ctl_status status = client_pages(client, path, "members", group);
+    free(path);
+    if (status == CTL_OK) {
+        group_members_add_names(json_object_get(*group, "members"));
+    }
+    return status;
+}
+
+static json_t *own_name(const json_t *member)
+{
+    json_t *instance = json_object_get(member, "instance_id");
+    json_t *process = json_object_get(member, "process");
+    return json_is_string(instance) ? instance : json_is_string(process) ? process : NULL;
+}
+
+/* Returns a new reference. */
+static json_t *name_of(const json_t *member)
+{
+    const char *host = ctl_text(member, "host");
+    if (own_name(member) != NULL) {
+        return json_incref(own_name(member));
+    }
+    if (json_string_length(json_object_get(member, "client_id")) == 0 ||
+        strcmp(ctl_text(member, "protocol"), "worker") == 0) {
+        return json_incref(json_object_get(member, "member_id"));
+    }
+    return json_sprintf("%s@%s", ctl_text(member, "client_id"), host + (host[0] == '/'));
+}
+
+static const char *end_of_id(const json_t *member)
+{
+    const char *id = ctl_text(member, "member_id");
+    const char *end = strlen(id) > ID_END_BYTES ? id + strlen(id) - ID_END_BYTES : id;
+    return (*end & 0x80) == 0 ? end : id; /* a UTF-8 sequence must not be split */
+}
+
+void group_members_add_names(const json_t *members)
+{
+    json_t *ids = json_object(); /* by name; null if there are several */
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        json_t *member = json_array_get(members, i);
+        json_t *id = json_object_get(member, "member_id");
+        json_object_set_new(member, "name", name_of(member));
+        const char *name = group_members_name(member);
+        const json_t *other = json_object_get(ids, name);
+        json_object_set(ids, name, other == NULL || json_equal(other, id) ? id : json_null());
+    }
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        json_t *member = json_array_get(members, i);
+        const char *name = group_members_name(member);
+        if (own_name(member) == NULL && json_is_null(json_object_get(ids, name))) {
+            json_object_set_new(member, "name", json_sprintf("%s#%s", name, end_of_id(member)));
+        }
+    }
+    json_decref(ids);
+}
+
+const char *group_members_name(const json_t *member)
+{
+    return ctl_text(member, "name");
+}
+
+static const char *state_of(const json_t *member)
+{
+    const char *state = ctl_text(member, "state");
+    return strcmp(state, "fenced") == 0 ? "leaving" : state;
+}
+
+const char *group_members_state(const json_t *member)
+{
+    const char *role = json_string_value(json_object_get(member, "role"));
+    return role == NULL || strcmp(role, "active") == 0 ? state_of(member) : role;
+}
+
+static size_t count_partitions(const json_t *topics)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(topics); i++) {
+        count += json_array_size(json_object_get(json_array_get(topics, i), "partitions"));
+    }
+    return count;
+}
+
+size_t group_members_held(const json_t *member)
+{
+    return count_partitions(json_object_get(member, "assignment")) +
+           count_partitions(json_object_get(member, "revoking"));
+}
+
+enum ctl_status group_members_select(struct client *client,
+                                     const char *group,
+                                     const char *given,
+                                     json_t *body,
+                                     const char *field)
+{
+    if (json_object_set_new(body, field, json_string(given)) != 0) {
+        ctl_error("the member's id or name must be valid UTF-8");
+        return CTL_USAGE;
+    }
+    json_t *found = NULL;
+    enum ctl_status status =
+        strpbrk(given, ":@") == NULL ? CTL_OK : group_members_fetch(client, group, &found);
+    const json_t *members = json_object_get(found, "members");
+    int matches = 0;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        bool is_match = strcmp(group_members_name(member), given) == 0;
+        matches += is_match;
+        if (is_match && json_is_null(json_object_get(member, "instance_id"))) {
+            json_object_set(body, field, json_object_get(member, "member_id"));
+        }
+    }
+    json_decref(found);
+    if (matches > 1) {
+        ctl_error("%d members are called %s; give an ID from rosterctl group members", matches,
+                  given);
+        return CTL_REFUSED;
+    }
+    return status;
+}
+
+enum ctl_status group_members_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *group;
+    (void)argc;
+    enum ctl_status status = group_members_fetch(ctl->client, argv[0], &group);
+    const json_t *members = json_object_get(group, "members");
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(group);
+    } else if (status == CTL_OK) {
+        for (size_t i = 0; i < json_array_size(members); i++) {
+            json_t *member = json_array_get(members, i);
+            json_object_set_new(member, "state", json_string(state_of(member)));
+            json_object_set_new(member, "held",
+                                json_integer((json_int_t)group_members_held(member)));
+        }
+        list_print(members, "MEMBER ROLE STATE SHARDS ADDRESS HOST RACK CLIENT ID",
+                   "name role state held address host rack client_id member_id");
+    }
+    json_decref(group);
+    return status;
+}

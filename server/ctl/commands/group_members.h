@@ -1,0 +1,29 @@
+/* The members of a group, as the admin port lists them, and their names for people. */
+#ifndef SERVER_CTL_COMMANDS_GROUP_MEMBERS_H
+#define SERVER_CTL_COMMANDS_GROUP_MEMBERS_H
+
+#include "server/ctl/ctl.h"
+
+/* Gets the group with all its "members" and their names. The caller frees [*group]. */
+enum ctl_status group_members_fetch(struct client *client, const char *name, json_t **group);
+
+/* Adds a "name" to each of [members]: its name or instance id, a worker's HOST:PID, a Kafka
+ * client's CLIENT-ID@HOST, or else its id. Kafka clients that would have the same name also get
+ * the end of their ids. A member may be listed repeatedly. */
+void group_members_add_names(const json_t *members);
+/* That name; "-" for NULL. */
+const char *group_members_name(const json_t *member);
+/* The member's reconciliation state, or its role if that is not "active". */
+const char *group_members_state(const json_t *member);
+/* The number of shards that the member holds. */
+size_t group_members_held(const json_t *member);
+
+/* Sets [field] of a request's [body] to the member that the user has [given]. That may be any name
+ * that rosterctl shows, whereas the server does not know members by their hosts. */
+enum ctl_status group_members_select(struct client *client,
+                                     const char *group,
+                                     const char *given,
+                                     json_t *body,
+                                     const char *field);
+
+#endif

@@ -1,0 +1,82 @@
+/* rosterctl group pause and group resume */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/ctl/client/client.h"
+
+/* [scope] lists topics and shards. If it is empty, the whole group is meant. */
+static enum ctl_status post(struct ctl *ctl,
+                            const char *group,
+                            const char *action,
+                            const json_t *scope)
+{
+    json_t *body =
+        json_pack("{ss* so*}", "reason", ctl->reason, "force", ctl->is_forced ? json_true() : NULL);
+    if (body == NULL) {
+        ctl_error("the reason is not valid UTF-8");
+        return CTL_USAGE;
+    }
+    if (json_array_size(scope) == 0) {
+        json_object_set_new(body, "all", json_true());
+    }
+    for (size_t i = 0; i < json_array_size(scope); i++) {
+        json_t *name = json_array_get(scope, i);
+        const char *list = strchr(json_string_value(name), '/') != NULL ? "shards" : "topics";
+        if (json_object_get(body, list) == NULL) {
+            json_object_set_new(body, list, json_array());
+        }
+        json_array_append(json_object_get(body, list), name);
+    }
+    json_t *response;
+    char *path = client_path("/v1/groups/", group, action);
+    enum ctl_status status = client_post_until_done(ctl->client, path, body, 0, &response);
+    json_decref(response);
+    json_decref(body);
+    free(path);
+    return status;
+}
+
+static enum ctl_status run(struct ctl *ctl,
+                           int argc,
+                           char **argv,
+                           const char *action,
+                           const char *done)
+{
+    if (ctl->is_all == (argc > 1)) {
+        ctl_error("name either topics and shards (TOPIC or TOPIC/SHARD), or --all");
+        return CTL_USAGE;
+    }
+    json_t *scope = json_array();
+    enum ctl_status status = CTL_OK;
+    for (int i = 1; i < argc && status == CTL_OK; i++) {
+        char *separator = strpbrk(argv[i], "/:");
+        if (separator != NULL) {
+            *separator = '/';
+        }
+        if (json_array_append_new(scope, json_string(argv[i])) != 0) {
+            ctl_error("a name is not valid UTF-8");
+            status = CTL_USAGE;
+        }
+    }
+    if (status == CTL_OK) {
+        status = post(ctl, argv[0], action, scope);
+    }
+    if (status == CTL_OK && (ctl->is_json || ctl->is_all)) {
+        ctl_print_done(ctl, "group", argv[0], done);
+    }
+    for (int i = 1; i < argc && status == CTL_OK && !ctl->is_json; i++) {
+        printf("%s %s\n", argv[i], done);
+    }
+    json_decref(scope);
+    return status;
+}
+
+enum ctl_status group_pause_run(struct ctl *ctl, int argc, char **argv)
+{
+    return run(ctl, argc, argv, "/pause", "paused");
+}
+
+enum ctl_status group_resume_run(struct ctl *ctl, int argc, char **argv)
+{
+    return run(ctl, argc, argv, "/resume", "resumed");
+}

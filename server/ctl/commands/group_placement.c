@@ -1,0 +1,257 @@
+/* rosterctl group set, drain, undrain, pin and unpin */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
+#include "server/system/clock.h"
+
+enum { POLL_MS = 500 };
+
+/* Sends a change to a route of the group. [response] may be NULL. */
+static enum ctl_status change(struct ctl *ctl,
+                              const char *method,
+                              const char *group,
+                              const char *route,
+                              const json_t *body,
+                              json_t **response)
+{
+    json_t *ignored = NULL;
+    char *path = client_path("/v1/groups/", group, route);
+    enum ctl_status status =
+        client_request(ctl->client, method, path, body, response != NULL ? response : &ignored);
+    free(path);
+    json_decref(ignored);
+    return status;
+}
+
+/* ---- Settings. A parser returns NULL if the text is wrong; the server checks the ranges. ---- */
+
+static json_t *parse_count(const char *text)
+{
+    int64_t count = 0;
+    return strcmp(text, "0") == 0 || ctl_parse_number(text, INT32_MAX, &count) ? json_integer(count)
+                                                                               : NULL;
+}
+
+static json_t *parse_duration(const char *text)
+{
+    int64_t ms = 0;
+    return strcmp(text, "0") == 0 || ctl_parse_duration(text, &ms) ? json_integer(ms) : NULL;
+}
+
+static json_t *parse_switch(const char *text)
+{
+    return strcmp(text, "on") == 0 ? json_true() : strcmp(text, "off") == 0 ? json_false() : NULL;
+}
+
+/* A setting creates its group, so a mistyped name is no error. */
+static void warn_if_empty(struct ctl *ctl, const char *name)
+{
+    char *path = client_path("/v1/groups/", name, "?limit=1");
+    json_t *group = ctl->is_json ? NULL : client_probe(ctl->client, path);
+    if (group != NULL && json_array_size(json_object_get(group, "members")) == 0) {
+        ctl_error("group %s has no members; if the name is wrong, see rosterctl group list", name);
+    }
+    json_decref(group);
+    free(path);
+}
+
+enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
+{
+    const struct {
+        const char *text, *field;
+        json_t *(*parse)(const char *);
+        const char *rule;
+    } settings[] = {
+        {ctl->rebalance_delay, "rebalance_delay_ms", parse_duration,
+         "--rebalance-delay must be a time such as 500ms, 30s or 5m"},
+        {ctl->max_shards, "max_shards", parse_count, "--max-shards must be a number"},
+        {ctl->crash_backoff, "crash_backoff", parse_switch, "--crash-backoff must be on, off"},
+        {ctl->session_timeout, "session_timeout_ms", parse_duration,
+         "--session-timeout must be a time such as 50s"},
+        {ctl->heartbeat_interval, "heartbeat_interval_ms", parse_duration,
+         "--heartbeat-interval must be a time such as 10s"},
+    };
+    enum ctl_status status = CTL_OK;
+    json_t *body = json_object();
+    (void)argc;
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
+        const char *text = settings[i].text;
+        if (text == NULL) {
+            continue;
+        }
+        json_t *value = strcmp(text, "default") == 0 ? json_null() : settings[i].parse(text);
+        if (json_object_set_new(body, settings[i].field, value) != 0) {
+            ctl_error("%s, or default; not %s", settings[i].rule, text);
+            status = CTL_USAGE;
+        }
+    }
+    if (status == CTL_OK && json_object_size(body) == 0) {
+        ctl_error("a setting is missing; rosterctl help group set lists them");
+        status = CTL_USAGE;
+    }
+    if (status == CTL_OK &&
+        (status = change(ctl, "PUT", argv[0], "/settings", body, NULL)) == CTL_OK) {
+        ctl_print_done(ctl, "group", argv[0], "configured");
+        warn_if_empty(ctl, argv[0]);
+    }
+    json_decref(body);
+    return status;
+}
+
+/* ---- Drains ---- */
+
+static bool is_listed(const json_t *drained, const json_t *member)
+{
+    for (size_t i = 0; i < json_array_size(drained); i++) {
+        const json_t *name = json_object_get(json_array_get(drained, i), "member");
+        if (json_equal(name, json_object_get(member, "instance_id")) ||
+            json_equal(name, json_object_get(member, "member_id"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns a listed member that is not yet drained, or NULL. The first call fills [ids],
+ * because a successor may take the name. */
+static const json_t *find_busy(const json_t *members, const json_t *drained, json_t *ids)
+{
+    const json_t *busy = NULL;
+    bool is_first = json_object_size(ids) == 0;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        const char *id = ctl_text(member, "member_id");
+        if (is_first && is_listed(drained, member)) {
+            json_object_set_new(ids, id, json_true());
+        }
+        if (json_object_get(ids, id) != NULL && strcmp(ctl_text(member, "role"), "drained") != 0) {
+            busy = member;
+        }
+    }
+    return busy;
+}
+
+/* The count omits topics that the user may not describe. */
+static void describe_busy(const json_t *member, char *line, size_t size)
+{
+    size_t held = group_members_held(member);
+    if (held == 0) {
+        snprintf(line, size, "member %s", group_members_name(member));
+    } else {
+        snprintf(line, size, "%zu shard%s of member %s", held, held == 1 ? "" : "s",
+                 group_members_name(member));
+    }
+}
+
+/* This only reads. Repeating the drain would hit the successors in the same rack or on that host.
+ */
+static enum ctl_status wait_for_drain(struct ctl *ctl, const char *name, const json_t *drained)
+{
+    int64_t until_ms =
+        ctl->timeout_s == 0 ? INT64_MAX : clock_monotonic_ms() + ctl->timeout_s * 1000;
+    json_t *ids = json_object();
+    json_t *group;
+    char shown[256] = "";
+    bool is_done = false;
+    bool is_cancelled = false;
+    while (group_members_fetch(ctl->client, name, &group) == CTL_OK) {
+        char line[sizeof shown];
+        const json_t *busy = find_busy(json_object_get(group, "members"), drained, ids);
+        is_done = busy == NULL;
+        is_cancelled = !is_done && strcmp(ctl_text(busy, "role"), "draining") != 0;
+        describe_busy(busy, line, sizeof line);
+        json_decref(group);
+        if (!is_done && strcmp(line, shown) != 0) {
+            ctl_error("waiting for %s", line);
+            memcpy(shown, line, sizeof shown);
+        }
+        if (is_done || is_cancelled || clock_monotonic_ms() >= until_ms) {
+            break;
+        }
+        usleep(POLL_MS * 1000);
+    }
+    json_decref(ids);
+    if (is_cancelled) {
+        ctl_error("the drain was cancelled; see rosterctl group history %s", name);
+        return CTL_REFUSED;
+    }
+    if (!is_done) {
+        ctl_error(
+            "the drain continues. A member keeps the shards that no other can take; see rosterctl "
+            "group members");
+    }
+    return is_done ? CTL_OK : CTL_UNKNOWN;
+}
+
+static enum ctl_status change_drain(struct ctl *ctl, int argc, char **argv, bool drains)
+{
+    if ((argc > 1) + (ctl->rack != NULL) + (ctl->host != NULL) != 1) {
+        ctl_error("give exactly one of MEMBER, --rack and --host");
+        return CTL_USAGE;
+    }
+    const char *field = argc > 1 ? "member" : ctl->rack != NULL ? "rack" : "host";
+    const char *given = argc > 1 ? argv[1] : ctl->rack != NULL ? ctl->rack : ctl->host;
+    json_t *response = NULL;
+    json_t *body = json_pack("{sssb}", field, given, "wait_for_spare", ctl->waits_for_spare);
+    if (body == NULL) {
+        ctl_error("the %s must be valid UTF-8", field);
+        return CTL_USAGE;
+    }
+    enum ctl_status status =
+        argc > 1 ? group_members_select(ctl->client, argv[0], given, body, field) : CTL_OK;
+    if (status == CTL_OK) {
+        status = change(ctl, "POST", argv[0], drains ? "/drain" : "/undrain", body, &response);
+    }
+    if (status == CTL_OK && drains) {
+        status = wait_for_drain(ctl, argv[0], json_object_get(response, "members"));
+    }
+    if (status == CTL_OK) {
+        ctl_print_done(ctl, field, given, drains ? "drained" : "undrained");
+    }
+    json_decref(body);
+    json_decref(response);
+    return status;
+}
+
+enum ctl_status group_drain_run(struct ctl *ctl, int argc, char **argv)
+{
+    return change_drain(ctl, argc, argv, true);
+}
+
+enum ctl_status group_undrain_run(struct ctl *ctl, int argc, char **argv)
+{
+    return change_drain(ctl, argc, argv, false);
+}
+
+/* ---- Pins ---- */
+
+/* Unpins if no member is given. */
+enum ctl_status group_pin_run(struct ctl *ctl, int argc, char **argv)
+{
+    const char *name;
+    char *topic = ctl_split_shard(argv[1], &name);
+    if (topic == NULL) {
+        return CTL_USAGE;
+    }
+    bool pins = argc > 2;
+    char *folder = client_path("/pins/", topic, "/");
+    char *route = client_path(folder, name, "");
+    json_t *body = pins ? json_object() : NULL;
+    enum ctl_status status =
+        pins ? group_members_select(ctl->client, argv[0], argv[2], body, "member") : CTL_OK;
+    if (status == CTL_OK) {
+        status = change(ctl, pins ? "PUT" : "DELETE", argv[0], route, body, NULL);
+    }
+    if (status == CTL_OK) {
+        ctl_print_done(ctl, "shard", argv[1], pins ? "pinned" : "unpinned");
+    }
+    json_decref(body);
+    free(route);
+    free(folder);
+    free(topic);
+    return status;
+}

@@ -1,0 +1,104 @@
+/* rosterctl group plan */
+#include <stdlib.h>
+
+#include "server/ctl/cli/table.h"
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
+
+static void load_cell(struct table *table, const json_t *row, const char *key)
+{
+    char text[48];
+    double load = json_number_value(json_object_get(row, key));
+    snprintf(text, sizeof text, load < 1000 ? "%.4g" : "%.0f", load);
+    table_cell(table, text);
+}
+
+/* Returns what each member is called, by its id. [listed] has the names. */
+static json_t *print_members(const json_t *members, const json_t *listed)
+{
+    json_t *names = json_object();
+    for (size_t i = 0; i < json_array_size(listed); i++) {
+        const json_t *member = json_array_get(listed, i);
+        json_object_set_new(names, ctl_text(member, "member_id"),
+                            json_string(group_members_name(member)));
+    }
+    struct table table;
+    table_open(&table, "MEMBER CAPACITY SHARDS LOAD SHARDS-AFTER LOAD-AFTER");
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        table_cell(&table, ctl_text(names, ctl_text(member, "member_id")));
+        table_cell(&table, ctl_text(member, "capacity"));
+        table_cell(&table, ctl_text(member, "shards_before"));
+        load_cell(&table, member, "load_before");
+        table_cell(&table, ctl_text(member, "shards_after"));
+        load_cell(&table, member, "load_after");
+    }
+    table_print(&table);
+    table_close(&table);
+    return names;
+}
+
+static void print_moves(const json_t *moves, const json_t *names)
+{
+    struct table table;
+    table_open(&table, "TOPIC SHARD LOAD FROM TO");
+    for (size_t i = 0; i < json_array_size(moves); i++) {
+        const json_t *move = json_array_get(moves, i);
+        table_cell(&table, ctl_text(move, "topic"));
+        table_cell(&table, ctl_text(move, "name"));
+        load_cell(&table, move, "load");
+        table_cell(&table, ctl_text(names, ctl_text(move, "from")));
+        table_cell(&table, ctl_text(names, ctl_text(move, "to")));
+    }
+    putchar('\n');
+    table_print(&table);
+    table_close(&table);
+}
+
+static void print(const struct ctl *ctl, const json_t *plan, const json_t *group)
+{
+    const json_t *moves = json_object_get(plan, "moves");
+    long long count = json_integer_value(json_object_get(plan, "move_count"));
+    long long cooldown_ms = json_integer_value(json_object_get(plan, "cooldown_ms"));
+    printf("ASSIGNOR %s  MOVES %lld\n\n", ctl_text(plan, "assignor"), count);
+    json_t *names =
+        print_members(json_object_get(plan, "members"), json_object_get(group, "members"));
+    if (count > 0) {
+        print_moves(moves, names);
+    }
+    if ((size_t)count > json_array_size(moves)) {
+        printf("These are the first %zu moves.\n", json_array_size(moves));
+    }
+    if (count > 0 && cooldown_ms > 0 && ctl->without == NULL) {
+        printf("\nAfter a join or a failover, no shard moves for its load for %lld s more.\n",
+               (cooldown_ms + 999) / 1000);
+    }
+    json_decref(names);
+}
+
+enum ctl_status group_plan_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *plan = NULL;
+    json_t *body = json_object();
+    (void)argc;
+    char *path = client_path("/v1/groups/", argv[0], "/plan");
+    enum ctl_status status =
+        ctl->without == NULL
+            ? CTL_OK
+            : group_members_select(ctl->client, argv[0], ctl->without, body, "without");
+    if (status == CTL_OK) {
+        status = client_request(ctl->client, "POST", path, body, &plan);
+    }
+    json_t *group = NULL;
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(plan);
+    } else if (status == CTL_OK &&
+               (status = group_members_fetch(ctl->client, argv[0], &group)) == CTL_OK) {
+        print(ctl, plan, group);
+    }
+    json_decref(group);
+    free(path);
+    json_decref(body);
+    json_decref(plan);
+    return status;
+}

@@ -1,0 +1,75 @@
+/* rosterctl group remove-member */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
+#include "server/ctl/ctl.h"
+#include "server/system/clock.h"
+
+enum { POLL_MS = 500 };
+
+static bool is_fenced(const json_t *members, const char *id)
+{
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        if (strcmp(ctl_text(member, "member_id"), id) == 0) {
+            return strcmp(ctl_text(member, "state"), "fenced") == 0;
+        }
+    }
+    return false;
+}
+
+/* This only reads. Repeating the removal would hit a Kafka consumer that has rejoined with the same
+ * id. */
+static enum ctl_status wait_for_lease(struct ctl *ctl, const char *group, const char *id)
+{
+    int64_t until_ms =
+        ctl->timeout_s == 0 ? INT64_MAX : clock_monotonic_ms() + ctl->timeout_s * 1000;
+    char *path = client_path("/v1/groups/", group, "");
+    bool is_done = false;
+    ctl_error("waiting until member %s has stopped or its lease has ended", id);
+    while (!is_done && clock_monotonic_ms() < until_ms) {
+        json_t *response;
+        usleep(POLL_MS * 1000);
+        if (client_pages(ctl->client, path, "members", &response) != CTL_OK) {
+            break;
+        }
+        is_done = !is_fenced(json_object_get(response, "members"), id);
+        json_decref(response);
+    }
+    free(path);
+    if (!is_done) {
+        ctl_error(
+            "member %s may still own shards. Its lease is no longer renewed; rosterctl "
+            "group describe shows it as leaving until the lease ends",
+            id);
+    }
+    return is_done ? CTL_OK : CTL_UNKNOWN;
+}
+
+enum ctl_status group_remove_member_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *response = NULL;
+    json_t *body = json_object();
+    (void)argc;
+    char *path = client_path("/v1/groups/", argv[0], "/remove-member");
+    enum ctl_status status = group_members_select(ctl->client, argv[0], argv[1], body, "member");
+    if (status == CTL_OK) {
+        status = client_request(ctl->client, "POST", path, body, &response);
+    }
+    free(path);
+    json_decref(body);
+    if (status == CTL_OK && !json_is_true(json_object_get(response, "is_done"))) {
+        status = wait_for_lease(ctl, argv[0], ctl_text(response, "member_id"));
+    }
+    if (status == CTL_OK) {
+        ctl_print_done(ctl, "member", ctl_text(response, "member_id"), "removed");
+        ctl_error(
+            "a worker or consumer that is still running joins again; stop its process to keep it "
+            "out");
+    }
+    json_decref(response);
+    return status;
+}

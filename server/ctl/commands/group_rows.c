@@ -1,0 +1,149 @@
+#include "server/ctl/commands/group_rows.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "rpc/base/ensure.h"
+
+static struct group_row *add(struct group_rows *rows)
+{
+    if (rows->count == rows->cap) {
+        rows->cap = rows->cap == 0 ? 64 : 2 * rows->cap;
+        rows->rows = realloc(rows->rows, rows->cap * sizeof *rows->rows);
+        ensure(rows->rows != NULL);
+    }
+    struct group_row *row = &rows->rows[rows->count++];
+    *row = (struct group_row){0};
+    return row;
+}
+
+/* Adds a row for each partition in the member's list [which]. */
+static void add_partitions(struct group_rows *rows, const json_t *member, const char *which)
+{
+    size_t i;
+    size_t k;
+    const json_t *topic;
+    const json_t *partition;
+    json_array_foreach(json_object_get(member, which), i, topic)
+    {
+        json_array_foreach(json_object_get(topic, "partitions"), k, partition)
+        {
+            struct group_row *row = add(rows);
+            row->topic = json_string_value(json_object_get(topic, "topic"));
+            row->partition = json_integer_value(partition);
+            row->member = member;
+        }
+    }
+}
+
+static void add_member(struct group_rows *rows, const json_t *member)
+{
+    size_t before = rows->count;
+    add_partitions(rows, member, "assignment");
+    add_partitions(rows, member, "revoking");
+    if (rows->count == before) {
+        add(rows)->member = member;
+    }
+}
+
+static void add_offset(struct group_rows *rows, const json_t *offset)
+{
+    struct group_row *row = add(rows);
+    row->topic = json_string_value(json_object_get(offset, "topic"));
+    row->partition = json_integer_value(json_object_get(offset, "partition"));
+    row->offset = offset;
+}
+
+static int compare_places(const struct group_row *a, const struct group_row *b)
+{
+    if (a->topic == NULL || b->topic == NULL) {
+        return (a->topic == NULL) - (b->topic == NULL);
+    }
+    int order = strcmp(a->topic, b->topic);
+    if (order == 0) {
+        order = (a->partition > b->partition) - (a->partition < b->partition);
+    }
+    return order;
+}
+
+/* Of two rows for the same partition, the one with the offset comes first. */
+static int compare(const void *left, const void *right)
+{
+    const struct group_row *a = left;
+    const struct group_row *b = right;
+    int order = compare_places(a, b);
+    return order != 0 ? order : (a->offset == NULL) - (b->offset == NULL);
+}
+
+/* Joins the row of an offset with that of the partition's owner. If two members own the partition,
+ * which a classic group's assignor can cause, each has a row with the offset. */
+static void merge(struct group_rows *rows)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < rows->count; i++) {
+        struct group_row *row = &rows->rows[i];
+        struct group_row *last = kept == 0 ? NULL : &rows->rows[kept - 1];
+        bool is_same = last != NULL && row->topic != NULL && last->topic != NULL &&
+                       row->partition == last->partition && strcmp(row->topic, last->topic) == 0;
+        if (is_same && last->member == NULL) {
+            last->member = row->member;
+            continue;
+        }
+        if (is_same) {
+            row->offset = last->offset;
+        }
+        rows->rows[kept++] = *row;
+    }
+    rows->count = kept;
+}
+
+static void add_owner(struct group_rows *rows, const json_t *owner)
+{
+    size_t low = 0;
+    size_t high = rows->count;
+    const struct group_row wanted = {
+        .topic = json_string_value(json_object_get(owner, "topic")),
+        .partition = json_integer_value(json_object_get(owner, "partition")),
+    };
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        int order = compare_places(&rows->rows[middle], &wanted);
+        if (order == 0) {
+            rows->rows[middle].owner = owner;
+            return;
+        }
+        low = order < 0 ? middle + 1 : low;
+        high = order < 0 ? high : middle;
+    }
+}
+
+void group_rows_init(struct group_rows *rows,
+                     const json_t *members,
+                     const json_t *offsets,
+                     const json_t *owners)
+{
+    size_t i;
+    const json_t *one;
+    *rows = (struct group_rows){0};
+    json_array_foreach(members, i, one)
+    {
+        add_member(rows, one);
+    }
+    json_array_foreach(offsets, i, one)
+    {
+        add_offset(rows, one);
+    }
+    if (rows->count > 0) {
+        qsort(rows->rows, rows->count, sizeof *rows->rows, compare);
+    }
+    merge(rows);
+    json_array_foreach(owners, i, one)
+    {
+        add_owner(rows, one);
+    }
+}
+
+void group_rows_close(struct group_rows *rows)
+{
+    free(rows->rows);
+}

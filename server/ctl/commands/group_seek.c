@@ -1,0 +1,259 @@
+/* rosterctl group seek: makes a plan of the partitions that are named, or else of all partitions of
+ * the group's topics. If the wanted offset of one is not known, nothing is changed. */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/plan.h"
+#include "server/system/clock.h"
+
+struct seek {
+    struct ctl *ctl;
+    const char *group;
+    enum { TO_OFFSET, TO_START, TO_END, TO_TIME } to;
+    json_int_t number; /* the offset, or the time in milliseconds since 1970 */
+    json_t *plan;
+    json_t *reported; /* offsets from Kafka's brokers, by topic */
+};
+
+/* Reads the seconds and milliseconds behind a minute, as far as they are there. Returns the rest of
+ * [text], or NULL. */
+static const char *parse_seconds(const char *text, json_int_t *ms)
+{
+    static const char digits[] = "0123456789";
+    if (text[0] != ':') {
+        return text;
+    }
+    if (strspn(text + 1, digits) != 2 || text[1] > '5') {
+        return NULL;
+    }
+    *ms = 1000 * strtol(text + 1, NULL, 10);
+    if (text[3] != '.') {
+        return text + 3;
+    }
+    if (strspn(text + 4, digits) != 3) { /* Kafka's tool takes .5 for 5 ms, and a reader for 500 */
+        return NULL;
+    }
+    *ms += strtol(text + 4, NULL, 10);
+    return text + 7;
+}
+
+/* Reads 2026-12-01T04:30Z or 2026-12-01T05:30:15.250+01:00. Returns -1 if [text] is no such time.
+ * With [is_utc] the zone may be missing. */
+static json_int_t parse_time(const char *text, bool is_utc)
+{
+    struct tm fields = {0};
+    json_int_t ms = 0;
+    const char *rest = strptime(text, "%Y-%m-%dT%H:%M", &fields);
+    rest = rest == NULL ? NULL : parse_seconds(rest, &ms);
+    if (rest != NULL && (*rest != '\0' || !is_utc)) {
+        rest = strptime(rest, "%z", &fields);
+    }
+    if (rest == NULL || *rest != '\0') {
+        return -1;
+    }
+    struct tm normal = fields; /* timegm() makes a day of March of February 30 */
+    json_int_t seconds = timegm(&normal) - fields.tm_gmtoff;
+    return normal.tm_mday == fields.tm_mday ? seconds * 1000 + ms : -1;
+}
+
+static bool parse_to(struct seek *seek, const char *text)
+{
+    bool is_as_in_kafka = seek->ctl->to_datetime != NULL;
+    if (is_as_in_kafka || strchr(text, 'T') != NULL) {
+        seek->to = TO_TIME;
+        seek->number = parse_time(text, is_as_in_kafka);
+    } else if (strcmp(text, "end") == 0 || strcmp(text, "latest") == 0) {
+        seek->to = TO_END;
+    } else if (strcmp(text, "earliest") == 0) {
+        seek->to = TO_START;
+    } else {
+        seek->number = plan_number(text);
+    }
+    return seek->number >= 0;
+}
+
+/* Has the leader ask the brokers for all partitions of the topic, unless it has done so. */
+static enum ctl_status fetch_kafka_offsets(struct seek *seek, const char *topic)
+{
+    char after[48] = "/offsets";
+    json_t *response;
+    if (json_object_get(seek->reported, topic) != NULL) {
+        return CTL_OK;
+    }
+    if (seek->to == TO_TIME) {
+        snprintf(after, sizeof after, "/offsets?at=%lld", (long long)seek->number);
+    }
+    char *path = client_path("/v1/topics/", topic, after);
+    enum ctl_status status = client_pages(seek->ctl->client, path, "partitions", &response);
+    json_object_set(seek->reported, topic, json_object_get(response, "partitions"));
+    json_decref(response);
+    free(path);
+    return status;
+}
+
+static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
+{
+    static const char *const members[] = {
+        [TO_START] = "start", [TO_END] = "end", [TO_TIME] = "offset_then"};
+    const char *topic = ctl_text(row, "topic");
+    enum ctl_status status = fetch_kafka_offsets(seek, topic);
+    const json_t *reported =
+        json_array_get(json_object_get(seek->reported, topic),
+                       (size_t)json_integer_value(json_object_get(row, "partition")));
+    const json_t *found = json_object_get(reported, members[seek->to]);
+    if (status == CTL_OK && !json_is_integer(found)) {
+        ctl_error(
+            "%s/%s: Kafka did not return the offset (%s); rosterctl gateway status shows its "
+            "brokers. "
+            "Nothing was changed.",
+            topic, plan_shard(row), ctl_text(reported, "error"));
+        return CTL_REFUSED;
+    }
+    if (status == CTL_OK) {
+        plan_add(seek->plan, row, json_integer_value(found));
+    }
+    return status;
+}
+
+static bool is_kafkas(const json_t *row)
+{
+    return json_is_true(json_object_get(row, "is_kafkas"));
+}
+
+static enum ctl_status add_row(struct seek *seek, const json_t *row)
+{
+    if (seek->to != TO_OFFSET && is_kafkas(row)) {
+        return add_row_of_kafka(seek, row);
+    }
+    const json_t *found = json_object_get(row, seek->to == TO_END ? "end" : "committed_then");
+    bool is_given = seek->to == TO_OFFSET || seek->to == TO_START;
+    if (is_given || json_is_integer(found)) {
+        plan_add(seek->plan, row, is_given ? seek->number : json_integer_value(found));
+        return CTL_OK;
+    }
+    if (seek->to == TO_TIME && json_is_null(json_object_get(row, "committed"))) {
+        return CTL_OK; /* the partition stays without an offset */
+    }
+    ctl_error("%s/%s: %s. Nothing was changed.", ctl_text(row, "topic"), plan_shard(row),
+              seek->to == TO_END ? "no end was reported; report it with rosterctl topic end"
+                                 : "the group had no offset at that time, or the leader does "
+                                   "not remember it; name a later time, a whole minute, or "
+                                   "other partitions");
+    return CTL_REFUSED;
+}
+
+/* Gets the partitions of [topic], or those of the group if it is NULL. */
+static enum ctl_status fetch_rows(const struct seek *seek, const char *topic, json_t **rows)
+{
+    char after[48] = "/offsets";
+    json_t *response;
+    if (seek->to == TO_TIME) {
+        snprintf(after, sizeof after, "/offsets?at=%lld", (long long)seek->number);
+    }
+    const char *items = topic == NULL ? "offsets" : "partitions";
+    char *path = topic == NULL ? client_path("/v1/groups/", seek->group, after)
+                               : client_path("/v1/topics/", topic, "");
+    enum ctl_status status = client_pages(seek->ctl->client, path, items, &response);
+    *rows = json_incref(json_object_get(response, items));
+    for (size_t i = 0; topic != NULL && i < json_array_size(*rows); i++) {
+        json_object_set(json_array_get(*rows, i), "topic", json_object_get(response, "topic"));
+        json_object_set(json_array_get(*rows, i), "is_kafkas",
+                        json_object_get(response, "is_kafkas"));
+    }
+    json_decref(response);
+    free(path);
+    return status;
+}
+
+static void explain_empty(const struct seek *seek,
+                          const char *scope,
+                          const char *topic,
+                          const json_t *rows)
+{
+    if (scope == NULL) {
+        ctl_error("the group has no partition to seek in; name TOPIC or TOPIC/SHARD");
+    } else if (seek->to == TO_TIME && !is_kafkas(json_array_get(rows, 0))) {
+        ctl_error("the group has no offset in %s; rosterctl group describe lists its offsets",
+                  scope);
+    } else if (json_array_size(rows) == 0 ||
+               json_object_get(json_array_get(rows, 0), "name") != NULL) {
+        ctl_error("there is no shard %s; rosterctl shard list %s lists their names", scope, topic);
+    } else {
+        ctl_error("there is no partition %s; the topic's partitions are 0 to %zu", scope,
+                  json_array_size(rows) - 1);
+    }
+}
+
+/* [scope]: TOPIC, TOPIC/SHARD, or TOPIC:SHARD as for Kafka's tool; NULL: all topics of the group.
+ */
+static enum ctl_status add_scope(struct seek *seek, const char *scope)
+{
+    char *topic = scope == NULL ? NULL : strndup(scope, strcspn(scope, "/:"));
+    const char *mark = scope == NULL ? NULL : strpbrk(scope, "/:");
+    size_t before = json_array_size(seek->plan);
+    json_t *rows;
+    enum ctl_status status = fetch_rows(seek, topic, &rows);
+    if (status == CTL_OK && topic != NULL && seek->to == TO_TIME &&
+        !is_kafkas(json_array_get(rows, 0))) {
+        json_decref(rows); /* only the group knows where it was in a topic without records */
+        status = fetch_rows(seek, NULL, &rows);
+    }
+    for (size_t i = 0; i < json_array_size(rows) && status == CTL_OK; i++) {
+        const json_t *row = json_array_get(rows, i);
+        if ((topic == NULL || strcmp(ctl_text(row, "topic"), topic) == 0) &&
+            (mark == NULL || strcmp(plan_shard(row), mark + 1) == 0)) {
+            status = add_row(seek, row);
+        }
+    }
+    if (status == CTL_OK && json_array_size(seek->plan) == before) {
+        explain_empty(seek, scope, topic, rows);
+        status = CTL_REFUSED;
+    }
+    json_decref(rows);
+    free(topic);
+    return status;
+}
+
+enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
+{
+    struct seek seek = {.ctl = ctl, .group = argv[0]};
+    int first_scope = ctl->to_datetime != NULL ? 1 : 2;
+    if (ctl->shows_status || ctl->cancels) {
+        if (argc > 1 || ctl->to_datetime != NULL || ctl->removes_owner) {
+            ctl_error("usage: rosterctl group seek GROUP --status|--cancel");
+            return CTL_USAGE;
+        }
+        return plan_run_latest(ctl, seek.group);
+    }
+    if (argc < first_scope) {
+        ctl_error("usage: rosterctl group seek GROUP TO|--to-datetime TIME [TOPIC[/P]...]");
+        return CTL_USAGE;
+    }
+    const char *to = ctl->to_datetime != NULL ? ctl->to_datetime : argv[1];
+    if (!parse_to(&seek, to)) {
+        ctl_error("cannot seek to %s: write %s", to,
+                  ctl->to_datetime != NULL
+                      ? "a time such as 2026-12-01T04:30:15.250; without a zone it is in UTC"
+                      : "an offset, earliest, end, or a time such as 2026-12-01T04:30Z; "
+                        "rosterctl group import takes a file");
+        return CTL_USAGE;
+    }
+    if (seek.to == TO_TIME && seek.number > clock_wall_ms()) {
+        ctl_error("cannot seek to %s: that is in the future; check the date and the time zone", to);
+        return CTL_USAGE;
+    }
+    seek.plan = json_array();
+    seek.reported = json_object();
+    enum ctl_status status = argc == first_scope ? add_scope(&seek, NULL) : CTL_OK;
+    for (int i = first_scope; i < argc && status == CTL_OK; i++) {
+        status = add_scope(&seek, argv[i]);
+    }
+    if (status == CTL_OK) {
+        status = plan_run(ctl, seek.group, seek.plan);
+    }
+    json_decref(seek.plan);
+    json_decref(seek.reported);
+    return status;
+}

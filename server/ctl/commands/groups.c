@@ -1,0 +1,65 @@
+/* rosterctl group list, group delete and group start */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "server/ctl/cli/list.h"
+#include "server/ctl/cli/preview.h"
+#include "server/ctl/client/client.h"
+#include "server/ctl/ctl.h"
+
+enum ctl_status groups_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    (void)argv;
+    return list_run(ctl, "/v1/groups", "groups", "GROUP TYPE STATE EPOCH MEMBERS OFFSETS HEALTHY",
+                    "group type state epoch member_count offset_count healthy");
+}
+
+enum ctl_status group_delete_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *response;
+    (void)argc;
+    if (!ctl->executes) {
+        return preview_deletion(ctl, "group", argv[0], !ctl->is_forced,
+                                ctl->is_forced ? "the group and all its offsets, also at Kafka"
+                                               : "the group and all its offsets");
+    }
+    char *path = client_path("/v1/groups/", argv[0], ctl->is_forced ? "?force=true" : "");
+    enum ctl_status status = client_request(ctl->client, "DELETE", path, NULL, &response);
+    free(path);
+    json_decref(response);
+    if (status == CTL_OK) {
+        ctl_print_done(ctl, "group", argv[0], "deleted");
+    }
+    return status;
+}
+
+enum ctl_status group_start_run(struct ctl *ctl, int argc, char **argv)
+{
+    char done[32];
+    char *name = argv[0];
+    json_t *response;
+    (void)argc;
+    if (strcmp(argv[1], "latest") != 0 && strcmp(argv[1], "earliest") != 0) {
+        ctl_error("the start must be latest or earliest, not %s", argv[1]);
+        return CTL_USAGE;
+    }
+    json_t *body = json_object();
+    json_object_set_new(body, "at", json_string(argv[1]));
+    char *path = client_path("/v1/groups/", name, "/start");
+    enum ctl_status status = client_request(ctl->client, "PUT", path, body, &response);
+    free(path);
+    json_decref(body);
+    json_decref(response);
+    if (status == CTL_OK && ctl->is_json) {
+        body = json_object();
+        json_object_set_new(body, "group", json_string(name));
+        json_object_set_new(body, "at", json_string(argv[1]));
+        ctl_print_json(body);
+        json_decref(body);
+    } else if (status == CTL_OK) {
+        snprintf(done, sizeof done, "starts at the %s", argv[1]);
+        ctl_print_done(ctl, "group", name, done);
+    }
+    return status;
+}

@@ -1,0 +1,104 @@
+#include "server/ctl/commands/named_shards.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/core/limits.h"
+#include "server/core/state/topic/shard_names.h"
+#include "server/ctl/cli/preview.h"
+#include "server/ctl/client/client.h"
+
+enum { PART_NAMES = 200 }; /* so many of the longest fit into a request to the admin port */
+
+enum ctl_status named_shards_send(struct ctl *ctl,
+                                  const char *topic,
+                                  const char *verb,
+                                  const json_t *names,
+                                  int64_t weight,
+                                  int64_t *count)
+{
+    char *path = client_path("/v1/topics/", topic, "/shards");
+    enum ctl_status status = CTL_OK;
+    for (size_t at = 0; at < json_array_size(names) && status == CTL_OK;) {
+        json_t *part = json_array();
+        json_t *response = NULL;
+        while (at < json_array_size(names) && json_array_size(part) < PART_NAMES) {
+            json_array_append(part, json_array_get(names, at++));
+        }
+        json_t *body =
+            json_pack("{so so*}", verb, part, "weight", weight < 0 ? NULL : json_integer(weight));
+        status = client_request(ctl->client, "POST", path, body, &response);
+        *count += json_integer_value(json_object_get(response, "created")) +
+                  json_integer_value(json_object_get(response, "deleted"));
+        json_decref(response);
+        json_decref(body);
+    }
+    free(path);
+    return status;
+}
+
+static void print(const struct ctl *ctl,
+                  const char *topic,
+                  const char *verb,
+                  int64_t count,
+                  int named)
+{
+    if (ctl->is_json) {
+        json_t *json = json_pack("{ss s+I}", "topic", topic, verb, "d", (json_int_t)count);
+        ctl_print_json(json);
+        json_decref(json);
+        return;
+    }
+    const char *rest = strcmp(verb, "create") == 0 ? "there already" : "unknown or ending";
+    printf("topic %s: %lld shard%s %sd", topic, (long long)count, count == 1 ? "" : "s", verb);
+    if (count < named) {
+        printf(", %lld %s", (long long)(named - count), rest);
+    }
+    putchar('\n');
+}
+
+static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, int argc, char **argv)
+{
+    for (int i = 1; i < argc; i++) {
+        if (!shard_names_is_legal(span_from_cstr(argv[i]))) {
+            ctl_error(
+                "%s cannot be a shard's name, which has 1 to %d characters of a-z, A-Z, 0-9 and "
+                "._:@+=~-",
+                argv[i], LIMIT_SHARD_NAME_BYTES);
+            return CTL_USAGE;
+        }
+    }
+    if (!ctl->executes && strcmp(verb, "delete") == 0) {
+        return preview_shard_deletion(ctl, argv[0], argc - 1, argv + 1);
+    }
+    json_t *names = json_array();
+    int64_t count = 0;
+    for (int i = 1; i < argc; i++) {
+        json_array_append_new(names, json_string(argv[i]));
+    }
+    enum ctl_status status = named_shards_send(ctl, argv[0], verb, names, weight, &count);
+    json_decref(names);
+    if (status == CTL_OK) {
+        print(ctl, argv[0], verb, count, argc - 1);
+    } else if (client_has_changed(ctl->client)) {
+        ctl_error("a part is done; the command can be repeated");
+        status = CTL_UNKNOWN;
+    }
+    return status;
+}
+
+enum ctl_status named_shards_create(struct ctl *ctl, int argc, char **argv)
+{
+    int64_t weight = ctl->weight == NULL ? -1 : 0;
+    if (ctl->weight != NULL && strcmp(ctl->weight, "0") != 0 &&
+        !ctl_parse_number(ctl->weight, LIMIT_SHARD_WEIGHT, &weight)) {
+        ctl_error("--weight must be from 0 to %d, not %s", LIMIT_SHARD_WEIGHT, ctl->weight);
+        return CTL_USAGE;
+    }
+    return run(ctl, "create", weight, argc, argv);
+}
+
+enum ctl_status named_shards_delete(struct ctl *ctl, int argc, char **argv)
+{
+    return run(ctl, "delete", -1, argc, argv);
+}

@@ -1,0 +1,16 @@
+/* Creates and deletes named shards, for `shard create`, `shard delete` and `topic import`. */
+#ifndef SERVER_CTL_COMMANDS_NAMED_SHARDS_H
+#define SERVER_CTL_COMMANDS_NAMED_SHARDS_H
+
+#include "server/ctl/ctl.h"
+
+/* [verb] is "create" or "delete". [names] may be many: they go in several requests. [weight] is -1
+ * if none is given. Adds to [*count] how many shards were made or deleted. */
+enum ctl_status named_shards_send(struct ctl *ctl,
+                                  const char *topic,
+                                  const char *verb,
+                                  const json_t *names,
+                                  int64_t weight,
+                                  int64_t *count);
+
+#endif

@@ -1,0 +1,309 @@
+#include "server/ctl/commands/plan.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "rpc/base/ensure.h"
+#include "server/core/limits.h"
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/seek_report.h"
+#include "server/system/clock.h"
+
+enum { PART_BYTES = 60000 }; /* one request fits the default of admin.request.max.bytes */
+enum { POLL_MS = 200, QUIET_MS = 1000 /* a shorter wait is not reported */ };
+enum { PLACE_BYTES = LIMIT_TOPIC_NAME_BYTES + LIMIT_SHARD_NAME_BYTES + 2 }; /* of TOPIC/SHARD */
+
+json_int_t plan_number(const char *text)
+{
+    if (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0') {
+        return -1;
+    }
+    errno = 0;
+    json_int_t number = strtoll(text, NULL, 10);
+    return errno == 0 ? number : -1;
+}
+
+const char *plan_shard(const json_t *row)
+{
+    return ctl_text(row, json_object_get(row, "name") != NULL ? "name" : "partition");
+}
+
+bool plan_has_names(const json_t *plan)
+{
+    for (size_t i = 0; i < json_array_size(plan); i++) {
+        if (json_object_get(json_array_get(plan, i), "name") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+json_t *plan_add(json_t *plan, const json_t *row, json_int_t offset)
+{
+    json_t *added = json_pack("{sO sO* sO* sI}", "topic", json_object_get(row, "topic"),
+                              "partition", json_object_get(row, "partition"), "name",
+                              json_object_get(row, "name"), "offset", offset);
+    json_array_append_new(plan, added);
+    return added;
+}
+
+/* Returns the offsets from [from] on that go into one request. */
+static json_t *part_of(const json_t *plan, size_t from)
+{
+    json_t *part = json_array();
+    size_t bytes = 0;
+    for (size_t i = from; i < json_array_size(plan) && i - from < LIMIT_SEEK_SHARDS; i++) {
+        bytes += json_dumpb(json_array_get(plan, i), NULL, 0, JSON_COMPACT);
+        if (bytes > PART_BYTES && i > from) {
+            break;
+        }
+        json_array_append(part, json_array_get(plan, i));
+    }
+    return part;
+}
+
+/* Takes out rows that repeat an earlier one. False: two rows of one partition differ. */
+static bool drop_repeated(json_t *plan)
+{
+    json_t *seen[2] = {json_object(), json_object()}; /* a name may look like another's number */
+    json_t *rows = json_copy(plan);
+    bool is_good = true;
+    json_array_clear(plan);
+    for (size_t i = 0; i < json_array_size(rows) && is_good; i++) {
+        char key[PLACE_BYTES];
+        json_t *row = json_array_get(rows, i);
+        snprintf(key, sizeof key, "%s/%s", ctl_text(row, "topic"), plan_shard(row));
+        json_t *of_kind = seen[json_object_get(row, "name") != NULL];
+        const json_t *first = json_object_get(of_kind, key);
+        if (first == NULL) {
+            json_object_set(of_kind, key, row);
+            json_array_append(plan, row);
+        } else if (json_equal(first, row)) {
+            ctl_error("%s is named more than once; it counts once", key);
+        } else {
+            ctl_error(
+                "%s has two rows that differ (offsets %s and %s); remove one. Nothing was changed.",
+                key, ctl_text(first, "offset"), ctl_text(row, "offset"));
+            is_good = false;
+        }
+    }
+    json_decref(rows);
+    json_decref(seen[0]);
+    json_decref(seen[1]);
+    return is_good;
+}
+
+/* One row may have a shard's name, and another its number. The node notices that only if they are
+ * in the same part. */
+static bool names_each_once(const json_t *plan)
+{
+    json_t *seen = json_object();
+    bool is_good = true;
+    for (size_t i = 0; i < json_array_size(plan) && is_good; i++) {
+        char key[PLACE_BYTES];
+        const char *name = json_string_value(json_object_get(json_array_get(plan, i), "name"));
+        if (name == NULL) {
+            continue;
+        }
+        snprintf(key, sizeof key, "%s/%s", ctl_text(json_array_get(plan, i), "topic"), name);
+        is_good = json_object_get(seen, key) == NULL;
+        json_object_set_new(seen, key, json_true());
+        if (!is_good) {
+            ctl_error(
+                "%s has a row with its name and one with its number; remove one. Nothing "
+                "was changed.",
+                key);
+        }
+    }
+    json_decref(seen);
+    return is_good;
+}
+
+/* ---- Running it ---- */
+
+static volatile sig_atomic_t is_interrupted;
+
+static void on_signal(int number)
+{
+    (void)number;
+    is_interrupted = true;
+}
+
+static bool has_status(const json_t *seek, const char *status)
+{
+    return strcmp(ctl_text(seek, "status"), status) == 0;
+}
+
+/* Says whom the seek waits for, unless that owner is a key of [reported]. */
+static void report_wait(const struct ctl *ctl, const json_t *seek, json_t *reported)
+{
+    size_t i;
+    json_t *row;
+    json_array_foreach(json_object_get(seek, "offsets"), i, row)
+    {
+        const char *owner = json_string_value(json_object_get(row, "owner"));
+        if (owner == NULL) {
+            continue;
+        }
+        if (json_object_get(reported, owner) == NULL) {
+            ctl_error(
+                "waiting for %s to release %s/%s, until %s at the latest. %s", owner,
+                ctl_text(row, "topic"), plan_shard(row), ctl_time(seek, "deadline_ms"),
+                ctl->removes_owner
+                    ? "It was removed, and keeps the shard until it stops or its session ends."
+                    : "If it hangs, repeat the seek with --remove-owner.");
+            json_object_set_new(reported, owner, json_true());
+        }
+        return;
+    }
+}
+
+/* Replaces [*seek] with its latest description until it has ended. CTL_OK: it is done. */
+static enum ctl_status await_end(struct ctl *ctl, const char *group, json_t **seek)
+{
+    char *path = client_path("/v1/groups/", group, "/seek");
+    json_t *id = json_incref(json_object_get(*seek, "id"));
+    json_t *reported = json_object();
+    enum ctl_status status = CTL_OK;
+    int64_t quiet_until_ms = clock_monotonic_ms() + QUIET_MS;
+    while (status == CTL_OK && has_status(*seek, "waiting")) {
+        if (clock_monotonic_ms() >= quiet_until_ms) {
+            report_wait(ctl, *seek, reported);
+        }
+        usleep(POLL_MS * 1000);
+        json_decref(*seek);
+        *seek = NULL;
+        if (is_interrupted || client_request(ctl->client, "GET", path, NULL, seek) != CTL_OK) {
+            status = CTL_UNKNOWN;
+        } else if (!json_equal(id, json_object_get(*seek, "id"))) {
+            ctl_error("another seek has replaced or followed this one");
+            status = CTL_UNKNOWN;
+        }
+    }
+    if (status == CTL_OK && !has_status(*seek, "done")) {
+        ctl_error("the seek %s. It changed no offset, and its pause has ended.",
+                  has_status(*seek, "expired") ? "was not done by its deadline"
+                                               : "was cancelled, or one of its shards was resumed");
+        status = CTL_REFUSED;
+    }
+    json_decref(reported);
+    json_decref(id);
+    free(path);
+    return status;
+}
+
+/* Takes the reference to [part]. The id makes the request safe to repeat. */
+static json_t *request_of(const struct ctl *ctl, json_t *part, bool is_dry_run)
+{
+    unsigned long long id;
+    ensure(getrandom(&id, sizeof id, 0) == sizeof id);
+    json_t *body =
+        json_pack("{so so sb sb sb sb}", "offsets", part, "id", json_sprintf("%016llx", id),
+                  "dry_run", is_dry_run, "remove_owner", ctl->removes_owner, "allow_out_of_range",
+                  ctl->allows_out_of_range, "force", ctl->is_forced);
+    int64_t timeout_ms = ctl->timeout_s * 1000;
+    if (timeout_ms > 0) {
+        json_object_set_new(body, "timeout_ms",
+                            json_integer(timeout_ms < LIMIT_SEEK_MS ? timeout_ms : LIMIT_SEEK_MS));
+    }
+    return body;
+}
+
+/* Sends the plan in parts, and fills the report with those that have succeeded. */
+static enum ctl_status send_parts(struct ctl *ctl, const json_t *plan, struct seek_report *report)
+{
+    char *path = client_path("/v1/groups/", report->group, "/offsets");
+    enum ctl_status status = CTL_OK;
+    json_array_clear(report->rows);
+    for (size_t sent = 0; sent < json_array_size(plan) && status == CTL_OK;) {
+        if (is_interrupted) {
+            status = CTL_UNKNOWN;
+            break;
+        }
+        json_t *seek;
+        json_t *part = part_of(plan, sent);
+        json_t *body = request_of(ctl, part, !report->is_done);
+        status = client_post_idempotent(ctl->client, path, body, &seek);
+        if (!report->is_done) {
+            report->is_new = json_is_true(json_object_get(seek, "is_new"));
+            report->has_members = json_is_true(json_object_get(seek, "has_members"));
+        } else if (status == CTL_OK) {
+            status = await_end(ctl, report->group, &seek);
+        }
+        if (status == CTL_OK) {
+            json_array_extend(report->rows, json_object_get(seek, "offsets"));
+        }
+        sent += json_array_size(part);
+        json_decref(seek);
+        json_decref(body);
+    }
+    free(path);
+    return status;
+}
+
+static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_report *report)
+{
+    /* The server keeps only the latest seek, so the undo of earlier parts exists only here. */
+    struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+    report->is_done = true;
+    enum ctl_status status = send_parts(ctl, plan, report);
+    size_t done = json_array_size(report->rows);
+    if (done > 0) {
+        seek_report_print(ctl, report); /* a second run would no longer see the old offsets */
+        fflush(stdout);
+    }
+    if (status == CTL_UNKNOWN || status == CTL_UNREACHABLE) {
+        ctl_error("the latest seek may still complete; rosterctl group seek %s --status shows it",
+                  report->group);
+        status = CTL_UNKNOWN;
+    }
+    if (done < json_array_size(plan) && (done > 0 || status == CTL_OK)) {
+        ctl_error("only %zu of %zu offsets were set; %s", done, json_array_size(plan),
+                  status == CTL_OK ? "the other shards were deleted meanwhile"
+                                   : "repeat the command for the rest");
+        status = CTL_UNKNOWN;
+    }
+    return status;
+}
+
+enum ctl_status plan_run(struct ctl *ctl, const char *group, json_t *plan)
+{
+    struct seek_report report = {.group = group, .rows = json_array()};
+    enum ctl_status status = drop_repeated(plan) ? send_parts(ctl, plan, &report) : CTL_USAGE;
+    if (status == CTL_OK && !names_each_once(report.rows)) {
+        status = CTL_USAGE;
+    }
+    if (status == CTL_OK) {
+        status = ctl->executes ? execute(ctl, plan, &report) : seek_report_print(ctl, &report);
+    }
+    json_decref(report.rows);
+    return status;
+}
+
+enum ctl_status plan_run_latest(struct ctl *ctl, const char *group)
+{
+    json_t *seek;
+    char *path = client_path("/v1/groups/", group, "/seek");
+    enum ctl_status status =
+        client_request(ctl->client, ctl->cancels ? "DELETE" : "GET", path, NULL, &seek);
+    if (status == CTL_OK && ctl->cancels) {
+        ctl_print_done(ctl, "seek", ctl_text(seek, "id"), ctl_text(seek, "status"));
+    } else if (status == CTL_OK) {
+        ctl_error("the latest seek began at %s; of a change in several batches, it is only one",
+                  ctl_time(seek, "began_ms"));
+        status = await_end(ctl, group, &seek);
+    }
+    if (status == CTL_OK && !ctl->cancels) {
+        seek_report_print(
+            ctl, &(struct seek_report){group, json_object_get(seek, "offsets"), .is_done = true});
+    }
+    json_decref(seek);
+    free(path);
+    return status;
+}

@@ -1,0 +1,121 @@
+/* rosterctl cluster recover: makes a backup of the best log that is left, and restores it. */
+#include <string.h>
+
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/backup.h"
+#include "server/ctl/commands/restore.h"
+
+static json_int_t number_of(const json_t *log, const char *name)
+{
+    return json_integer_value(json_object_get(log, name));
+}
+
+static bool is_ahead(const json_t *a, const json_t *b)
+{
+    const char *by =
+        number_of(a, "last_term") != number_of(b, "last_term") ? "last_term" : "last_index";
+    return number_of(a, by) > number_of(b, by);
+}
+
+/* Prints the state of a node's log. Returns false if it rules out a recovery. */
+static bool check_node_log(const char *address, const json_t *log, const json_t *best)
+{
+    if (number_of(log, "last_index") == 0) {
+        fprintf(stderr, "%s %s\n", address, log == NULL ? "does not answer" : "has no log");
+        return true;
+    }
+    long long term = number_of(log, "last_term"); /* upper half: configuration epoch */
+    fprintf(stderr, "%s has a log up to term %lld, index %s, in configuration epoch %lld\n",
+            address, term & UINT32_MAX, ctl_text(log, "last_index"), term >> 32);
+    if (number_of(log, "leader") != 0) {
+        ctl_error("node %s leads, so the cluster has a majority and needs no recovery",
+                  ctl_text(log, "leader"));
+        return false;
+    }
+    if (best != NULL && strcmp(ctl_text(log, "cluster_id"), ctl_text(best, "cluster_id")) != 0) {
+        ctl_error("these nodes belong to different clusters; correct --bootstrap");
+        return false;
+    }
+    return true;
+}
+
+static bool has_node(const json_t *logs, json_int_t id)
+{
+    bool is_found = false;
+    for (size_t i = 0; i < json_array_size(logs); i++) {
+        is_found |= number_of(json_array_get(logs, i), "node") == id;
+    }
+    return is_found;
+}
+
+/* False: commits that survivors have, or will make, could be missing in the best of these logs. */
+static bool is_final(const json_t *logs)
+{
+    for (size_t i = 0; i < json_array_size(logs); i++) {
+        const json_t *log = json_array_get(logs, i);
+        const json_t *heard = json_object_get(log, "hears");
+        if (json_is_true(json_object_get(log, "hears_majority"))) {
+            ctl_error(
+                "node %s hears a majority, which should elect a leader; wait for that, or add "
+                "--force",
+                ctl_text(log, "node"));
+            return false;
+        }
+        for (size_t k = 0; k < json_array_size(heard); k++) {
+            json_int_t id = json_integer_value(json_array_get(heard, k));
+            if (!has_node(logs, id)) {
+                ctl_error(
+                    "node %lld runs and may have more; name it in --bootstrap, with an "
+                    "admin.listen that this machine reaches, or add --force",
+                    (long long)id);
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static enum ctl_status choose(const struct ctl *ctl, size_t *chosen)
+{
+    struct client *client = ctl->client;
+    json_t *logs = json_array();
+    json_t *best = NULL;
+    enum ctl_status status = CTL_UNREACHABLE;
+    for (size_t i = 0; status != CTL_REFUSED && client_node(client, i) != NULL; i++) {
+        json_t *log = client_probe_at(client, i, "/node/log");
+        if (!check_node_log(client_node(client, i), log, best)) {
+            status = CTL_REFUSED;
+        } else if (is_ahead(log, best)) {
+            best = log;
+            *chosen = i;
+            status = CTL_OK;
+        }
+        json_array_append_new(logs, log);
+    }
+    if (status == CTL_UNREACHABLE) {
+        ctl_error(
+            "no node with a log answers; start those that still have their data, or restore a "
+            "backup");
+    }
+    if (status == CTL_OK && !ctl->is_forced && !is_final(logs)) {
+        status = CTL_REFUSED;
+    }
+    json_decref(logs);
+    return status;
+}
+
+enum ctl_status recover_run(struct ctl *ctl, int argc, char **argv)
+{
+    size_t node = 0;
+    (void)argc;
+    enum ctl_status status = choose(ctl, &node);
+    if (status != CTL_OK) {
+        return status;
+    }
+    fprintf(stderr, "Taking the log of %s. What only lost nodes had is not in it.\n",
+            client_node(ctl->client, node));
+    status = backup_fetch(ctl, node, "/node/backup", argv[0]);
+    fflush(stdout);
+    return status != CTL_OK || strcmp(argv[0], "-") == 0 ? status
+                                                         : restore_file(ctl, argv[0], true);
+}

@@ -1,0 +1,168 @@
+#include "server/ctl/commands/restore.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/backup.h"
+#include "server/system/clock.h"
+
+/* Without --timeout the operator has this long to start the nodes. */
+enum { WAIT_S = 3600, PAUSE_US = 500000 };
+enum { FRESH_MS = 2 * 24 * 3600 * 1000 }; /* an id is of today or yesterday */
+
+struct restore {
+    struct ctl *ctl;
+    struct buf bytes;
+    struct backup_file file;
+    char id[CLUSTER_ID_BYTES_MAX + 1]; /* of the nodes that name this backup; "": none was seen */
+    bool is_recovery;
+    bool is_served[NODES_MAX];
+    size_t missing;
+    size_t sent;
+};
+
+void restore_suggest(struct client *client,
+                     const struct backup_file *file,
+                     char text[CLUSTER_ID_BYTES_MAX + 1])
+{
+    struct cluster_id id;
+    cluster_id_parse(ctl_text(file->about, "cluster_id"), &id);
+    for (size_t i = 0; client_node(client, i) != NULL; i++) {
+        struct cluster_id other;
+        json_t *log = client_probe_at(client, i, "/node/log");
+        cluster_id_parse(ctl_text(log, "cluster_id"), &other);
+        id.restores = other.restores > id.restores ? other.restores : id.restores;
+        json_decref(log);
+    }
+    id.restores++;
+    id.day_ms = clock_wall_ms();
+    _Static_assert(sizeof id.backup == sizeof file->id, "a cluster's id has all of the backup's");
+    memcpy(id.backup, file->id, sizeof id.backup);
+    cluster_id_format(&id, text);
+}
+
+static enum ctl_status give(struct restore *r, size_t node, const struct cluster_id *id)
+{
+    struct span bytes = buf_span(&r->bytes);
+    if (clock_wall_ms() - id->day_ms > FRESH_MS && !r->ctl->is_forced) {
+        char next[CLUSTER_ID_BYTES_MAX + 1];
+        restore_suggest(r->ctl->client, &r->file, next);
+        ctl_error(
+            "%s is an old id. If a cluster has served under it, its generations would be given out "
+            "again; use cluster.id=%s, or add --force",
+            r->id, next);
+        return CTL_REFUSED;
+    }
+    enum ctl_status status = client_transfer(r->ctl->client, node, "/node/backup", &bytes);
+    fprintf(stderr, "%s has %s the backup\n", client_node(r->ctl->client, node),
+            status == CTL_OK ? "taken" : "not taken");
+    r->sent++;
+    return status;
+}
+
+/* [log]: what the node says of itself, or NULL. */
+static enum ctl_status serve(struct restore *r, size_t node, const json_t *log)
+{
+    const char *address = client_node(r->ctl->client, node);
+    const char *text = ctl_text(log, "cluster_id");
+    struct cluster_id id;
+    cluster_id_parse(text, &id);
+    r->is_served[node] = strcmp(id.backup, r->file.id) == 0;
+    if (!r->is_served[node] && r->is_recovery && json_is_integer(json_object_get(log, "leader"))) {
+        ctl_error("%s knows of a leader again, so the file is out of date; keep the old cluster.id",
+                  address);
+        return CTL_REFUSED;
+    }
+    if (!r->is_served[node]) {
+        r->missing++;
+        return CTL_OK;
+    }
+    if (r->id[0] != '\0' && strcmp(r->id, text) != 0) {
+        ctl_error(
+            "%s has cluster.id=%s, but another node has %s; give all nodes one id with a higher "
+            "count",
+            address, text, r->id);
+        return CTL_REFUSED;
+    }
+    snprintf(r->id, sizeof r->id, "%s", text);
+    return json_is_true(json_object_get(log, "awaits_backup")) ? give(r, node, &id) : CTL_OK;
+}
+
+/* All nodes are asked each time, since one that restarts forgets the backup. */
+static enum ctl_status serve_all(struct restore *r)
+{
+    enum ctl_status status = CTL_OK;
+    r->missing = 0;
+    for (size_t i = 0; status == CTL_OK && client_node(r->ctl->client, i) != NULL; i++) {
+        json_t *log = client_probe_at(r->ctl->client, i, "/node/log");
+        status = serve(r, i, log);
+        json_decref(log);
+    }
+    return status;
+}
+
+static void print_missing(const struct restore *r, const char *before)
+{
+    fputs(before, stderr);
+    for (size_t i = 0; client_node(r->ctl->client, i) != NULL; i++) {
+        if (!r->is_served[i]) {
+            fprintf(stderr, " %s", client_node(r->ctl->client, i));
+        }
+    }
+    fputc('\n', stderr);
+}
+
+static enum ctl_status execute(struct restore *r)
+{
+    char next[CLUSTER_ID_BYTES_MAX + 1];
+    int64_t until_ms =
+        clock_monotonic_ms() + 1000 * (r->ctl->timeout_s > 0 ? r->ctl->timeout_s : WAIT_S);
+    enum ctl_status status = serve_all(r);
+    restore_suggest(r->ctl->client, &r->file, next);
+    if (status == CTL_OK && r->missing > 0) {
+        fprintf(stderr,
+                "Stop all nodes of the old cluster. Then start all nodes of the new one with\n\n"
+                "    cluster.id=%s\n\n",
+                r->id[0] != '\0' ? r->id : next);
+        print_missing(r, "Waiting for");
+    }
+    while (status == CTL_OK && r->missing > 0) {
+        if (clock_monotonic_ms() >= until_ms) {
+            print_missing(
+                r,
+                "rosterctl: timed out; run rosterctl backup restore when these run with that id:");
+            return CTL_UNREACHABLE;
+        }
+        usleep(PAUSE_US);
+        status = serve_all(r);
+    }
+    if (status == CTL_OK && r->sent == 0) {
+        restore_suggest(r->ctl->client, &r->file, next); /* the nodes may have other ids by now */
+        fprintf(stderr,
+                "All have it already. To go back to this backup once more, use cluster.id=%s\n",
+                next);
+    } else if (status == CTL_OK) {
+        fputs(
+            "The cluster forms when all its nodes have the backup; rosterctl cluster status shows "
+            "it.\n",
+            stderr);
+    }
+    return status;
+}
+
+enum ctl_status restore_file(struct ctl *ctl, const char *name, bool is_recovery)
+{
+    struct restore r = {.ctl = ctl, .is_recovery = is_recovery};
+    enum ctl_status status = backup_load(name, &r.bytes, &r.file);
+    status = status == CTL_OK ? execute(&r) : status;
+    json_decref(r.file.about);
+    buf_close(&r.bytes);
+    return status;
+}
+
+enum ctl_status restore_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    return restore_file(ctl, argv[0], false);
+}

@@ -1,0 +1,20 @@
+/* rosterctl backup restore: prints the id for the new cluster, and uploads the backup to each node
+ * of
+ * --bootstrap once it runs with that id. */
+#ifndef SERVER_CTL_COMMANDS_RESTORE_H
+#define SERVER_CTL_COMMANDS_RESTORE_H
+
+#include "server/config/cluster_id.h"
+#include "server/ctl/ctl.h"
+#include "server/system/backup_file.h"
+
+/* Generates the id for a cluster restored from this backup today. Its restore counter exceeds those
+ * of the backup and of all responding nodes. */
+void restore_suggest(struct client *client,
+                     const struct backup_file *file,
+                     char text[CLUSTER_ID_BYTES_MAX + 1]);
+
+/* With [is_recovery], aborts if the old cluster elects a leader again. */
+enum ctl_status restore_file(struct ctl *ctl, const char *name, bool is_recovery);
+
+#endif

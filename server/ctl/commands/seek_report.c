@@ -1,0 +1,166 @@
+#include "server/ctl/commands/seek_report.h"
+
+#include <stdlib.h>
+
+#include "server/ctl/cli/table.h"
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/plan.h"
+
+/* Returns the replaced offsets as an input for `group import`. */
+static json_t *undo_of(const json_t *plan)
+{
+    json_t *rows = json_array();
+    for (size_t i = 0; i < json_array_size(plan); i++) {
+        const json_t *item = json_array_get(plan, i);
+        json_t *metadata = json_object_get(item, "previous_metadata");
+        if (json_is_integer(json_object_get(item, "previous"))) {
+            json_t *row =
+                plan_add(rows, item, json_integer_value(json_object_get(item, "previous")));
+            if (json_string_length(metadata) > 0) {
+                json_object_set(row, "metadata", metadata);
+            }
+        }
+    }
+    return json_pack("{so}", "offsets", rows);
+}
+
+/* Prints a shell command that restores the replaced offsets. */
+static void print_undo(const char *group, const json_t *plan)
+{
+    json_t *undo = undo_of(plan);
+    const json_t *rows = json_object_get(undo, "offsets");
+    size_t count = json_array_size(rows);
+    if (count > 0) {
+        printf("To undo this%s, run:\n\nrosterctl group import '",
+               count < json_array_size(plan) ? " for the shards that had an offset" : "");
+        for (const char *ch = group; *ch != '\0'; ch++) {
+            fputs(*ch == '\'' ? "'\\''" : (char[]){*ch, '\0'}, stdout);
+        }
+        puts("' - --execute <<'EOF'\n{\"offsets\": [");
+    }
+    for (size_t i = 0; i < count; i++) {
+        json_dumpf(json_array_get(rows, i), stdout, 0);
+        puts(i + 1 < count ? "," : "\n]}\nEOF");
+    }
+    json_decref(undo);
+}
+
+static void print_table(const char *group, const json_t *plan)
+{
+    struct table table;
+    table_open(&table, plan_has_names(plan) ? "GROUP TOPIC SHARD OLD-OFFSET NEW-OFFSET"
+                                            : "GROUP TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
+    for (size_t i = 0; i < json_array_size(plan); i++) {
+        const json_t *row = json_array_get(plan, i);
+        table_cell(&table, group);
+        table_cell(&table, ctl_text(row, "topic"));
+        table_cell(&table, plan_shard(row));
+        table_cell(&table, ctl_text(row, "previous"));
+        table_cell(&table, ctl_text(row, "offset"));
+    }
+    table_print(&table);
+    table_close(&table);
+}
+
+/* Fills [owners] with the owners of the seek's shards, each with an array of its other shards. */
+static enum ctl_status find_owners(struct ctl *ctl,
+                                   const struct seek_report *report,
+                                   json_t *owners)
+{
+    size_t i;
+    json_t *row, *response, *sought = json_object();
+    char *path = client_path("/v1/groups/", report->group, "/shards");
+    enum ctl_status status = client_pages(ctl->client, path, "shards", &response);
+    json_array_foreach(report->rows, i, row)
+    {
+        json_t *id = json_sprintf("%s/%s", ctl_text(row, "topic"), plan_shard(row));
+        json_object_set_new(sought, json_string_value(id), id);
+    }
+    json_array_foreach(json_object_get(response, "shards"), i, row)
+    {
+        const json_t *owner = json_object_get(row, "owner");
+        if (json_is_object(owner) && json_object_get(sought, ctl_text(row, "shard")) != NULL) {
+            json_object_set_new(owners, ctl_text(owner, "name"), json_array());
+        }
+    }
+    json_array_foreach(json_object_get(response, "shards"), i, row)
+    {
+        json_t *others = json_object_get(owners, ctl_text(json_object_get(row, "owner"), "name"));
+        if (others != NULL && json_object_get(sought, ctl_text(row, "shard")) == NULL) {
+            json_array_append(others, json_object_get(row, "shard"));
+        }
+    }
+    json_decref(response);
+    json_decref(sought);
+    free(path);
+    return status;
+}
+
+static void print_owners(json_t *owners)
+{
+    const char *name;
+    json_t *others;
+    json_object_foreach(owners, name, others)
+    {
+        printf("This would remove %s, which %s", name,
+               json_array_size(others) == 0 ? "has no other shard" : "also loses");
+        for (size_t i = 0; i < json_array_size(others); i++) {
+            printf("%s %s", i == 0 ? "" : ",", json_string_value(json_array_get(others, i)));
+        }
+        puts(".");
+    }
+    if (json_object_size(owners) > 0) {
+        puts(
+            "A removed member cannot commit, so its work since the last commit is repeated.\n"
+            "A hung worker's process is killed. A hung Kafka consumer must be restarted.");
+    }
+}
+
+static void print_text(const struct seek_report *report, json_t *owners)
+{
+    size_t paused = 0;
+    for (size_t i = 0; i < json_array_size(report->rows); i++) {
+        if (json_is_true(json_object_get(json_array_get(report->rows, i), "stays_paused"))) {
+            paused++;
+        }
+    }
+    print_table(report->group, report->rows);
+    putchar('\n');
+    if (paused > 0) {
+        printf("Shards that stay paused until rosterctl group resume: %zu.\n", paused);
+    }
+    if (report->is_done) {
+        if (report->is_new) {
+            printf("The group %s is new.\n", report->group);
+        }
+        puts("The offsets are set.");
+        print_undo(report->group, report->rows);
+        return;
+    }
+    if (report->is_new) {
+        printf("There is no group %s yet, so this would make it; rosterctl group list lists all.\n",
+               report->group);
+    } else if (report->has_members) {
+        puts("The group has members, so the shards will be paused for the change.");
+    }
+    print_owners(owners);
+    puts("Nothing was changed. Add --execute to set these offsets.");
+}
+
+enum ctl_status seek_report_print(struct ctl *ctl, const struct seek_report *report)
+{
+    json_t *owners =
+        ctl->removes_owner && report->has_members && !report->is_done ? json_object() : NULL;
+    enum ctl_status status = owners == NULL ? CTL_OK : find_owners(ctl, report, owners);
+    if (status == CTL_OK && ctl->is_json) {
+        json_t *json = json_pack("{sb sb sO so sO*}", "executed", report->is_done, "is_new",
+                                 report->is_new, "offsets", report->rows, "undo",
+                                 undo_of(report->rows), "removed_owners", owners);
+        ctl_print_json(json);
+        json_decref(json);
+    } else if (status == CTL_OK) {
+        print_text(report, owners);
+    }
+    json_decref(owners);
+    return status;
+}

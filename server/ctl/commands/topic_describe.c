@@ -1,0 +1,75 @@
+/* rosterctl topic describe, and rosterctl shard list */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/core/limits.h"
+#include "server/ctl/cli/table.h"
+#include "server/ctl/client/client.h"
+#include "server/ctl/ctl.h"
+
+enum { TEXT_BYTES = 2 * (LIMIT_SHARD_NAME_BYTES + 1) };
+
+/* Shows "3,7" or "east,west", or "-" for an empty list. A deleted shard is "#3". */
+static void relatives_cell(struct table *table, const json_t *shards, const json_t *list)
+{
+    char text[TEXT_BYTES] = "-";
+    for (size_t i = 0, len = 0; i < json_array_size(list); i++, len = strlen(text)) {
+        const json_t *shard =
+            json_array_get(shards, (size_t)json_integer_value(json_array_get(list, i)));
+        bool has_name = json_object_get(shard, "name") != NULL;
+        snprintf(text + len, sizeof text - len, "%s%s%s", i == 0 ? "" : ",",
+                 !has_name && json_object_get(shard, "phase") != NULL ? "#" : "",
+                 ctl_text(shard, has_name ? "name" : "partition"));
+    }
+    table_cell(table, text);
+}
+
+static void print(const json_t *topic)
+{
+    const json_t *shards = json_object_get(topic, "shards");
+    bool is_named = json_object_get(json_array_get(shards, 0), "phase") != NULL;
+    struct table table;
+    printf("TOPIC %s  PARTITIONS %s  ID %s\n\n", ctl_text(topic, "topic"),
+           ctl_text(topic, "partition_count"), ctl_text(topic, "id"));
+    table_open(&table, is_named ? "SHARD WEIGHT PARTITION STATE LOG-END-OFFSET PARENTS CHILDREN"
+                                : "PARTITION STATE LOG-END-OFFSET PARENTS CHILDREN");
+    for (size_t i = 0; i < json_array_size(shards); i++) {
+        const json_t *shard = json_array_get(shards, i);
+        const char *phase = ctl_text(shard, "phase");
+        if (strcmp(phase, "vacant") == 0) {
+            continue;
+        }
+        if (is_named) {
+            const char *weight = ctl_text(shard, "weight");
+            table_cell(&table, ctl_text(shard, "name"));
+            table_cell(&table, strcmp(weight, "0") == 0 ? "-" : weight);
+        }
+        table_cell(&table, ctl_text(shard, "partition"));
+        table_cell(&table, strcmp(phase, "ending") == 0 ? phase : ctl_text(shard, "state"));
+        table_cell(&table, ctl_text(shard, "end"));
+        relatives_cell(&table, shards, json_object_get(shard, "parents"));
+        relatives_cell(&table, shards, json_object_get(shard, "children"));
+    }
+    table_print(&table);
+    table_close(&table);
+}
+
+enum ctl_status topic_describe_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *topic;
+    (void)argc;
+    char *path = client_path("/v1/topics/", argv[0], "/shards");
+    enum ctl_status status = client_pages(ctl->client, path, "shards", &topic);
+    free(path);
+    if (status != CTL_OK) {
+        return status;
+    }
+    if (ctl->is_json) {
+        ctl_print_json(topic);
+    } else {
+        print(topic);
+    }
+    json_decref(topic);
+    return CTL_OK;
+}

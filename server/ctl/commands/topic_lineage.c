@@ -1,0 +1,135 @@
+/* rosterctl topic split, merge, seal and end */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "rpc/base/ensure.h"
+#include "server/core/state/topic/shard_names.h"
+#include "server/ctl/client/client.h"
+#include "server/ctl/ctl.h"
+
+static bool parse_number(const char *text, const char *until, int64_t max, int64_t *out)
+{
+    char *end;
+    errno = 0;
+    long long value = strtoll(text, &end, 10);
+    *out = value;
+    return errno == 0 && end == until && end != text && text[0] >= '0' && text[0] <= '9' &&
+           value <= max;
+}
+
+/* Returns NULL if the operand is wrong, after printing why. */
+static json_t *read_shard(const char *text, bool needs_end)
+{
+    const char *mark = strrchr(text, '=');
+    const char *end = text + strlen(text);
+    size_t len = (size_t)((mark == NULL ? end : mark) - text);
+    int64_t offset = -1;
+    if (!shard_names_is_legal(span_of(text, len)) || (mark == NULL && needs_end) ||
+        (mark != NULL && !parse_number(mark + 1, end, INT64_MAX, &offset))) {
+        ctl_error("write PARTITION=END%s, not %s; PARTITION is a number or a name, END a number",
+                  needs_end ? "" : ", or PARTITION if its end was reported", text);
+        return NULL;
+    }
+    json_t *shard = json_object();
+    ensure(shard != NULL);
+    json_object_set_new(shard, "name", json_stringn(text, len));
+    json_object_set_new(shard, "end", offset < 0 ? json_null() : json_integer(offset));
+    return shard;
+}
+
+static json_t *read_shards(int count, char **texts, bool needs_end)
+{
+    json_t *list = json_array();
+    json_t *body = json_object();
+    ensure(list != NULL && body != NULL);
+    json_object_set_new(body, "shards", list);
+    for (int i = 0; i < count; i++) {
+        json_t *shard = read_shard(texts[i], needs_end);
+        if (shard == NULL) {
+            json_decref(body);
+            return NULL;
+        }
+        json_array_append_new(list, shard);
+    }
+    return body;
+}
+
+static json_t *read_children(const char *text)
+{
+    json_t *children = json_array();
+    for (size_t len; *text != '\0'; text += len + (text[len] == ',')) {
+        len = strcspn(text, ",");
+        json_array_append_new(children, json_stringn(text, len));
+    }
+    return children;
+}
+
+static void print(const json_t *response, const char *done, const char *names)
+{
+    size_t i;
+    const json_t *child;
+    const json_t *children = json_object_get(response, "children");
+    printf("topic %s: %s", ctl_text(response, "topic"), done);
+    if (names != NULL) {
+        printf(", children %s\n", names);
+        return;
+    }
+    json_array_foreach(children, i, child)
+    {
+        printf("%s%lld", i == 0 ? ", children " : " and ", (long long)json_integer_value(child));
+    }
+    putchar('\n');
+}
+
+/* [argv] has the topic, then shards as "3", "3=17" or "alice=17". [change] is the last segment of
+ * the request path. [done] is printed on success. */
+static enum ctl_status change_shards(struct ctl *ctl,
+                                     const char *change,
+                                     const char *done,
+                                     bool needs_end,
+                                     int argc,
+                                     char **argv)
+{
+    char after[32];
+    json_t *response = NULL;
+    json_t *body = read_shards(argc - 1, argv + 1, needs_end);
+    if (body == NULL) {
+        return CTL_USAGE;
+    }
+    snprintf(after, sizeof after, "/shards/%s", change);
+    char *path = client_path("/v1/topics/", argv[0], after);
+    if (ctl->children != NULL) {
+        json_object_set_new(body, "children", read_children(ctl->children));
+    }
+    enum ctl_status status = client_request(ctl->client, "POST", path, body, &response);
+    free(path);
+    json_decref(body);
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(response);
+    } else if (status == CTL_OK) {
+        print(response, done, ctl->children);
+    }
+    json_decref(response);
+    return status;
+}
+
+enum ctl_status topic_split_run(struct ctl *ctl, int argc, char **argv)
+{
+    return change_shards(ctl, "split", "split", false, argc, argv);
+}
+
+enum ctl_status topic_merge_run(struct ctl *ctl, int argc, char **argv)
+{
+    return change_shards(ctl, "merge", "merged", false, argc, argv);
+}
+
+enum ctl_status topic_seal_run(struct ctl *ctl, int argc, char **argv)
+{
+    return change_shards(ctl, "seal", "sealed", false, argc, argv);
+}
+
+enum ctl_status topic_end_run(struct ctl *ctl, int argc, char **argv)
+{
+    return change_shards(ctl, "end", "end reported", true, argc, argv);
+}

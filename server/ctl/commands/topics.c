@@ -1,0 +1,81 @@
+/* rosterctl topic list, topic create, topic delete and topic export */
+#include <stdio.h>
+#include <stdlib.h>
+#include "server/ctl/cli/list.h"
+#include "server/ctl/cli/preview.h"
+#include "server/ctl/client/client.h"
+#include "server/ctl/ctl.h"
+
+enum ctl_status topics_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    (void)argv;
+    return list_run(ctl, "/v1/topics", "topics", "TOPIC PARTITIONS ID", "topic partition_count id");
+}
+
+enum ctl_status topic_create_run(struct ctl *ctl, int argc, char **argv)
+{
+    int64_t partitions = 1;
+    if (ctl->partitions != NULL && !ctl_parse_number(ctl->partitions, INT32_MAX, &partitions)) {
+        ctl_error("--partitions must be a number above 0, not %s", ctl->partitions);
+        return CTL_USAGE;
+    }
+    json_t *response;
+    json_t *body = json_object();
+    (void)argc;
+    json_t *name = json_string(argv[0]);
+    if (name == NULL) {
+        ctl_error("the topic's name is not valid UTF-8");
+        json_decref(body);
+        return CTL_USAGE;
+    }
+    json_object_set_new(body, "topic", name);
+    json_object_set_new(body, "partitions", json_integer(partitions));
+    enum ctl_status status = client_request(ctl->client, "POST", "/v1/topics", body, &response);
+    json_decref(body);
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(response);
+    } else if (status == CTL_OK) {
+        printf("topic %s created with %s partitions\n", argv[0],
+               ctl_text(response, "partition_count"));
+    }
+    json_decref(response);
+    return status;
+}
+
+enum ctl_status topic_delete_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *response;
+    (void)argc;
+    if (!ctl->executes) {
+        return preview_deletion(ctl, "topic", argv[0], true,
+                                "the topic, and the offsets of every group in it");
+    }
+    char *path = client_path("/v1/topics/", argv[0], "");
+    enum ctl_status status = client_request(ctl->client, "DELETE", path, NULL, &response);
+    free(path);
+    json_decref(response);
+    if (status == CTL_OK) {
+        ctl_print_done(ctl, "topic", argv[0], "deleted");
+    }
+    return status;
+}
+
+enum ctl_status topic_export_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *topic;
+    (void)argc;
+    char *path = client_path("/v1/topics/", argv[0], "/shards");
+    enum ctl_status status = client_pages(ctl->client, path, "shards", &topic);
+    size_t count = (size_t)json_integer_value(json_object_get(topic, "partition_count"));
+    if (count != json_array_size(json_object_get(topic, "shards"))) {
+        ctl_error("the topic has got more partitions during the export; repeat it");
+        status = CTL_REFUSED;
+    }
+    if (status == CTL_OK) {
+        ctl_print_json(topic);
+    }
+    json_decref(topic);
+    free(path);
+    return status;
+}

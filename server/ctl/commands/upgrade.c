@@ -1,0 +1,88 @@
+/* rosterctl upgrade status, rosterctl upgrade finish */
+#include "server/ctl/cli/table.h"
+#include "server/ctl/client/client.h"
+
+struct levels {
+    json_int_t present;
+    json_int_t common;  /* the highest that all nodes support */
+    json_int_t highest; /* that any node supports */
+};
+
+static struct levels levels_of(const json_t *cluster)
+{
+    const json_t *nodes = json_object_get(cluster, "nodes");
+    struct levels levels = {json_integer_value(json_object_get(cluster, "feature_level")),
+                            INT32_MAX, 0};
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        json_int_t level =
+            json_integer_value(json_object_get(json_array_get(nodes, i), "highest_feature_level"));
+        levels.common = level < levels.common ? level : levels.common;
+        levels.highest = level > levels.highest ? level : levels.highest;
+    }
+    return levels;
+}
+
+static void print_nodes(const json_t *nodes)
+{
+    static const char *const members[] = {"id", "is_leader", "is_up", "highest_feature_level"};
+    struct table table;
+    table_open(&table, "NODE LEADER UP HIGHEST-LEVEL");
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        for (size_t k = 0; k < sizeof members / sizeof members[0]; k++) {
+            table_cell(&table, ctl_text(json_array_get(nodes, i), members[k]));
+        }
+    }
+    table_print(&table);
+    table_close(&table);
+}
+
+static void print(const struct ctl *ctl, const json_t *cluster, struct levels levels)
+{
+    if (ctl->is_json) {
+        json_t *json = json_pack("{sI sI}", "feature_level", levels.present, "common_feature_level",
+                                 levels.common);
+        ctl_print_json(json);
+        json_decref(json);
+        return;
+    }
+    print_nodes(json_object_get(cluster, "nodes"));
+    printf("\nThe feature level is %lld. %s\n", (long long)levels.present,
+           levels.common < levels.highest ? "Some nodes run an older build than others."
+           : levels.present < levels.common
+               ? "rosterctl upgrade finish raises it; older builds cannot run after that."
+               : "That is the highest which all nodes support.");
+}
+
+enum ctl_status upgrade_status_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *cluster;
+    (void)argc;
+    (void)argv;
+    enum ctl_status status = client_request(ctl->client, "GET", "/v1/cluster", NULL, &cluster);
+    if (status == CTL_OK) {
+        print(ctl, cluster, levels_of(cluster));
+    }
+    json_decref(cluster);
+    return status;
+}
+
+enum ctl_status upgrade_finish_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *cluster;
+    json_t *response = NULL;
+    (void)argc;
+    (void)argv;
+    enum ctl_status status = client_request(ctl->client, "GET", "/v1/cluster", NULL, &cluster);
+    json_int_t level = levels_of(cluster).highest;
+    json_t *body = json_pack("{sI}", "level", level);
+    if (status == CTL_OK) {
+        status = client_request(ctl->client, "PUT", "/v1/cluster/feature-level", body, &response);
+    }
+    if (status == CTL_OK) {
+        print(ctl, cluster, (struct levels){level, level, level});
+    }
+    json_decref(response);
+    json_decref(body);
+    json_decref(cluster);
+    return status;
+}

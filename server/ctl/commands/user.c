@@ -1,0 +1,115 @@
+/* rosterctl user add, user passwd, user delete and user list */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "server/config/roles.h"
+#include "server/ctl/cli/list.h"
+#include "server/ctl/cli/password.h"
+#include "server/ctl/cli/preview.h"
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/acls.h"
+#include "server/ctl/ctl.h"
+
+/* A generated password is all that stdout gets, so a script can take it from there. */
+static void report(const struct ctl *ctl, const char *user, const char *password, const char *done)
+{
+    if (!ctl->generates) {
+        ctl_print_done(ctl, "user", user, done);
+    } else if (ctl->is_json) {
+        json_t *json = json_pack("{s:s,s:b,s:s}", "user", user, done, true, "password", password);
+        ctl_print_json(json);
+        json_decref(json);
+    } else {
+        fprintf(stderr, "user %s %s; the password is not shown again\n", user, done);
+        puts(password);
+    }
+}
+
+static enum ctl_status set_password(struct ctl *ctl, const char *user, bool is_new)
+{
+    char *password = password_get(ctl, user);
+    if (password == NULL) {
+        return CTL_USAGE;
+    }
+    json_t *body = json_pack("{s:s,s:s}", "user", user, "password", password);
+    json_t *response = NULL;
+    char *path = client_path("/v1/users/", user, "/password");
+    enum ctl_status status = CTL_USAGE;
+    if (body == NULL) {
+        ctl_error("the name or the password is not valid UTF-8");
+    } else if (is_new) {
+        status = client_request(ctl->client, "POST", "/v1/users", body, &response);
+    } else {
+        json_object_del(body, "user");
+        status = client_request(ctl->client, "PUT", path, body, &response);
+    }
+    if (status == CTL_OK) {
+        report(ctl, user, password, is_new ? "added" : "changed");
+    }
+    json_decref(response);
+    json_decref(body);
+    free(path);
+    free(password);
+    return status;
+}
+
+/* The node would say the same, but only after it has added the user. */
+static const char *check_role(const struct ctl *ctl)
+{
+    if (ctl->role == NULL) {
+        bool has_names = ctl->group != NULL || ctl->topic != NULL || ctl->host != NULL;
+        return has_names ? "--group, --topic and --host need a --role" : NULL;
+    }
+    const struct role *role = roles_find(span_from_cstr(ctl->role));
+    if (role == NULL) {
+        return "--role must be " ROLES_NAMES;
+    }
+    return role->needs_names && (ctl->group == NULL || ctl->topic == NULL)
+               ? "this role needs --group and --topic; '*' means all"
+               : NULL;
+}
+
+enum ctl_status user_add_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    const char *problem = check_role(ctl);
+    if (problem != NULL) {
+        ctl_error("%s", problem);
+        return CTL_USAGE;
+    }
+    enum ctl_status status = set_password(ctl, argv[0], true);
+    return status == CTL_OK ? acls_on_user_added(ctl, argv[0]) : status;
+}
+
+enum ctl_status user_passwd_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    return set_password(ctl, argv[0], false);
+}
+
+enum ctl_status user_delete_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *response;
+    (void)argc;
+    if (!ctl->executes) {
+        return preview_deletion(ctl, "user", argv[0], true,
+                                "the user, its password and its rights");
+    }
+    char *path = client_path("/v1/users/", argv[0], "");
+    enum ctl_status status = client_request(ctl->client, "DELETE", path, NULL, &response);
+    free(path);
+    json_decref(response);
+    if (status == CTL_OK) {
+        ctl_print_done(ctl, "user", argv[0], "deleted");
+        status = acls_on_user_deleted(ctl, argv[0]);
+    }
+    return status;
+}
+
+enum ctl_status user_list_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    (void)argv;
+    return list_run(ctl, "/v1/users", "users", "USER SCRAM-SHA-256 SCRAM-SHA-512",
+                    "user sha_256_iterations sha_512_iterations");
+}

@@ -1,0 +1,302 @@
+#include "server/http/auth/authn.h"
+
+#include <openssl/crypto.h>
+#include <string.h>
+#include <strings.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/auth/base64.h"
+#include "server/core/state/security/user.h"
+#include "server/http/conn/http_conn.h"
+#include "server/http/exchange.h"
+#include "server/http/forward/envelope.h"
+#include "server/http/limits.h"
+#include "server/http/port_env.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+#include "server/net/sources.h"
+#include "server/system/log/audit_log.h"
+
+/* ---- The header ---- */
+
+/* What follows [scheme] in the Authorization header. It is null for any other scheme. */
+static struct span shown(const struct exchange *exchange, const char *scheme)
+{
+    const char *header = exchange->headers[HEADER_AUTHORIZATION];
+    size_t len = strlen(scheme);
+    return header != NULL && strncasecmp(header, scheme, len) == 0 && header[len] == ' '
+               ? endpoint_trim(span_from_cstr(header + len))
+               : SPAN_NULL;
+}
+
+/* [text] is "name:password" in base64. The claim borrows from [room]. */
+static bool read_basic(struct span text, struct buf *room, struct login_credentials *credentials)
+{
+    bool is_read = base64_read(room, text) && room->len > 0;
+    const uint8_t *colon = is_read ? memchr(room->data, ':', room->len) : NULL;
+    if (colon != NULL) {
+        size_t len = (size_t)(colon - room->data);
+        *credentials = (struct login_credentials){LOGIN_PASSWORD, span_of(room->data, len),
+                                                  span_of(colon + 1, room->len - len - 1)};
+    }
+    return colon != NULL;
+}
+
+/* ---- Outcomes ---- */
+
+static void audit(const struct exchange *exchange,
+                  const char *how,
+                  const struct login_result *login)
+{
+    bool is_in = login->outcome == LOGIN_ACCEPTED;
+    audit_log_write(&(struct audit_event){
+        .kind = AUDIT_LOGIN,
+        .outcome = is_in ? AUDIT_DONE : AUDIT_FAILED,
+        .who = exchange->principal,
+        .claimed = is_in ? SPAN_NULL : login->name,
+        .listener = span_from_cstr(exchange->port->options.name),
+        .client = span_from_cstr(exchange->agent),
+        .action = span_from_cstr(how),
+        .why = is_in ? SPAN_NULL : span_from_cstr(login->why),
+    });
+}
+
+/* The connection keeps its last principal, which caches ACL decisions. Returns whether the user has
+ * changed. */
+static bool set_user(struct exchange *exchange, struct span name)
+{
+    struct http_conn *conn = exchange->conn;
+    bool is_new = conn->user == NULL || !span_equal(conn->user->name, name);
+    if (is_new) {
+        principal_release(conn->user);
+        conn->user = principal_new(name, conn->source->address.bytes);
+        conn->user->listener = span_from_cstr(conn->port->options.name);
+    }
+    principal_release(exchange->principal);
+    exchange->principal = principal_hold(conn->user);
+    return is_new;
+}
+
+static void admit(struct exchange *exchange, const char *how, const struct login_result *login)
+{
+    if (set_user(exchange, login->name)) {
+        audit(exchange, how, login);
+    }
+}
+
+static void challenge(struct exchange *exchange, const char *message)
+{
+    respond_error(exchange, HTTP_STATUS_UNAUTHORIZED, KAFKA_SASL_AUTHENTICATION_FAILED, "%s",
+                  message);
+}
+
+static void reject_unavailable(struct exchange *exchange, const char *why)
+{
+    exchange->retry_later = true;
+    respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
+                  "This node cannot check the login now (%s). Try again, or ask another node. A "
+                  "node without data or without a majority still takes a client certificate, or a "
+                  "token of http.tokens.file.",
+                  why);
+}
+
+static void on_result(struct exchange *exchange, const struct login_result *login)
+{
+    const char *how = span_is_null(shown(exchange, "Bearer")) ? "Basic" : "Bearer";
+    struct log_text name;
+    if (login->outcome == LOGIN_ACCEPTED) {
+        exchange->auth_kind = AUTH_GRANT;
+        exchange->grant = login->grant;
+        admit(exchange, how, login);
+    } else if (login->outcome == LOGIN_UNDECIDED) {
+        reject_unavailable(exchange, login->why);
+    } else {
+        exchange->port->counters.failed_logins++;
+        audit(exchange, how, login);
+        log_limited(&exchange->port->failed_logins, LOG_LEVEL_WARN,
+                    "login_refused listener=%s user=\"%s\" client=%s mechanism=%s reason=%s",
+                    exchange->port->options.name, log_text(&name, login->name),
+                    exchange->client_host, how, login->why);
+        challenge(exchange, "The login has failed: the user, the password or the token is wrong.");
+    }
+}
+
+/* ---- Asynchronous checks ---- */
+
+static void end_wait(struct exchange *exchange)
+{
+    LIST_REMOVE(exchange, login_link);
+    exchange->port->logins_count--;
+    exchange->conn->source->network->logins_count--;
+    exchange->login = NULL;
+    exchange->is_suspended = false;
+    http_conn_resume(exchange->conn);
+}
+
+static void on_checked(void *ctx, const struct login_result *login)
+{
+    on_result(ctx, login);
+    end_wait(ctx);
+}
+
+void authn_cancel_all(struct port *port)
+{
+    for (struct exchange *exchange; (exchange = LIST_FIRST(&port->logging_in)) != NULL;) {
+        login_cancel(exchange->login);
+        reject_shutting_down(exchange);
+        end_wait(exchange);
+    }
+}
+
+/* Suspended requests cannot be evicted for a health probe, so they get only a part of the port. If
+ * that is full, a network with at least two more pending logins loses its newest one. */
+static bool reserve_login_slot(const struct exchange *exchange)
+{
+    struct port *port = exchange->port;
+    size_t max = port->options.connections_max * HTTP_LOGINS_PERCENT;
+    size_t own = exchange->conn->source->network->logins_count;
+    if (own * 200 >= max) {
+        return false;
+    }
+    if (port->logins_count * 100 < max) {
+        return true;
+    }
+    for (struct exchange *other = LIST_FIRST(&port->logging_in); other != NULL;
+         other = LIST_NEXT(other, login_link)) {
+        if (other->conn->source->network->logins_count > own + 1) {
+            login_cancel(other->login);
+            reject_unavailable(other, "too many logins wait");
+            end_wait(other);
+            return true;
+        }
+    }
+    return false;
+}
+
+static void check(struct exchange *exchange, const struct login_credentials *credentials)
+{
+    const struct port_env *env = exchange->env;
+    struct login_result login;
+    if (*env->stop_phase == STOP_CLOSING) {
+        reject_shutting_down(exchange);
+    } else if (credentials->kind == LOGIN_PASSWORD && !driver_has_caught_up(env->driver)) {
+        reject_unavailable(exchange,
+                           "it does not know the users yet; /readyz says what it waits for");
+    } else if (login_from_cache(env->auth, credentials, &login)) {
+        on_result(exchange, &login);
+    } else if (!reserve_login_slot(exchange)) {
+        reject_unavailable(exchange, "too many logins wait");
+    } else {
+        exchange->login = login_check(env->auth, exchange->conn->source->address.bytes, credentials,
+                                      on_checked, exchange);
+        LIST_INSERT_HEAD(&exchange->port->logging_in, exchange, login_link);
+        exchange->port->logins_count++;
+        exchange->conn->source->network->logins_count++;
+        exchange->is_suspended = true;
+    }
+}
+
+/* ---- The request ---- */
+
+/* Returns false if the request has neither a password nor a token. */
+static bool log_in(struct exchange *exchange)
+{
+    struct login_credentials credentials = {LOGIN_TOKEN, SPAN_EMPTY, shown(exchange, "Bearer")};
+    struct span basic = shown(exchange, "Basic");
+    struct span listed = tokens_find(&exchange->port->tokens, credentials.secret);
+    struct buf *room = &exchange->port->scratch;
+    room->len = 0;
+    if (!span_is_null(listed)) {
+        exchange->auth_kind = AUTH_TOKEN_FILE;
+        admit(exchange, "Bearer", &(struct login_result){LOGIN_ACCEPTED, .name = listed});
+    } else if (!span_is_null(credentials.secret)) {
+        check(exchange, &credentials);
+    } else if (span_is_null(basic)) {
+        return false;
+    } else if (read_basic(basic, room, &credentials)) {
+        check(exchange, &credentials);
+        OPENSSL_cleanse(room->data, room->len);
+    } else {
+        challenge(exchange, "Basic must be followed by user:password in base64.");
+    }
+    return true;
+}
+
+void authn_authenticate(struct exchange *exchange)
+{
+    const struct config_listener *listener = exchange->port->options.listener;
+    const struct transport *transport = &exchange->conn->transport;
+    /* The configuration would not do: it also has the values of a reload that TLS has refused. */
+    bool is_required = exchange->env->tls->listener[listener->index].info.requires_certificate;
+    struct span certified = buf_span(&transport->user);
+    if (is_required && !transport->has_certificate) {
+        challenge(exchange, "This port needs a client certificate (ssl.client.auth).");
+    } else if (listener->has_sasl && log_in(exchange)) {
+        return;
+    } else if (listener->has_sasl && (is_required || span_is_null(certified))) {
+        challenge(
+            exchange,
+            "This port needs a login: send a user and a password (Basic), or a token (Bearer).");
+    } else if (!span_is_null(certified)) {
+        admit(exchange, "certificate", &(struct login_result){LOGIN_ACCEPTED, .name = certified});
+    }
+}
+
+bool authn_reject_revoked(struct exchange *exchange)
+{
+    bool has_ended =
+        exchange->auth_kind == AUTH_TOKEN_FILE
+            ? !span_equal(tokens_find(&exchange->port->tokens, shown(exchange, "Bearer")),
+                          exchange->principal->name)
+            : exchange->auth_kind == AUTH_GRANT &&
+                  !login_is_valid(exchange->env->auth, &exchange->grant);
+    if (has_ended) {
+        challenge(exchange, "The user was deleted, or the token has ended.");
+    }
+    return has_ended;
+}
+
+/* ---- Forwarded requests ---- */
+
+/* 0 unless the request has the password of an existing user. */
+static uint64_t user_hash(const struct exchange *exchange)
+{
+    uint64_t id = exchange->grant.user;
+    const struct user *user = id != 0 ? user_find_by_id(exchange_state(exchange), id) : NULL;
+    return user != NULL ? user->hash : 0;
+}
+
+void authn_export(const struct exchange *exchange, struct envelope *envelope)
+{
+    bool is_anonymous = exchange->principal == exchange->conn->anonymous;
+    envelope->user = is_anonymous ? SPAN_NULL : exchange->principal->name;
+    envelope->grant = exchange->auth_kind == AUTH_GRANT
+                          ? exchange->grant
+                          : (struct login_grant){.ends_ms = INT64_MAX};
+    envelope->user_hash = user_hash(exchange);
+}
+
+void authn_import(struct exchange *exchange, const struct envelope *envelope)
+{
+    if (!span_is_null(envelope->user)) {
+        set_user(exchange, envelope->user);
+        exchange->auth_kind = AUTH_GRANT;
+        exchange->grant = envelope->grant;
+        exchange->user_hash = envelope->user_hash;
+    }
+}
+
+bool authn_reject_imported(struct exchange *exchange)
+{
+    const struct config_listener *listener = exchange->port->options.listener;
+    bool is_required = listener->has_sasl ||
+                       exchange->env->tls->listener[listener->index].info.requires_certificate;
+    if (is_required && exchange->conn->user == NULL) {
+        challenge(exchange,
+                  "The leader requires authentication on this port, but the node that you asked "
+                  "does not. Give all nodes the same security settings.");
+    } else if (exchange->user_hash != user_hash(exchange)) {
+        reject_unavailable(exchange, "the user has just changed");
+    }
+    return exchange->is_answered;
+}

@@ -1,0 +1,78 @@
+#include "server/http/auth/csrf.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/http/auth/host.h"
+#include "server/http/exchange.h"
+#include "server/http/port.h"
+#include "server/http/port_env.h"
+#include "server/http/respond.h"
+#include "server/http/route.h"
+
+bool csrf_reject_host(struct exchange *exchange)
+{
+    const char *host = exchange->headers[HEADER_HOST]; /* every browser sends it */
+    if (host == NULL || host_is_allowed(exchange->env->config, host)) {
+        return false;
+    }
+    struct log_text shown;
+    log_limited(&exchange->port->hosts, LOG_LEVEL_WARN,
+                "unknown_host listener=%s host=%s client=%s remedy=\"if the name is yours, add it "
+                "to http.allowed.hosts\"",
+                exchange->port->options.name, log_text(&shown, span_from_cstr(host)),
+                exchange->client_host);
+    respond_error(exchange, HTTP_STATUS_MISDIRECTED_REQUEST, KAFKA_INVALID_REQUEST,
+                  "This node does not know the name \"%.*s\", under which a malicious web page "
+                  "could reach it. If the name is yours, add it to http.allowed.hosts.",
+                  (int)strcspn(host, ":"), host);
+    return true;
+}
+
+/* An origin is "scheme://host:port", or "null" for a page that has none. */
+static bool is_own_origin(const struct exchange *exchange, const char *origin)
+{
+    const char *host = exchange->headers[HEADER_HOST];
+    const char *mark = strstr(origin, "://");
+    return mark != NULL && host != NULL && strcasecmp(mark + 3, host) == 0;
+}
+
+static bool is_from_other_site(const struct exchange *exchange)
+{
+    const char *origin = exchange->headers[HEADER_ORIGIN];
+    const char *site = exchange->headers[HEADER_SEC_FETCH_SITE];
+    return (origin != NULL && !is_own_origin(exchange, origin)) ||
+           (site != NULL && strcasecmp(site, "same-origin") != 0 && strcasecmp(site, "none") != 0);
+}
+
+static bool is_json(const char *type)
+{
+    static const char json[] = "application/json";
+    size_t len = sizeof json - 1;
+    return type != NULL && strncasecmp(type, json, len) == 0 &&
+           (type[len] == '\0' || strchr("; \t", type[len]) != NULL);
+}
+
+static bool has_body(const struct exchange *exchange)
+{
+    const char *length = exchange->headers[HEADER_CONTENT_LENGTH];
+    return (length != NULL && strcmp(length, "0") != 0) ||
+           exchange->headers[HEADER_TRANSFER_ENCODING] != NULL;
+}
+
+bool csrf_reject_write(struct exchange *exchange)
+{
+    if (is_from_other_site(exchange)) {
+        respond_error(exchange, HTTP_STATUS_FORBIDDEN, KAFKA_INVALID_REQUEST,
+                      "A browser has sent this request for a page of another site, so nothing was "
+                      "changed. Make changes with rosterctl, or with a program that sends neither "
+                      "Origin nor Sec-Fetch-Site.");
+    } else if (exchange->route->kind != ROUTE_UPLOAD && route_has_body(exchange->route) &&
+               has_body(exchange) && !is_json(exchange->headers[HEADER_CONTENT_TYPE])) {
+        respond_error(exchange, HTTP_STATUS_UNSUPPORTED_MEDIA_TYPE, KAFKA_INVALID_REQUEST,
+                      "The body must be JSON and be declared as such. Send the header "
+                      "\"Content-Type: application/json\".");
+    }
+    return exchange->is_answered;
+}

@@ -1,0 +1,142 @@
+#include "server/http/conn/http_conn.h"
+
+#include <stdlib.h>
+#include <sys/epoll.h>
+
+#include "rpc/base/ensure.h"
+#include "server/http/exchange.h"
+#include "server/http/port_env.h"
+#include "server/http/rate_limit.h"
+#include "server/net/sources.h"
+
+static void start_timeout(struct http_conn *conn, bool is_served)
+{
+    conn->since_ms = (int64_t)uv_now(conn->port->env.loop);
+    conn->is_served = is_served;
+    TAILQ_INSERT_TAIL(&conn->port->timed, conn, link);
+}
+
+void http_conn_reset_timeout(struct http_conn *conn, bool is_served)
+{
+    TAILQ_REMOVE(&conn->port->timed, conn, link);
+    start_timeout(conn, is_served);
+}
+
+void http_conn_suspend(struct http_conn *conn)
+{
+    TAILQ_REMOVE(&conn->port->timed, conn, link);
+    conn->is_held = true;
+}
+
+static void enqueue(struct http_conn *conn, struct port_queue *queue)
+{
+    if (conn->queue == NULL) {
+        conn->queue = queue;
+        TAILQ_INSERT_TAIL(queue, conn, queue_link);
+        port_wake(conn->port);
+    }
+}
+
+static void dequeue(struct http_conn *conn)
+{
+    if (conn->queue != NULL) {
+        TAILQ_REMOVE(conn->queue, conn, queue_link);
+        conn->queue = NULL;
+    }
+}
+
+void http_conn_resume(struct http_conn *conn)
+{
+    conn->is_held = false;
+    start_timeout(conn, true);
+    enqueue(conn, &conn->port->resumed);
+}
+
+void http_conn_schedule(struct http_conn *conn)
+{
+    enqueue(conn, &conn->port->busy);
+}
+
+/* A disconnect ends a long poll early, to release its in-flight slot. */
+void http_conn_on_events(struct http_conn *conn, uint32_t events)
+{
+    struct exchange *exchange = conn->keepalive.exchange;
+    bool hangs_up = (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0 && !conn->has_hung_up;
+    conn->has_hung_up |= hangs_up;
+    conn->transport.may_read |= (events & ~(uint32_t)EPOLLOUT) != 0;
+    if (!conn->is_held && (conn->transport.may_read || conn->transport.unsent.len > 0)) {
+        http_conn_schedule(conn);
+    } else if (conn->is_held && hangs_up && exchange->on_disconnect != NULL) {
+        exchange->on_disconnect(exchange);
+    }
+}
+
+void http_conn_run(struct http_conn *conn)
+{
+    dequeue(conn);
+    conn->is_new = false;
+    enum keepalive_need need = conn->is_remote ? remote_step(conn) : keepalive_step(conn);
+    if (need == KEEPALIVE_AGAIN) {
+        http_conn_schedule(conn);
+    } else if (need == KEEPALIVE_END) {
+        http_conn_free(conn);
+    }
+}
+
+static struct http_conn *new_conn(struct port *port, struct address address)
+{
+    struct http_conn *conn = malloc(sizeof *conn);
+    ensure(conn != NULL);
+    *conn = (struct http_conn){.port = port, .is_new = true};
+    conn->source = sources_add(&port->sources, address);
+    conn->is_excess = conn->source->conns_count - conn->source->excess_count >
+                      port->options.connections_per_ip_max;
+    conn->source->excess_count += conn->is_excess;
+    conn->anonymous = principal_new(SPAN_LITERAL(PRINCIPAL_ANONYMOUS), address.bytes);
+    conn->anonymous->listener = span_from_cstr(port->options.name);
+    return conn;
+}
+
+struct http_conn *http_conn_open_remote(struct port *port, struct address address)
+{
+    struct http_conn *conn = new_conn(port, address);
+    conn->is_remote = true;
+    start_timeout(conn, true);
+    http_conn_schedule(conn);
+    return conn;
+}
+
+void http_conn_open(struct port *port, int fd, struct address address)
+{
+    const struct port_env *env = &port->env;
+    struct http_conn *conn = new_conn(port, address);
+    conn->is_over_rate = !quota_meter_allows_connection(env->meter, driver_state(env->driver),
+                                                        address.bytes, driver_now_ms(env->driver));
+    port->counters.connections++;
+    port->conns_count++;
+    transport_open(conn, fd);
+    keepalive_open(conn);
+    start_timeout(conn, false);
+    http_conn_schedule(conn);
+}
+
+void http_conn_free(struct http_conn *conn)
+{
+    struct port *port = conn->port;
+    ensure(!conn->is_held);
+    keepalive_close(conn);
+    if (conn->is_remote) {
+        remote_close(conn);
+    } else {
+        transport_close(conn);
+        port->conns_count--;
+    }
+    dequeue(conn);
+    TAILQ_REMOVE(&port->timed, conn, link);
+    rate_limit_detach_user(conn);
+    principal_release(conn->anonymous);
+    principal_release(conn->user);
+    conn->source->excess_count -= conn->is_excess;
+    sources_remove(&port->sources, conn->source);
+    free(conn);
+}

@@ -1,0 +1,234 @@
+#include "server/http/conn/keepalive.h"
+
+#include <strings.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/http/access_log.h"
+#include "server/http/conn/http_conn.h"
+#include "server/http/conn/incoming.h"
+#include "server/http/conn/outgoing.h"
+#include "server/http/exchange.h"
+#include "server/http/limits.h"
+#include "server/http/respond.h"
+
+static void await_request(struct http_conn *conn)
+{
+    struct keepalive *keepalive = &conn->keepalive;
+    keepalive->phase = KEEPALIVE_HEAD;
+    keepalive->needs_input = keepalive->kept.len == 0;
+    parser_init(&keepalive->parser, HTTP_HEAD_BYTES);
+}
+
+static void end_exchange(struct http_conn *conn)
+{
+    struct exchange *exchange = conn->keepalive.exchange;
+    if (exchange == NULL) {
+        return;
+    }
+    if (exchange->is_answered && !exchange->is_logged) {
+        access_log_write(exchange); /* the client has hung up, but its change may be made */
+    }
+    conn->port->held_count -= exchange->is_held;
+    conn->keepalive.exchange = NULL;
+    exchange_free(exchange);
+}
+
+static void begin_linger(struct http_conn *conn)
+{
+    end_exchange(conn);
+    buf_close(&conn->keepalive.kept);
+    conn->keepalive.phase = KEEPALIVE_LINGER;
+}
+
+/* ---- The request ---- */
+
+void keepalive_hold_if_suspended(struct exchange *exchange)
+{
+    if (exchange->is_suspended) {
+        exchange->port->held_count += !exchange->is_held;
+        exchange->is_held = true;
+        http_conn_suspend(exchange->conn);
+    }
+}
+
+static void admit(struct http_conn *conn)
+{
+    struct keepalive *keepalive = &conn->keepalive;
+    const char *expect = keepalive->exchange->headers[HEADER_EXPECT];
+    incoming_admit(keepalive->exchange);
+    keepalive->phase = keepalive->exchange->is_answered ? KEEPALIVE_RESPONSE : KEEPALIVE_BODY;
+    if (keepalive->phase == KEEPALIVE_BODY && !keepalive->parser.is_complete && expect != NULL &&
+        strcasecmp(expect, "100-continue") == 0 && keepalive->parser.lib.http_minor == 1) {
+        transport_write(conn, SPAN_LITERAL("HTTP/1.1 100 Continue\r\n\r\n"));
+    }
+}
+
+static void refuse(struct http_conn *conn, const struct parser_part *part)
+{
+    struct keepalive *keepalive = &conn->keepalive;
+    if (keepalive->exchange == NULL) {
+        keepalive->exchange = exchange_new(conn, &(struct parser_part){0});
+    }
+    if (!keepalive->exchange->is_answered) {
+        respond_error(keepalive->exchange, part->status, KAFKA_INVALID_REQUEST,
+                      "This port cannot read the request: %s. It speaks HTTP/1.1, with at most %d "
+                      "bytes for the first line, and %d including the headers.",
+                      part->error, HTTP_REQUEST_LINE_BYTES, HTTP_HEAD_BYTES);
+    }
+    keepalive->parser.keeps_alive = false;
+    keepalive->phase = KEEPALIVE_RESPONSE;
+}
+
+static void take_part(struct http_conn *conn, struct span *bytes)
+{
+    struct keepalive *keepalive = &conn->keepalive;
+    struct exchange *exchange = keepalive->exchange;
+    struct parser_part part;
+    switch (parser_next(&keepalive->parser, bytes, &part)) {
+        case PARSER_MORE:
+            keepalive->needs_input = true;
+            break;
+        case PARSER_HEAD:
+            keepalive->exchange = exchange_new(conn, &part);
+            keepalive->phase = KEEPALIVE_LOGIN;
+            incoming_head(keepalive->exchange);
+            keepalive_hold_if_suspended(keepalive->exchange);
+            break;
+        case PARSER_BODY:
+            if (exchange->body.len % HTTP_CHUNK_BYTES + part.body.len >= HTTP_CHUNK_BYTES) {
+                exchange_on_progress(exchange);
+            }
+            incoming_body(exchange, part.body);
+            break;
+        case PARSER_END:
+            keepalive->phase = KEEPALIVE_RESPONSE;
+            if (!exchange->is_answered) {
+                incoming_run(exchange);
+            }
+            keepalive_hold_if_suspended(exchange);
+            break;
+        case PARSER_ERROR:
+            refuse(conn, &part);
+            break;
+    }
+}
+
+/* What is kept, and further bytes if the parser needs them. */
+static struct span gather(struct http_conn *conn)
+{
+    struct keepalive *keepalive = &conn->keepalive;
+    struct buf *kept = &keepalive->kept;
+    if (keepalive->needs_input) {
+        size_t max = keepalive->parser.head_bytes - kept->len;
+        struct span bytes = transport_read(
+            conn, keepalive->parser.data_left > max ? (size_t)keepalive->parser.data_left : max);
+        conn->has_hung_up |= transport_has_ended(&conn->transport);
+        keepalive->needs_input = bytes.len == 0;
+        if (kept->len == 0) {
+            return bytes;
+        }
+        buf_append(kept, bytes.data, bytes.len);
+    }
+    return kept->len > 0 ? buf_span(kept) : SPAN_EMPTY;
+}
+
+/* [rest] is the end of what gather() has returned. An idle connection has no buffer. */
+static void keep(struct buf *kept, struct span rest)
+{
+    if (rest.len == 0) {
+        buf_close(kept);
+    } else if (kept->len == 0) {
+        buf_append(kept, rest.data, rest.len);
+    } else if (rest.len < kept->len) {
+        memmove(kept->data, rest.data, rest.len);
+        kept->len = rest.len;
+    }
+}
+
+static void take_request(struct http_conn *conn)
+{
+    struct keepalive *keepalive = &conn->keepalive;
+    struct span bytes = gather(conn);
+    while (keepalive->phase < KEEPALIVE_RESPONSE && !keepalive->needs_input && !conn->is_held) {
+        if (keepalive->phase == KEEPALIVE_LOGIN) {
+            admit(conn);
+        } else {
+            take_part(conn, &bytes);
+        }
+    }
+    keep(&keepalive->kept, bytes);
+    if (keepalive->needs_input && transport_has_ended(&conn->transport)) {
+        begin_linger(conn);
+    }
+}
+
+/* ---- The response ---- */
+
+/* The exchange ends when the socket has taken all. Until then its memory counts. */
+static void send_response(struct http_conn *conn)
+{
+    struct keepalive *keepalive = &conn->keepalive;
+    struct exchange *exchange = keepalive->exchange;
+    if (conn->transport.unsent.len == 0 && !exchange->is_sent) {
+        exchange->is_last |= !keepalive->parser.keeps_alive || !keepalive->parser.is_complete;
+        bool is_local = exchange->forward.state == FORWARD_NONE;
+        transport_write(conn, is_local ? outgoing_next(exchange) : forward_next(exchange));
+        keepalive_hold_if_suspended(exchange);
+    }
+    if (conn->transport.unsent.len > 0 || !exchange->is_sent) {
+        return;
+    }
+    http_conn_reset_timeout(conn, false);
+    if (exchange->is_last) {
+        begin_linger(conn);
+    } else {
+        end_exchange(conn);
+        await_request(conn);
+    }
+}
+
+/* ---- The connection ---- */
+
+static bool has_work(const struct http_conn *conn)
+{
+    const struct transport *transport = &conn->transport;
+    if (conn->keepalive.phase == KEEPALIVE_LINGER) {
+        return transport->may_read && !transport->is_at_end;
+    } else if (conn->keepalive.phase == KEEPALIVE_RESPONSE) {
+        return transport->unsent.len == 0;
+    }
+    return !conn->keepalive.needs_input || transport_has_input(transport) ||
+           transport_has_ended(transport);
+}
+
+enum keepalive_need keepalive_step(struct http_conn *conn)
+{
+    struct keepalive *keepalive = &conn->keepalive;
+    if (conn->transport.unsent.len > 0) {
+        transport_write(conn, SPAN_EMPTY);
+    }
+    if (keepalive->phase < KEEPALIVE_RESPONSE && !conn->is_held) {
+        take_request(conn);
+    }
+    if (keepalive->phase == KEEPALIVE_RESPONSE && !conn->is_held) {
+        send_response(conn);
+    }
+    if (conn->is_held) {
+        return KEEPALIVE_EVENT;
+    }
+    if (keepalive->phase == KEEPALIVE_LINGER ? transport_linger(conn) : conn->transport.is_shut) {
+        return KEEPALIVE_END;
+    }
+    return has_work(conn) ? KEEPALIVE_AGAIN : KEEPALIVE_EVENT;
+}
+
+void keepalive_open(struct http_conn *conn)
+{
+    conn->keepalive = (struct keepalive){0};
+    await_request(conn);
+}
+
+void keepalive_close(struct http_conn *conn)
+{
+    begin_linger(conn);
+}

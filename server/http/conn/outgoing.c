@@ -1,0 +1,175 @@
+#include "server/http/conn/outgoing.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/http/access_log.h"
+#include "server/http/conn/http_conn.h"
+#include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
+#include "server/http/limits.h"
+#include "server/http/port_env.h"
+#include "server/http/reject.h"
+#include "server/http/respond.h"
+#include "server/system/clock.h"
+
+static void count_answer(struct port_counters *counters, const struct exchange *exchange)
+{
+    counters->requests++;
+    counters->unavailable += exchange->status == HTTP_STATUS_SERVICE_UNAVAILABLE;
+    counters->limit_body_bytes += exchange->status == HTTP_STATUS_PAYLOAD_TOO_LARGE;
+}
+
+/* ---- The head ---- */
+
+static void put(struct buf *out, const char *text)
+{
+    buf_append(out, text, strlen(text));
+}
+
+static void put_number(struct buf *out, const char *before, size_t number)
+{
+    put(out, before);
+    json_writer_digits(out, number);
+}
+
+/* Writes nothing if [value] is NULL. No value has a line's end, since parser.h lets none in. */
+static void put_header(struct buf *out, const char *before, const char *value)
+{
+    if (value != NULL) {
+        put(out, before);
+        put(out, value);
+    }
+}
+
+static const char *date_of(struct port *port)
+{
+    time_t now = clock_wall_ms() / 1000;
+    struct tm parts;
+    if (now != port->date_s && gmtime_r(&now, &parts) != NULL) {
+        port->date_s = now;
+        strftime(port->date, sizeof port->date, "%a, %d %b %Y %H:%M:%S GMT", &parts);
+    }
+    return port->date;
+}
+
+static void put_challenges(struct buf *out, const struct config_listener *listener)
+{
+    put(out, listener->has_sasl ? "\r\nWWW-Authenticate: Basic realm=\"Roster\", charset=\"UTF-8\""
+                                  "\r\nWWW-Authenticate: Bearer realm=\"Roster\""
+                                : "\r\nWWW-Authenticate: Certificate realm=\"Roster\"");
+}
+
+static void put_head(struct buf *out, const struct exchange *exchange)
+{
+    put_number(out, "HTTP/1.1 ", exchange->status);
+    put_header(out, " ", http_status_str((enum http_status)exchange->status));
+    put_header(out, "\r\nDate: ", date_of(exchange->port));
+    put_header(out, "\r\nContent-Type: ", exchange->type);
+    put_header(out, "\r\nLocation: ", exchange->location);
+    put_header(out, "\r\nAllow: ", exchange->allow);
+    if (exchange->policy != NULL) {
+        put_header(out, "\r\nContent-Security-Policy: ", exchange->policy);
+        put(out, "\r\nX-Content-Type-Options: nosniff");
+    }
+    if (exchange->status == HTTP_STATUS_UNAUTHORIZED) {
+        put_challenges(out, exchange->port->options.listener);
+    }
+    if (exchange->retry_later || exchange->error == KAFKA_THROTTLING_QUOTA_EXCEEDED) {
+        put_number(out, "\r\nRetry-After: ", (size_t)exchange->req.throttle_ms / 1000 + 1);
+    }
+    if (exchange->is_last && !exchange->conn->is_remote) {
+        put(out, "\r\nConnection: close");
+    }
+    if (exchange->status != HTTP_STATUS_NO_CONTENT) {
+        put_number(out, "\r\nContent-Length: ", exchange->text.len + exchange->tail.len);
+    }
+    put(out, "\r\nCache-Control: no-store\r\n\r\n");
+}
+
+/* ---- The response ---- */
+
+/* While the port is full, only a heartbeat keeps its connection. Otherwise anybody could keep all
+ * of them with a probe now and then, and nobody else would come in. */
+static bool must_be_last(const struct exchange *exchange)
+{
+    bool is_heartbeat = exchange->status < HTTP_STATUS_BAD_REQUEST && exchange->route != NULL &&
+                        exchange->route->kind == ROUTE_HEARTBEAT;
+    return exchange->conn->is_excess || exchange->conn->is_over_rate ||
+           *exchange->env->stop_phase != STOP_RUNNING ||
+           (exchange->port->listener.is_paused && !is_heartbeat);
+}
+
+static void finish(struct exchange *exchange)
+{
+    if (!exchange_charge(exchange) && exchange->text.len > HTTP_CHUNK_BYTES) {
+        exchange->is_answered = false;
+        reject_memory_limit(exchange);
+    }
+    if (exchange->tail.len == 0 && exchange->text.len > 0 &&
+        strcmp(exchange->type, "application/json") == 0 &&
+        exchange->text.data[exchange->text.len - 1] == '}') {
+        buf_put_u8(&exchange->text, '\n'); /* for whoever asks from a shell */
+    }
+    exchange->is_last |= must_be_last(exchange);
+    count_answer(&exchange->port->counters, exchange);
+    access_log_write(exchange);
+}
+
+/* Appends what is left of [text], which begins at [offset] of the body, until [out] is full. */
+static void put_body(struct buf *out, struct exchange *exchange, struct span text, size_t offset)
+{
+    size_t at = exchange->sent_bytes - offset;
+    size_t max = exchange->has_backup && exchange->conn->is_remote ? HTTP_BACKUP_CHUNK_BYTES
+                                                                   : HTTP_CHUNK_BYTES;
+    if (exchange->sent_bytes >= offset && at < text.len && out->len < max) {
+        size_t room = max - out->len;
+        size_t len = text.len - at < room ? text.len - at : room;
+        buf_append(out, text.data + at, len);
+        exchange->sent_bytes += len;
+    }
+}
+
+struct span outgoing_next(struct exchange *exchange)
+{
+    struct buf *out = &exchange->port->scratch;
+    out->len = 0;
+    if (!exchange->is_logged) {
+        finish(exchange);
+        put_head(out, exchange);
+    }
+    exchange_on_progress(exchange);
+    exchange->is_sent =
+        strcmp(exchange->method, "HEAD") == 0 || exchange->status == HTTP_STATUS_NO_CONTENT;
+    if (!exchange->is_sent) {
+        put_body(out, exchange, buf_span(&exchange->text), 0);
+        put_body(out, exchange, exchange->tail, exchange->text.len);
+        exchange->is_sent = exchange->sent_bytes == exchange->text.len + exchange->tail.len;
+    }
+    return buf_span(out);
+}
+
+struct span outgoing_relay(struct exchange *exchange)
+{
+    struct buf *out = &exchange->port->scratch;
+    struct span chunk = buf_span(&exchange->text);
+    bool is_first = exchange->sent_bytes == 0;
+    exchange->sent_bytes += chunk.len;
+    exchange->text.len = 0;
+    if (!is_first) {
+        return chunk;
+    }
+    count_answer(&exchange->port->counters, exchange);
+    exchange->is_last |= must_be_last(exchange);
+    const uint8_t *line_end = memchr(chunk.data, '\r', chunk.len);
+    if (!exchange->is_last || line_end == NULL) {
+        return chunk;
+    }
+    out->len = 0;
+    buf_append(out, chunk.data, (size_t)(line_end - chunk.data));
+    put(out, "\r\nConnection: close");
+    buf_append(out, line_end, (size_t)(chunk.data + chunk.len - line_end));
+    return buf_span(out);
+}

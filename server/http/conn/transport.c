@@ -1,0 +1,207 @@
+#include "server/http/conn/transport.h"
+
+#include <errno.h>
+#include <openssl/ssl.h>
+#include <poll.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "rpc/base/ensure.h"
+#include "server/http/conn/http_conn.h"
+#include "server/http/limits.h"
+#include "server/net/tls/tls_record.h"
+#include "server/net/tls/tls_session.h"
+
+void transport_open(struct http_conn *conn, int fd)
+{
+    conn->transport = (struct transport){.fd = fd, .may_read = true};
+    struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
+                                .data.ptr = conn};
+    ensure(epoll_ctl(conn->port->poll_set, EPOLL_CTL_ADD, fd, &event) == 0);
+}
+
+void transport_close(struct http_conn *conn)
+{
+    struct transport *transport = &conn->transport;
+    if (transport->session != NULL) {
+        tls_handshake_close(&transport->handshake, transport->session);
+        buf_close(&transport->user);
+    }
+    /* To close the socket is not enough while another process looks at it through /proc. */
+    epoll_ctl(conn->port->poll_set, EPOLL_CTL_DEL, transport->fd, NULL);
+    close(transport->fd);
+    buf_close(&transport->unsent);
+}
+
+/* ---- TLS ---- */
+
+static void on_stepped(void *ctx)
+{
+    struct http_conn *conn = ctx;
+    conn->transport.has_stepped = true;
+    http_conn_schedule(conn);
+}
+
+static void on_established(void *ctx)
+{
+    struct transport *transport = &((struct http_conn *)ctx)->transport;
+    struct span user = tls_session_user(transport->session);
+    if (!span_is_null(user)) {
+        buf_append(&transport->user, user.data, user.len);
+    }
+    transport->has_certificate =
+        SSL_get0_peer_certificate(tls_session_ssl(transport->session)) != NULL;
+}
+
+/* Returns NULL if the port has no TLS. Health probes have no certificate, so the handshake only
+ * requests one, and authn.c requires it. */
+static struct tls_session *begin_tls(struct http_conn *conn)
+{
+    struct port *port = conn->port;
+    const struct config_listener *config = port->options.listener;
+    if (!config->has_tls) {
+        tls_listeners_log_unexpected(config, &port->tls_mismatches, conn->source->host);
+        return NULL;
+    }
+    struct tls_handshake *handshake = &conn->transport.handshake;
+    *handshake = (struct tls_handshake){.listener = &port->env.tls->listener[config->index],
+                                        .source = conn->source,
+                                        .anonymous = conn->anonymous,
+                                        .established = on_established,
+                                        .ctx = conn};
+    bool is_flood = conn->source->network->handshakes_count >= HTTP_FEW_CONNECTIONS;
+    struct tls_session *session = tls_handshake_begin(handshake, is_flood, on_stepped);
+    SSL *ssl = tls_session_ssl(session);
+    SSL_set_verify(ssl, SSL_get_verify_mode(ssl) & ~SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
+                   SSL_get_verify_callback(ssl));
+    return session;
+}
+
+/* ---- In ---- */
+
+/* A short read has drained the socket, and epoll reports further bytes. It does not report again an
+ * EOF that arrived with these. */
+static struct span receive(struct http_conn *conn, struct buf *room, size_t max)
+{
+    struct transport *transport = &conn->transport;
+    room->len = 0;
+    ssize_t count = recv(transport->fd, buf_reserve(room, max), max, 0);
+    transport->may_read = count > 0 && ((size_t)count == max || conn->has_hung_up);
+    transport->is_at_end = count == 0 || (count < 0 && errno != EAGAIN);
+    return span_of(room->data, count > 0 ? (size_t)count : 0);
+}
+
+/* TLS answers some records itself, so a client that never reads must not go on sending. */
+static bool may_receive(const struct transport *transport)
+{
+    return transport->may_read && !transport->is_at_end && transport->unsent.len == 0 &&
+           (transport->session == NULL || !tls_session_is_full(transport->session));
+}
+
+static struct span decrypt(struct http_conn *conn, struct span cipher)
+{
+    struct transport *transport = &conn->transport;
+    transport->has_stepped = false;
+    struct span plain = tls_handshake_read(&transport->handshake, transport->session, cipher,
+                                           &conn->port->decrypted);
+    transport_write(conn, SPAN_EMPTY);
+    return plain;
+}
+
+struct span transport_read(struct http_conn *conn, size_t max)
+{
+    struct transport *transport = &conn->transport;
+    struct span bytes = SPAN_EMPTY;
+    if (may_receive(transport)) {
+        max = max < TLS_READ_BYTES ? max : TLS_READ_BYTES;
+        bytes = receive(conn, &conn->port->received, max);
+    }
+    if (!transport->has_begun && tls_record_begins(bytes, TLS_RECORD_HANDSHAKE)) {
+        transport->session = begin_tls(conn);
+        transport->is_at_end = transport->session == NULL;
+    }
+    transport->has_begun |= bytes.len > 0;
+    if (transport->session != NULL && (bytes.len > 0 || transport->has_stepped)) {
+        return decrypt(conn, bytes);
+    }
+    return transport->is_at_end ? SPAN_EMPTY : bytes;
+}
+
+bool transport_has_input(const struct transport *transport)
+{
+    return may_receive(transport) || transport->has_stepped;
+}
+
+bool transport_has_ended(const struct transport *transport)
+{
+    const struct tls_session *session = transport->session;
+    if (session == NULL) {
+        return transport->is_at_end;
+    }
+    return tls_session_state(session) > TLS_OPEN ||
+           (transport->is_at_end && !transport->has_stepped &&
+            !tls_handshake_may_complete(session));
+}
+
+bool transport_has_hung_up(const struct transport *transport)
+{
+    return poll(&(struct pollfd){.fd = transport->fd, .events = POLLRDHUP}, 1, 0) > 0;
+}
+
+/* ---- Out ---- */
+
+static void transmit(struct transport *transport, struct span bytes)
+{
+    struct buf before = transport->unsent;
+    if (before.len > 0) {
+        buf_append(&before, bytes.data, bytes.len);
+        bytes = buf_span(&before);
+    }
+    ssize_t count = send(transport->fd, bytes.data, bytes.len, MSG_NOSIGNAL);
+    size_t sent = count > 0 ? (size_t)count : 0;
+    transport->is_shut = count < 0 && errno != EAGAIN;
+    transport->unsent = BUF_EMPTY;
+    if (sent < bytes.len && !transport->is_shut) {
+        buf_append(&transport->unsent, bytes.data + sent, bytes.len - sent);
+    }
+    buf_close(&before);
+}
+
+void transport_write(struct http_conn *conn, struct span bytes)
+{
+    struct transport *transport = &conn->transport;
+    struct buf *cipher = &conn->port->encrypted;
+    if (transport->is_shut) {
+        return;
+    }
+    if (transport->session != NULL) {
+        cipher->len = 0;
+        tls_session_write(transport->session, bytes, cipher);
+        bytes = cipher->len > 0 ? buf_span(cipher) : SPAN_EMPTY;
+    }
+    if (transport->unsent.len + bytes.len > 0) {
+        transmit(transport, bytes);
+    }
+}
+
+bool transport_linger(struct http_conn *conn)
+{
+    struct transport *transport = &conn->transport;
+    transport->has_stepped = false;
+    if (transport->session != NULL && !transport->is_shut && !transport->has_sent_close) {
+        transport->has_sent_close = true;
+        tls_session_shut(transport->session);
+        transport_write(conn, SPAN_EMPTY);
+    }
+    if (transport->may_read && !transport->is_at_end) {
+        receive(conn, &conn->port->received, TLS_READ_BYTES);
+    }
+    if (!transport->is_shut && transport->unsent.len == 0) {
+        transport->is_shut = true;
+        if (!transport->is_at_end) {
+            shutdown(transport->fd, SHUT_WR);
+        }
+    }
+    return transport->is_shut && transport->is_at_end;
+}

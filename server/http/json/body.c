@@ -1,0 +1,123 @@
+#include "server/http/json/body.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/http/exchange.h"
+#include "server/http/respond.h"
+
+static bool is_among(const char *names, const char *name)
+{
+    size_t len = strlen(name);
+    if (len == 0 || strchr(name, ' ') != NULL) {
+        return false;
+    }
+    for (const char *at = strstr(names, name); at != NULL; at = strstr(at + len, name)) {
+        if ((at == names || at[-1] == ' ') && (at[len] == ' ' || at[len] == '\0')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool body_has_only(struct exchange *exchange, const json_t *object, const char *names)
+{
+    const char *name;
+    json_t *value;
+    if (!json_is_object(object)) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "This must be a JSON object with the fields %s.", names);
+        return false;
+    }
+    json_object_foreach((json_t *)(uintptr_t)object, name, value)
+    {
+        if (!is_among(names, name)) {
+            respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                          "There is no field \"%.60s\" here. The fields are: %s.", name, names);
+            return false;
+        }
+    }
+    return true;
+}
+
+bool body_text(struct exchange *exchange, const json_t *object, const char *name, struct span *out)
+{
+    const json_t *value = json_object_get(object, name);
+    if (!json_is_string(value)) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "The field \"%s\" must be a text.",
+                      name);
+        return false;
+    }
+    *out = span_of(json_string_value(value), json_string_length(value));
+    return true;
+}
+
+bool body_optional_text(struct exchange *exchange,
+                        const json_t *object,
+                        const char *name,
+                        struct span *out)
+{
+    const json_t *value = json_object_get(object, name);
+    return value == NULL || json_is_null(value) || body_text(exchange, object, name, out);
+}
+
+bool body_flag(struct exchange *exchange, const json_t *object, const char *name, bool *out)
+{
+    const json_t *value = json_object_get(object, name);
+    *out = json_is_true(value);
+    if (value != NULL && !json_is_null(value) && !json_is_boolean(value)) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The field \"%s\" must be true or false.", name);
+        return false;
+    }
+    return true;
+}
+
+bool body_texts(struct exchange *exchange,
+                const json_t *object,
+                const char *name,
+                int32_t max,
+                struct span **out,
+                int32_t *count)
+{
+    const json_t *list = json_object_get(object, name);
+    bool is_good = list == NULL || json_is_null(list) ||
+                   (json_is_array(list) && json_array_size(list) <= (size_t)max);
+    *count = is_good ? (int32_t)json_array_size(list) : 0;
+    *out = arena_alloc_raw(&exchange->arena, (size_t)*count * sizeof **out);
+    for (int32_t i = 0; is_good && i < *count; i++) {
+        const json_t *text = json_array_get(list, (size_t)i);
+        is_good = json_is_string(text);
+        (*out)[i] = span_of(json_string_value(text), json_string_length(text));
+    }
+    if (!is_good) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The field \"%s\" must be a list of at most %d strings.", name, max);
+    }
+    return is_good;
+}
+
+bool body_number(struct exchange *exchange,
+                 const json_t *object,
+                 const char *name,
+                 int64_t min,
+                 int64_t max,
+                 const int64_t *absent,
+                 int64_t *out)
+{
+    const json_t *value = json_object_get(object, name);
+    if (absent != NULL && (value == NULL || json_is_null(value))) {
+        *out = *absent;
+        return true;
+    }
+    int64_t number = json_integer_value(value);
+    if (!json_is_integer(value) || number < min || number > max) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The field \"%s\" must be a whole number from %" PRId64 " to %" PRId64 ".",
+                      name, min, max);
+        return false;
+    }
+    *out = number;
+    return true;
+}

@@ -1,0 +1,47 @@
+/* Reads and validates the fields of a JSON request body. If a field is invalid, each function
+ * responds with status 400 and returns false. */
+#ifndef SERVER_HTTP_JSON_BODY_H
+#define SERVER_HTTP_JSON_BODY_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "rpc/base/span.h"
+
+struct exchange;
+
+/* Checks that [object] has no members but [names], which are separated by blanks. */
+bool body_has_only(struct exchange *exchange, const json_t *object, const char *names);
+
+/* The member must be there. [out] borrows from the exchange. */
+bool body_text(struct exchange *exchange, const json_t *object, const char *name, struct span *out);
+
+/* The same, but a member that is missing or null leaves [out] unchanged. */
+bool body_optional_text(struct exchange *exchange,
+                        const json_t *object,
+                        const char *name,
+                        struct span *out);
+
+/* A boolean, which is false if the member is missing or null. */
+bool body_flag(struct exchange *exchange, const json_t *object, const char *name, bool *out);
+
+/* A list of strings, which borrow from the exchange. It is empty if the member is missing. */
+bool body_texts(struct exchange *exchange,
+                const json_t *object,
+                const char *name,
+                int32_t max,
+                struct span **out,
+                int32_t *count);
+
+/* [absent]: the value if the member is missing or null. If [absent] is NULL, the member must be
+ * there. */
+bool body_number(struct exchange *exchange,
+                 const json_t *object,
+                 const char *name,
+                 int64_t min,
+                 int64_t max,
+                 const int64_t *absent,
+                 int64_t *out);
+
+#endif

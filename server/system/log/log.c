@@ -1,0 +1,249 @@
+#include "server/system/log/log.h"
+
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <syslog.h>
+#include <unistd.h>
+
+#include "server/system/clock.h"
+
+enum { LINE_BYTES = 8192 };
+/* A line has at most so many bytes before and behind its text. */
+enum { HEAD_BYTES = 48, TAIL_BYTES = 64 };
+
+static enum log_level min_level = LOG_LEVEL_INFO;
+static uint32_t lost;   /* lines that were lost since the last one that was written */
+static bool is_cut_off; /* only the beginning of the last line was written */
+static bool is_journal;
+
+static const char *const level_names[] = {"debug", "info", "warn", "error"};
+static const char *const level_marks[] = {"DEBUG", "INFO", "WARN", "ERROR"};
+static const int level_priorities[] = {LOG_DEBUG, LOG_INFO, LOG_WARNING, LOG_ERR};
+
+/* The variable alone does not tell: a parent may have redirected stderr since. */
+void log_detect_journal(void)
+{
+    const char *journal = getenv("JOURNAL_STREAM");
+    struct stat status;
+    if (journal != NULL && fstat(STDERR_FILENO, &status) == 0) {
+        char ours[48];
+        snprintf(ours, sizeof ours, "%llu:%llu", (unsigned long long)status.st_dev,
+                 (unsigned long long)status.st_ino);
+        is_journal = strcmp(journal, ours) == 0;
+    }
+}
+
+void log_set_level(enum log_level level)
+{
+    min_level = level;
+}
+
+bool log_has_level(enum log_level level)
+{
+    return level >= min_level;
+}
+
+bool log_parse_level(const char *name, enum log_level *level)
+{
+    for (size_t i = 0; i < sizeof level_names / sizeof level_names[0]; i++) {
+        if (strcmp(name, level_names[i]) == 0) {
+            *level = (enum log_level)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+static size_t put_head(char *line, size_t size, enum log_level level)
+{
+    if (is_journal) {
+        return (size_t)snprintf(line, size, "<%d>%s ", level_priorities[level], level_marks[level]);
+    }
+    int64_t now_ms = clock_wall_ms();
+    time_t seconds = (time_t)(now_ms / 1000);
+    struct tm utc;
+    gmtime_r(&seconds, &utc);
+    size_t len = strftime(line, size, "%Y-%m-%dT%H:%M:%S", &utc);
+    int more =
+        snprintf(line + len, size - len, ".%03dZ %s ", (int)(now_ms % 1000), level_marks[level]);
+    return len + (size_t)more;
+}
+
+static bool is_writable(void)
+{
+    struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
+    return poll(&output, 1, 0) == 1 && (output.revents & POLLOUT) != 0;
+}
+
+/* Returns false if not all bytes could be written. A pipe that poll() reports as writable takes one
+ * piece without blocking. */
+static bool put_bytes(const char *bytes, size_t len)
+{
+    size_t at = 0;
+    while (at < len && is_writable()) {
+        size_t piece = len - at < LOG_PIECE_BYTES ? len - at : LOG_PIECE_BYTES;
+        ssize_t written = write(STDERR_FILENO, bytes + at, piece);
+        if (written <= 0) {
+            break;
+        }
+        at += (size_t)written;
+    }
+    is_cut_off = at == 0 ? is_cut_off : at < len;
+    return at == len;
+}
+
+/* Ends a line, and returns how many of TAIL_BYTES that takes. */
+static size_t put_tail(char *at, uint32_t suppressed, uint32_t lost_before)
+{
+    size_t len = 0;
+    if (suppressed > 0) {
+        len += (size_t)snprintf(at, TAIL_BYTES, " suppressed=%u", suppressed);
+    }
+    if (lost_before > 0) {
+        len += (size_t)snprintf(at + len, TAIL_BYTES - len, " lost=%u", lost_before);
+    }
+    at[len] = '\n';
+    return len + 1;
+}
+
+static void put_lines(const char *bytes, size_t len, uint32_t count)
+{
+    bool is_written = (!is_cut_off || put_bytes("\n", 1)) && put_bytes(bytes, len);
+    lost = is_written ? 0 : lost + count;
+}
+
+static void write_line(enum log_level level,
+                       uint32_t suppressed,
+                       const char *format,
+                       va_list arguments) __attribute__((format(printf, 3, 0)));
+
+static void write_line(enum log_level level,
+                       uint32_t suppressed,
+                       const char *format,
+                       va_list arguments)
+{
+    char line[LINE_BYTES];
+    size_t room = sizeof line - TAIL_BYTES - sizeof "...";
+    size_t len = put_head(line, room, level);
+    int more = vsnprintf(line + len, room - len, format, arguments);
+    len = more < 0 ? len : len + (size_t)more;
+    if (len >= room) {
+        len = room - 1 + (size_t)snprintf(line + room - 1, 16, "...");
+    }
+    len += put_tail(line + len, suppressed, lost);
+    put_lines(line, len, 1);
+}
+
+void log_event(enum log_level level, const char *format, ...)
+{
+    if (level < min_level) {
+        return;
+    }
+    va_list arguments;
+    va_start(arguments, format);
+    write_line(level, 0, format, arguments);
+    va_end(arguments);
+}
+
+static void write_plain(enum log_level level, uint32_t suppressed, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+static void write_plain(enum log_level level, uint32_t suppressed, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    write_line(level, suppressed, format, arguments);
+    va_end(arguments);
+}
+
+void log_batch_add(struct log_batch *batch,
+                   enum log_level level,
+                   uint32_t suppressed,
+                   const char *line)
+{
+    size_t len = strlen(line);
+    size_t max_bytes = HEAD_BYTES + len + TAIL_BYTES;
+    if (batch->len + max_bytes > sizeof batch->bytes) {
+        log_batch_write(batch);
+    }
+    if (max_bytes > sizeof batch->bytes) {
+        write_plain(level, suppressed, "%s", line);
+        return;
+    }
+    char *at = batch->bytes + batch->len;
+    at += put_head(at, HEAD_BYTES, level);
+    at = (char *)memcpy(at, line, len + 1) + len;
+    at += put_tail(at, suppressed, batch->lines++ == 0 ? lost : 0);
+    batch->len = (size_t)(at - batch->bytes);
+}
+
+void log_batch_write(struct log_batch *batch)
+{
+    if (batch->lines > 0) {
+        put_lines(batch->bytes, batch->len, batch->lines);
+        batch->lines = 0;
+        batch->len = 0;
+    }
+}
+
+bool log_rate_pass(struct log_rate *rate, uint32_t lines_max, int64_t now_ms, uint32_t *suppressed)
+{
+    *suppressed = 0;
+    if (rate->lines == 0 || now_ms - rate->window_ms >= LOG_RATE_WINDOW_MS) {
+        rate->window_ms = now_ms;
+        rate->lines = 0;
+    }
+    if (rate->lines >= lines_max) {
+        rate->suppressed++;
+        return false;
+    }
+    rate->lines++;
+    *suppressed = rate->suppressed;
+    rate->suppressed = 0;
+    return true;
+}
+
+void log_limited(struct log_rate *rate, enum log_level level, const char *format, ...)
+{
+    uint32_t suppressed;
+    if (level < min_level ||
+        !log_rate_pass(rate, LOG_RATE_LINES, clock_monotonic_ms(), &suppressed)) {
+        return;
+    }
+    va_list arguments;
+    va_start(arguments, format);
+    write_line(level, suppressed, format, arguments);
+    va_end(arguments);
+}
+
+/* Escapes bytes below [first], non-ASCII bytes, quotes and backslashes, and truncates after
+ * [max_bytes]. [size] must be at least 4 * [max_bytes] + 4. */
+static const char *escape(char *to, size_t size, size_t max_bytes, struct span from, uint8_t first)
+{
+    size_t at = 0;
+    size_t len = from.len > max_bytes ? max_bytes : from.len;
+    for (size_t i = 0; i < len; i++) {
+        uint8_t c = from.data[i];
+        if (c >= first && c < 127 && c != '"' && c != '\\') {
+            to[at++] = (char)c;
+        } else {
+            at += (size_t)snprintf(to + at, size - at, "\\x%02x", c);
+        }
+    }
+    memcpy(to + at, from.len > len ? "..." : "", from.len > len ? 4 : 1);
+    return to;
+}
+
+const char *log_text(struct log_text *text, struct span from)
+{
+    return escape(text->bytes, sizeof text->bytes, 64, from, '!');
+}
+
+const char *log_sentence(struct log_sentence *sentence, struct span from)
+{
+    return escape(sentence->bytes, sizeof sentence->bytes, 512, from, ' ');
+}

@@ -1,0 +1,84 @@
+#include "server/system/tasks/fair_queue.h"
+
+#include <stdlib.h>
+
+#include "rpc/base/ensure.h"
+#include "rpc/base/network.h"
+#include "server/core/containers/cow.h"
+#include "server/core/containers/key_hash.h"
+
+struct fair_queue_flow {
+    TAILQ_ENTRY(fair_queue_flow) link;
+    TAILQ_HEAD(, fair_queue_entry) entries; /* never empty */
+    uint8_t address[PRINCIPAL_ADDRESS_BYTES];
+};
+
+void fair_queue_init(struct fair_queue *queue)
+{
+    *queue = (struct fair_queue){0};
+    TAILQ_INIT(&queue->flows);
+}
+
+void fair_queue_close(struct fair_queue *queue)
+{
+    ensure(TAILQ_EMPTY(&queue->flows));
+    table_close(&queue->by_address);
+}
+
+static uint64_t hash_of(const uint8_t *address)
+{
+    return key_hash(span_of(address, PRINCIPAL_ADDRESS_BYTES));
+}
+
+static bool has_address(const void *item, const void *key)
+{
+    return memcmp(((const struct fair_queue_flow *)item)->address, key, PRINCIPAL_ADDRESS_BYTES) ==
+           0;
+}
+
+void fair_queue_push(struct fair_queue *queue,
+                     const uint8_t address[PRINCIPAL_ADDRESS_BYTES],
+                     struct fair_queue_entry *entry)
+{
+    uint8_t key[PRINCIPAL_ADDRESS_BYTES];
+    memcpy(key, address, sizeof key);
+    network_from_address(key);
+    struct fair_queue_flow *flow = table_find(&queue->by_address, hash_of(key), has_address, key);
+    if (flow == NULL) {
+        flow = memory_new(sizeof *flow);
+        memcpy(flow->address, key, sizeof key);
+        TAILQ_INIT(&flow->entries);
+        TAILQ_INSERT_TAIL(&queue->flows, flow, link);
+        table_put(&queue->by_address, hash_of(key), flow);
+    }
+    entry->flow = flow;
+    TAILQ_INSERT_TAIL(&flow->entries, entry, link);
+}
+
+struct fair_queue_entry *fair_queue_pop(struct fair_queue *queue)
+{
+    struct fair_queue_flow *flow = TAILQ_FIRST(&queue->flows);
+    if (flow == NULL) {
+        return NULL;
+    }
+    struct fair_queue_entry *entry = TAILQ_FIRST(&flow->entries);
+    TAILQ_REMOVE(&queue->flows, flow, link);
+    TAILQ_INSERT_TAIL(&queue->flows, flow, link);
+    fair_queue_remove(queue, entry);
+    return entry;
+}
+
+void fair_queue_remove(struct fair_queue *queue, struct fair_queue_entry *entry)
+{
+    struct fair_queue_flow *flow = entry->flow;
+    if (flow == NULL) {
+        return;
+    }
+    entry->flow = NULL;
+    TAILQ_REMOVE(&flow->entries, entry, link);
+    if (TAILQ_EMPTY(&flow->entries)) {
+        TAILQ_REMOVE(&queue->flows, flow, link);
+        table_remove(&queue->by_address, hash_of(flow->address), flow);
+        free(flow);
+    }
+}

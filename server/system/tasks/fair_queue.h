@@ -1,0 +1,33 @@
+/* An intrusive queue that serves source networks (rpc/base/network.h) round-robin, and the entries
+ * of each network in FIFO order. */
+#ifndef SERVER_SYSTEM_TASKS_FAIR_QUEUE_H
+#define SERVER_SYSTEM_TASKS_FAIR_QUEUE_H
+
+#include <sys/queue.h>
+
+#include "server/core/containers/table.h"
+#include "server/core/request/principal.h"
+
+/* Embedded in the queued item. */
+struct fair_queue_entry {
+    TAILQ_ENTRY(fair_queue_entry) link;
+    struct fair_queue_flow *flow; /* NULL: not queued */
+};
+
+struct fair_queue {
+    struct table by_address;
+    TAILQ_HEAD(, fair_queue_flow) flows; /* one per network; the first is served next */
+};
+
+void fair_queue_init(struct fair_queue *queue);
+void fair_queue_close(struct fair_queue *queue); /* It must be empty. */
+
+void fair_queue_push(struct fair_queue *queue,
+                     const uint8_t address[PRINCIPAL_ADDRESS_BYTES],
+                     struct fair_queue_entry *entry);
+/* NULL: the queue is empty. */
+struct fair_queue_entry *fair_queue_pop(struct fair_queue *queue);
+/* Does nothing if [entry] is not queued. */
+void fair_queue_remove(struct fair_queue *queue, struct fair_queue_entry *entry);
+
+#endif

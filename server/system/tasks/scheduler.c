@@ -1,0 +1,190 @@
+#include "server/system/tasks/scheduler.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "rpc/base/ensure.h"
+#include "server/core/containers/deadline.h"
+#include "server/system/tasks/coroutine.h"
+
+enum { QUEUE_SHORT, QUEUE_LONG };
+
+/* The node's own tasks are queued under this address. */
+static const uint8_t own_address[NETWORK_BYTES];
+
+/* Tasks recurse only as deep as message schemas nest. Logging has the largest frame. */
+enum { STACK_BYTES = 96 << 10 };
+
+struct task {
+    struct yield yield; /* must be the first field: pause_task() */
+    struct fair_queue_entry entry;
+    uint8_t address[NETWORK_BYTES];
+    int queue;
+    bool is_cancelled;
+    int64_t used_us;
+    const struct task_kind *kind;
+    void *data;
+    void *stack; /* NULL: not started */
+    struct coroutine coroutine;
+};
+
+/* ---- One task ---- */
+
+static void pause_task(struct yield *yield)
+{
+    coroutine_pause(&((struct task *)(void *)yield)->coroutine);
+}
+
+static void work(void *arg)
+{
+    struct task *task = arg;
+    task->kind->work(task->data, &task->yield);
+}
+
+/* Returns whether there is more to do. */
+static bool run_slice(struct scheduler *scheduler, struct task *task)
+{
+    if (task->stack == NULL) {
+        task->stack = scheduler->spare_stack != NULL ? scheduler->spare_stack : malloc(STACK_BYTES);
+        ensure(task->stack != NULL);
+        scheduler->spare_stack = NULL;
+        coroutine_init(&task->coroutine, work, task, task->stack, STACK_BYTES);
+    }
+    task->yield.pause_at = task->yield.steps + SCHEDULER_SLICE_STEPS;
+    return coroutine_resume(&task->coroutine);
+}
+
+static void enqueue(struct scheduler *scheduler, struct task *task, int queue)
+{
+    task->queue = queue;
+    fair_queue_push(&scheduler->queues[queue].waiting, task->address, &task->entry);
+}
+
+static void end(struct scheduler *scheduler, struct task *task)
+{
+    scheduler->queues[task->queue].running = NULL;
+    scheduler->count--;
+    if (scheduler->spare_stack == NULL) {
+        scheduler->spare_stack = task->stack;
+    } else {
+        free(task->stack);
+    }
+    task->kind->done(task->data, task->coroutine.is_over);
+    free(task);
+}
+
+/* Returns whether the task still exists. */
+static bool advance(struct scheduler *scheduler, struct task *task)
+{
+    if (task->is_cancelled || !run_slice(scheduler, task)) {
+        end(scheduler, task);
+        return false;
+    }
+    scheduler->pauses++;
+    if (task->queue == QUEUE_SHORT && task->yield.steps >= YIELD_LONG_STEPS &&
+        !task->is_cancelled) {
+        scheduler->queues[QUEUE_SHORT].running = NULL;
+        enqueue(scheduler, task, QUEUE_LONG);
+        task->kind->waits(task->data);
+    }
+    return true;
+}
+
+/* ---- All tasks ---- */
+
+/* Returns the task that gets the next slice. There must be one. */
+static struct task *next_task(struct scheduler *scheduler)
+{
+    struct scheduler_queue *queue;
+    do {
+        scheduler->last_queue = scheduler->last_queue == QUEUE_SHORT ? QUEUE_LONG : QUEUE_SHORT;
+        queue = &scheduler->queues[scheduler->last_queue];
+        struct fair_queue_entry *next =
+            queue->running == NULL ? fair_queue_pop(&queue->waiting) : NULL;
+        if (next != NULL) {
+            queue->running = container_of(next, struct task, entry);
+        }
+    } while (queue->running == NULL);
+    return queue->running;
+}
+
+void scheduler_init(struct scheduler *scheduler, uv_loop_t *loop, int64_t (*monotonic_us)(void))
+{
+    *scheduler = (struct scheduler){.monotonic_us = monotonic_us};
+    fair_queue_init(&scheduler->queues[QUEUE_SHORT].waiting);
+    fair_queue_init(&scheduler->queues[QUEUE_LONG].waiting);
+    ensure(uv_idle_init(loop, &scheduler->idle) == 0);
+}
+
+void scheduler_close(struct scheduler *scheduler)
+{
+    while (scheduler->count > 0) {
+        end(scheduler, next_task(scheduler));
+    }
+    fair_queue_close(&scheduler->queues[QUEUE_SHORT].waiting);
+    fair_queue_close(&scheduler->queues[QUEUE_LONG].waiting);
+    free(scheduler->spare_stack);
+    uv_close((uv_handle_t *)&scheduler->idle, NULL);
+}
+
+static void on_idle(uv_idle_t *idle)
+{
+    (void)idle;
+}
+
+struct task *scheduler_add(struct scheduler *scheduler, const struct task_kind *kind, void *data)
+{
+    return scheduler_add_for(scheduler, own_address, kind, data);
+}
+
+struct task *scheduler_add_for(struct scheduler *scheduler,
+                               const uint8_t address[NETWORK_BYTES],
+                               const struct task_kind *kind,
+                               void *data)
+{
+    struct task *task = malloc(sizeof *task);
+    ensure(task != NULL);
+    *task = (struct task){.yield = {.pause = pause_task}, .kind = kind, .data = data};
+    memcpy(task->address, address, sizeof task->address);
+    enqueue(scheduler, task, QUEUE_SHORT);
+    if (scheduler->count++ == 0) {
+        ensure(uv_idle_start(&scheduler->idle, on_idle) == 0);
+    }
+    return task;
+}
+
+void scheduler_cancel(struct scheduler *scheduler, struct task *task)
+{
+    task->is_cancelled = true;
+    if (task->entry.flow != NULL) {
+        /* Its memory must not stay allocated behind the other tasks of its client. */
+        fair_queue_remove(&scheduler->queues[task->queue].waiting, &task->entry);
+        memcpy(task->address, own_address, sizeof task->address);
+        enqueue(scheduler, task, QUEUE_SHORT);
+    }
+}
+
+int64_t scheduler_used_us(const struct scheduler *scheduler)
+{
+    return scheduler->monotonic_us() - scheduler->began_us;
+}
+
+void scheduler_run(struct scheduler *scheduler)
+{
+    if (scheduler->count == 0) {
+        /* Stop one iteration after the last task, so that its proposals have been submitted. */
+        uv_idle_stop(&scheduler->idle);
+        return;
+    }
+    int64_t now_us = scheduler->monotonic_us();
+    int64_t end_us = now_us + SCHEDULER_BUDGET_US;
+    while (scheduler->count > 0 && now_us < end_us) {
+        struct task *task = next_task(scheduler);
+        scheduler->began_us = now_us - task->used_us;
+        bool is_pending = advance(scheduler, task);
+        now_us = scheduler->count > 0 ? scheduler->monotonic_us() : now_us;
+        if (is_pending) {
+            task->used_us = now_us - scheduler->began_us;
+        }
+    }
+}
