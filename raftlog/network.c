@@ -63,16 +63,16 @@ static void on_accepted(void *ctx, const struct handshake_result *result)
     }
 }
 
-static void on_refused(void *ctx, const char *from, const struct handshake_result *result)
+static void on_rejected(void *ctx, const char *from, const struct handshake_result *result)
 {
     struct raftlog *log = ctx;
     bool is_io = result->error != 0;
     struct reason reason;
-    log->peers_refused++;
+    log->peers_rejected++;
     uint64_t suppressed = 0;
     if (report_limit_allows(&log->unknown_peer_logs, uv_now(log->loop), &suppressed)) {
         report_log(&log->report, RAFTLOG_WARN,
-                   "raftlog_peer_refused from=%s reason='%s' said_node=%" PRIu64
+                   "raftlog_peer_rejected from=%s reason='%s' said_node=%" PRIu64
                    " more_before=%" PRIu64 ": %s",
                    from, reason_of(result, &reason), result->peer.node_id, suppressed,
                    is_io ? "the connection closed before authentication"
@@ -113,7 +113,7 @@ static void on_dialed(void *ctx, uint64_t node_id, const struct handshake_result
     struct reason reason;
     uint64_t suppressed = 0;
     if (peer != NULL && (!is_io || config_epoch_find(&log->epoch, node_id) != NULL) &&
-        report_limit_allows(is_io ? &peer->unreachable : &peer->refused, uv_now(log->loop),
+        report_limit_allows(is_io ? &peer->unreachable : &peer->rejected, uv_now(log->loop),
                             &suppressed)) {
         report_log(
             &log->report, result->status == HELLO_OTHER_CLUSTER ? RAFTLOG_ERROR : RAFTLOG_WARN,
@@ -206,7 +206,7 @@ static void on_preconnected(struct raft_io_send *request, int status)
     free(request);
 }
 
-/* libraft dials only for a message. Every node ignores a refused vote of term 0. */
+/* libraft dials only for a message. Every node ignores a rejected vote of term 0. */
 static void preconnect(struct raftlog *log, uint64_t node_id)
 {
     struct raft_message message = {.type = RAFT_IO_REQUEST_VOTE_RESULT, .server_id = node_id};
@@ -267,7 +267,7 @@ void raftlog_network_init(struct raftlog *log)
     peer_transport_init(&log->transport);
     log->listener.self = &log->self;
     log->listener.accepted = on_accepted;
-    log->listener.refused = on_refused;
+    log->listener.rejected = on_rejected;
     log->listener.ctx = log;
     log->control.loop = log->loop;
     log->control.self = &log->self;

@@ -201,7 +201,7 @@ static void on_hello_epoch(struct raftlog *log, struct peer *peer, const struct 
     struct config_epoch epoch;
     struct config_epoch_address address = config_epoch_address_of(hello->host, hello->port);
     ensure(config_epoch_decode(
-        hello->epoch, &epoch)); /* else raftlog_peer_exchange_validate() would have refused it */
+        hello->epoch, &epoch)); /* else raftlog_peer_exchange_validate() would have rejected it */
     peer->identity = epoch.identity;
     peer->excludes_us = config_epoch_find(&epoch, log->options.node_id) == NULL;
     peers_learn_address(peer, &address);

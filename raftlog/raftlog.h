@@ -201,7 +201,7 @@ void raftlog_transfer(struct raftlog *log,
  * Repeat the call on the current leader while it returns RAFTLOG_PENDING. [message] describes the
  * progress or the error in full sentences. These functions may be called from apply(). A deposed
  * leader may return a stale RAFTLOG_DONE, so confirm it with a read barrier (raftlog_propose()). */
-enum raftlog_outcome { RAFTLOG_DONE, RAFTLOG_PENDING, RAFTLOG_REFUSED };
+enum raftlog_outcome { RAFTLOG_DONE, RAFTLOG_PENDING, RAFTLOG_REJECTED };
 
 /* Ids are 1 to INT32_MAX. A node in both lists remains a member and is expected with a new disk. */
 struct raftlog_change {
@@ -295,8 +295,8 @@ struct raftlog_stats {
     uint64_t snapshots_taken;
     uint64_t snapshots_installed;
     uint64_t elections_won;
-    uint64_t peers_refused; /* connections rejected by the peer listener */
-    uint64_t queue_bytes;   /* of queued proposals */
+    uint64_t peers_rejected; /* connections rejected by the peer listener */
+    uint64_t queue_bytes;    /* of queued proposals */
     /* Its disk has lost entries, so it has no vote until it has caught up: R18 (lost disks). */
     bool rejoining;
     bool is_disk_low;

@@ -123,7 +123,7 @@ struct raftlog {
     struct report_limit disk_unknown;
     uint64_t elections_won;
     uint64_t won_at_ns; /* when the last one was won, by uv_hrtime() */
-    uint64_t peers_refused;
+    uint64_t peers_rejected;
     bool is_disk_known; /* [free_bytes] is valid */
     uint64_t free_bytes;
     struct raftlog_times times;

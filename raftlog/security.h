@@ -25,7 +25,7 @@ enum raftlog_tls_mode {
     RAFTLOG_TLS_NEVER,  /* the node has no TLS */
     RAFTLOG_TLS_ACCEPT, /* it uses TLS if the other node asks for that */
     RAFTLOG_TLS_PREFER, /* it uses the best protection that both have */
-    RAFTLOG_TLS_REQUIRE /* it refuses a node that lacks the best protection that it has itself */
+    RAFTLOG_TLS_REQUIRE /* it rejects a node that lacks the best protection that it has itself */
 };
 
 enum raftlog_tls_step { RAFTLOG_TLS_MORE, RAFTLOG_TLS_DONE, RAFTLOG_TLS_FAILED };

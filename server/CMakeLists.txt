@@ -82,7 +82,7 @@ target_link_libraries(tls PUBLIC server_base PkgConfig::SSL PkgConfig::CRYPTO Pk
 add_library(server STATIC
     server.c
     shutdown.c
-    driver/audit_reply.c
+    driver/audit_response.c
     driver/compute.c
     driver/denial_log.c
     driver/driver.c
@@ -100,7 +100,7 @@ add_library(server STATIC
     net/conn_pending.c
     net/conn_pipeline.c
     net/conn_queue.c
-    net/conn_reply.c
+    net/conn_response.c
     net/conn_request.c
     net/conn_tls.c
     net/conn_unauth.c

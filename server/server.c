@@ -327,7 +327,7 @@ bool server_open(struct server *server,
     struct coordinator_limits core_limits = config_limits(config);
     struct conns_limits conns_limits = limits_of(config);
     driver_init(&server->driver, &server->loop, &core_limits, (uint64_t)config->node_id,
-                (struct driver_events){dispatch_reply, dispatch_make, &server->dispatch});
+                (struct driver_events){dispatch_response, dispatch_make, &server->dispatch});
     dispatch_init(&server->dispatch, &server->driver, config->cluster_id,
                   (uint64_t)config->node_id);
     conns_init(&server->conns, &server->loop, &conns_limits, &events, &server->dispatch);

@@ -105,7 +105,7 @@ groups:
             A certificate of {{ $labels.listener }} on {{ $labels.instance }} expires in
             {{ $value | humanizeDuration }}.
 
-      - alert: RosterCertificateRefused
+      - alert: RosterCertificateRejected
         expr: roster_tls_stale == 1
         for: 10m
         labels: {severity: warning}
@@ -138,13 +138,13 @@ groups:
             limit!~"admin_.*|.*_(idle|unauthenticated_ms|pipeline|unsent|budget_paused|rebalances)"}[10m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.limit }} has refused clients or left partitions without an owner."
+          summary: "{{ $labels.limit }} has rejected clients or left partitions without an owner."
 
       - alert: RosterCommitsFail
         expr: |-
-          sum by (job, namespace) (rate(roster_api_replies_total{api="OffsetCommit", error=~
+          sum by (job, namespace) (rate(roster_api_responses_total{api="OffsetCommit", error=~
             "REQUEST_TIMED_OUT|COORDINATOR_NOT_AVAILABLE|POLICY_VIOLATION|UNKNOWN_SERVER_ERROR"}[2m]))
-          / sum by (job, namespace) (rate(roster_api_replies_total{api="OffsetCommit"}[2m])) > 0.05
+          / sum by (job, namespace) (rate(roster_api_responses_total{api="OffsetCommit"}[2m])) > 0.05
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -46,7 +46,7 @@ class Life:
                 continue
             gen = op.answer["gen"]
             self.sights.append((op.ret, gen, op.index, op))
-            # A join whose reply was lost may have begun a generation that a later join was told.
+            # A join whose response was lost may have begun a generation that a later join was told.
             self.births[gen] = min(self.births.get(gen, FOREVER), op.call, lost)
             if op.value.get("instance"):
                 self.instances[op.answer["member"]] = op.value["instance"]
@@ -77,8 +77,8 @@ class Life:
 
     def name(self, member):
         """A static member keeps its place in the generation under a new member id, so it goes by
-        its instance id. If the reply that gave it the member id was lost, this id alone tells: it
-        is the instance id, "-" and a UUID."""
+        its instance id. If the response that gave it the member id was lost, this id alone tells:
+        it is the instance id, "-" and a UUID."""
         if member in self.instances:
             return self.instances[member]
         instance = member[: -UUID_CHARS - 1]

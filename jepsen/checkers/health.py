@@ -74,7 +74,7 @@ def check(history, logs=None):
                 )
     yield from _exits(history)
     yield from _resources(history)
-    yield from _refusals(history)
+    yield from _rejections(history)
 
 
 def _hits(fault, node):
@@ -120,10 +120,10 @@ def _resources(history):
             yield _event(event, "I12", f"{node} holds {fds} descriptors")
 
 
-def _refusals(history):
+def _rejections(history):
     """A node whose disk was damaged does not serve before the damage is repaired."""
     for fault in history.faults:
-        if not fault.value.get("must_refuse"):
+        if not fault.value.get("must_reject"):
             continue
         for event in history.observed:
             value = event["value"]

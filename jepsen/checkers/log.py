@@ -251,7 +251,7 @@ class LogCheck:
                     detail, invariant = "was acknowledged, but is not in the log", "I2"
                 elif len(places) > 1 and not op.may_repeat and value == self._metadata(op, key):
                     detail, invariant = f"stands in the log {len(places)} times", "I1"
-                elif op.is_refusal(error) and places and value == self._metadata(op, key):
+                elif op.is_rejection(error) and places and value == self._metadata(op, key):
                     detail = f"was refused with {op.error or error}, but accepted at {places[0][0]}"
                     invariant = "I3"
                 if detail:

@@ -123,7 +123,7 @@ def other_offset(events, rng):
     return _edit(events, place[0], change)
 
 
-def refused_but_read(events, rng):
+def rejected_but_read(events, rng):
     """A commit was refused, and its value was read nevertheless."""
     view = View(events)
     read = {part[4] for n, k, _ in _reads(view) for part in [events[n]["value"]["parts"][k]]}
@@ -272,7 +272,7 @@ BREAKING = (
     stale_read,
     none_read,
     other_offset,
-    refused_but_read,
+    rejected_but_read,
     older_generation,
     generation_falls,
     other_assignment,

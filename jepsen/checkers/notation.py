@@ -371,7 +371,7 @@ def _nemesis(begin, end, words, n):
     if "majority" in words.named:
         value["majority"] = words.named["majority"] == "yes"
     if "refuse" in words.plain:
-        value["must_refuse"] = True
+        value["must_reject"] = True
     if "explains" in words.named:
         value["explains"] = [words.named["explains"]]
     event = {"process": "nemesis", "type": "info", "f": "nemesis"}

@@ -67,7 +67,7 @@ class Op:
         so."""
         return self.node is None
 
-    def is_refusal(self, error):
+    def is_rejection(self, error):
         """Whether [error], of one partition or of the request, says that nothing was done. If the
         request may have been sent several times, only the last answer is known."""
         if self.kind == "info" and self.may_repeat:

@@ -35,7 +35,7 @@ from verdict import Violation
 Line = collections.namedtuple("Line", "time what worker shard epoch number")
 STRIKES = ("kill", "term", "stop", "cut", "remove", "twin")
 RELEASED = re.compile(r" released shard=\S+/(\S+) owner_epoch=(\d+) saved=(\d+)$", re.M)
-DAMAGE = re.compile(r"^.*(?:Sanitizer|runtime error:|broken_invariant|ERROR refused).*$", re.M)
+DAMAGE = re.compile(r"^.*(?:Sanitizer|runtime error:|broken_invariant|ERROR rejected).*$", re.M)
 
 
 def parse(text):

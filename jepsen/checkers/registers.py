@@ -97,7 +97,7 @@ class Registers:
             value = identity(offset, metadata)
             error = errors.get((topic, partition), 0 if op.kind == "ok" else op.error)
             self._contents[register.key, value] = (offset, _epoch(epoch))
-            if op.is_refusal(error):
+            if op.is_rejection(error):
                 register.refused.setdefault(value, op)
                 continue
             is_sure = op.kind == "ok" and error == 0
@@ -115,7 +115,7 @@ class Registers:
         }
         for topic, partition in op.value["parts"]:
             error = errors.get((topic, partition), 0 if op.kind == "ok" else op.error)
-            if not op.is_refusal(error):
+            if not op.is_rejection(error):
                 self._register((op.group, topic, partition)).deletes.append(
                     Access(op, NONE, True, op.kind == "ok" and error == 0)
                 )

@@ -22,7 +22,7 @@ RATES = {
     "stale_read": 1.0,
     "none_read": 1.0,
     "other_offset": 1.0,
-    "refused_but_read": 1.0,
+    "rejected_but_read": 1.0,
     "older_generation": 1.0,
     "generation_falls": 1.0,
     "other_assignment": 1.0,

@@ -33,7 +33,7 @@ class ProgramTest(unittest.TestCase):
         return program
 
     def ended(self, program):
-        program.reader.join(timing.REPLY_S)
+        program.reader.join(timing.RESPONSE_S)
         self.assertFalse(program.reader.is_alive())
         self.assertEqual(unpaired(self.book.events), [])
 
@@ -116,7 +116,7 @@ class ProgramTest(unittest.TestCase):
 
     def test_a_fault_of_ours_is_kept(self):
         program = self.run_program('say("no-such-event")\nwait()')
-        program.reader.join(timing.REPLY_S)
+        program.reader.join(timing.RESPONSE_S)
         self.assertIsInstance(program.failure, AttributeError)
 
 

@@ -35,19 +35,19 @@ int disk_open(struct disk *disk, const char *store)
 
 static const char *const operation_names[FAULT_OPERATIONS] = {"read", "write", "sync", "name"};
 
-static void crash(struct disk *disk, uint64_t *rng, struct buf *reply)
+static void crash(struct disk *disk, uint64_t *rng, struct buf *response)
 {
     uint64_t pages = files_crash(&disk->files, rng);
     uint64_t names = names_crash(&disk->names, rng);
     disk->faults.crashes++;
     disk->faults.lost_pages += pages;
     disk->faults.lost_names += names;
-    control_say(reply, "ok pages=%llu names=%llu\n", (unsigned long long)pages,
+    control_say(response, "ok pages=%llu names=%llu\n", (unsigned long long)pages,
                 (unsigned long long)names);
 }
 
 /* The power fails at this moment, while programs use the disk. */
-static bool cut(struct disk *disk, const char *seed, struct buf *reply)
+static bool cut(struct disk *disk, const char *seed, struct buf *response)
 {
     uint64_t rng = 0;
     if (seed != NULL && !control_number(seed, UINT64_MAX, &rng)) {
@@ -55,7 +55,7 @@ static bool cut(struct disk *disk, const char *seed, struct buf *reply)
     }
     disk->faults.is_cut = true;
     disk->faults.tears = seed != NULL;
-    crash(disk, seed == NULL ? NULL : &rng, reply);
+    crash(disk, seed == NULL ? NULL : &rng, response);
     disk->faults.rng = rng;
     return true;
 }
@@ -99,13 +99,13 @@ static void heal(struct disk *disk)
     disk->faults.delay_us = 0;
 }
 
-static void say_counters(const struct disk *disk, struct buf *reply)
+static void say_counters(const struct disk *disk, struct buf *response)
 {
     const struct faults *f = &disk->faults;
     for (size_t i = 0; i < FAULT_OPERATIONS; i++) {
-        control_say(reply, "%s=%llu ", operation_names[i], (unsigned long long)f->operations[i]);
+        control_say(response, "%s=%llu ", operation_names[i], (unsigned long long)f->operations[i]);
     }
-    control_say(reply,
+    control_say(response,
                 "durable_writes=%llu failed=%llu refused=%llu lost_syncs=%llu delayed=%llu "
                 "crashes=%llu lost_pages=%llu lost_names=%llu dirty_pages=%llu dirty_names=%llu\n",
                 (unsigned long long)f->durable_writes, (unsigned long long)f->failed,
@@ -116,7 +116,7 @@ static void say_counters(const struct disk *disk, struct buf *reply)
                 (unsigned long long)names_pending(&disk->names));
 }
 
-static bool act(struct disk *disk, char *line, struct buf *reply)
+static bool act(struct disk *disk, char *line, struct buf *response)
 {
     const char *what = control_word(&line);
     uint64_t number;
@@ -128,17 +128,17 @@ static bool act(struct disk *disk, char *line, struct buf *reply)
         return fail(disk, operation, control_word(&line));
     }
     if (strcmp(what, "cut") == 0) {
-        return cut(disk, control_word(&line), reply);
+        return cut(disk, control_word(&line), response);
     }
     if (strcmp(what, "space") == 0) {
         const char *amount = control_word(&line);
         return limit_space(disk, amount, control_word(&line));
     }
     if (strcmp(what, "crash") == 0) {
-        crash(disk, NULL, reply);
+        crash(disk, NULL, response);
     } else if (strcmp(what, "torn") == 0 &&
                control_number(control_word(&line), UINT64_MAX, &number)) {
-        crash(disk, &number, reply);
+        crash(disk, &number, response);
     } else if (strcmp(what, "delay") == 0 &&
                control_number(control_word(&line), 60000000, &number)) {
         disk->faults.delay_us = number;
@@ -149,21 +149,21 @@ static bool act(struct disk *disk, char *line, struct buf *reply)
     } else if (strcmp(what, "heal") == 0) {
         heal(disk);
     } else if (strcmp(what, "stat") == 0) {
-        say_counters(disk, reply);
+        say_counters(disk, response);
     } else {
         return false;
     }
     return true;
 }
 
-void disk_answer(void *ctx, char *line, struct buf *reply)
+void disk_answer(void *ctx, char *line, struct buf *response)
 {
     struct disk *disk = ctx;
     pthread_mutex_lock(&disk->lock);
-    if (!act(disk, line, reply)) {
-        control_say(reply, "error: not a command\n");
-    } else if (reply->len == 0) {
-        control_say(reply, "ok\n");
+    if (!act(disk, line, response)) {
+        control_say(response, "error: not a command\n");
+    } else if (response->len == 0) {
+        control_say(response, "ok\n");
     }
     pthread_mutex_unlock(&disk->lock);
 }

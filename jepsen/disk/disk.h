@@ -21,6 +21,6 @@ struct disk {
 int disk_open(struct disk *disk, const char *store);
 
 /* Answers a command (lossfs.c lists them). For control_serve(). */
-void disk_answer(void *ctx, char *line, struct buf *reply);
+void disk_answer(void *ctx, char *line, struct buf *response);
 
 #endif

@@ -24,9 +24,9 @@ int faults_allocate(struct faults *faults, uint64_t bytes, bool is_overwrite)
     if (faults->space_bytes == FAULTS_SPACE_ANY) {
         return 0;
     }
-    bool is_refused = is_overwrite ? faults->space_bytes == 0 && faults->is_full_hard
-                                   : faults->space_bytes == 0 || bytes > faults->space_bytes;
-    if (is_refused) {
+    bool is_rejected = is_overwrite ? faults->space_bytes == 0 && faults->is_full_hard
+                                    : faults->space_bytes == 0 || bytes > faults->space_bytes;
+    if (is_rejected) {
         faults->refused++;
         return -ENOSPC;
     }

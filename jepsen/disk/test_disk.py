@@ -307,7 +307,7 @@ class Crashes(unittest.TestCase):
             "keep",
             "keep 2",
         ):
-            with self.subTest(line=line), self.assertRaises(control.Refused):
+            with self.subTest(line=line), self.assertRaises(control.Rejected):
                 control.ask(self.disk.socket, line)
 
 

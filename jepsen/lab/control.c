@@ -52,10 +52,10 @@ static bool read_line(int fd, char line[CONTROL_LINE_MAX])
     return false;
 }
 
-static void write_all(int fd, const struct buf *reply)
+static void write_all(int fd, const struct buf *response)
 {
-    for (size_t at = 0; at < reply->len;) {
-        ssize_t n = send(fd, reply->data + at, reply->len - at, MSG_NOSIGNAL);
+    for (size_t at = 0; at < response->len;) {
+        ssize_t n = send(fd, response->data + at, response->len - at, MSG_NOSIGNAL);
         if (n <= 0) {
             return;
         }
@@ -64,7 +64,7 @@ static void write_all(int fd, const struct buf *reply)
 }
 
 void control_serve(int listener,
-                   void (*answer)(void *ctx, char *line, struct buf *reply),
+                   void (*answer)(void *ctx, char *line, struct buf *response),
                    void *ctx)
 {
     int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
@@ -76,15 +76,15 @@ void control_serve(int listener,
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
     char line[CONTROL_LINE_MAX];
     if (read_line(fd, line)) {
-        struct buf reply = BUF_EMPTY;
-        answer(ctx, line, &reply);
-        write_all(fd, &reply);
-        buf_close(&reply);
+        struct buf response = BUF_EMPTY;
+        answer(ctx, line, &response);
+        write_all(fd, &response);
+        buf_close(&response);
     }
     close(fd);
 }
 
-void control_say(struct buf *reply, const char *format, ...)
+void control_say(struct buf *response, const char *format, ...)
 {
     char text[1024];
     va_list more;
@@ -92,7 +92,7 @@ void control_say(struct buf *reply, const char *format, ...)
     int n = vsnprintf(text, sizeof text, format, more);
     va_end(more);
     ensure(n >= 0 && (size_t)n < sizeof text);
-    buf_append(reply, text, (size_t)n);
+    buf_append(response, text, (size_t)n);
 }
 
 char *control_word(char **line)

@@ -17,11 +17,13 @@ int control_listen(const char *path);
 /* Takes one connection, waits for its line (for CONTROL_TIMEOUT_MS at most) and answers it. The
  * function that is called may change [line]. */
 void control_serve(int listener,
-                   void (*answer)(void *ctx, char *line, struct buf *reply),
+                   void (*answer)(void *ctx, char *line, struct buf *response),
                    void *ctx);
 
-/* Appends text to a reply. */
-__attribute__((format(printf, 2, 3))) void control_say(struct buf *reply, const char *format, ...);
+/* Appends text to a response. */
+__attribute__((format(printf, 2, 3))) void control_say(struct buf *response,
+                                                       const char *format,
+                                                       ...);
 
 /* Returns the next word of a line, NUL-terminated in place, or NULL. [*line] moves behind it. */
 char *control_word(char **line);

@@ -7,7 +7,7 @@ import socket
 MAX_WAIT_S = 20
 
 
-class Refused(Exception):
+class Rejected(Exception):
     """The program has not understood the command, or could not carry it out."""
 
 
@@ -22,7 +22,7 @@ def ask(path, line):
             parts.append(part)
     answer = b"".join(parts).decode()
     if not answer or answer.startswith("error"):
-        raise Refused(f"{line}: {answer.strip() or 'no answer'}")
+        raise Rejected(f"{line}: {answer.strip() or 'no answer'}")
     return answer
 
 

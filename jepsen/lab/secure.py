@@ -69,7 +69,7 @@ class SecureLab(Lab):
         ]
 
     def connect(self, i, timeout_s=5.0, credentials=("admin", PASSWORDS["admin"])):
-        """[credentials] are the arguments of logins.login(). Raises logins.Refused."""
+        """[credentials] are the arguments of logins.login(). Raises logins.Rejected."""
         client = super().connect(i, timeout_s)
         try:
             client.socket = self.login.tls.wrap_socket(client.socket, server_hostname=self.names[i])

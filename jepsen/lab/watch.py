@@ -127,7 +127,7 @@ class Watch:
             self.states[i] = (int(found["index"]), found["state_hash"])
             self.lab.observe(name, "state", index=int(found["index"]), hash=found["state_hash"])
 
-    def _on_refusal(self, i, name, line, _fields):
+    def _on_rejection(self, i, name, line, _fields):
         is_damaged = DAMAGED in line
         if is_damaged:
             self.lab.damaged.add(i)
@@ -144,8 +144,8 @@ HANDLERS = {
     "deposed": Watch._on_deposed,
     "raftlog_snapshot_restored": Watch._on_snapshot,
     "status": Watch._on_status,
-    "cannot_start": Watch._on_refusal,
-    "fatal": Watch._on_refusal,
+    "cannot_start": Watch._on_rejection,
+    "fatal": Watch._on_rejection,
     **{
         name: Watch._on_other
         for name in (

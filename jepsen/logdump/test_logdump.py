@@ -228,7 +228,7 @@ class Logdump(base.ClusterTest):
             self.assertEqual(at_snapshot[where, partition] + 4, offset)
             at_snapshot[where, partition] = offset
 
-    def test_what_is_damaged_is_refused_by_name(self):
+    def test_what_is_damaged_is_rejected_by_name(self):
         cluster = self.start(
             1, {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 16384}
         )

@@ -14,7 +14,7 @@ class Damage(Restarting):
 
     claims = frozenset({DISK, NODES})
     seconds = (3, 8)
-    must_refuse = True
+    must_reject = True
     explains = [r"fatal message=", r"cannot_start reason="]
 
     def files(self, folder):
@@ -44,7 +44,7 @@ class Damage(Restarting):
         return {
             "targets": self.names(self.hit),
             "explains": self.explains,
-            "must_refuse": self.must_refuse and more["file"] is not None,
+            "must_reject": self.must_reject and more["file"] is not None,
             **more,
         }
 
@@ -97,7 +97,7 @@ class FlipHardState(Flip):
     """Damages one of the three copies of term and vote. The others must make up for it."""
 
     name = "flip-hard-state"
-    must_refuse = False
+    must_reject = False
 
     def files(self, folder):
         found = [
@@ -144,7 +144,7 @@ class OpenSegment(Damage):
     """The damage at the end looks like a torn write. The node may start if the loss is noticed,
     either by what follows the damage or by what the peers remember."""
 
-    must_refuse = False
+    must_reject = False
 
     def files(self, folder):
         return open_segments(folder)

@@ -183,7 +183,7 @@ class Faults(unittest.TestCase):
                     if (begun := self.inject(kind)) is not None:
                         break
                 self.assertIsNotNone(begun, "it was not possible")
-                if begun.get("must_refuse"):
+                if begun.get("must_reject"):
                     self.assertGreater(self.lab.watch.counts.get("cannot_start", 0), refused)
                 self.check_whole()
 

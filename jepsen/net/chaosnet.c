@@ -213,11 +213,11 @@ static void clear(struct net *net, uint32_t at)
     send_held(net, at);
 }
 
-static void say_counters(const struct net *net, size_t from, size_t to, struct buf *reply)
+static void say_counters(const struct net *net, size_t from, size_t to, struct buf *response)
 {
     const struct link_counters *c = &net->links[from * PORTS_MAX + to].counters;
     if (c->frames > 0) {
-        control_say(reply,
+        control_say(response,
                     "%s %s frames=%llu bytes=%llu delivered=%llu dropped=%llu lost=%llu "
                     "duplicated=%llu reordered=%llu corrupted=%llu held=%llu overflowed=%llu\n",
                     net->ports[from].name, net->ports[to].name, (unsigned long long)c->frames,
@@ -234,7 +234,7 @@ static void act(struct net *net,
                 size_t to,
                 char what,
                 const char *words,
-                struct buf *reply)
+                struct buf *response)
 {
     uint32_t at = (uint32_t)(from * PORTS_MAX + to);
     if (what == 's') {
@@ -246,11 +246,11 @@ static void act(struct net *net,
     } else if (what == 'c') {
         clear(net, at);
     } else {
-        say_counters(net, from, to, reply);
+        say_counters(net, from, to, response);
     }
 }
 
-static void answer(void *ctx, char *line, struct buf *reply)
+static void answer(void *ctx, char *line, struct buf *response)
 {
     struct net *net = ctx;
     const char *what = control_word(&line);
@@ -262,18 +262,18 @@ static void answer(void *ctx, char *line, struct buf *reply)
         is_set || (what != NULL && (strcmp(what, "clear") == 0 || strcmp(what, "stat") == 0));
     if (!is_known || to == NULL || !are_known(net, from) || !are_known(net, to) ||
         (is_set && !set_rule(&trial, line))) {
-        control_say(reply, "error: set|clear|stat FROM TO [KEY=VALUE...]\n");
+        control_say(response, "error: set|clear|stat FROM TO [KEY=VALUE...]\n");
         return;
     }
     for (size_t i = 0; i < net->ports_count; i++) {
         for (size_t j = 0; j < net->ports_count; j++) {
             if (i != j && is_named(from, net->ports[i].name) && is_named(to, net->ports[j].name)) {
-                act(net, i, j, is_set ? 's' : what[0] == 'c' ? 'c' : 'q', line, reply);
+                act(net, i, j, is_set ? 's' : what[0] == 'c' ? 'c' : 'q', line, response);
             }
         }
     }
-    if (reply->len == 0) {
-        control_say(reply, "ok\n");
+    if (response->len == 0) {
+        control_say(response, "ok\n");
     }
 }
 

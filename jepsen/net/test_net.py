@@ -36,7 +36,7 @@ class Switch(unittest.TestCase):
 
     def receive(self, inlet, is_enough):
         """Yields datagrams until is_enough() is true and nothing more comes."""
-        deadline = time.monotonic() + timing.REPLY_S
+        deadline = time.monotonic() + timing.RESPONSE_S
         inlet.settimeout(QUIET_S)
         while True:
             was_enough = is_enough()
@@ -48,9 +48,9 @@ class Switch(unittest.TestCase):
                 self.assertLess(time.monotonic(), deadline, self.net.counters())
 
     def ping(self, source="n1", target="n2", count=20, interval_s=0.01, until=None):
-        """Returns (replies, fastest round trip in ms) of datagrams that are sent back. Waits for
-        all replies, or until until(replies) is true."""
-        until = until or (lambda replies: replies == count)
+        """Returns (responses, fastest round trip in ms) of datagrams that are sent back. Waits for
+        all responses, or until until(responses) is true."""
+        until = until or (lambda responses: responses == count)
         with self.net.entered(target):
             echo = socket.socket(type=socket.SOCK_DGRAM)
         with self.net.entered(source):
@@ -124,12 +124,12 @@ class Switch(unittest.TestCase):
         before = self.net.counters()
         self.net.set(["n1"], ["n2"], drop=1)
         for ends, dropped in ((("n1", "n2"), 3), (("n2", "n1"), 6)):
-            replies, _ = self.ping(
+            responses, _ = self.ping(
                 *ends, count=3, until=lambda _: self.change("dropped", before) >= dropped
             )
-            self.assertEqual(replies, 0)
+            self.assertEqual(responses, 0)
         self.assertEqual(self.ping("n1", "n3", count=3)[0], 3)
-        # The requests from n2 arrive, and the replies do not.
+        # The requests from n2 arrive, and the responses do not.
         self.assertEqual(self.change("dropped", before, ("n2", "n1")), 0)
         self.assertEqual(self.change("dropped", before), 6)
         self.assertFalse(self.net.is_clear("n2", "n1"))
@@ -139,7 +139,9 @@ class Switch(unittest.TestCase):
 
     def test_loss(self):
         self.net.set(["n1"], ["n2"], loss=300_000)
-        received = self.ping(count=300, interval_s=0.002, until=lambda replies: replies > 170)[0]
+        received = self.ping(count=300, interval_s=0.002, until=lambda responses: responses > 170)[
+            0
+        ]
         self.assertTrue(170 < received < 250, received)
 
     def test_delay_and_jitter_keep_the_order(self):
@@ -226,7 +228,7 @@ class Switch(unittest.TestCase):
             out.connect((address("n2"), 5002))
             peer = listener.accept()[0]
             self.assertGreaterEqual(self.net.reset_connections("n1"), 1)
-            peer.settimeout(timing.REPLY_S)
+            peer.settimeout(timing.RESPONSE_S)
             with self.assertRaises(ConnectionError):
                 peer.recv(1)
             peer.close()
@@ -242,7 +244,7 @@ class Switch(unittest.TestCase):
             "nothing",
             "",
         ):
-            with self.subTest(line=line), self.assertRaises(control.Refused):
+            with self.subTest(line=line), self.assertRaises(control.Rejected):
                 control.ask(self.net.socket, line)
         self.assertEqual(self.ping(count=3)[0], 3)
 

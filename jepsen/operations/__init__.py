@@ -6,7 +6,7 @@ import threading
 
 from cluster import ClusterError
 
-REFUSED, UNREACHABLE, UNKNOWN = 1, 3, 4  # exit statuses of rosterctl
+REJECTED, UNREACHABLE, UNKNOWN = 1, 3, 4  # exit statuses of rosterctl
 
 
 class Operator:

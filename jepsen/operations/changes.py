@@ -12,7 +12,7 @@ import time
 import timing
 from cluster import ClusterError
 from lab.lab import ADMIN_PORT
-from operations import REFUSED, UNKNOWN, UNREACHABLE, Operator
+from operations import REJECTED, UNKNOWN, UNREACHABLE, Operator
 
 MEMBERS_MIN = 3
 WAIT_S = 60 + 10 * timing.TIMEOUT_FACTOR  # far longer than any fault lasts
@@ -108,7 +108,7 @@ class Changes(Operator):
             status, text = self.lab.ctl(*words, "-o", "json")
             if status == 0:
                 return json.loads(text), sorted(errors)
-            if status not in (REFUSED, UNREACHABLE, UNKNOWN):
+            if status not in (REJECTED, UNREACHABLE, UNKNOWN):
                 break
             errors.add(text)
         raise ClusterError(f"{' '.join(words)} exited with {status}: {text}")

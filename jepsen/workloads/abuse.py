@@ -1,4 +1,4 @@
-"""W9 abuses the protocol beside a group that works. Refused requests must change nothing. If a
+"""W9 abuses the protocol beside a group that works. Rejected requests must change nothing. If a
 request is refused in part, the answer must say in which part.
 """
 

@@ -154,7 +154,7 @@ class Client:
         begin, mechanism = time.monotonic_ns(), self.rng.choice(MECHANISMS)
         try:
             client = self.lab.connect(self.i, TIMEOUT_S, (account.name, password, mechanism))
-        except logins.Refused as refusal:
+        except logins.Rejected as refusal:
             if refusal.error != AUTHENTICATION_FAILED:
                 raise
             client = None

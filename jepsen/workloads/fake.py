@@ -12,7 +12,7 @@ SILENCE, HANG_UP, NOISE = object(), object(), object()
 
 
 def joined(error, generation=-1, leader="", member="", members=()):
-    """The body of a reply to JoinGroup v5. [members]: ids, for the leader."""
+    """The body of a response to JoinGroup v5. [members]: ids, for the leader."""
     rows = [string(who) + string(None) + groups.data(groups.subscription(["t"])) for who in members]
     return (
         int32(0)
@@ -47,12 +47,12 @@ def committed(errors):
 
 
 class Node:
-    """Listens on a port of its own. [script]: {api key: [reply body, SILENCE, HANG_UP or NOISE]};
-    the last one is used for all further requests. `seen` collects (api key, body) of the
+    """Listens on a port of its own. [script]: {api key: [response body, SILENCE, HANG_UP or
+    NOISE]}; the last one is used for all further requests. `seen` collects (api key, body) of the
     requests. FindCoordinator is answered with this node, and not collected."""
 
     def __init__(self, script):
-        self.script = {key: list(replies) for key, replies in script.items()}
+        self.script = {key: list(responses) for key, responses in script.items()}
         self.seen = []
         self.server = self.address = None
 
@@ -68,25 +68,25 @@ class Node:
                 request = wire.Reader(await reader.readexactly(length))
                 key, _, correlation = request.int16(), request.int16(), request.int32()
                 request.string()
-                reply = self._reply(key, request.data[request.at :])
-                if reply is HANG_UP:
+                response = self._response(key, request.data[request.at :])
+                if response is HANG_UP:
                     break
-                if reply is NOISE:
+                if response is NOISE:
                     writer.write(int32(6) + int32(correlation) + b"?!")
-                elif reply is not SILENCE:
-                    writer.write(int32(4 + len(reply)) + int32(correlation) + reply)
+                elif response is not SILENCE:
+                    writer.write(int32(4 + len(response)) + int32(correlation) + response)
         except asyncio.IncompleteReadError:
             pass
         finally:
             writer.close()
 
-    def _reply(self, key, body):
+    def _response(self, key, body):
         if key == wire.FIND_COORDINATOR:
             host, port = self.address
             return int32(0) + int16(0) + string(None) + int32(1) + string(host) + int32(port)
         self.seen.append((key, body))
-        replies = self.script[key]
-        return replies.pop(0) if len(replies) > 1 else replies[0]
+        responses = self.script[key]
+        return responses.pop(0) if len(responses) > 1 else responses[0]
 
     def keys(self):
         return [key for key, _ in self.seen]

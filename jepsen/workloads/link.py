@@ -1,7 +1,7 @@
 """One connection of the test client to a node, with the requests of tests/harness/groups.py, but
 without blocking.
 
-groups.Client encodes and decodes the calls, and the event loop only moves the bytes. Replies
+groups.Client encodes and decodes the calls, and the event loop only moves the bytes. Responses
 come in the order of the requests. So if a call takes too long, its connection is given up, as in
 real clients.
 """
@@ -64,25 +64,25 @@ class Place:
 
 
 class Codec(groups.Client):
-    """groups.Client without a socket: send() keeps the frame, and receive() reads [reply]."""
+    """groups.Client without a socket: send() keeps the frame, and receive() reads [response]."""
 
     def __init__(self, client_id):  # the parent's constructor would open a socket
         self.client_id, self.correlation_id = client_id, 0
         self.awaited = collections.deque()
-        self.request = self.reply = None
+        self.request = self.response = None
 
     def send(self, api_key, version, body):
         self.request = self.frame(api_key, version, body)
 
     def receive(self):
-        return self.body(self.reply)
+        return self.body(self.response)
 
     def handshake_begin(self, mechanism):
         self.send(logins.HANDSHAKE, 1, wire.string(mechanism))
 
     def handshake_end(self):
         if error := self.receive().int16():
-            raise logins.Refused(error)
+            raise logins.Rejected(error)
 
     authenticate_begin, authenticate_end = logins.step_begin, logins.step_end
 
@@ -158,7 +158,7 @@ class Link(asyncio.Protocol):
         finally:
             timer.cancel()
         try:
-            self.codec.reply = frame
+            self.codec.response = frame
             self.codec.awaited = collections.deque([correlation])
             return getattr(self.codec, f"{name}_end")()
         except (wire.WireError, UnicodeDecodeError):
@@ -166,7 +166,7 @@ class Link(asyncio.Protocol):
             raise Lost("garbled") from None
 
     async def log_in(self, login):
-        """Raises Lost, or logins.Refused, which no fault excuses."""
+        """Raises Lost, or logins.Rejected, which no fault excuses."""
         scram = logins.Scram(login.user, login.password)
         try:
             await self.call("handshake", logins.SHA_256, timeout_s=LOGIN_S)

@@ -227,7 +227,7 @@ class LinkTest(Scripted):
         self.assertEqual((ok["type"], ok["value"]), ("ok", {"parts": [["t", 0, 0]]}))
 
     async def test_how_a_commit_ends(self):
-        for reply, wanted in (
+        for response, wanted in (
             (committed({("t", 0): 22}), ("fail", 22)),
             (committed({("t", 0): 16}), ("info", 16)),
             (SILENCE, ("info", "timeout")),
@@ -235,7 +235,7 @@ class LinkTest(Scripted):
             (NOISE, ("info", "garbled")),
         ):
             with self.subTest(wanted=wanted):
-                await self.begin({COMMIT: [reply]})
+                await self.begin({COMMIT: [response]})
                 found = await self.commit()
                 self.assertEqual((found.type, found.error), wanted)
                 self.assertEqual(self.book.told(), [(wanted[0], "commit", wanted[1])])
@@ -357,10 +357,10 @@ class MemberTest(Scripted):
 
     async def test_goes_on_after_another_coordinator(self):
         """The member finds the coordinator again, and its group has noticed nothing."""
-        for reply in (heartbeat_ack(16), heartbeat_ack(15), HANG_UP, SILENCE):
-            with self.subTest(reply=reply):
+        for response in (heartbeat_ack(16), heartbeat_ack(15), HANG_UP, SILENCE):
+            with self.subTest(response=response):
                 await self.live(
-                    {**self.ENTER, HEARTBEAT: [reply, heartbeat_ack(0)]},
+                    {**self.ENTER, HEARTBEAT: [response, heartbeat_ack(0)]},
                     until=lambda: self.node.keys().count(HEARTBEAT) > 3,
                 )
                 self.assertEqual(len(self.joins()), 2)

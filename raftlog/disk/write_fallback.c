@@ -43,7 +43,7 @@ const char *write_fallback_reason(void)
 int __wrap_UvFsProbeCapabilities(const char *dir, size_t *direct_block, bool *is_async, char *error)
 {
     int rv = __real_UvFsProbeCapabilities(dir, direct_block, is_async, error);
-    /* File systems refuse it in many ways. A broken disk still fails the first real write. */
+    /* File systems reject it in many ways. A broken disk still fails the first real write. */
     if (rv == 0 || strstr(error, "probe Direct I/O") == NULL) {
         return rv;
     }

@@ -1,5 +1,5 @@
 /* G10 (cut messages): no AppendEntries is longer than a limit. libraft puts its whole backlog into
- * one message; a shorter one is as valid. The follower asks for the rest by refusing the next
+ * one message; a shorter one is as valid. The follower asks for the rest by rejecting the next
  * heartbeat. */
 #include "raftlog/guard/guard_rules.h"
 

@@ -25,7 +25,7 @@ void guard_leader_died(struct guard *guard, raft_id id)
         return;
     }
     guard->counts[GUARD_EARLY_ELECTION]++;
-    /* A follower refuses its vote as long as it has a leader. (libraft frees the address.) */
+    /* A follower rejects its vote as long as it has a leader. (libraft frees the address.) */
     raft->follower_state.current_leader.id = 0;
     raft_time left_ms = delay_ms(guard, id);
     unsigned timeout_ms = raft->follower_state.randomized_election_timeout;

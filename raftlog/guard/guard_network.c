@@ -24,7 +24,7 @@ static bool admit(struct guard *guard, struct raft_message *message)
             return guard_acks_admit(guard, message);
         case RAFT_IO_REQUEST_VOTE:
             guard_split_vote_on_request(guard, &message->request_vote);
-            return !guard_votes_refuse(guard, &message->request_vote);
+            return !guard_votes_reject(guard, &message->request_vote);
         case RAFT_IO_REQUEST_VOTE_RESULT:
             return guard_split_vote_admit(guard, &message->request_vote_result);
         case RAFT_IO_TIMEOUT_NOW: /* leadership transfer */

@@ -60,7 +60,7 @@ void guard_verified_clamp(struct guard *guard, struct raft_append_entries_result
 /* ---- guard_votes.c: G4 (real term), G5 (one vote) and the votes of G8 (rejoin) ---- */
 
 /* Whether libraft must not see this RequestVote. */
-bool guard_votes_refuse(struct guard *guard, const struct raft_request_vote *message);
+bool guard_votes_reject(struct guard *guard, const struct raft_request_vote *message);
 /* Puts our term into the rejection of a pre-vote. */
 void guard_votes_set_real_term(struct guard *guard, struct raft_request_vote_result *result);
 

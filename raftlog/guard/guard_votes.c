@@ -1,7 +1,7 @@
 /* Filters RequestVote messages, and corrects the term in pre-vote rejections. */
 #include "raftlog/guard/guard_rules.h"
 
-bool guard_votes_refuse(struct guard *guard, const struct raft_request_vote *message)
+bool guard_votes_reject(struct guard *guard, const struct raft_request_vote *message)
 {
     const struct raft *raft = guard->raft;
     if (guard->is_rejoining || guard->hold_votes) { /* G8 (rejoin) */

@@ -57,7 +57,7 @@ static int write_append(struct guard *guard, const struct guard_write *write)
                                     write->append.n, append_done);
     if (rv != 0) {
         free(append);
-        guard_stop(guard, "a write to the log was refused");
+        guard_stop(guard, "a write to the log was rejected");
         return rv;
     }
     guard->appends++;
@@ -123,7 +123,7 @@ static int write_snapshot(struct guard *guard, const struct guard_write *write)
                                           write->put.snapshot, put_done);
     if (rv != 0) {
         free(put);
-        guard_stop(guard, "writing a snapshot was refused");
+        guard_stop(guard, "writing a snapshot was rejected");
         return rv;
     }
     guard->puts++;

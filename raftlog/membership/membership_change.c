@@ -54,7 +54,7 @@ static bool make_list(struct plan *plan)
             continue;
         }
         if (next->count >= change->nodes_max) {
-            return set_outcome(plan, RAFTLOG_REFUSED,
+            return set_outcome(plan, RAFTLOG_REJECTED,
                                "A cluster has at most %zu nodes; three or five are usual.",
                                change->nodes_max);
         }
@@ -62,11 +62,11 @@ static bool make_list(struct plan *plan)
     }
     if (next->count == 2 && epoch->count != 2 && !change->is_forced) {
         return set_outcome(
-            plan, RAFTLOG_REFUSED,
+            plan, RAFTLOG_REJECTED,
             "A cluster of two nodes stops when either of them fails. Make it three or five in "
             "one change, replace a node, or force the change.");
     }
-    return next->count > 0 || set_outcome(plan, RAFTLOG_REFUSED,
+    return next->count > 0 || set_outcome(plan, RAFTLOG_REJECTED,
                                           "No node would be left. Keep one, or add others first.");
 }
 
@@ -99,7 +99,7 @@ static bool check_replaced(struct plan *plan)
     const struct raftlog_change *change = plan->change;
     bool replaces = change->add_count == 1 && change->remove_count == 1 && has_new_node(plan);
     return !replaces || config_epoch_find(&plan->log->epoch, change->remove[0]) != NULL ||
-           set_outcome(plan, RAFTLOG_REFUSED,
+           set_outcome(plan, RAFTLOG_REJECTED,
                        "Node %" PRIu64
                        " does not belong to the cluster, so no node can replace it. "
                        "Check the id, or only add the new node.",
@@ -118,7 +118,7 @@ static bool check_majority(struct plan *plan)
     }
     return 2 * down.count < plan->next.count ||
            set_outcome(
-               plan, RAFTLOG_REFUSED,
+               plan, RAFTLOG_REJECTED,
                "The cluster would have no majority, because these nodes have a full disk or are "
                "down: %s. Fix that, or remove them first.",
                config_epoch_format_ids(&down, ids));
@@ -133,7 +133,7 @@ static bool check_disks(struct plan *plan)
         const struct peer *peer = &log->peers.items[i];
         if (!peer->is_known && !is_removed(plan->change, peer->id) && !plan->change->is_forced) {
             return set_outcome(
-                plan, peer->is_down ? RAFTLOG_REFUSED : RAFTLOG_PENDING,
+                plan, peer->is_down ? RAFTLOG_REJECTED : RAFTLOG_PENDING,
                 "The leader has not met node %" PRIu64
                 ", which would lose its vote. Start, replace or remove it first, or force "
                 "the change.",
@@ -149,7 +149,7 @@ static bool check_new_node(struct plan *plan, uint64_t id)
     const struct peer *learner = peers_find(&log->learners, id);
     if (!log->has_control) {
         return set_outcome(
-            plan, RAFTLOG_REFUSED,
+            plan, RAFTLOG_REJECTED,
             "Node %" PRIu64
             " has no port for peers. Start it again with all nodes in cluster.nodes, "
             "cluster.nodes.strict=false and a peer.secret.file.",
@@ -164,7 +164,7 @@ static bool check_new_node(struct plan *plan, uint64_t id)
             id);
     }
     if (learner->is_disk_low) {
-        return set_outcome(plan, RAFTLOG_REFUSED,
+        return set_outcome(plan, RAFTLOG_REJECTED,
                            "The disk of node %" PRIu64 " is nearly full. Make room on it.", id);
     }
     return log->epoch.number == 0 || raftlog_members_keeps_up(log, id) ||

@@ -51,7 +51,7 @@ static void on_handshake_done(void *ctx, const struct handshake_result *result)
     if (result->socket != NULL) {
         listener->accepted(listener->ctx, result);
     } else {
-        listener->refused(listener->ctx, pending->from, result);
+        listener->rejected(listener->ctx, pending->from, result);
     }
     free(pending);
 }
@@ -72,8 +72,8 @@ static void drop_one(struct peer_listener *listener)
     }
     unlink_pending(oldest);
     handshake_cancel(oldest->handshake);
-    listener->refused(listener->ctx, oldest->from,
-                      &(struct handshake_result){.error = UV_ECONNABORTED});
+    listener->rejected(listener->ctx, oldest->from,
+                       &(struct handshake_result){.error = UV_ECONNABORTED});
     free(oldest);
 }
 

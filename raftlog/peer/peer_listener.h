@@ -21,7 +21,7 @@ struct peer_listener {
     /* A peer has connected, and the handshake was good. */
     void (*accepted)(void *ctx, const struct handshake_result *result);
     /* The handshake with [from], an address, has failed. */
-    void (*refused)(void *ctx, const char *from, const struct handshake_result *result);
+    void (*rejected)(void *ctx, const char *from, const struct handshake_result *result);
     void *ctx;
     struct peer_listener_pending *pending; /* newest first */
     size_t pending_count;

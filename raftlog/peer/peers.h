@@ -47,7 +47,7 @@ struct peer {
     struct security_params connected_params;
     unsigned redials;                /* forced reconnects */
     struct report_limit unreachable; /* log lines */
-    struct report_limit refused;
+    struct report_limit rejected;
     struct report_limit broken;
 };
 

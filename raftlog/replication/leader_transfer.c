@@ -101,7 +101,7 @@ static void ask_next(struct raftlog *log)
     if (rv != 0) {
         leader_transfer->is_requested = false;
         report_log(&log->report, RAFTLOG_WARN,
-                   "raftlog_leader_transfer_refused node=%" PRIu64 " error='%s'", id,
+                   "raftlog_leader_transfer_rejected node=%" PRIu64 " error='%s'", id,
                    raft_strerror(rv));
     }
 }
@@ -169,7 +169,7 @@ enum raftlog_outcome raftlog_transfer_to(struct raftlog *log,
                                          size_t message_len)
 {
     const struct peer *peer = peers_find(&log->peers, node_id);
-    enum raftlog_outcome outcome = RAFTLOG_REFUSED;
+    enum raftlog_outcome outcome = RAFTLOG_REJECTED;
     const char *text;
     if (!raftlog_epoch_close_may_begin(log)) {
         outcome = RAFTLOG_PENDING;

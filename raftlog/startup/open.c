@@ -262,7 +262,7 @@ void raftlog_stats(const struct raftlog *log, struct raftlog_stats *stats)
                                .snapshots_taken = log->fsm.snapshots_taken,
                                .snapshots_installed = log->fsm.snapshots_installed,
                                .elections_won = log->elections_won,
-                               .peers_refused = log->peers_refused,
+                               .peers_rejected = log->peers_rejected,
                                .is_disk_low = log->is_disk_low,
                                .is_clock_suspect = log->is_clock_suspect || log->has_clock_jumped,
                                .free_bytes = log->is_disk_known ? (int64_t)log->free_bytes : -1,

@@ -13,7 +13,7 @@
 #include "rpc/kafka/schema.h"
 
 /* After any error the caller closes the connection, as Kafka does, since there is no general error
- * reply. The only exception is ApiVersions in a version that is not served (kafka/frame.h). */
+ * response. The only exception is ApiVersions in a version that is not served (kafka/frame.h). */
 enum codec_error {
     CODEC_OK,
     CODEC_UNKNOWN_API,
@@ -48,7 +48,7 @@ enum codec_error codec_decode_trusted(const struct kafka_schema *schema,
  * be longer than RPC_STRING_BYTES_MAX. */
 void codec_encode(const struct kafka_schema *schema, int version, const void *in, struct buf *buf);
 
-/* Sets every field of [out] to its default. A new reply starts like this. Elements of arrays are
+/* Sets every field of [out] to its default. A new response starts like this. Elements of arrays are
  * structs with schemas of their own: <type>_schema(). */
 void codec_set_defaults(const struct kafka_schema *schema, void *out);
 

@@ -118,7 +118,7 @@ static int32_t encode_count(struct encoder *e, const struct kafka_field *f, cons
 }
 
 /* Copies the elements if they are the first ones of the array that was written last. All topics of
- * a Metadata reply share their partitions, of which there may be a million. */
+ * a Metadata response share their partitions, of which there may be a million. */
 static bool copy_again(struct encoder *e, const struct written *array)
 {
     const struct written *last = &e->last;

@@ -150,7 +150,7 @@ static json_t *show_groups(const struct server *server, struct stages stages)
     return json;
 }
 
-void gateway_status_show(struct exchange *exchange, const void *response)
+void gateway_status_respond(struct exchange *exchange, const void *response)
 {
     const struct server *server = exchange->server;
     struct stages stages = count_stages(exchange);
@@ -184,7 +184,7 @@ void gateway_status_forget_begin(struct exchange *exchange)
     exchange_call(exchange, REQUEST_KAFKA_FORGET, 0, request);
 }
 
-void gateway_status_forget_show(struct exchange *exchange, const void *response)
+void gateway_status_forget_respond(struct exchange *exchange, const void *response)
 {
     const struct request_error *result = response;
     if (result->error == KAFKA_NONE) {

@@ -42,7 +42,7 @@ static struct metadata_sync_bounds bounds_of(const struct server *server,
                                              const struct topic *topic,
                                              int32_t partition)
 {
-    if (topic->is_kafkas && server->to_kafka != NULL) {
+    if (topic->is_upstream && server->to_kafka != NULL) {
         return metadata_sync_bounds(server->to_kafka->metadata_sync, topic, partition);
     }
     return (struct metadata_sync_bounds){-1, lineage_shard(topic, partition)->end};

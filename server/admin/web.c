@@ -30,7 +30,7 @@ static const struct {
 #undef WEB_FILE
 };
 
-void web_show(struct exchange *exchange, const void *response)
+void web_respond(struct exchange *exchange, const void *response)
 {
     struct span name =
         span_is_null(exchange->parts[0]) ? SPAN_LITERAL("index.html") : exchange->parts[0];
@@ -51,7 +51,7 @@ extern const unsigned char openapi_file[];
 extern const unsigned long openapi_file_len;
 
 /* GET /openapi.json: docs/openapi.json as this build has it. */
-void openapi_show(struct exchange *exchange, const void *response)
+void openapi_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
     respond_text(exchange, 200, "application/json", span_of(openapi_file, openapi_file_len));

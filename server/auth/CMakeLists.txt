@@ -21,7 +21,7 @@ add_library(auth STATIC
     authenticator.c
     auth_cache.c
     sasl_session.c
-    sasl_reply.c
+    sasl_response.c
     sasl_mechanism.c
     read_wait.c)
 target_include_directories(auth PRIVATE ${CURL_INCLUDE_DIRS})

@@ -6,7 +6,7 @@
 
 enum { DIGEST_STEPS = 100 };
 
-/* Without keys the core refuses the change, and says why. */
+/* Without keys the core rejects the change, and says why. */
 static void add_keys(struct arena *arena,
                      struct span salted_password,
                      struct record_credential *credential)

@@ -2,7 +2,7 @@
  * have none. Each module of this folder calls only those below it:
  *
  * - authenticator: opens and closes all parts
- * - sasl_session, sasl_mechanism, sasl_reply: SASL on a Kafka connection
+ * - sasl_session, sasl_mechanism, sasl_response: SASL on a Kafka connection
  * - login: verifies passwords and tokens for any listener
  * - alter_users, bootstrap_users: build the requests that change users
  * - read_wait, auth_cache: wait for current state; cache successful checks
@@ -24,7 +24,7 @@ struct sasl_session;
 /* X(name, help): counters for admin/metrics/. */
 #define AUTHENTICATOR_COUNTERS(X)                                                             \
     X(accepted, "SASL logins that were accepted")                                             \
-    X(refused, "SASL logins that were refused")                                               \
+    X(rejected, "SASL logins that were rejected")                                             \
     X(undecided, "Connections closed because this node could not check their login in time")  \
     X(out_of_order, "Connections closed for a request that is not allowed before a login")    \
     X(sessions_ended, "Connections closed because their session or user was no longer valid") \

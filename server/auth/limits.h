@@ -3,7 +3,7 @@
 #define SERVER_AUTH_LIMITS_H
 
 enum {
-    /* A login with more is refused. */
+    /* A login with more is rejected. */
     LOGIN_PASSWORD_BYTES = 1024,
     LOGIN_SCRAM_BYTES = 2048, /* of one message */
     LOGIN_NONCE_BYTES = 256,  /* of a client */
@@ -18,8 +18,8 @@ enum {
     LOGIN_READ_INDEX_MS = 1000,
     /* A connection may log in again this often at most: ILLEGAL_SASL_STATE. */
     LOGIN_REAUTH_MS = 1000,
-    /* A connection stays open so long after its rejection. kafka-python drops a reply that it reads
-     * together with the connection's end, and would never tell of a wrong password. */
+    /* A connection stays open so long after its rejection. kafka-python drops a response that it
+     * reads together with the connection's end, and would never tell of a wrong password. */
     LOGIN_LINGER_MS = 100,
 
     LOGIN_CACHE_ENTRIES = 20000, /* cached credentials; the oldest is evicted */

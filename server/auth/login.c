@@ -183,7 +183,7 @@ static void on_password_checked(struct login *login)
     } else if (is_user && login->fits) {
         succeed(login);
     } else if (login->is_current) {
-        fail(login, LOGIN_REFUSED, is_user ? "wrong-password" : "unknown-user");
+        fail(login, LOGIN_REJECTED, is_user ? "wrong-password" : "unknown-user");
     } else {
         fail(login, LOGIN_UNDECIDED, "no-leader");
     }
@@ -201,7 +201,7 @@ static void on_token_checked(struct login *login)
     if (token_result->why == NULL) {
         succeed(login);
     } else {
-        fail(login, LOGIN_REFUSED, token_result->why);
+        fail(login, LOGIN_REJECTED, token_result->why);
     }
 }
 
@@ -349,11 +349,11 @@ struct login *login_check(struct authenticator *auth,
     struct login *login = new_login(auth, address, credentials, ctx);
     login->done = done;
     if (is_too_long(credentials)) {
-        fail(login, LOGIN_REFUSED, "too-long");
+        fail(login, LOGIN_REJECTED, "too-long");
     } else if (credentials->kind == LOGIN_PASSWORD) {
         read_wait_begin(&auth->read_waits, &login->read_wait, on_read_wait);
     } else if (auth->config->jwks_url[0] == '\0') {
-        fail(login, LOGIN_REFUSED, "unknown-token");
+        fail(login, LOGIN_REJECTED, "unknown-token");
     } else if (auth->jwks_fetcher.keys == NULL) {
         await_keys(login);
     } else {

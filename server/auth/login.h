@@ -39,7 +39,7 @@ struct login_grant {
 
 enum login_outcome {
     LOGIN_ACCEPTED,
-    LOGIN_REFUSED,
+    LOGIN_REJECTED,
     LOGIN_UNDECIDED, /* the node is busy, or lacks state or keys; the client should retry */
 };
 

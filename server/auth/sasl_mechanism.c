@@ -10,9 +10,9 @@ enum { NONCE_RANDOM_BYTES = 24 };
 /* A client retries after a disconnect, but may treat a rejection as fatal. */
 static void fail(struct sasl_session *session, const struct login_result *result, int64_t delay_ms)
 {
-    sasl_reply_log_failure(session, result);
-    sasl_reply_and_close(
-        session, result->outcome == LOGIN_REFUSED ? sasl_reply_error(session) : NULL, delay_ms);
+    sasl_response_log_failure(session, result);
+    sasl_respond_and_close(
+        session, result->outcome == LOGIN_REJECTED ? sasl_response_error(session) : NULL, delay_ms);
 }
 
 static void fail_for(struct sasl_session *session,
@@ -26,10 +26,10 @@ static void fail_for(struct sasl_session *session,
 
 void sasl_mechanism_fail(struct sasl_session *session, const struct login_result *result)
 {
-    if (result->outcome == LOGIN_REFUSED && session->mechanism == CONFIG_OAUTHBEARER) {
-        session->is_token_refused = true;
-        sasl_reply_log_failure(session, result);
-        sasl_reply_challenge(session, SPAN_LITERAL("{\"status\":\"invalid_token\"}"));
+    if (result->outcome == LOGIN_REJECTED && session->mechanism == CONFIG_OAUTHBEARER) {
+        session->is_token_rejected = true;
+        sasl_response_log_failure(session, result);
+        sasl_response_challenge(session, SPAN_LITERAL("{\"status\":\"invalid_token\"}"));
     } else {
         fail(session, result, 0);
     }
@@ -45,9 +45,9 @@ static void on_checked(void *ctx, const struct login_result *result)
     session->login = NULL;
     if (result->outcome == LOGIN_ACCEPTED && authzid.len > 0 &&
         !span_equal(authzid, result->name)) {
-        fail_for(session, LOGIN_REFUSED, result->name, "other-authzid");
+        fail_for(session, LOGIN_REJECTED, result->name, "other-authzid");
     } else if (result->outcome == LOGIN_ACCEPTED) {
-        sasl_reply_success(session, result, SPAN_EMPTY);
+        sasl_response_success(session, result, SPAN_EMPTY);
     } else {
         sasl_mechanism_fail(session, result);
     }
@@ -60,7 +60,7 @@ static void on_credentials(struct sasl_session *session, struct span message)
                           ? sasl_parse_plain(message, &credentials)
                           : sasl_parse_bearer(message, &credentials, &session->authzid);
     if (why != NULL) {
-        fail_for(session, LOGIN_REFUSED, credentials.name, why);
+        fail_for(session, LOGIN_REJECTED, credentials.name, why);
     } else {
         session->login = login_check(session->auth, session->conn->address.bytes, &credentials,
                                      on_checked, session);
@@ -102,7 +102,7 @@ static void challenge(struct read_wait *read_wait, enum read_wait_result end)
     base64_append(&nonce, span_of(random, sizeof random));
     session->user_hash = user != NULL ? user->hash : 0;
     session->is_current = end == READ_WAIT_CURRENT;
-    sasl_reply_challenge(session, scram_challenge(session->scram, &keys, buf_span(&nonce)));
+    sasl_response_challenge(session, scram_challenge(session->scram, &keys, buf_span(&nonce)));
     buf_close(&nonce);
 }
 
@@ -111,7 +111,7 @@ static void on_client_first(struct sasl_session *session, struct span message)
     session->scram = memory_new(sizeof *session->scram);
     const char *why = scram_begin(session->scram, message);
     if (why != NULL) {
-        fail_for(session, LOGIN_REFUSED, buf_span(&session->scram->name), why);
+        fail_for(session, LOGIN_REJECTED, buf_span(&session->scram->name), why);
     } else {
         read_wait_begin(&session->auth->read_waits, &session->read_wait, challenge);
     }
@@ -134,11 +134,11 @@ static void on_client_final(struct sasl_session *session, struct span message)
         fail_for(session, LOGIN_UNDECIDED, name, "user-changed");
     } else if (why == NULL && user != NULL) {
         struct login_result result = {LOGIN_ACCEPTED, name, {user->id, INT64_MAX}, NULL};
-        sasl_reply_success(session, &result, buf_span(&signature));
+        sasl_response_success(session, &result, buf_span(&signature));
     } else if (!session->is_current) {
         fail_for(session, LOGIN_UNDECIDED, name, "no-leader");
     } else {
-        fail_for(session, LOGIN_REFUSED, name, user != NULL ? why : why_no_user(session, name));
+        fail_for(session, LOGIN_REJECTED, name, user != NULL ? why : why_no_user(session, name));
     }
     buf_close(&signature);
 }
@@ -146,8 +146,8 @@ static void on_client_final(struct sasl_session *session, struct span message)
 void sasl_mechanism_step(struct sasl_session *session, struct span message)
 {
     const struct authenticator *auth = session->auth;
-    if (session->is_token_refused) {
-        sasl_reply_and_close(session, sasl_reply_error(session), 0);
+    if (session->is_token_rejected) {
+        sasl_respond_and_close(session, sasl_response_error(session), 0);
     } else if (auth->config->gateway.ports[session->conn->listener->index].count > 0) {
         auth->relay.take(auth->relay.ctx, session, message);
     } else if (session->mechanism == CONFIG_PLAIN || session->mechanism == CONFIG_OAUTHBEARER) {

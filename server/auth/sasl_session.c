@@ -6,16 +6,16 @@
 #include "server/core/containers/cow.h"
 #include "server/core/handlers.h"
 #include "server/net/conn.h"
-#include "server/net/conn_reply.h"
+#include "server/net/conn_response.h"
 
 static void close_session(struct conn_session *base)
 {
     struct sasl_session *session = (struct sasl_session *)(void *)base;
     struct authenticator *auth = session->auth;
-    sasl_reply_cleanup(session);
+    sasl_response_cleanup(session);
     deadline_clear(&auth->deadlines, &session->closing);
     if (session->request != NULL) {
-        conn_reply(session->request, NULL);
+        conn_response(session->request, NULL);
     }
     if (session->has_logged_in) {
         TAILQ_REMOVE(&auth->sessions, session, link);
@@ -28,7 +28,7 @@ static struct sasl_session *session_of(struct authenticator *auth, struct conn *
     if (conn->session == NULL) {
         struct sasl_session *session = memory_new(sizeof *session);
         *session = (struct sasl_session){.base.close = close_session, .auth = auth, .conn = conn};
-        deadline_init(&session->closing, sasl_reply_on_deadline);
+        deadline_init(&session->closing, sasl_response_on_deadline);
         conn->session = &session->base;
     }
     return (struct sasl_session *)(void *)conn->session;
@@ -96,7 +96,7 @@ static void reject(struct sasl_session *session,
     log_out_of_order(session, request);
     request->req.api_key = API_SaslAuthenticate;
     session->request = request;
-    sasl_reply_and_close(session, final_response, 0);
+    sasl_respond_and_close(session, final_response, 0);
 }
 
 /* ---- SaslHandshake ---- */
@@ -130,15 +130,15 @@ static void on_handshake(struct sasl_session *session, struct conn_request *requ
         session->request = request;
         session->mechanism = mechanism;
         response->error_code = KAFKA_UNSUPPORTED_SASL_MECHANISM;
-        sasl_reply_log_failure(
-            session, &(struct login_result){.outcome = LOGIN_REFUSED, .why = "other-mechanism"});
-        sasl_reply_and_close(session, response, session->auth->config->failed_delay_ms);
+        sasl_response_log_failure(
+            session, &(struct login_result){.outcome = LOGIN_REJECTED, .why = "other-mechanism"});
+        sasl_respond_and_close(session, response, session->auth->config->failed_delay_ms);
         return;
     }
     session->state = SASL_SESSION_EXCHANGING;
     session->mechanism = mechanism;
     session->is_bare = req->api_version == 0;
-    conn_reply(request, response);
+    conn_response(request, response);
 }
 
 static size_t frame_bytes_max(const struct sasl_session *session)
@@ -225,7 +225,7 @@ static bool take_open(struct sasl_session *session,
     bool is_over = request->arrived_ms >= session->ends_ms && !is_handshake;
     if (is_over || !has_user(session)) {
         log_session_end(session, is_over ? "not-renewed" : "user-deleted");
-        conn_reply_refuse(request);
+        conn_response_reject(request);
         return true;
     }
     if (!is_handshake || !may_reauthenticate(session, request) ||
@@ -261,7 +261,7 @@ bool sasl_session_sweep_is_due(const struct authenticator *auth)
     return first != NULL && first->deletions != user_deletions(driver_state(auth->driver));
 }
 
-/* An operator who deletes his own user still gets the reply, which has left by now. */
+/* An operator who deletes his own user still gets the response, which has left by now. */
 void sasl_session_sweep(struct authenticator *auth)
 {
     enum { CHECKS_PER_CLOSE = 100 };

@@ -5,7 +5,7 @@
  *                           |      '--> the connection is closed         |
  *                           '---------SaslHandshake, if the session has an end (KIP-368)
  *
- * NEW         allows ApiVersions, too. Anything else closes the connection without a reply.
+ * NEW         allows ApiVersions, too. Anything else closes the connection without a response.
  * EXCHANGING  allows only SaslAuthenticate or, after SaslHandshake v0, the mechanism's bare
  *             messages. Anything else closes the connection; a coordinator request gets
  *             ILLEGAL_SASL_STATE before that.
@@ -42,7 +42,7 @@ struct sasl_session {
     bool is_bare; /* its messages come without Kafka's header */
 
     /* Of the exchange. */
-    struct conn_request *request; /* waits for its reply; NULL: none does */
+    struct conn_request *request; /* waits for its response; NULL: none does */
     struct login *login;          /* NULL: no check is under way */
     struct read_wait read_wait;
     struct scram *scram;
@@ -50,8 +50,8 @@ struct sasl_session {
     uint64_t user_hash; /* of the user whose salt the client has got; 0: it has got a decoy */
     bool is_current;    /* the state was current at that time */
     struct buf authzid;
-    bool is_token_refused;      /* the client has been told, and has to acknowledge that */
-    const void *final_response; /* the last reply; NULL: there is none */
+    bool is_token_rejected;     /* the client has been told, and has to acknowledge that */
+    const void *final_response; /* the last response; NULL: there is none */
     struct deadline closing;
 
     /* Since the first login. */
@@ -69,21 +69,21 @@ void sasl_mechanism_step(struct sasl_session *session, struct span message);
 /* Ends a login that is not accepted, as its mechanism demands, and without a delay. */
 void sasl_mechanism_fail(struct sasl_session *session, const struct login_result *result);
 
-/* sasl_reply.c. [message] is the server's next one, or its last. */
-void sasl_reply_challenge(struct sasl_session *session, struct span message);
-void sasl_reply_success(struct sasl_session *session,
-                        const struct login_result *result,
-                        struct span message);
+/* sasl_response.c. [message] is the server's next one, or its last. */
+void sasl_response_challenge(struct sasl_session *session, struct span message);
+void sasl_response_success(struct sasl_session *session,
+                           const struct login_result *result,
+                           struct span message);
 /* Counts, logs and audits a login that is not accepted. */
-void sasl_reply_log_failure(struct sasl_session *session, const struct login_result *result);
+void sasl_response_log_failure(struct sasl_session *session, const struct login_result *result);
 /* Sends [final_response], unless that is NULL, after [delay_ms]. Then it closes the connection. */
-void sasl_reply_and_close(struct sasl_session *session,
-                          const void *final_response,
-                          int64_t delay_ms);
-/* The reply that refuses a login. It does not say why. */
-const void *sasl_reply_error(struct sasl_session *session);
+void sasl_respond_and_close(struct sasl_session *session,
+                            const void *final_response,
+                            int64_t delay_ms);
+/* The response that rejects a login. It does not say why. */
+const void *sasl_response_error(struct sasl_session *session);
 /* Frees what the exchange has held. */
-void sasl_reply_cleanup(struct sasl_session *session);
-deadline_fn sasl_reply_on_deadline;
+void sasl_response_cleanup(struct sasl_session *session);
+deadline_fn sasl_response_on_deadline;
 
 #endif

@@ -319,7 +319,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .worker_session_min_ms = (int32_t)c->worker_session_min_ms,
         .consumer_assignors = {c->assignors[0], c->assignors[1]},
         .consumer_assignors_count = c->assignors_count,
-        .refuses_rewinds = c->refuses_rewinds,
+        .rejects_rewinds = c->rejects_rewinds,
         .propagation_ms = 2 * (int32_t)c->heartbeat_ms,
         .access = {.is_on = c->authorizer[0] != '\0',
                    .allows_uncovered = strcmp(c->allow_everyone, "true") == 0,

@@ -96,7 +96,7 @@ struct config {
     const char *assignors[LIMIT_ASSIGNORS]; /* string constants, in the order of the key */
     int32_t assignors_count;
     int32_t migration; /* enum limits_migration */
-    bool refuses_rewinds;
+    bool rejects_rewinds;
     enum log_level level;
     struct config_secrets secrets;
     enum raftlog_tls_mode peer_tls_mode;
@@ -163,7 +163,7 @@ void config_addresses_probe(const struct config *config, struct buf *errors);
 /* The limits that the coordinator takes from the configuration. */
 struct coordinator_limits config_limits(const struct config *config);
 
-/* Returns how the gateway lets clients do what Kafka would refuse, and the remedy; NULL: it does
+/* Returns how the gateway lets clients do what Kafka would reject, and the remedy; NULL: it does
  * not. The text is static. */
 const char *config_gateway_wider_access(const struct config *config);
 

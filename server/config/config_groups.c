@@ -125,9 +125,9 @@ static void check_migration(struct config *config, struct buf *errors)
 
 static void check_rewinds(struct config *config, struct buf *errors)
 {
-    config->refuses_rewinds = strcmp(config->offsets_rewind_policy, "refuse") == 0;
-    if (!config->refuses_rewinds && strcmp(config->offsets_rewind_policy, "allow") != 0) {
-        config_error(errors, "offsets.rewind.policy: \"%.40s\": must be allow or refuse",
+    config->rejects_rewinds = strcmp(config->offsets_rewind_policy, "reject") == 0;
+    if (!config->rejects_rewinds && strcmp(config->offsets_rewind_policy, "allow") != 0) {
+        config_error(errors, "offsets.rewind.policy: \"%.40s\": must be allow or reject",
                      config->offsets_rewind_policy);
     }
 }

@@ -46,7 +46,7 @@ add_library(core STATIC
     group/classic/join_check.c
     group/classic/join_group.c
     group/classic/join_new.c
-    group/classic/join_reply.c
+    group/classic/join_response.c
     group/classic/join_static.c
     group/classic/leave_group.c
     group/classic/next_generation.c
@@ -66,7 +66,7 @@ add_library(core STATIC
     group/consumer/member/consumer_heartbeat_check.c
     group/consumer/member/consumer_join.c
     group/consumer/member/consumer_member.c
-    group/consumer/member/consumer_reply.c
+    group/consumer/member/consumer_response.c
     group/consumer/member/consumer_report.c
     group/consumer/member/consumer_session.c
     group/consumer/member/fencing.c
@@ -145,7 +145,7 @@ add_library(core STATIC
     group/worker/worker_poll.c
     group/worker/worker_prepare.c
     group/worker/worker_reconcile.c
-    group/worker/worker_reply.c
+    group/worker/worker_response.c
     group/worker/worker_requests.c
     offsets/commit_check.c
     offsets/commit_records.c
@@ -168,7 +168,7 @@ add_library(core STATIC
     request/read_barrier.c
     request/ready_queue.c
     request/released_groups.c
-    request/reply.c
+    request/response.c
     request/request.c
     request/reservation.c
     request/state_quota.c

@@ -20,7 +20,7 @@
 #include "server/core/offsets/offset_history.h"
 #include "server/core/offsets/rewind.h"
 #include "server/core/request/rate_quota.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/takeover.h"
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
@@ -164,7 +164,7 @@ void coordinator_request(struct coordinator *c, struct request *req, int64_t now
         member_principal_update(c, req);
     }
     if (c->role == ROLE_FOLLOWING || c->is_stopping) {
-        reply_error(c, req, reply_error_of_role(c, req));
+        response_send_error(c, req, response_error_of_role(c, req));
     } else if (!is_first_join(req) || !rate_quota_rejects_join(c, req)) {
         ready_decide(c, req);
     }
@@ -202,7 +202,7 @@ void coordinator_response_built(struct coordinator *c,
                                 int64_t now_ms)
 {
     c->now_ms = now_ms;
-    reply_built(c, req, response);
+    response_built(c, req, response);
     runtime_process_dirty(c);
 }
 
@@ -271,7 +271,7 @@ static void expire_loading(struct coordinator *c)
     while (c->loading.first != NULL && c->loading.first->deadline_ms <= c->now_ms) {
         struct request *req = request_list_pop(&c->loading);
         c->counters.proposals_timed_out++;
-        ready_error(c, req, reply_error_of_role(c, req));
+        ready_error(c, req, response_error_of_role(c, req));
     }
 }
 
@@ -297,7 +297,7 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
         state_sweep(c->state);
         c->swept_ms = now_ms;
     }
-    reply_send_propagated(c, now_ms);
+    response_send_propagated(c, now_ms);
     proposals_expire(c);
     leadership_tick(c);
     /* R9 (frozen leader): group timers do not fire while heartbeats may still be queued. */

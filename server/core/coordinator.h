@@ -5,7 +5,7 @@
  *                                                   |
  *                                 coordinator_apply() on every node
  *                                                   |
- *   EFFECT_REPLY <--- the delayed request <---------'
+ *   EFFECT_RESPONSE <--- the delayed request <---------'
  *
  * The coordinator is deterministic: it uses no clock, socket, thread or random source. The driver
  * calls one of the inputs below and executes the resulting effects (request/effect.h) before it
@@ -56,12 +56,12 @@ void coordinator_free(struct coordinator *c);
 /* ---- Inputs ---- */
 
 /* Submits a decoded request. coordinator_serves() must be true for its API key. The request gets
- * exactly one EFFECT_REPLY, now or later. */
+ * exactly one EFFECT_RESPONSE, now or later. */
 void coordinator_request(struct coordinator *c, struct request *req, int64_t now_ms);
 
-/* The request's connection has closed. The request still gets its EFFECT_REPLY. If it is the first
- * join of a client that does not know its member id, the member is removed: R3 (unlearned member
- * ids). */
+/* The request's connection has closed. The request still gets its EFFECT_RESPONSE. If it is the
+ * first join of a client that does not know its member id, the member is removed: R3 (unlearned
+ * member ids). */
 void coordinator_disconnected(struct coordinator *c, struct request *req, int64_t now_ms);
 
 /* Ends the long poll of a worker heartbeat: it completes as soon as its changes are applied. */
@@ -72,7 +72,8 @@ const void *coordinator_build_response(struct coordinator *c,
                                        struct request *req,
                                        struct yield *yield);
 /* Completes the request with that response, even if leadership was lost after the read barrier.
- * [response] is NULL if the server has cancelled the build; the EFFECT_REPLY then has NULL too. */
+ * [response] is NULL if the server has cancelled the build; the EFFECT_RESPONSE then has NULL too.
+ */
 void coordinator_response_built(struct coordinator *c,
                                 struct request *req,
                                 const void *response,
@@ -84,7 +85,7 @@ struct applied {
     uint64_t term;
     uint64_t number;
     int64_t stamp_ms; /* the leader's wall clock; never decreases */
-    bool own;         /* proposed by this process: R10 (matching replies) */
+    bool own;         /* proposed by this process: R10 (matching responses) */
     struct span records;
 };
 void coordinator_apply(struct coordinator *c, const struct applied *applied, int64_t now_ms);

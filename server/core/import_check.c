@@ -40,7 +40,7 @@ static bool is_native(struct import_check *check, struct span name, const struct
     const struct state *state = check->c->state;
     const struct topic *topic = id != NULL && !uuid_is_zero(*id) ? state_topic_by_uuid(state, id)
                                                                  : state_topic(state, name);
-    return check->lookups_left-- > -LIMIT_IMPORT_LOOKUPS && topic != NULL && !topic->is_kafkas;
+    return check->lookups_left-- > -LIMIT_IMPORT_LOOKUPS && topic != NULL && !topic->is_upstream;
 }
 
 static bool are_native(struct import_check *check, const struct span *names, int32_t count)
@@ -149,7 +149,7 @@ static void note_if_missing(struct import_check *check,
                                     : state_topic_by_uuid(state, &named->topic_id);
     check->lookups_left--;
     for (int32_t i = 0; topic != NULL && i < SAMPLED_PARTITIONS; i++) {
-        if (!topic->is_kafkas || has_row(check, topic, i) ||
+        if (!topic->is_upstream || has_row(check, topic, i) ||
             (i < named->partition_indexes_count &&
              has_row(check, topic, named->partition_indexes[i]))) {
             return;
@@ -315,7 +315,7 @@ static bool intercept_groups(struct import_check *check)
                                                                  * iteration */
             return true;
         }
-        if (group_routes_is_kafkas(check->c->state, check->name)) {
+        if (group_routes_is_upstream(check->c->state, check->name)) {
             /* The admin API may read the name, but not a stale copy of its offsets. */
             if ((req->api_key != REQUEST_READ || check->stage == CUTOVER_COPIED) &&
                 import_waits_redirect(check->c, req)) {
@@ -377,7 +377,7 @@ static bool intercept_deletion(struct import_check *check,
     }
     for (int32_t i = 0; i < request->topics_count && i < LIMIT_IMPORT_LOOKUPS; i++) {
         const struct topic *topic = state_topic(check->c->state, request->topics[i].name);
-        if (topic != NULL && topic->is_kafkas) {
+        if (topic != NULL && topic->is_upstream) {
             note_topic(check, topic->name);
         }
     }
@@ -439,7 +439,7 @@ static bool is_for_kafka(struct import_check check)
         return false;
     }
     memcpy(&name, (const char *)req->body + permission->name_at, sizeof name);
-    if (!group_routes_is_kafkas(check.c->state, name)) {
+    if (!group_routes_is_upstream(check.c->state, name)) {
         return false;
     }
     select_group(&check, name);

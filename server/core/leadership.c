@@ -8,7 +8,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/records/record.h"
 #include "server/core/takeover.h"
 #include "server/core/topics/reclaim.h"
@@ -185,7 +185,7 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     reclaim_stop(c);
     ready_cancel_undecided(c);
     ready_redirect_all(c, &c->loading);
-    reply_send_propagated(c, INT64_MAX);
+    response_send_propagated(c, INT64_MAX);
     proposals_drop(c);
     runtime_drop_all(c);
     topic_names_close_all(c);
@@ -194,7 +194,7 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
 void coordinator_flush(struct coordinator *c)
 {
     ensure(c->role == ROLE_FOLLOWING);
-    reply_send_propagated(c, INT64_MAX);
+    response_send_propagated(c, INT64_MAX);
     while (c->ready.requests.count > 0) {
         ready_renew_budget(c);
         ready_run(c);

@@ -41,7 +41,7 @@ enum {
     LIMIT_SALT_BYTES_MAX = 256,
     LIMIT_USER_CHANGES = 100, /* credentials that one request changes: INVALID_REQUEST */
 
-    /* Named shards (state/topic/shard_names.h). INVALID_REQUEST refuses more. */
+    /* Named shards (state/topic/shard_names.h). INVALID_REQUEST rejects more. */
     LIMIT_SHARD_NAME_BYTES = 249,
     LIMIT_SHARD_WEIGHT = 1000000,
     LIMIT_SHARD_NAMES = 10000,         /* created and deleted by one request */
@@ -49,6 +49,7 @@ enum {
     LIMIT_SHARD_WAITS = 1000,          /* none: further deletions complete without waiting */
     LIMIT_SHARD_WAIT_MS = 25000,       /* none: longer waits are capped */
     LIMIT_SHARD_REST_MS = 3600000, /* before a number is reused. Apply uses it: never change it */
+
     /* ACLs (state/security/acl.h). Apply uses the first three, so they must never change. */
     LIMIT_ACLS = 20000,               /* POLICY_VIOLATION */
     LIMIT_ACL_NAME_BYTES = 249,       /* INVALID_REQUEST */
@@ -121,11 +122,11 @@ enum {
     LIMIT_STATE_RESERVE_PART = 8,
 
     /* Response sizes. */
-    LIMIT_REPLY_BYTES = 64 << 20,   /* approximate: INVALID_REQUEST for an OffsetFetch, and for each
-                                     * further group of a describe request */
-    LIMIT_DESCRIBED_GROUPS = 10000, /* per request: INVALID_REQUEST for each further one */
-    LIMIT_DESCRIBED_SHARDS = 10000, /* page size of ShardDescribe */
-    LIMIT_DESCRIBED_HOLDERS = 1000, /* groups listed by ShardHolders, which counts all */
+    LIMIT_RESPONSE_BYTES = 64 << 20, /* approximate: INVALID_REQUEST for an OffsetFetch, and for
+                                      * each further group of a describe request */
+    LIMIT_DESCRIBED_GROUPS = 10000,  /* per request: INVALID_REQUEST for each further one */
+    LIMIT_DESCRIBED_SHARDS = 10000,  /* page size of ShardDescribe */
+    LIMIT_DESCRIBED_HOLDERS = 1000,  /* groups listed by ShardHolders, which counts all */
 
     /* OffsetFetch reads this many offsets of a group atomically. Beyond that it yields, and may see
      * only a part of a concurrent commit. */
@@ -259,7 +260,7 @@ struct coordinator_limits {
     int64_t offsets_retention_ms;      /* offsets.retention.minutes */
     int64_t offsets_check_interval_ms; /* offsets.retention.check.interval.ms */
     int64_t offsets_kept_until_ms; /* after a restore no offset expires before this time; or 0 */
-    bool refuses_rewinds;          /* offsets.rewind.policy: POLICY_VIOLATION */
+    bool rejects_rewinds;          /* offsets.rewind.policy: POLICY_VIOLATION */
     int32_t election_timeout_ms;   /* how long a request waits for a new leader */
     int32_t propagation_ms;        /* usual time until followers have applied a change */
     int32_t rebalances_per_minute_max; /* group.max.rebalances.per.minute; 0: unlimited */

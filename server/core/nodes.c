@@ -15,7 +15,7 @@ struct announced {
     uint64_t id;
     struct buf registration;
     int32_t feature_level;
-    bool is_refused; /* apply did not accept this registration */
+    bool is_rejected; /* apply did not accept this registration */
     struct announced *next;
 };
 
@@ -44,8 +44,8 @@ static void node_done(struct coordinator *c,
                     node->registration.len > 0 ? "node_registered" : "node_unregistered",
                     (unsigned long long)node->id);
     } else if (apply_results[0].error != 0) {
-        node->is_refused = true;
-        effects_log(&c->effects, EFFECT_WARN, "node_refused node=%llu error=%d",
+        node->is_rejected = true;
+        effects_log(&c->effects, EFFECT_WARN, "node_rejected node=%llu error=%d",
                     (unsigned long long)node->id, apply_results[0].error);
     } else {
         nodes_propose(c); /* the node has sent another registration in the meantime */
@@ -66,7 +66,7 @@ void nodes_propose(struct coordinator *c)
 {
     bool any = false;
     for (struct announced *node = c->announced->first; node != NULL; node = node->next) {
-        if (c->role != ROLE_LEADING || node->is_refused || is_in_registry(c, node)) {
+        if (c->role != ROLE_LEADING || node->is_rejected || is_in_registry(c, node)) {
             continue;
         }
         any = true;
@@ -165,7 +165,7 @@ void nodes_register(struct coordinator *c, uint64_t node_id, struct span registr
     struct node *read = node_new(node_id, registration);
     node->feature_level = read == NULL ? -1 : read->feature_level;
     free(read);
-    node->is_refused = false;
+    node->is_rejected = false;
     c->is_alone = count_present(c) == 1;
     nodes_propose(c);
 }

@@ -6,16 +6,16 @@
 #include "server/core/handlers.h"
 #include "server/core/request/audit.h"
 #include "server/core/request/coordinator_private.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 static void reject(struct request *req, void *response, int32_t item, int16_t error)
 {
     (void)item;
     *(struct request_error *)response =
-        reply_format_error(req, error,
-                           "This owner epoch is more than %d days ahead of the cluster's clock. "
-                           "Check the number, and the clocks of both clusters.",
-                           LIMIT_EPOCH_AHEAD_DAYS);
+        response_format_error(req, error,
+                              "This owner epoch is more than %d days ahead of the cluster's clock. "
+                              "Check the number, and the clocks of both clusters.",
+                              LIMIT_EPOCH_AHEAD_DAYS);
 }
 
 void raise_epoch_handle(struct coordinator *c, struct request *req)

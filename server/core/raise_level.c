@@ -5,26 +5,26 @@
 #include "server/core/nodes.h"
 #include "server/core/request/audit.h"
 #include "server/core/request/coordinator_private.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 static struct request_error check(struct coordinator *c, struct request *req, int32_t present)
 {
     const struct raise_level_request *request = req->body;
     if (request->level < present) {
-        return reply_format_error(req, KAFKA_POLICY_VIOLATION,
-                                  "The feature level is %d, and it never falls.", present);
+        return response_format_error(req, KAFKA_POLICY_VIOLATION,
+                                     "The feature level is %d, and it never falls.", present);
     }
     for (size_t i = 0; i < request->nodes_count && request->level > present; i++) {
         unsigned long long id = request->nodes[i].id;
         int32_t highest = request->nodes[i].is_up ? nodes_feature_level(c, id) : -1;
         if (highest < 0) {
-            return reply_format_error(
+            return response_format_error(
                 req, KAFKA_POLICY_VIOLATION,
                 "The leader cannot reach node %llu, so its build is not known. Start it first.",
                 id);
         }
         if (highest < request->level) {
-            return reply_format_error(
+            return response_format_error(
                 req, KAFKA_POLICY_VIOLATION,
                 "The build of node %llu supports feature levels up to %d. Upgrade it first.", id,
                 highest);
@@ -37,7 +37,7 @@ static void overtaken(struct request *req, void *response, int32_t item, int16_t
 {
     (void)item;
     *(struct request_error *)response =
-        reply_format_error(req, error, "The level was raised further meanwhile.");
+        response_format_error(req, error, "The level was raised further meanwhile.");
 }
 
 void raise_level_handle(struct coordinator *c, struct request *req)

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The API key. The response is a struct request_error (request/reply.h). */
+/* The API key. The response is a struct request_error (request/response.h). */
 enum { REQUEST_RAISE_LEVEL = 20100 };
 
 struct raise_level_node {

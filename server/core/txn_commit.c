@@ -7,7 +7,7 @@
 #include "server/core/handlers.h"
 #include "server/core/offsets/commit.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* Fills in the record's topics. Returns the error code for the whole commit. */
 static int16_t fill_partitions(struct coordinator *c,
@@ -18,7 +18,7 @@ static int16_t fill_partitions(struct coordinator *c,
     const struct offset_commit_request *request = req->body;
     int64_t added = 0;
     record->topics_count = request->topics_count;
-    record->topics = reply_elements(req, record_topic_offsets_schema(), request->topics_count);
+    record->topics = response_elements(req, record_topic_offsets_schema(), request->topics_count);
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct offset_commit_request_topic *requested = &request->topics[i];
         const struct topic *topic = state_topic(c->state, requested->name);
@@ -31,10 +31,10 @@ static int16_t fill_partitions(struct coordinator *c,
         }
         out->topic = topic->id;
         out->offsets_count = requested->partitions_count;
-        out->offsets = reply_elements(req, record_offset_schema(), requested->partitions_count);
+        out->offsets = response_elements(req, record_offset_schema(), requested->partitions_count);
         for (int32_t k = 0; k < requested->partitions_count; k++) {
             int32_t partition = requested->partitions[k].partition_index;
-            if (!topic->is_kafkas || partition < 0 || partition >= topic->partitions_count) {
+            if (!topic->is_upstream || partition < 0 || partition >= topic->partitions_count) {
                 return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
             }
             out->offsets[k].partition = (uint64_t)partition;
@@ -82,10 +82,10 @@ static void marked(struct coordinator *c,
     }
     if (error == KAFKA_GROUP_ID_NOT_FOUND) {
         error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS; /* the client's retry triggers a takeover */
-    } else if (reply_is_fencing_error(error)) {
+    } else if (response_is_fencing_error(error)) {
         commit_check_log_fenced(c, proposal->req, error);
     }
-    reply_error(c, proposal->req, error);
+    response_send_error(c, proposal->req, error);
 }
 
 void txn_commit_handle(struct coordinator *c, struct request *req)
@@ -112,7 +112,7 @@ void txn_commit_handle(struct coordinator *c, struct request *req)
     if (error != KAFKA_NONE) {
         request_reject(c, req, error);
     } else if (req->api_key == REQUEST_OFFSET_SYNC_TXN_CHECK) {
-        reply_ok(c, req);
+        respond_ok(c, req);
     } else {
         struct buf records = BUF_EMPTY;
         record.group = slot->committed->id;

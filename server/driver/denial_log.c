@@ -12,7 +12,7 @@ static const char *print_rule(char text[RULE_BYTES], const struct access_denial 
 {
     const struct acl *rule = denial->rule;
     if (rule == NULL) {
-        return denial->is_kafkas ? "Kafka does not allow it" : "no ACL allows it";
+        return denial->is_upstream ? "Kafka does not allow it" : "no ACL allows it";
     }
     struct log_text principal, host, name;
     snprintf(text, RULE_BYTES, "deny %s from %s %s on %s %s %s",

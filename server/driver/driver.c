@@ -16,26 +16,26 @@ static bool propose(struct driver *driver,
                     bool is_more,
                     int64_t now_ms)
 {
-    enum raftlog_error refused = RAFTLOG_NOT_LEADER;
+    enum raftlog_error rejected = RAFTLOG_NOT_LEADER;
     if (driver->log != NULL) {
-        refused = (is_more ? raftlog_propose_more : raftlog_propose)(driver->log, effect->number,
-                                                                     effect->records);
+        rejected = (is_more ? raftlog_propose_more : raftlog_propose)(driver->log, effect->number,
+                                                                      effect->records);
     }
-    if (refused == RAFTLOG_TOO_LARGE) {
+    if (rejected == RAFTLOG_TOO_LARGE) {
         log_limited(&driver->rejection_rate, LOG_LEVEL_ERROR,
                     "proposal_too_large number=%llu bytes=%zu", (unsigned long long)effect->number,
                     effect->records.len);
-    } else if (refused == RAFTLOG_FULL) {
+    } else if (rejected == RAFTLOG_FULL) {
         log_limited(&driver->rejection_rate, LOG_LEVEL_WARN,
-                    "proposal_refused limit=raft.queue.max.bytes bytes=%zu "
+                    "proposal_rejected limit=raft.queue.max.bytes bytes=%zu "
                     "reason=\"the log is slow, or its disk nearly full\"",
                     effect->records.len);
     }
-    if (refused != RAFTLOG_OK) {
+    if (rejected != RAFTLOG_OK) {
         coordinator_proposal_rejected(driver->coordinator, effect->number,
-                                      refused != RAFTLOG_NOT_LEADER, now_ms);
+                                      rejected != RAFTLOG_NOT_LEADER, now_ms);
     }
-    return refused == RAFTLOG_OK;
+    return rejected == RAFTLOG_OK;
 }
 
 void driver_end_input(struct driver *driver, int64_t now_ms)
@@ -50,8 +50,8 @@ void driver_end_input(struct driver *driver, int64_t now_ms)
             effect_log_flush(&driver->effect_log); /* log lines precede their response */
         }
         switch (effect->kind) {
-            case EFFECT_REPLY:
-                driver->events.reply(driver->events.ctx, effect->req, effect->response);
+            case EFFECT_RESPONSE:
+                driver->events.response(driver->events.ctx, effect->req, effect->response);
                 break;
             case EFFECT_BUILD_RESPONSE:
                 driver->events.build_response(driver->events.ctx, effect->req);

@@ -26,9 +26,9 @@
 struct coordinator;
 struct state;
 
-/* Callbacks for EFFECT_REPLY and EFFECT_BUILD_RESPONSE. They must not call a driver input. */
+/* Callbacks for EFFECT_RESPONSE and EFFECT_BUILD_RESPONSE. They must not call a driver input. */
 struct driver_events {
-    void (*reply)(void *ctx, struct request *req, const void *response);
+    void (*response)(void *ctx, struct request *req, const void *response);
     void (*build_response)(void *ctx, struct request *req);
     void *ctx;
 };
@@ -70,11 +70,11 @@ void driver_set_registration(struct driver *driver, struct span registration);
 
 /* ---- Inputs from the daemon ---- */
 
-/* Submits a request. events.reply() gets the response, now or later. */
+/* Submits a request. events.response() gets the response, now or later. */
 void driver_request(struct driver *driver, struct request *req);
 /* Completes an EFFECT_BUILD_RESPONSE; see coordinator_response_built(). */
 void driver_response_built(struct driver *driver, struct request *req, const void *response);
-/* The connection of a delayed request has closed. events.reply() is still called. */
+/* The connection of a delayed request has closed. events.response() is still called. */
 void driver_disconnected(struct driver *driver, struct request *req);
 /* See coordinator_end_long_poll(). */
 void driver_end_long_poll(struct driver *driver, struct request *req);

@@ -72,7 +72,7 @@ bool quota_meter_allows_connection(struct quota_meter *meter,
     char host[IP_TEXT_BYTES];
     meter->counters.limit_connection_rate++;
     log_limited(&meter->connection_lines, LOG_LEVEL_WARN,
-                "limit key=connection_creation_rate effect=refused quota=%g host=%s "
+                "limit key=connection_creation_rate effect=rejected quota=%g host=%s "
                 "remedy=\"let the client keep its connections, or rosterctl quota set\"",
                 quota.value, ip_text(host, address));
     return false;

@@ -22,7 +22,7 @@ enum {
 /* X(name, help): counters for admin/metrics/. */
 #define QUOTA_METER_COUNTERS(X)                                           \
     X(limit_request_percentage, "request_percentage: requests throttled") \
-    X(limit_connection_rate, "connection_creation_rate: connections refused")
+    X(limit_connection_rate, "connection_creation_rate: connections rejected")
 
 struct quota_meter_counters {
 #define X(name, help) uint64_t name;

@@ -119,7 +119,7 @@ void exchange_resume(struct exchange *exchange)
     }
 }
 
-static void show(void *data, struct yield *yield)
+static void respond(void *data, struct yield *yield)
 {
     struct exchange *exchange = data;
     exchange->yield = yield;
@@ -160,7 +160,7 @@ static void shown(void *data, bool is_whole)
 void exchange_run_task(struct exchange *exchange,
                        void (*view)(struct exchange *exchange, const void *response))
 {
-    static const struct task_kind showing = {show, charge, shown};
+    static const struct task_kind showing = {respond, charge, shown};
     exchange->view = view;
     add_task(exchange, &showing);
 }
@@ -184,7 +184,7 @@ void exchange_defer(struct exchange *exchange,
                     void (*prepare)(struct exchange *exchange, const void *response),
                     void (*next)(struct exchange *exchange))
 {
-    static const struct task_kind waiting = {show, charge, prepared};
+    static const struct task_kind waiting = {respond, charge, prepared};
     exchange->view = prepare;
     exchange->deferred = next;
     add_task(exchange, &waiting);
@@ -201,10 +201,10 @@ static void on_answered(struct request *req, const void *response)
         /* A new leader may have authorized the request before it applied the newest ACLs. */
     } else if (exchange->route->kind == ROUTE_READ || req->is_large) {
         exchange->response = response;
-        exchange_run_task(exchange, exchange->route->show);
+        exchange_run_task(exchange, exchange->route->respond);
         return;
     } else {
-        exchange->route->show(exchange, response);
+        exchange->route->respond(exchange, response);
     }
     exchange_resume(exchange);
 }

@@ -1,11 +1,12 @@
 /* One HTTP request and its response.
  *
- *   incoming.h --> route.begin() --> exchange_call() --> coordinator --> route.show() --> response
+ *   incoming.h --> route.begin() --> exchange_call() --> coordinator --> route.respond() -->
+ * response
  *
  * The connection is suspended while the coordinator works. The coordinator responds exactly once
  * and in bounded time, R11 (deadlines), so every exchange ends.
  *
- * The show() of a read runs as a task (system/tasks/scheduler.h), which also suspends the
+ * The respond() of a read runs as a task (system/tasks/scheduler.h), which also suspends the
  * connection. */
 #ifndef SERVER_HTTP_EXCHANGE_H
 #define SERVER_HTTP_EXCHANGE_H
@@ -117,10 +118,10 @@ void exchange_on_progress(const struct exchange *exchange);
 const struct state *exchange_state(const struct exchange *exchange);
 
 /* Makes the exchange's one call to the coordinator. [request] must live in the exchange's arena.
- * The route's show() gets the response, perhaps before this function returns. */
+ * The route's respond() gets the response, perhaps before this function returns. */
 void exchange_call(struct exchange *exchange, int16_t key, int16_t version, const void *request);
 /* The same for a request that may make many changes. It may be deferred (dispatch_write()), and
- * show() is a task. */
+ * respond() is a task. */
 void exchange_call_large(struct exchange *exchange,
                          int16_t key,
                          int16_t version,

@@ -37,19 +37,19 @@ TAILQ_HEAD(port_queue, http_conn);
     X(connections, "connections accepted")                                                     \
     X(requests, "requests answered")                                                           \
     X(forwarded, "requests forwarded to the leader")                                           \
-    X(unavailable, "requests refused because there is no leader or no majority")               \
-    X(failed_logins, "requests refused because the password or the token was wrong")           \
+    X(unavailable, "requests rejected because there is no leader or no majority")              \
+    X(failed_logins, "requests rejected because the password or the token was wrong")          \
     X(limit_connections, "times that all connections were in use: the port's max.connections") \
     X(limit_idle, "idle connections evicted from a full port: the port's max.connections")     \
     X(limit_time, "connections closed: the port's request.timeout.ms")                         \
-    X(limit_body_bytes, "requests refused: the port's request.max.bytes")
+    X(limit_body_bytes, "requests rejected: the port's request.max.bytes")
 /* Only the admin port has these. */
-#define PORT_ADMIN_COUNTERS(X) X(limit_requests, "requests refused: admin.max.requests")
+#define PORT_ADMIN_COUNTERS(X) X(limit_requests, "requests rejected: admin.max.requests")
 /* Only the workers' port has these. */
-#define PORT_WORKERS_COUNTERS(X)                                                    \
-    X(listings, "owner lists encoded; watchers share them")                         \
-    X(limit_connections_per_ip, "requests refused: workers.max.connections.per.ip") \
-    X(limit_queued_bytes, "requests refused: workers.queued.max.bytes")
+#define PORT_WORKERS_COUNTERS(X)                                                     \
+    X(listings, "owner lists encoded; watchers share them")                          \
+    X(limit_connections_per_ip, "requests rejected: workers.max.connections.per.ip") \
+    X(limit_queued_bytes, "requests rejected: workers.queued.max.bytes")
 
 struct port_counters {
 #define X(name, help) uint64_t name;
@@ -73,7 +73,7 @@ struct port_options {
     size_t queued_bytes_max;
     size_t queued_bytes_per_ip_max;
     int64_t timeout_ms;
-    unsigned limit_status; /* of a change that a limit of the cluster refuses */
+    unsigned limit_status; /* of a change that a limit of the cluster rejects */
 };
 
 struct port {

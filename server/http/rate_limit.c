@@ -24,7 +24,7 @@ static bool is_heartbeat(const struct route *route)
            begins_with(route->path, "/v1/groups/{group}/members/");
 }
 
-static void refuse(struct exchange *exchange, const char *what, enum quota_key key)
+static void reject(struct exchange *exchange, const char *what, enum quota_key key)
 {
     exchange->retry_later = true;
     respond_error(exchange, HTTP_STATUS_TOO_MANY_REQUESTS, KAFKA_THROTTLING_QUOTA_EXCEEDED,
@@ -71,12 +71,12 @@ void rate_limit_serve(struct exchange *exchange, void (*serve)(struct exchange *
     const struct request_quotas *shares = &exchange->shares;
     exchange->conn->is_over_rate &= !is_heartbeat(exchange->route);
     if (exchange->conn->is_over_rate && has_quota(exchange->route)) {
-        refuse(exchange, "Your address opens more connections", QUOTA_CONNECTION_RATE);
+        reject(exchange, "Your address opens more connections", QUOTA_CONNECTION_RATE);
     } else if (!request_quotas_are_set(shares)) {
         serve(exchange);
     } else if (!is_heartbeat(exchange->route) &&
                quota_meter_throttle_ms(meter, shares, exchange->principal, agent, now_ms) > 0) {
-        refuse(exchange, "You have taken more of this node's time", QUOTA_REQUEST_PERCENTAGE);
+        reject(exchange, "You have taken more of this node's time", QUOTA_REQUEST_PERCENTAGE);
     } else {
         const struct driver *driver = exchange->env->driver;
         int64_t began_us = driver_billing_us(driver) - QUOTA_METER_REQUEST_US;

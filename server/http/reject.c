@@ -85,7 +85,7 @@ void reject_shutting_down(struct exchange *exchange)
                   "This node is about to stop. Ask another one.");
 }
 
-static void refuse_at_limit(struct exchange *exchange,
+static void reject_at_limit(struct exchange *exchange,
                             uint64_t *counter,
                             const char *key,
                             size_t limit,
@@ -101,7 +101,7 @@ static void refuse_at_limit(struct exchange *exchange,
 void reject_address_limit(struct exchange *exchange)
 {
     struct port *port = exchange->port;
-    refuse_at_limit(exchange, &port->counters.limit_connections_per_ip, "max.connections.per.ip",
+    reject_at_limit(exchange, &port->counters.limit_connections_per_ip, "max.connections.per.ip",
                     port->options.connections_per_ip_max,
                     "Your address has too many connections to this node");
 }
@@ -124,13 +124,13 @@ void reject_memory_limit(struct exchange *exchange)
     struct port *port = exchange->port;
     lazy_free_buf(exchange->env->loop, &exchange->text);
     exchange_drop_body(exchange);
-    refuse_at_limit(exchange, &port->counters.limit_queued_bytes, "queued.max.bytes",
+    reject_at_limit(exchange, &port->counters.limit_queued_bytes, "queued.max.bytes",
                     port->options.queued_bytes_max,
                     "This node has no memory left for large requests and answers, or your address "
                     "has used its part (coordinator.max.percent.per.ip)");
 }
 
-/* ---- The coordinator refuses ---- */
+/* ---- The coordinator rejects ---- */
 
 struct span reject_authz_message(int16_t code)
 {
@@ -195,7 +195,7 @@ void reject_with_error(struct exchange *exchange, int16_t code, struct span mess
         return;
     }
     if (code == KAFKA_INVALID_GROUP_ID && exchange->req.has_waited_for_kafka) {
-        message = SPAN_LITERAL(REJECT_KAFKAS_GROUP);
+        message = SPAN_LITERAL(REJECT_UPSTREAM_GROUP);
     }
     switch (code) {
         case KAFKA_NOT_COORDINATOR:
@@ -215,7 +215,7 @@ void reject_with_error(struct exchange *exchange, int16_t code, struct span mess
                 message = span_is_empty(message) ? reject_authz_message(code) : message;
             }
             if (span_is_empty(message)) {
-                message = SPAN_LITERAL("The request was refused; \"error\" says why.");
+                message = SPAN_LITERAL("The request was rejected; \"error\" says why.");
             }
             respond_error(exchange, status_of(exchange, code), code, "%.*s", (int)message.len,
                           (const char *)message.data);

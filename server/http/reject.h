@@ -17,7 +17,7 @@ struct exchange;
     "not pass, rosterctl gateway status shows which it is, and the leader's log says what to do."
 
 /* What INVALID_GROUP_ID means after import_waits_redirect(). */
-#define REJECT_KAFKAS_GROUP                                                                  \
+#define REJECT_UPSTREAM_GROUP                                                                \
     "Kafka coordinates this group. Use Kafka's tools, or rosterctl gateway move GROUP --to " \
     "roster."
 

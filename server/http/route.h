@@ -13,12 +13,13 @@ struct exchange;
 enum { ROUTE_PARTS = 3 };
 
 enum route_kind {
-    ROUTE_LOCAL,  /* any node answers from its own data, in show() */
-    ROUTE_READ,   /* the leader answers in show(), after a majority has confirmed that it leads */
-    ROUTE_UPLOAD, /* any node takes a file: begin() may refuse it unread, show() gets it */
+    ROUTE_LOCAL, /* any node answers from its own data, in respond() */
+    ROUTE_READ,  /* the leader answers in respond(), after a majority has confirmed that it leads */
+    ROUTE_UPLOAD,    /* any node takes a file: begin() may reject it unread, respond() gets it */
     ROUTE_HEARTBEAT, /* like ROUTE_WRITE, but frequent and harmless to repeat, so it is not audited
                       */
-    ROUTE_WRITE /* the leader changes something: begin() makes the request, show() its response */
+    ROUTE_WRITE /* the leader changes something: begin() makes the request, respond() its response
+                 */
 };
 
 /* The resource on which a route needs a permission; see route_macros.h. */
@@ -46,7 +47,7 @@ struct route {
      * nothing to check; the exchange just reads the state. */
     void (*begin)(struct exchange *exchange);
     /* Answers. [response]: the coordinator's, or NULL if there was no call. */
-    void (*show)(struct exchange *exchange, const void *response);
+    void (*respond)(struct exchange *exchange, const void *response);
     struct route_needs needs;
 };
 

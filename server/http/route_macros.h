@@ -1,12 +1,12 @@
 /* Makes a struct route of each row of a routes.def. Only the file with a port's table includes
  * this.
  *
- *   LOCAL(path, show, needs)                     GET; any node answers
- *   READ(path, parameters, show, needs)          GET; the leader answers, others forward to it
- *   ASK(path, parameters, begin, show, needs)    the same, with a request in begin()
- *   UPLOAD(method, path, begin, show, needs)     the body is a file for the node that is asked
- *   WRITE(method, path, begin, show, needs)      the leader makes a change
- *   ROUTE(method, path, kind, parameters, begin, show, needs)    any other route
+ *   LOCAL(path, respond, needs)                     GET; any node answers
+ *   READ(path, parameters, respond, needs)          GET; the leader answers, others forward to it
+ *   ASK(path, parameters, begin, respond, needs)    the same, with a request in begin()
+ *   UPLOAD(method, path, begin, respond, needs)     the body is a file for the node that is asked
+ *   WRITE(method, path, begin, respond, needs)      the leader makes a change
+ *   ROUTE(method, path, kind, parameters, begin, respond, needs)    any other route
  *
  * No handler runs unless the client has what the row needs (authz.h):
  *
@@ -21,16 +21,17 @@
 
 #include "server/http/route.h"
 
-#define ROUTE(method, path, kind, query, begin, show, ...) \
-    {method, path, kind, query, begin, show, {__VA_ARGS__}},
-#define LOCAL(path, show, needs) ROUTE("GET", path, ROUTE_LOCAL, "", NULL, show, needs)
-#define READ(path, query, show, needs) ROUTE("GET", path, ROUTE_READ, query, NULL, show, needs)
-#define ASK(path, query, begin, show, needs) \
-    ROUTE("GET", path, ROUTE_READ, query, begin, show, needs)
-#define WRITE(method, path, begin, show, needs) \
-    ROUTE(method, path, ROUTE_WRITE, "", begin, show, needs)
-#define UPLOAD(method, path, begin, show, needs) \
-    ROUTE(method, path, ROUTE_UPLOAD, "", begin, show, needs)
+#define ROUTE(method, path, kind, query, begin, respond, ...) \
+    {method, path, kind, query, begin, respond, {__VA_ARGS__}},
+#define LOCAL(path, respond, needs) ROUTE("GET", path, ROUTE_LOCAL, "", NULL, respond, needs)
+#define READ(path, query, respond, needs) \
+    ROUTE("GET", path, ROUTE_READ, query, NULL, respond, needs)
+#define ASK(path, query, begin, respond, needs) \
+    ROUTE("GET", path, ROUTE_READ, query, begin, respond, needs)
+#define WRITE(method, path, begin, respond, needs) \
+    ROUTE(method, path, ROUTE_WRITE, "", begin, respond, needs)
+#define UPLOAD(method, path, begin, respond, needs) \
+    ROUTE(method, path, ROUTE_UPLOAD, "", begin, respond, needs)
 
 #define CLUSTER(operation) ROUTE_CLUSTER, ACL_##operation
 #define GROUP(operation) ROUTE_GROUP, ACL_##operation

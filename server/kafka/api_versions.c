@@ -103,7 +103,7 @@ static bool is_librdkafka(const struct api_versions_request *request)
 
 void api_versions_handle(const struct local_context *ctx,
                          const struct request *req,
-                         struct local_reply *out)
+                         struct local_response *out)
 {
     const struct api_versions_request *request = req->body;
     int16_t error = check_peer(ctx, request);

@@ -10,8 +10,8 @@
  * which Kafka never does, so a gateway detects that its upstream is Roster. */
 #define API_VERSIONS_GATEWAY SPAN_LITERAL("roster-gateway")
 
-/* Returns a reply that must be sent in version 0. It has the error UNSUPPORTED_VERSION and only the
- * versions of ApiVersions, so that the client can choose one of them (KIP-511). */
+/* Returns a response that must be sent in version 0. It has the error UNSUPPORTED_VERSION and only
+ * the versions of ApiVersions, so that the client can choose one of them (KIP-511). */
 const struct api_versions_response *api_versions_unsupported(const struct request *req);
 
 #endif

@@ -59,7 +59,7 @@ static void fill(const struct request *req,
 
 void describe_acls_handle(const struct local_context *ctx,
                           const struct request *req,
-                          struct local_reply *out)
+                          struct local_response *out)
 {
     struct acl filter = ACL_OF((const struct describe_acls_request *)req->body);
     struct describe_acls_response *response =

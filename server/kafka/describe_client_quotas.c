@@ -65,7 +65,7 @@ static void describe(struct arena *arena,
 
 void describe_client_quotas_handle(const struct local_context *ctx,
                                    const struct request *req,
-                                   struct local_reply *out)
+                                   struct local_response *out)
 {
     struct describe_client_quotas_response *response =
         codec_new(req->arena, describe_client_quotas_response_schema(), 1);

@@ -1,7 +1,7 @@
 /* DescribeCluster (60), v0-2.
  *
  * Version notes
- *   v1  endpoint type: the response describes brokers. Controllers (2) are refused, as by any
+ *   v1  endpoint type: the response describes brokers. Controllers (2) are rejected, as by any
  * broker v2  on request, fenced brokers are also listed. These are the nodes that are away */
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
@@ -46,7 +46,7 @@ static void describe(const struct local_context *ctx,
 
 void describe_cluster_handle(const struct local_context *ctx,
                              const struct request *req,
-                             struct local_reply *out)
+                             struct local_response *out)
 {
     const struct describe_cluster_request *request = req->body;
     struct describe_cluster_response *response =

@@ -65,7 +65,7 @@ struct builder {
     struct arena *arena;
     struct yield *yield;
     int32_t nodes_count;
-    bool needs_current_state; /* the reply says that a topic does not exist */
+    bool needs_current_state; /* the response says that a topic does not exist */
 };
 
 static struct span format_number(struct arena *arena, uint64_t number)
@@ -156,7 +156,7 @@ static void describe_topic(struct builder *builder,
                            struct describe_configs_response_result *out)
 {
     const struct topic *topic = state_topic(builder->ctx->state, resource->resource_name);
-    if (topic != NULL && !topic->is_kafkas) {
+    if (topic != NULL && !topic->is_upstream) {
         fill_table(builder, resource,
                    (struct config_table){topic_rows, sizeof topic_rows / sizeof topic_rows[0]},
                    out);
@@ -281,7 +281,7 @@ static const uint8_t *mark_repeated(struct arena *arena,
 
 void describe_configs_handle(const struct local_context *ctx,
                              const struct request *req,
-                             struct local_reply *out)
+                             struct local_response *out)
 {
     const struct describe_configs_request *request = req->body;
     struct local_cluster cluster;

@@ -69,7 +69,7 @@ static void describe_named(const struct local_context *ctx,
 
 void describe_users_handle(const struct local_context *ctx,
                            const struct request *req,
-                           struct local_reply *out)
+                           struct local_response *out)
 {
     const struct describe_users_request *request = req->body;
     struct describe_users_response *response =

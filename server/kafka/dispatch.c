@@ -7,12 +7,12 @@
 #include "rpc/kafka/frame.h"
 #include "server/core/access/change_users.h"
 #include "server/core/coordinator.h"
-#include "server/driver/audit_reply.h"
+#include "server/driver/audit_response.h"
 #include "server/kafka/api_versions.h"
 #include "server/kafka/txn_offset_commit.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pipeline.h"
-#include "server/net/conn_reply.h"
+#include "server/net/conn_response.h"
 #include "server/net/conns_reaper.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
@@ -26,7 +26,7 @@ struct dispatch_op {
     struct request_header header;
     struct reader body;
     enum codec_error error;
-    struct local_reply reply;
+    struct local_response response;
 };
 
 /* A clock that excludes time already charged, because charged intervals may nest. */
@@ -55,7 +55,7 @@ static void submit_to_coordinator(struct dispatch *dispatch, struct conn_request
     if (req->api_key == API_OffsetCommit &&
         commit_order_record(&dispatch->commit_order, commit->group_id, request->arrival) &&
         request->conn->is_shut) {
-        conn_reply_refuse(request);
+        conn_response_reject(request);
     } else {
         driver_request(dispatch->driver, req);
     }
@@ -72,7 +72,7 @@ static void resume_first(struct dispatch *dispatch)
     }
     struct conn_request *request = conn_request_of_request(req);
     if (request->conn == NULL) {
-        conn_reply(request, NULL);
+        conn_response(request, NULL);
         return;
     }
     conn_pipeline_hold(request->conn, false);
@@ -164,7 +164,7 @@ static void reject(struct conn_request *request,
                 "bad_request effect=closed client=%s client_id=\"%s\" api=%d version=%d why=%s",
                 request->conn->client_host, log_text(&client_id, header->client_id),
                 header->api_key, header->api_version, why);
-    conn_reply_refuse(request);
+    conn_response_reject(request);
 }
 
 /* Initializes the request, except for its body. */
@@ -236,7 +236,7 @@ static void handle_locally(struct dispatch_op *op, struct yield *yield)
     struct local_context context =
         dispatch_local_context(op->dispatch, request->conn->listener, &request->conn->memo);
     request->req.yield = yield;
-    local_handle(&context, &request->req, &op->reply);
+    local_handle(&context, &request->req, &op->response);
 }
 
 /* ---- Quotas ---- */
@@ -310,8 +310,8 @@ static void charge_memory(void *data)
 static void encode(void *data, struct yield *yield)
 {
     struct dispatch_op *op = data;
-    if (op->request != NULL && op->reply.response != NULL) {
-        conn_reply_encode(op->request, op->reply.response, yield);
+    if (op->request != NULL && op->response.response != NULL) {
+        conn_response_encode(op->request, op->response.response, yield);
     }
 }
 
@@ -329,14 +329,15 @@ static void check_for_gateway(struct dispatch_op *op, struct yield *yield)
     int16_t error = op->dispatch->gateway.check_commit(req);
     if (error != KAFKA_NONE) {
         req->yield = yield;
-        op->reply.response = txn_offset_commit_error(req, error);
+        op->response.response = txn_offset_commit_error(req, error);
         req->yield = NULL;
     }
 }
 
 static bool is_authorized_by_kafka(const struct dispatch_op *op)
 {
-    return op->req->principal->is_relayed && op->error == CODEC_OK && op->reply.response == NULL &&
+    return op->req->principal->is_relayed && op->error == CODEC_OK &&
+           op->response.response == NULL &&
            (coordinator_serves(op->req->api_key) || is_for_gateway(op));
 }
 
@@ -386,17 +387,17 @@ static void route_request(const struct dispatch_op *op)
         } else {
             submit_to_coordinator(op->dispatch, request);
         }
-    } else if (is_for_gateway(op) && op->reply.response == NULL) {
+    } else if (is_for_gateway(op) && op->response.response == NULL) {
         conn_memory_charge(request);
         op->dispatch->gateway.commit(op->dispatch->gateway.ctx, request);
     } else if (!local_serves(request->req.api_key)) {
         reject(request, &op->header, "not-served");
-    } else if (op->reply.response == NULL) {
-        conn_reply_refuse(request);
-    } else if (op->reply.hold_ms > 0) {
-        conn_reply_later(request, op->reply.response, op->reply.hold_ms);
+    } else if (op->response.response == NULL) {
+        conn_response_reject(request);
+    } else if (op->response.hold_ms > 0) {
+        conn_respond_later(request, op->response.response, op->response.hold_ms);
     } else {
-        conn_reply(request, op->reply.response);
+        conn_response(request, op->response.response);
     }
 }
 
@@ -419,7 +420,7 @@ static void on_decode_done(void *data, bool is_complete)
         route_request(op);
         charge_quota(dispatch, &shares, began_us);
     } else {
-        conn_reply(op->request, NULL);
+        conn_response(op->request, NULL);
     }
 }
 
@@ -468,7 +469,7 @@ void dispatch_request(void *ctx, struct conn_request *request)
     }
     if (error == CODEC_UNSUPPORTED_VERSION && request->api->key == API_ApiVersions) {
         request->req.api_version = 0;
-        conn_reply(request, api_versions_unsupported(&request->req));
+        conn_response(request, api_versions_unsupported(&request->req));
     } else if (error != CODEC_OK) {
         reject(request, &op.header, codec_error_name(error));
     } else {
@@ -503,7 +504,7 @@ void dispatch_disconnected(void *ctx, struct conn_request *request)
 static void run_response_task(void *data, struct yield *yield)
 {
     struct dispatch_op *op = data;
-    op->reply.response =
+    op->response.response =
         coordinator_build_response(op->dispatch->driver->coordinator, op->req, yield);
     encode(op, yield);
 }
@@ -517,7 +518,7 @@ static void on_response_done(void *data, bool is_complete)
     } else if (!is_complete) {
         run_response_task(op, NULL); /* cancelled by shutdown; the callback needs a response */
     }
-    driver_response_built(op->dispatch->driver, op->req, op->reply.response);
+    driver_response_built(op->dispatch->driver, op->req, op->response.response);
 }
 
 void dispatch_make(void *ctx, struct request *req)
@@ -535,7 +536,7 @@ static bool is_read(const struct request *req)
            req->api_key == API_DescribeGroups || req->api_key == API_ConsumerGroupDescribe;
 }
 
-void dispatch_reply(void *ctx, struct request *req, const void *response)
+void dispatch_response(void *ctx, struct request *req, const void *response)
 {
     struct dispatch *dispatch = ctx;
     if (req->answered != NULL) {
@@ -547,14 +548,14 @@ void dispatch_reply(void *ctx, struct request *req, const void *response)
         dispatch->gateway.awaits_kafka(request)) {
         return;
     }
-    audit_reply_write(request->api, req, response);
+    audit_response_write(request->api, req, response);
     if (req->throttle_ms > 0 && req->handler->target == SENT_TO_CONTROLLER &&
         request->conn != NULL) {
         conn_pipeline_mute(request->conn, req->throttle_ms); /* for controller_mutation_rate */
     }
     if (req->is_unanswered && request->conn != NULL) {
-        conn_reply_refuse(request);
+        conn_response_reject(request);
     } else {
-        conn_reply(request, response);
+        conn_response(request, response);
     }
 }

@@ -107,7 +107,7 @@ bool dispatch_admits(void *ctx, const struct conn *conn);
 
 /* Implement driver_events (driver.h). [req] came from dispatch_request() or has its own
  * callback. */
-void dispatch_reply(void *ctx, struct request *req, const void *response);
+void dispatch_response(void *ctx, struct request *req, const void *response);
 void dispatch_make(void *ctx, struct request *req);
 
 #endif

@@ -89,7 +89,7 @@ static int32_t answer_topic(const struct local_context *ctx,
 static void answer_topics(const struct local_context *ctx,
                           const struct request *req,
                           struct fetch_response *response,
-                          struct local_reply *out)
+                          struct local_response *out)
 {
     const struct fetch_request *request = req->body;
     response->responses = codec_new_yielding(req->arena, fetch_response_topic_schema(),
@@ -108,7 +108,7 @@ static void answer_topics(const struct local_context *ctx,
 
 void fetch_handle(const struct local_context *ctx,
                   const struct request *req,
-                  struct local_reply *out)
+                  struct local_response *out)
 {
     const struct fetch_request *request = req->body;
     struct fetch_response *response = codec_new(req->arena, fetch_response_schema(), 1);

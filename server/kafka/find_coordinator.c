@@ -3,12 +3,12 @@
  * Version notes
  *   v0  groups only; v1 has a key type, an error text and a throttle time
  *   v4  several keys, each with an answer of its own, instead of the single fields
- *   v5  allows one more error; v6 allows share groups, which Roster refuses
+ *   v5  allows one more error; v6 allows share groups, which Roster rejects
  *
  * The raft leader coordinates every group. If no leader is known, the response is
- * COORDINATOR_NOT_AVAILABLE, which every client retries. It is never a node that would refuse the
+ * COORDINATOR_NOT_AVAILABLE, which every client retries. It is never a node that would reject the
  * client. Only the leader says that a client may not describe the group: that ends the client, and
- * a follower's ACLs may be old. A follower names the leader, which refuses the next request. */
+ * a follower's ACLs may be old. A follower names the leader, which rejects the next request. */
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/kafka/local_handler.h"
@@ -57,7 +57,7 @@ static void answer(const struct local_context *ctx,
     } else if (key_type == KEY_TRANSACTION) {
         reject(out, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
                "Roster coordinates consumer groups and has no transactions.");
-        local_hint(ctx, "transaction_refused", out->key,
+        local_hint(ctx, "transaction_rejected", out->key,
                    "a client asks for the coordinator of a transaction: there are no transactions "
                    "here");
     } else {
@@ -108,7 +108,7 @@ static void answer_batch(const struct local_context *ctx,
 
 void find_coordinator_handle(const struct local_context *ctx,
                              const struct request *req,
-                             struct local_reply *out)
+                             struct local_response *out)
 {
     struct local_cluster cluster;
     local_find_cluster(ctx, req->arena, &cluster);

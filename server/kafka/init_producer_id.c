@@ -4,8 +4,8 @@
  *   v3  a producer that asks for a new epoch names its present id (KIP-360). It gets a new id
  *
  * An idempotent producer asks for an id before it sends anything. If that fails, it cannot show its
- * user a reason. So it gets an id, and Produce then refuses it with the reason. A transactional
- * producer is refused here, with TRANSACTIONAL_ID_AUTHORIZATION_FAILED, which ends its attempt at
+ * user a reason. So it gets an id, and Produce then rejects it with the reason. A transactional
+ * producer is rejected here, with TRANSACTIONAL_ID_AUTHORIZATION_FAILED, which ends its attempt at
  * once. */
 #include <string.h>
 
@@ -22,7 +22,7 @@ static int64_t id_of(const struct request *req)
 
 void init_producer_id_handle(const struct local_context *ctx,
                              const struct request *req,
-                             struct local_reply *out)
+                             struct local_response *out)
 {
     const struct init_producer_id_request *request = req->body;
     struct init_producer_id_response *response =
@@ -34,6 +34,6 @@ void init_producer_id_handle(const struct local_context *ctx,
     }
     response->error_code = KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     response->producer_epoch = -1;
-    local_hint(ctx, "transaction_refused", request->transactional_id,
+    local_hint(ctx, "transaction_rejected", request->transactional_id,
                "a client asks for a transactional producer: there are no transactions here");
 }

@@ -141,7 +141,7 @@ static const uint8_t *mark_repeated(struct arena *arena,
 
 void list_offsets_handle(const struct local_context *ctx,
                          const struct request *req,
-                         struct local_reply *out)
+                         struct local_response *out)
 {
     const struct list_offsets_request *request = req->body;
     struct list_offsets_response *response =

@@ -37,7 +37,7 @@ bool local_serves(int16_t api_key)
 static bool reject_unauthorized(const struct local_context *ctx,
                                 const struct request *req,
                                 enum acl_operation operation,
-                                struct local_reply *out)
+                                struct local_response *out)
 {
     int16_t error =
         local_authorize(ctx, req, operation, ACL_CLUSTER, ACL_CLUSTER_NAME, KAFKA_NOT_CONTROLLER);
@@ -53,11 +53,11 @@ static bool reject_unauthorized(const struct local_context *ctx,
 
 void local_handle(const struct local_context *ctx,
                   const struct request *req,
-                  struct local_reply *out)
+                  struct local_response *out)
 {
     struct row row = find_row(req->api_key);
     ensure(row.handle != NULL);
-    *out = (struct local_reply){0};
+    *out = (struct local_response){0};
     if (row.operation == 0 || !reject_unauthorized(ctx, req, row.operation, out)) {
         row.handle(ctx, req, out);
     }

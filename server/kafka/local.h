@@ -38,7 +38,7 @@ struct local_context {
     void *hint_ctx;
 };
 
-struct local_reply {
+struct local_response {
     /* A struct <api>_response in the request's arena. NULL: close the connection after earlier
      * responses. */
     const void *response;
@@ -54,6 +54,6 @@ struct local_reply {
 bool local_serves(int16_t api_key);
 void local_handle(const struct local_context *ctx,
                   const struct request *req,
-                  struct local_reply *out);
+                  struct local_response *out);
 
 #endif

@@ -83,8 +83,8 @@ void local_find_cluster(const struct local_context *ctx,
 
 const struct topic *local_topic_of(const struct topic *topic, int32_t partition)
 {
-    bool exists =
-        topic != NULL && !topic->is_kafkas && partition >= 0 && partition < topic->partitions_count;
+    bool exists = topic != NULL && !topic->is_upstream && partition >= 0 &&
+                  partition < topic->partitions_count;
     return exists ? topic : NULL;
 }
 
@@ -97,7 +97,7 @@ int16_t local_partition_error(const struct local_context *ctx,
                               const struct topic *topic,
                               int16_t error)
 {
-    bool is_elsewhere = ctx->id_base != 0 && topic != NULL && topic->is_kafkas;
+    bool is_elsewhere = ctx->id_base != 0 && topic != NULL && topic->is_upstream;
     return is_elsewhere ? KAFKA_NOT_LEADER_OR_FOLLOWER
                         : local_not_found_error(ctx, error, KAFKA_NOT_LEADER_OR_FOLLOWER);
 }

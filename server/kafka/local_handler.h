@@ -16,19 +16,19 @@
 
 enum {
     /* The leader epoch of every partition, on all nodes and for ever. Clients compare the epochs in
-     * replies of different nodes. */
+     * responses of different nodes. */
     LOCAL_LEADER_EPOCH = 0,
 
     /* FindCoordinator v4+: keys of one request that get an address. Further ones get
      * INVALID_REQUEST, because a key takes as little as three bytes in the request, but an address
-     * takes many in the reply. */
+     * takes many in the response. */
     LOCAL_COORDINATOR_KEYS_MAX = 10000,
 
     /* DescribeConfigs: resources of one request that are described. Further ones get
      * INVALID_REQUEST, because each takes about a microsecond. */
     LOCAL_RESOURCES_MAX = 5000,
 
-    /* Produce: refused partitions of one request that get the reason as a text. Further ones get
+    /* Produce: rejected partitions of one request that get the reason as a text. Further ones get
      * only the error code, for the same cause. */
     LOCAL_PRODUCE_TEXTS_MAX = 1000,
 };
@@ -38,7 +38,7 @@ enum {
  * the state across a yield or in the response (rpc/base/yield.h). */
 typedef void local_handler(const struct local_context *ctx,
                            const struct request *req,
-                           struct local_reply *out);
+                           struct local_response *out);
 #define LOCAL(key, name, needs) local_handler name##_handle;
 #include "server/kafka/local.def"
 #undef LOCAL

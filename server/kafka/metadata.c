@@ -11,7 +11,7 @@
  *   v8      authorized operations on the cluster, until v10, and on each topic
  *   v10-11  have topic ids in the request, but allow only names: INVALID_REQUEST for an id
  *   v12     names or ids
- *   v13     an error for the whole reply, which is never set
+ *   v13     an error for the whole response, which is never set
  *
  * R20 (follower responses): the raft leader is the leader of every partition and the
  * controller. */
@@ -96,7 +96,7 @@ static void make_partitions(struct builder *builder, struct partitions *partitio
 /* Returns [topic], or NULL if this response must omit it. */
 static const struct topic *visible_topic(const struct builder *builder, const struct topic *topic)
 {
-    return topic != NULL && (!topic->is_kafkas || builder->ctx->is_kafka_fallback) ? topic : NULL;
+    return topic != NULL && (!topic->is_upstream || builder->ctx->is_kafka_fallback) ? topic : NULL;
 }
 
 /* In a fallback response, an unknown topic may still exist in Kafka. */
@@ -110,9 +110,9 @@ static int16_t unknown(const struct builder *builder, int16_t error)
 /* Consumers leave these out when they subscribe to a pattern. */
 static bool is_internal(const struct topic *topic)
 {
-    return topic->is_kafkas && (span_equal(topic->name, SPAN_LITERAL("__consumer_offsets")) ||
-                                span_equal(topic->name, SPAN_LITERAL("__transaction_state")) ||
-                                span_equal(topic->name, SPAN_LITERAL("__share_group_state")));
+    return topic->is_upstream && (span_equal(topic->name, SPAN_LITERAL("__consumer_offsets")) ||
+                                  span_equal(topic->name, SPAN_LITERAL("__transaction_state")) ||
+                                  span_equal(topic->name, SPAN_LITERAL("__share_group_state")));
 }
 
 static void fill_topic(struct builder *builder,
@@ -123,7 +123,7 @@ static void fill_topic(struct builder *builder,
     out->name = arena_copy(builder->arena, topic->name);
     out->topic_id = topic->uuid;
     out->is_internal = is_internal(topic);
-    struct partitions *partitions = topic->is_kafkas ? &builder->kafkas : &builder->own;
+    struct partitions *partitions = topic->is_upstream ? &builder->kafkas : &builder->own;
     if (((const struct metadata_request *)builder->req->body)
             ->include_topic_authorized_operations) {
         out->topic_authorized_operations =
@@ -168,7 +168,7 @@ static bool is_denied(struct builder *builder,
     /* A denial is fatal to a producer, and only Kafka's ACLs apply to Kafka's topics. */
     if (out->error_code != KAFKA_NONE && builder->ctx->is_kafka_fallback) {
         const struct topic *topic = state_topic(builder->ctx->state, name);
-        if (topic == NULL || topic->is_kafkas) {
+        if (topic == NULL || topic->is_upstream) {
             out->error_code = KAFKA_LEADER_NOT_AVAILABLE;
         }
     }
@@ -267,7 +267,7 @@ static void fill_asked_topics(struct builder *builder,
 
 void metadata_handle(const struct local_context *ctx,
                      const struct request *req,
-                     struct local_reply *out)
+                     struct local_response *out)
 {
     const struct metadata_request *request = req->body;
     struct builder builder = {.ctx = ctx,

@@ -42,7 +42,7 @@ static int16_t authorize(const struct local_context *ctx,
 
 void offset_for_leader_epoch_handle(const struct local_context *ctx,
                                     const struct request *req,
-                                    struct local_reply *out)
+                                    struct local_response *out)
 {
     const struct offset_for_leader_epoch_request *request = req->body;
     struct offset_for_leader_epoch_response *response =

@@ -1,11 +1,11 @@
-/* Produce (0), v0-13: is served only to be refused with a reason.
+/* Produce (0), v0-13: is served only to be rejected with a reason.
  *
  * Version notes
  *   v0   is advertised because old librdkafka looks for it before it consumes in groups
  *   v8   has a text for each partition, which says the reason. Before, there is only the error code
  *   v13  topics by id
  *
- * Clients do not retry after this error code. A producer with acks=0 expects no reply. Its
+ * Clients do not retry after this error code. A producer with acks=0 expects no response. Its
  * connection is closed, since there is no other way to tell it anything. */
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
@@ -23,7 +23,7 @@ static int16_t authorize(const struct local_context *ctx,
     const struct topic *topic = req->api_version >= 13
                                     ? state_topic_by_uuid(ctx->state, &asked->topic_id)
                                     : state_topic(ctx->state, asked->name);
-    if (ctx->id_base != 0 && (topic == NULL || topic->is_kafkas)) {
+    if (ctx->id_base != 0 && (topic == NULL || topic->is_upstream)) {
         return KAFKA_NOT_LEADER_OR_FOLLOWER; /* a broker of Kafka takes these records */
     }
     return local_authorize(ctx, req, ACL_WRITE, ACL_TOPIC,
@@ -57,10 +57,10 @@ static void reject_topic(const struct local_context *ctx,
 
 void produce_handle(const struct local_context *ctx,
                     const struct request *req,
-                    struct local_reply *out)
+                    struct local_response *out)
 {
     const struct produce_request *request = req->body;
-    local_hint(ctx, "produce_refused", req->client_id, reason);
+    local_hint(ctx, "produce_rejected", req->client_id, reason);
     if (request->acks == 0) {
         return;
     }

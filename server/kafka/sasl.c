@@ -6,7 +6,7 @@
 
 void sasl_handshake_handle(const struct local_context *ctx,
                            const struct request *req,
-                           struct local_reply *out)
+                           struct local_response *out)
 {
     struct sasl_handshake_response *response =
         codec_new(req->arena, sasl_handshake_response_schema(), 1);
@@ -19,7 +19,7 @@ void sasl_handshake_handle(const struct local_context *ctx,
 
 void sasl_authenticate_handle(const struct local_context *ctx,
                               const struct request *req,
-                              struct local_reply *out)
+                              struct local_response *out)
 {
     struct sasl_authenticate_response *response =
         codec_new(req->arena, sasl_authenticate_response_schema(), 1);

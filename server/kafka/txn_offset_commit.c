@@ -1,4 +1,4 @@
-/* TxnOffsetCommit (28), v0-5: is served only to be refused, unless the listener is a gateway.
+/* TxnOffsetCommit (28), v0-5: is served only to be rejected, unless the listener is a gateway.
  *
  * Version notes
  *   v3  the group's generation and member, which are not checked
@@ -43,10 +43,10 @@ const void *txn_offset_commit_error(const struct request *req, int16_t error)
 
 void txn_offset_commit_handle(const struct local_context *ctx,
                               const struct request *req,
-                              struct local_reply *out)
+                              struct local_response *out)
 {
     const struct txn_offset_commit_request *request = req->body;
-    local_hint(ctx, "transaction_refused", request->transactional_id,
+    local_hint(ctx, "transaction_rejected", request->transactional_id,
                "a client commits offsets in a transaction: there are no transactions here, commit "
                "them without one");
     out->response = txn_offset_commit_error(req, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);

@@ -9,7 +9,7 @@
 #include "server/net/conn_pending.h"
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_queue.h"
-#include "server/net/conn_reply.h"
+#include "server/net/conn_response.h"
 #include "server/net/conn_tls.h"
 #include "server/net/conn_unauth.h"
 #include "server/net/conn_user.h"
@@ -130,8 +130,8 @@ void conn_end(struct conn *conn)
     if (conn->is_closed || conn->is_ending) {
         return;
     }
-    while (conn_reply_is_due(conn)) {
-        conn_reply_send_due(conn);
+    while (conn_response_is_due(conn)) {
+        conn_response_send_due(conn);
     }
     conn->is_ending = true;
     conn_input_unpause(conn);
@@ -187,7 +187,7 @@ static void on_stepped(void *ctx)
     }
 }
 
-static void refuse_tls(struct conn *conn)
+static void reject_tls(struct conn *conn)
 {
     struct conns *conns = conn->conns;
     conns->counters.tls_unexpected++;
@@ -221,7 +221,7 @@ void conn_read(struct conn *conn, ssize_t got)
         if (conn->tls != NULL) {
             decrypt(conn, bytes);
         } else if (is_first && got > 1 && tls_record_begins(bytes, TLS_RECORD_HANDSHAKE)) {
-            refuse_tls(conn); /* Read as a Kafka frame, it would claim 369 MB. */
+            reject_tls(conn); /* Read as a Kafka frame, it would claim 369 MB. */
         } else {
             take_requests(conn, bytes);
         }
@@ -231,7 +231,7 @@ void conn_read(struct conn *conn, ssize_t got)
 void conn_resume(struct conn *conn)
 {
     conn_pipeline_send_due(conn);
-    if (conn_reply_is_refused(conn)) {
+    if (conn_response_is_rejected(conn)) {
         conn_end(conn);
         return;
     }

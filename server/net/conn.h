@@ -19,12 +19,12 @@ void conn_start(struct conn *conn);
 void conn_read(struct conn *conn, ssize_t got);
 /* Continues with the requests of a connection that was marked ready, or ends it. */
 void conn_resume(struct conn *conn);
-/* Sends the replies that are in the outbox, as far as the socket takes them. */
+/* Sends the responses that are in the outbox, as far as the socket takes them. */
 void conn_flush(struct conn *conn);
-/* Stops reading, and closes the connection after its replies have left. */
+/* Stops reading, and closes the connection after its responses have left. */
 void conn_end(struct conn *conn);
 /* Closes the connection at once. Requests that are running are still answered later, but nobody
- * receives the replies. */
+ * receives the responses. */
 void conn_close(struct conn *conn);
 
 #endif

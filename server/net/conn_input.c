@@ -50,7 +50,7 @@ static bool is_paused(struct conn *conn)
 static bool may_read(struct conn *conn)
 {
     struct conns *conns = conn->conns;
-    if (conn->is_ending || conn->is_out_of_memory || is_paused(conn) || conn->is_refusing) {
+    if (conn->is_ending || conn->is_out_of_memory || is_paused(conn) || conn->is_rejecting) {
         return false;
     }
     if (must_log_in(conn)) {
@@ -65,7 +65,7 @@ static bool may_read(struct conn *conn)
 static void count_stop(const struct conn *conn)
 {
     struct conns *conns = conn->conns;
-    if (conn->is_ending || conn->is_refusing || conn->is_out_of_memory || conn->is_paused ||
+    if (conn->is_ending || conn->is_rejecting || conn->is_out_of_memory || conn->is_paused ||
         conn->is_waiting || conn->is_shut || must_log_in(conn)) {
         return;
     }
@@ -115,7 +115,7 @@ bool conn_input_update(struct conn *conn)
 
 /* ---- Framing ---- */
 
-/* Returns the length that frame_parse() has refused. The frame begins in the inbox, unless that is
+/* Returns the length that frame_parse() has rejected. The frame begins in the inbox, unless that is
  * empty. */
 static int32_t claimed(const struct conn *conn, struct span chunk)
 {
@@ -201,7 +201,7 @@ bool conn_input_take(struct conn *conn, struct span chunk)
             break;
         }
     }
-    if (!conn->is_refusing) {
+    if (!conn->is_rejecting) {
         inbox_keep(&conn->inbox, chunk);
         charge_inbox(conn);
     }

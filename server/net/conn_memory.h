@@ -11,7 +11,7 @@ void conn_memory_subtract(struct conn *conn, size_t bytes);
  * bytes are given back when the request is answered. */
 void conn_memory_charge(struct conn_request *request);
 /* The outbox has sent or dropped so many bytes. They count for the budget until their buffer is
- * freed, or a client could keep much memory by not reading the end of a large reply. */
+ * freed, or a client could keep much memory by not reading the end of a large response. */
 void conn_memory_sent(struct conn *conn, size_t bytes);
 
 #endif

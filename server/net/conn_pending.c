@@ -52,13 +52,13 @@ void conn_pending_abandon(struct conn *conn, struct conn_request *request)
     conn->conns->events.gone(conn->conns->events_ctx, request);
 }
 
-static void drop_reply(struct conn *conn, struct conn_request *request)
+static void drop_response(struct conn *conn, struct conn_request *request)
 {
-    if (request->reply != NULL) {
-        conn->unsent -= request->reply->bytes.len;
-        conn_memory_subtract(conn, request->reply->bytes.len);
-        outbox_pool_release(&conn->conns->outbufs, request->reply);
-        request->reply = NULL;
+    if (request->response != NULL) {
+        conn->unsent -= request->response->bytes.len;
+        conn_memory_subtract(conn, request->response->bytes.len);
+        outbox_pool_release(&conn->conns->outbufs, request->response);
+        request->response = NULL;
     }
 }
 
@@ -74,7 +74,7 @@ void conn_pending_drop(struct conn *conn)
         if (request->state == CONN_REQUEST_HELD) {
             deadline_clear(&conn->conns->holds, &request->hold);
         }
-        drop_reply(conn, request);
+        drop_response(conn, request);
         if (request->state == CONN_REQUEST_RUNNING) {
             conn_pending_abandon(conn, request);
         } else {

@@ -3,14 +3,14 @@
 #include "rpc/kafka/api.h"
 #include "server/net/conn_pending.h"
 #include "server/net/conn_queue.h"
-#include "server/net/conn_reply.h"
+#include "server/net/conn_response.h"
 
 /* R12 (order on a connection): commits do not wait for each other. All other requests wait for
  * those before them. */
 static bool may_start(struct conn *conn)
 {
     const struct conn_request *next = conn->todo;
-    if (next == NULL || conn->is_held || conn->is_out_of_memory || conn->is_refusing ||
+    if (next == NULL || conn->is_held || conn->is_out_of_memory || conn->is_rejecting ||
         deadline_is_set(&conn->mute) || conn->unsent >= conn->conns->limits.unsent_bytes_max) {
         return false;
     }
@@ -60,7 +60,7 @@ static void begin(struct conn *conn)
     if (!conn->is_excess) {
         conns->events.request(conns->events_ctx, request);
     } else {
-        conn_reply_refuse(request);
+        conn_response_reject(request);
     }
     abandon_join(conn);
 }
@@ -92,12 +92,12 @@ void conn_pipeline_mute(struct conn *conn, int32_t ms)
 
 void conn_pipeline_send_due(struct conn *conn)
 {
-    while (conn_reply_is_due(conn) && conn_pipeline_has_time(conn)) {
+    while (conn_response_is_due(conn) && conn_pipeline_has_time(conn)) {
         loop_budget_count(&conn->conns->loop_budget, LOOP_WORK_REQUEST);
         conn->begun++;
-        conn_reply_send_due(conn);
+        conn_response_send_due(conn);
     }
-    if (conn_reply_is_due(conn)) {
+    if (conn_response_is_due(conn)) {
         conn_queue_remove_ready(conn);
         conn_queue_add_waiting(conn);
     }
@@ -111,7 +111,7 @@ void conn_pipeline_run(struct conn *conn)
     conn->is_beginning = true;
     if (conn->first != NULL && conn->first->state == CONN_REQUEST_HELD &&
         (conn->todo != NULL || conn->is_shut)) {
-        conn_reply_release(conn->first);
+        conn_response_release(conn->first);
     }
     abandon_join(conn);
     while (may_start(conn)) {

@@ -12,7 +12,7 @@ enum { CONN_REQUESTS_PER_ITERATION = 32 };
 
 /* Whether this iteration has time for another request of this connection. */
 bool conn_pipeline_has_time(struct conn *conn);
-/* Sends the replies that are due (conn_reply.h), as far as this iteration has time. */
+/* Sends the responses that are due (conn_response.h), as far as this iteration has time. */
 void conn_pipeline_send_due(struct conn *conn);
 /* Begins all requests that may begin now. If the budget is far exceeded, it stops after one request
  * and marks the connection ready, so that conns.c makes room first. */

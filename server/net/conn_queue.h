@@ -11,7 +11,7 @@
 /* The connection may be able to continue: conn_resume() will be called. */
 void conn_queue_add_ready(struct conn *conn);
 void conn_queue_remove_ready(struct conn *conn);
-/* The connection has replies to send, or must be closed: conn_flush() will be called. */
+/* The connection has responses to send, or must be closed: conn_flush() will be called. */
 void conn_queue_add_dirty(struct conn *conn);
 void conn_queue_remove_dirty(struct conn *conn);
 /* This iteration has no time for the connection's next request: it waits for a later iteration. */

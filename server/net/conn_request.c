@@ -53,10 +53,10 @@ struct conn_request *conn_request_acquire(struct conn_request_pool *pool)
     request->next = NULL;
     request->conn = NULL;
     request->api = NULL;
-    request->reply = NULL;
+    request->response = NULL;
     request->charged = 0;
     request->state = CONN_REQUEST_READ;
-    request->is_refused = false;
+    request->is_rejected = false;
     return request;
 }
 
@@ -69,7 +69,7 @@ void conn_request_empty(struct conn_request_pool *pool, struct conn_request *req
 
 void conn_request_release(struct conn_request_pool *pool, struct conn_request *request)
 {
-    ensure(request->reply == NULL && request->charged == 0 && pool->in_use > 0);
+    ensure(request->response == NULL && request->charged == 0 && pool->in_use > 0);
     pool->in_use--;
     principal_release(request->req.principal);
     request->req.principal = NULL;

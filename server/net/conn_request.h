@@ -1,9 +1,9 @@
-/* One request of a connection: its frame, its call, and its reply if that must wait.
+/* One request of a connection: its frame, its call, and its response if that must wait.
  *
  *   READ     the frame has arrived; nothing has been done with it
  *   RUNNING  the request is decoded, and its handler answers it now or later
- *   HELD     the reply (of Fetch) waits until its time is up or another request follows
- *   DONE     the reply is encoded and waits for those to earlier requests
+ *   HELD     the response (of Fetch) waits until its time is up or another request follows
+ *   DONE     the response is encoded and waits for those to earlier requests
  *
  * Requests come from a pool together with their memory, so that in steady use nothing is
  * allocated. */
@@ -37,7 +37,7 @@ struct conn_request {
     struct request req; /* must be the first field: conn_request_of_request() */
     struct arena arena;
     struct buf frame;   /* with the length prefix */
-    struct buf encoded; /* the reply, if conn_reply_encode() has made it */
+    struct buf encoded; /* the response, if conn_response_encode() has made it */
     struct task *task;  /* the handler works on the request in slices; NULL: it does not */
     struct conns *conns;
     struct conn *conn;         /* NULL: the connection is gone */
@@ -47,9 +47,9 @@ struct conn_request {
     int64_t arrived_ms; /* by the loop's clock */
     uint64_t arrival;   /* counts the requests of all connections */
     enum conn_request_state state;
-    bool is_refused;      /* DONE: the connection is closed after the replies to earlier requests */
-    struct outbuf *reply; /* HELD and DONE; NULL: the request gets no reply */
-    struct deadline hold; /* HELD: when the reply leaves */
+    bool is_rejected; /* DONE: the connection is closed after the responses to earlier requests */
+    struct outbuf *response; /* HELD and DONE; NULL: the request gets no response */
+    struct deadline hold;    /* HELD: when the response leaves */
     struct request_quotas shares;
     size_t charged;       /* bytes that the request holds of the budget */
     char client_host[48]; /* the text of call.client_host, which must outlive the connection */
@@ -77,7 +77,7 @@ void conn_request_pool_close(struct conn_request_pool *pool);
 struct conn_request *conn_request_acquire(struct conn_request_pool *pool);
 /* Frees the memory that conn_request_bytes() counts. */
 void conn_request_empty(struct conn_request_pool *pool, struct conn_request *request);
-/* The request must be in no list and have no reply. */
+/* The request must be in no list and have no response. */
 void conn_request_release(struct conn_request_pool *pool, struct conn_request *request);
 
 static inline struct conn_request *conn_request_of_request(struct request *req)

@@ -6,7 +6,7 @@
  * - conn: the life cycle of one connection
  * - conn_input: framing and read backpressure
  * - conn_pipeline: starts requests in order
- * - conn_reply: completes requests and sends responses in order
+ * - conn_response: completes requests and sends responses in order
  * - conn_tls: decrypts and encrypts
  * - conn_unauth: tracks unauthenticated connections
  * - conn_pending: the pending requests of a connection
@@ -56,7 +56,7 @@ struct conns_limits {
     size_t unsent_bytes_max;
     size_t queued_bytes_max;
     int64_t idle_ms;
-    int descriptors_max; /* connections with this descriptor or a higher one are refused */
+    int descriptors_max; /* connections with this descriptor or a higher one are rejected */
 };
 
 /* X(name, help): counters for admin/metrics/. The help of a limit begins with its key. */
@@ -65,14 +65,14 @@ struct conns_limits {
     X(closed, "connections closed, by either side")                                       \
     X(requests, "requests read")                                                          \
     X(accept_failed, "connections that could not be accepted or polled")                  \
-    X(limit_connections, "max.connections: connections refused")                          \
-    X(limit_per_ip, "max.connections.per.ip: connections refused")                        \
+    X(limit_connections, "max.connections: connections rejected")                         \
+    X(limit_per_ip, "max.connections.per.ip: connections rejected")                       \
     X(limit_per_user, "max.connections.per.user: connections closed")                     \
     X(limit_user_rate, "max.connection.creation.rate.per.user: connections closed")       \
     X(limit_accept_rate, "max.connection.creation.rate: times a listener waited")         \
     X(limit_unauthenticated, "max.connections.unauthenticated: connections evicted")      \
     X(limit_unauthenticated_ms, "connections.max.unauthenticated.ms: connections closed") \
-    X(limit_descriptors, "open files: connections refused because few are left")          \
+    X(limit_descriptors, "open files: connections rejected because few are left")         \
     X(descriptors_used_up, "times no descriptor was left")                                \
     X(limit_request_bytes, "socket.request.max.bytes: connections closed")                \
     X(limit_idle, "connections.max.idle.ms: connections closed")                          \
@@ -90,8 +90,8 @@ struct conns_counters {
 #undef X
 };
 
-/* The replies to the requests of one API. */
-struct conns_replies {
+/* The responses to the requests of one API. */
+struct conns_responses {
     uint64_t by_error[KAFKA_ERRORS]; /* by their first error, from KAFKA_UNKNOWN_SERVER_ERROR on */
     struct durations waits;          /* in the coordinator */
 };
@@ -105,9 +105,9 @@ struct conns_rates {
 
 /* Callbacks into the request handler. */
 struct conns_events {
-    /* Begins a request. The handler ends it by exactly one call of conn_reply(),
-     * conn_reply_later() or conn_reply_refuse() (conn_reply.h). It may do so after this function
-     * has returned. If the connection is gone by then, it calls conn_reply(). */
+    /* Begins a request. The handler ends it by exactly one call of conn_response(),
+     * conn_respond_later() or conn_response_reject() (conn_response.h). It may do so after this
+     * function has returned. If the connection is gone by then, it calls conn_response(). */
     void (*request)(void *ctx, struct conn_request *request);
     /* The connection of a running request is gone. The handler must still answer the request. */
     void (*gone)(void *ctx, struct conn_request *request);
@@ -146,7 +146,7 @@ struct conns {
     struct token_buckets accepts; /* one, for max.connection.creation.rate */
     struct memory_budget budget;
     struct conn_queue ready;   /* await conn_resume() at the end of the iteration */
-    struct conn_queue dirty;   /* conn_flush() is called for these: they have replies to send */
+    struct conn_queue dirty;   /* conn_flush() is called for these: they have responses to send */
     struct conn_queue waiting; /* their requests wait for loop budget */
     struct loop_budget loop_budget;
     struct alarm wakeup; /* keeps the loop from blocking */
@@ -156,13 +156,13 @@ struct conns {
 
     struct conn_request_pool requests;
     struct outbox_pool outbufs;
-    struct deadlines holds; /* deadlines of held replies and of muted connections */
+    struct deadlines holds; /* deadlines of held responses and of muted connections */
     struct alarm hold_alarm;
     struct alarm sweep_alarm;
     int64_t active_ms; /* no connection has been idle since before this */
 
     struct conns_counters counters;
-    struct conns_replies replies[API_ROWS];
+    struct conns_responses responses[API_ROWS];
     struct conns_rates rates;
     /* Handlers use or copy every byte before the next read. */
     uint8_t read_buffer[CONNS_READ_BYTES];
@@ -192,7 +192,7 @@ struct conn {
     int32_t begun;                      /* requests started in iteration [begun_in] */
     uint32_t begun_in;
     struct outbox outbox;
-    size_t unsent;    /* bytes of replies that the socket has not taken yet */
+    size_t unsent;    /* bytes of responses that the socket has not taken yet */
     size_t sent_kept; /* bytes that it has taken, of a buffer that is not freed yet */
     size_t charged;   /* bytes that the connection holds of the budget */
 
@@ -221,9 +221,9 @@ struct conn {
     bool is_ready;     /* in conns->ready */
     bool is_dirty;     /* in conns->dirty */
     bool is_waiting;   /* in conns->waiting */
-    bool is_refusing;  /* a request was refused; no later one is read or begun */
+    bool is_rejecting; /* a request was rejected; no later one is read or begun */
     bool is_shut;      /* the client has closed its side; closed after all requests are answered */
-    bool is_ending;    /* closed after its replies have left */
+    bool is_ending;    /* closed after its responses have left */
     bool is_out_of_memory; /* a response was dropped for lack of memory; closed at the next flush */
     bool is_closed;
 };

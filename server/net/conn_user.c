@@ -14,7 +14,7 @@ struct address conn_user_key(const struct principal *who)
     return key;
 }
 
-static const char *refuse(struct log_rate *lines, const char *limit, const struct principal *who)
+static const char *reject(struct log_rate *lines, const char *limit, const struct principal *who)
 {
     struct log_text user;
     char host[IP_TEXT_BYTES];
@@ -33,13 +33,13 @@ const char *conn_user_add(struct conns *conns, const struct principal *who, bool
     size_t rate = conns->limits.connection_rate_per_user_max;
     if (max > 0 && addresses_count(&conns->users, &key) >= max) {
         conns->counters.limit_per_user++;
-        return refuse(&conns->rates.limit_per_user, "max.connections.per.user", who);
+        return reject(&conns->rates.limit_per_user, "max.connections.per.user", who);
     }
     if (is_new && rate > 0 &&
         token_buckets_take(&conns->logins, key_hash(who->name), (int64_t)uv_now(conns->loop),
                            (double)rate, BURST_MS) > 0) {
         conns->counters.limit_user_rate++;
-        return refuse(&conns->rates.limit_user_rate, "max.connection.creation.rate.per.user", who);
+        return reject(&conns->rates.limit_user_rate, "max.connection.creation.rate.per.user", who);
     }
     addresses_add(&conns->users, &key);
     return NULL;

@@ -7,7 +7,7 @@
 #include "server/net/conn.h"
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_queue.h"
-#include "server/net/conn_reply.h"
+#include "server/net/conn_response.h"
 #include "server/net/conns_reaper.h"
 
 enum {
@@ -20,12 +20,12 @@ static int64_t now_of(const struct conns *conns)
     return (int64_t)uv_now(conns->loop);
 }
 
-/* ---- Held replies ---- */
+/* ---- Held responses ---- */
 
 static void on_hold_over(void *ctx, struct deadline *deadline)
 {
     (void)ctx;
-    conn_reply_release(
+    conn_response_release(
         (struct conn_request *)(void *)((char *)deadline - offsetof(struct conn_request, hold)));
 }
 
@@ -167,7 +167,7 @@ static void admit(struct conns *conns, struct conn *conn)
     struct log_rate *rate;
     const char *limit = find_limit(conns, conn, &rate);
     if (limit != NULL) {
-        log_limited(rate, LOG_LEVEL_WARN, "limit key=%s effect=refused client=%s connections=%zu",
+        log_limited(rate, LOG_LEVEL_WARN, "limit key=%s effect=rejected client=%s connections=%zu",
                     limit, conn->client_host, conns->count - 1);
         conn_close(conn);
         return;

@@ -2,7 +2,7 @@
  *
  *   listener (listener.h) --> conn (conn.h) --> events.request --> dispatch
  *                                                                     |
- *   socket <-- conns_end_iteration() <-- conn_reply() <---------------'
+ *   socket <-- conns_end_iteration() <-- conn_response() <---------------'
  *
  * A loop iteration does only a limited amount of work for connections (loop_budget.h), however many
  * sockets are ready at once, so that timers and the log get their time. Other connections wait in
@@ -28,16 +28,16 @@ bool conns_listen(struct conns *conns,
                   char *message,
                   size_t message_len);
 
-/* Continues with the connections that are ready, then sends replies. Call this after all events of
- * a loop iteration have been handled, and after the timers. */
+/* Continues with the connections that are ready, then sends responses. Call this after all events
+ * of a loop iteration have been handled, and after the timers. */
 void conns_end_iteration(struct conns *conns);
 /* Begins an iteration, and serves the connections that have waited for it. Call this when the loop
  * is about to wait for events. */
 void conns_begin_iteration(struct conns *conns);
 
-/* Sends held replies now, and holds none from now on. */
+/* Sends held responses now, and holds none from now on. */
 void conns_stop_holding(struct conns *conns);
-/* Reads no further request, and closes each connection after its replies have left. Requests that
+/* Reads no further request, and closes each connection after its responses have left. Requests that
  * are running must have been answered. */
 void conns_finish(struct conns *conns);
 /* Does the same for connections that have carried no call of a group's member. */

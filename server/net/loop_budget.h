@@ -15,7 +15,7 @@ enum loop_work {
     LOOP_WORK_ACCEPT,  /* accept a connection; others wait at the listeners */
     LOOP_WORK_READ,    /* read from a socket */
     LOOP_WORK_REQUEST, /* begin a request; the other connections wait and are not read from */
-    LOOP_WORK_WRITE,   /* send a connection's replies; others keep theirs */
+    LOOP_WORK_WRITE,   /* send a connection's responses; others keep theirs */
     LOOP_WORK_CLOSE,   /* close a connection that has timed out */
     LOOP_WORK_KINDS
 };

@@ -40,22 +40,22 @@ void outbox_pool_release(struct outbox_pool *pool,
                          struct outbuf *buffer); /* [buffer] may be NULL. */
 
 struct outbox {
-    struct outbuf *first, *last; /* replies that wait; NULL: there are none */
+    struct outbuf *first, *last; /* responses that wait; NULL: there are none */
     struct outbuf *writing;      /* what libuv is writing; NULL: nothing */
 };
 
 void outbox_init(struct outbox *outbox);
-/* Returns the buffers with waiting replies to the pool. The buffer that libuv writes comes back by
- * its callback. */
+/* Returns the buffers with waiting responses to the pool. The buffer that libuv writes comes back
+ * by its callback. */
 void outbox_close(struct outbox *outbox, struct outbox_pool *pool);
 
-/* Drops the waiting replies, and returns how many bytes they had. */
+/* Drops the waiting responses, and returns how many bytes they had. */
 size_t outbox_drop(struct outbox *outbox, struct outbox_pool *pool);
 
-/* Returns the buffer to which the next reply must be appended. */
+/* Returns the buffer to which the next response must be appended. */
 struct buf *outbox_buf(struct outbox *outbox, struct outbox_pool *pool);
 
-/* Appends replies that are in a buffer from the pool. The outbox takes the buffer. */
+/* Appends responses that are in a buffer from the pool. The outbox takes the buffer. */
 void outbox_add(struct outbox *outbox, struct outbox_pool *pool, struct outbuf *buffer);
 /* Whether outbox_flush() would write. */
 static inline bool outbox_can_flush(const struct outbox *outbox)
@@ -76,14 +76,14 @@ static inline size_t outbox_sent_kept(const struct outbox *outbox)
     return outbox->first == NULL ? 0 : outbox->first->sent;
 }
 
-/* For a caller that sends the replies in another way than by outbox_flush(): the next bytes, at
+/* For a caller that sends the responses in another way than by outbox_flush(): the next bytes, at
  * most [max], and that it has taken [len] of these. */
 struct span outbox_peek(const struct outbox *outbox, size_t max);
 void outbox_skip(struct outbox *outbox, struct outbox_pool *pool, size_t len);
 
-/* Writes a piece of the replies, unless a write is in progress. Returns the number of bytes that
- * the socket took at once. If that is negative, the connection is broken, and the replies are still
- * in the outbox.
+/* Writes a piece of the responses, unless a write is in progress. Returns the number of bytes that
+ * the socket took at once. If that is negative, the connection is broken, and the responses are
+ * still in the outbox.
  *
  * If the socket is full, libuv writes some more and then calls [written], whose write->data is the
  * stream's data. That function must call outbox_written(), or, if the outbox has been closed,

@@ -37,7 +37,7 @@ static void reload_secrets(struct peer_security *security)
         audit_log_node("peer_secrets_loaded", "file", security->config->peer_secret_file,
                        "The file has a mistake, so the old secrets stay.");
         log_event(LOG_LEVEL_ERROR,
-                  "peer_secrets_refused reason=\"%s\" effect=\"the old secrets stay\"",
+                  "peer_secrets_rejected reason=\"%s\" effect=\"the old secrets stay\"",
                   log_sentence(&reason, span_of(errors.data, errors.len - 1)));
     }
     buf_close(&security->last_error);

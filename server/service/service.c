@@ -33,7 +33,7 @@ static void log_errors(struct span lines)
     while (lines.len > 0) {
         size_t len = (size_t)((const uint8_t *)memchr(lines.data, '\n', lines.len) - lines.data);
         struct log_sentence reason;
-        log_event(LOG_LEVEL_ERROR, "reload_refused reason=\"%s\" effect=\"nothing was changed\"",
+        log_event(LOG_LEVEL_ERROR, "reload_rejected reason=\"%s\" effect=\"nothing was changed\"",
                   log_sentence(&reason, span_of(lines.data, len)));
         lines = span_of(lines.data + len + 1, lines.len - len - 1);
     }

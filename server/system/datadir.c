@@ -194,7 +194,7 @@ static bool check_format(struct open_context *o, char *found)
                 found);
 }
 
-enum dir_status { REFUSED, IS_NEW, IS_OURS };
+enum dir_status { REJECTED, IS_NEW, IS_OURS };
 
 /* Determines which node owns the directory. */
 static enum dir_status inspect(struct open_context *o)
@@ -206,14 +206,14 @@ static enum dir_status inspect(struct open_context *o)
         close(fd);
         if (got < 0) {
             fail_errno(o, "cannot read the file 'format'");
-            return REFUSED;
+            return REJECTED;
         }
         text[got] = '\0';
-        return check_format(o, text) ? IS_OURS : REFUSED;
+        return check_format(o, text) ? IS_OURS : REJECTED;
     }
     if (errno != ENOENT) {
         fail_errno(o, "cannot open the file 'format'");
-        return REFUSED;
+        return REJECTED;
     }
     switch (is_empty_dir(o)) {
         case 1:
@@ -222,10 +222,10 @@ static enum dir_status inspect(struct open_context *o)
             fail(o,
                  "this directory has files, but not the file 'format' that a node writes; choose "
                  "an empty directory");
-            return REFUSED;
+            return REJECTED;
         default:
             fail_errno(o, "cannot read this directory");
-            return REFUSED;
+            return REJECTED;
     }
 }
 
@@ -356,7 +356,7 @@ bool datadir_check(const char *path,
         bool may_be_good = errno == EACCES || (errno == ENOENT && has_parent(path));
         return may_be_good || fail_errno(&o, "cannot use this directory");
     }
-    bool is_good = inspect(&o) != REFUSED;
+    bool is_good = inspect(&o) != REJECTED;
     close(o.fd);
     return is_good;
 }

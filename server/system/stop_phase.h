@@ -8,7 +8,7 @@ enum stop_phase {
     STOP_DRAINING,      /* requests with a proposal in flight complete */
     STOP_LINGERING,     /* clients can still discover the new leader */
     STOP_DISCONNECTING, /* connections that no member of a group uses are closed */
-    STOP_FLUSHING,      /* the other connections are closed after their replies have left */
+    STOP_FLUSHING,      /* the other connections are closed after their responses have left */
     STOP_CLOSING        /* the log is closed, then the loop ends */
 };
 

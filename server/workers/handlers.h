@@ -7,9 +7,9 @@
 begin_handler heartbeats_begin;
 begin_handler leave_begin;
 begin_handler leave_expire_begin;
-show_handler leave_show;
-show_handler watch_show;
-show_handler workers_leaderz_show;
-show_handler workers_openapi_show;
+show_handler leave_respond;
+show_handler watch_respond;
+show_handler workers_leaderz_respond;
+show_handler workers_openapi_respond;
 
 #endif

@@ -190,13 +190,13 @@ static bool read_offsets(struct exchange *exchange,
 {
     struct items items = items_of(exchange, json, "offsets");
     out->req.offsets = alloc_items(&items, sizeof *out->req.offsets);
-    out->refused = alloc_items(&items, sizeof *out->refused);
+    out->rejected = alloc_items(&items, sizeof *out->rejected);
     while (next_item(&items)) {
         const char *problem = read_offset(&items, &out->req.offsets[out->req.offsets_count]);
         if (problem == NULL) {
             out->req.offsets_count++;
         } else {
-            out->refused[out->refused_count++] = (struct worker_rejected_offset){
+            out->rejected[out->rejected_count++] = (struct worker_rejected_offset){
                 .shard = items.shard, .reason = span_from_cstr(problem)};
         }
     }

@@ -12,8 +12,8 @@ struct exchange;
 struct decoded_heartbeat {
     struct worker_heartbeat_request req;
     /* Malformed offsets. They are reported individually, so that the session is still renewed. */
-    struct worker_rejected_offset *refused;
-    int32_t refused_count;
+    struct worker_rejected_offset *rejected;
+    int32_t rejected_count;
 };
 
 /* [secret] must be a UUID. [id] gets the member id (system/worker_id.h), in the arena. */

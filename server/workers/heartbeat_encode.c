@@ -47,7 +47,7 @@ static struct span explain(int16_t error, struct span message)
         return message;
     }
     if (error == KAFKA_INVALID_GROUP_ID) {
-        return SPAN_LITERAL(REJECT_KAFKAS_GROUP);
+        return SPAN_LITERAL(REJECT_UPSTREAM_GROUP);
     }
     return span_from_cstr(
         error == KAFKA_UNKNOWN_MEMBER_ID
@@ -126,12 +126,12 @@ static void write_prepare(struct exchange *exchange,
 }
 
 static void write_rejected(struct exchange *exchange,
-                           const struct worker_rejected_offset *refused,
+                           const struct worker_rejected_offset *rejected,
                            int32_t count)
 {
     for (int32_t i = 0; i < count; i++) {
-        begin_item(exchange, refused[i].shard, refused[i].reason.len);
-        json_writer_text(&exchange->text, refused[i].reason);
+        begin_item(exchange, rejected[i].shard, rejected[i].reason.len);
+        json_writer_text(&exchange->text, rejected[i].reason);
     }
 }
 
@@ -169,11 +169,11 @@ void heartbeat_encode(struct exchange *exchange,
     if (response->release_count > 0) {
         write_release(exchange, response);
     }
-    if (request->refused_count + response->refused_count > 0) {
+    if (request->rejected_count + response->rejected_count > 0) {
         json_writer_name(out, SPAN_LITERAL("refused"));
         json_writer_begin_object(out);
-        write_rejected(exchange, request->refused, request->refused_count);
-        write_rejected(exchange, response->refused, response->refused_count);
+        write_rejected(exchange, request->rejected, request->rejected_count);
+        write_rejected(exchange, response->rejected, response->rejected_count);
         json_writer_end_object(out);
     }
 }

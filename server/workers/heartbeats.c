@@ -94,8 +94,8 @@ static void finish(struct heartbeat_batch *batch)
             exchange_resume(exchange);
             return;
         }
-        items += response->shards_count + response->release_count + response->refused_count +
-                 heartbeat->request.refused_count;
+        items += response->shards_count + response->release_count + response->rejected_count +
+                 heartbeat->request.rejected_count;
     }
     if (items > SHORT_RESPONSE_ITEMS) {
         exchange_run_task(exchange, write_response);

@@ -54,7 +54,7 @@ void leave_expire_begin(struct exchange *exchange)
                   "No group has a member with this id. Use the id that the owners listing shows.");
 }
 
-void leave_show(struct exchange *exchange, const void *response)
+void leave_respond(struct exchange *exchange, const void *response)
 {
     const struct worker_leave_response *left = response;
     if (left->error_code == KAFKA_NONE) {

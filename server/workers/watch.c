@@ -257,7 +257,7 @@ static void on_ended(struct exchange *exchange)
     watch_cache_release(watcher->cache, driver_now_ms(&exchange->server->driver));
 }
 
-void watch_show(struct exchange *exchange, const void *response)
+void watch_respond(struct exchange *exchange, const void *response)
 {
     struct watch *watch = &((struct workers *)exchange->port->options.owner)->watch;
     const struct query *query = &exchange->query;

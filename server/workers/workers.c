@@ -109,7 +109,7 @@ void workers_open(struct workers *workers, struct server *server)
 
 /* GET /leaderz: tells a load balancer which node serves heartbeats without forwarding. */
 
-void workers_leaderz_show(struct exchange *exchange, const void *response)
+void workers_leaderz_respond(struct exchange *exchange, const void *response)
 {
     const struct server *server = exchange->server;
     bool leads = driver_is_leading(&server->driver) && server->stop_phase == STOP_RUNNING;
@@ -124,7 +124,7 @@ void workers_leaderz_show(struct exchange *exchange, const void *response)
 extern const unsigned char description_file[];
 extern const unsigned long description_file_len;
 
-void workers_openapi_show(struct exchange *exchange, const void *response)
+void workers_openapi_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
     respond_text(exchange, 200, "application/json",

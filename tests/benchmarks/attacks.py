@@ -119,7 +119,7 @@ REQUESTS = (
     ),
     (
         "OffsetCommit",
-        "100,000 offsets, which are refused",
+        "100,000 offsets, which are rejected",
         8,
         2,
         False,
@@ -624,8 +624,10 @@ def with_acls(what, e, measured):
         ("1,000 ACLs each", acls.DELETE_ACLS, shuffled),
     ):
         with measured() if (key, step) == what else contextlib.nullcontext():
-            replies = e.send(key, 1, bodies)
-        if key == acls.CREATE_ACLS and all(reply.take(10)[-2:] != int16(0) for reply in replies):
+            responses = e.send(key, 1, bodies)
+        if key == acls.CREATE_ACLS and all(
+            response.take(10)[-2:] != int16(0) for response in responses
+        ):
             raise RuntimeError("the cluster does not take the ACLs")
 
 
@@ -670,7 +672,7 @@ def end_leader(e):
 
 @contextlib.contextmanager
 def small_commits(e, connections):
-    """Yields a function that sends 64 on each connection. Waits for their replies in the end."""
+    """Yields a function that sends 64 on each connection. Waits for their responses in the end."""
 
     def send():
         for client, some in zip(clients, frames):
@@ -1002,7 +1004,7 @@ for what, make, is_taken in (
         True,
     ),
     (
-        "180,000 scattered partitions, and is refused",
+        "180,000 scattered partitions, and is rejected",
         lambda e: [(t, p) for t in e.wide[:4] for p in range(0, 90_000, 2)],
         False,
     ),
@@ -1051,12 +1053,17 @@ def _(e, measured):
     delete_topics(e, [[topic]])
 
 
-def heartbeat_head(reply):
+def heartbeat_head(response):
     """The error, the epoch, and how many topics the assignment has; None: there is none."""
-    reply.tags()
-    _, error, _, _ = reply.int32(), reply.int16(), reply.compact_string(), reply.compact_string()
-    epoch, _ = reply.int32(), reply.int32()
-    return error, epoch, reply.uvarint() - 1 if reply.int8() >= 0 else None
+    response.tags()
+    _, error, _, _ = (
+        response.int32(),
+        response.int16(),
+        response.compact_string(),
+        response.compact_string(),
+    )
+    epoch, _ = response.int32(), response.int32()
+    return error, epoch, response.uvarint() - 1 if response.int8() >= 0 else None
 
 
 @contextlib.contextmanager
@@ -1080,7 +1087,7 @@ def many_members(e, topics=()):
                     if error in consumers.RETRIABLE:
                         members.append(member)
                     elif error not in allowed:
-                        raise RuntimeError(f"a heartbeat is refused with error {error}")
+                        raise RuntimeError(f"a heartbeat is rejected with error {error}")
 
     def join(member):
         return consumers.heartbeat(
@@ -1143,7 +1150,7 @@ def lone_members(e, count):
                     if error in consumers.RETRIABLE:
                         names.append(name)
                     elif error not in (0, consumers.UNKNOWN_MEMBER_ID):  # a session may have ended
-                        raise RuntimeError(f"a heartbeat is refused with error {error}")
+                        raise RuntimeError(f"a heartbeat is rejected with error {error}")
 
     names = [e.new_name() for _ in range(count)]
     yield lambda: heartbeat_all(
@@ -1426,10 +1433,10 @@ def split_all(e, topic, count):
                 body,
                 {"Content-Type": "application/json"},
             )
-            reply = connection.getresponse()
-            text = reply.read()
-            if reply.status != 200:
-                raise RuntimeError(f"a split: {reply.status} {text[:200]}")
+            response = connection.getresponse()
+            text = response.read()
+            if response.status != 200:
+                raise RuntimeError(f"a split: {response.status} {text[:200]}")
         connection.close()
 
     port = e.cluster.admin_ports[e.cluster.wait_leader()]
@@ -1584,7 +1591,7 @@ def life_of_owner(regex, e, measured):
     def send_heartbeat(epoch, **wish):
         answer = client.send_heartbeat(group, "m", epoch, **wish)
         if answer.error != 0:
-            raise RuntimeError(f"its heartbeat is refused with error {answer.error}")
+            raise RuntimeError(f"its heartbeat is rejected with error {answer.error}")
         return answer
 
     def go_to(partitions, answer, owned):
@@ -1618,7 +1625,7 @@ attack(
 )(functools.partial(life_of_owner, "t.*"))
 
 
-@attack("ConsumerGroupHeartbeat", "each names 99,000 topics, and is refused", is_long=True)
+@attack("ConsumerGroupHeartbeat", "each names 99,000 topics, and is rejected", is_long=True)
 def _(e, measured):
     with measured():
         if e.subscribe(e.new_name(), [{"names": e.topics}] * AT_ONCE):
@@ -1663,7 +1670,7 @@ def classic_among_subscribers(make_names, e, measured):
         client.leave(group, [(joined.member, None)])
     e.dismiss(group, members)
     if joined.error != 0:
-        raise RuntimeError(f"its join is refused with error {joined.error}")
+        raise RuntimeError(f"its join is rejected with error {joined.error}")
 
 
 for what, maker in (
@@ -1693,14 +1700,14 @@ def ask_admin(e, method, path, bodies):
         connection.request(
             method, path, body and json.dumps(body), {"Content-Type": "application/json"}
         )
-        reply = connection.getresponse()
-        text = reply.read()
+        response = connection.getresponse()
+        text = response.read()
         connection.close()
-        return reply.status, text
+        return response.status, text
 
     port = e.cluster.admin_ports[e.cluster.wait_leader()]
     code, text = min(at_once(ask, bodies))
-    # A working cluster refuses the routes of a recovery. This one has no such Kafka or member.
+    # A working cluster rejects the routes of a recovery. This one has no such Kafka or member.
     is_meant = (path, code) in (
         ("/node/backup", 409),
         ("/v1/gateway/clusters/none", 404),

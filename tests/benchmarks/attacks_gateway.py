@@ -1,6 +1,6 @@
 """The costliest requests that a gateway relays, rewrites or declines, for tests/benchmarks/hostile
 --gateway. They meet one node in front of a fake for Kafka, at its listener and at an endpoint.
-The fake gives the costliest replies. The numbers in the texts are those of the full form.
+The fake gives the costliest responses. The numbers in the texts are those of the full form.
 """
 
 import contextlib
@@ -71,8 +71,8 @@ class KafkaState(LargeState):
             self.closed = twin.closed
 
     def listing(self, names, is_look=False):
-        """A reply to Metadata v1, or to the leader's refresh. Only the wide topics have more than
-        one partition."""
+        """A response to Metadata v1, or to the leader's refresh. Only the wide topics have more
+        than one partition."""
 
         @functools.cache
         def rows(count):
@@ -138,7 +138,7 @@ def fixture(binary, port, settings, divisor):
             yield made
 
 
-# Requests and their replies
+# Requests and their responses
 
 
 def names(e, *more):
@@ -155,7 +155,7 @@ def resources(names, rest, *more):
 
 
 def settings(names, count, kind=TOPIC):
-    """A reply to DescribeConfigs v1."""
+    """A response to DescribeConfigs v1."""
     rows = array(
         string(f"a.setting.of.kafka.{i:05}") + string("v" * 60) + b"\0\5\0" + int32(0)
         for i in range(count)
@@ -171,7 +171,7 @@ def alterations(e):
     return int32(0) + array(int16(40) + string("x" * 100) + TOPIC + string(n) for n in names(e))
 
 
-# API, what, version, whether that is flexible, the body, the body of the broker's reply.
+# API, what, version, whether that is flexible, the body, the body of the broker's response.
 RELAYED = (
     (
         "Metadata",
@@ -230,7 +230,7 @@ RELAYED = (
     ),
     (
         "DescribeConfigs",
-        "one reply of 64 MB",
+        "one response of 64 MB",
         1,
         False,
         lambda e: [resources(e.topics[: e.part(20_000)], int32(-1)) + b"\0"],
@@ -246,7 +246,7 @@ RELAYED = (
     ),
     (
         "DescribeConfigs",
-        "one reply with 64 MB of brokers' settings",
+        "one response with 64 MB of brokers' settings",
         1,
         False,
         lambda e: [resources([], int32(-1), BROKER) + b"\0"],
@@ -270,7 +270,7 @@ RELAYED = (
     ),
     (
         "ListConfigResources",
-        "a reply with 131,000 groups",
+        "a response with 131,000 groups",
         1,
         True,
         lambda e: b"\1\0",
@@ -306,7 +306,7 @@ RELAYED = (
     ),
     (
         "CreateAcls",
-        "one request of 30 MB, and its reply; so for all that pass unread",
+        "one request of 30 MB, and its response; so for all that pass unread",
         1,
         False,
         lambda e: [bytes(e.part(30 << 20))],
@@ -393,10 +393,10 @@ RELAYED = (
 
 
 def relay(row, e, measured):
-    api, _, version, is_flexible, make, make_reply = row
+    api, _, version, is_flexible, make, make_response = row
     key, body = ROUTES[api][0], make(e)
-    if make_reply:
-        e.kafka.canned[key, version] = make_reply(e)
+    if make_response:
+        e.kafka.canned[key, version] = make_response(e)
     with measured():
         e.send_to_both(key, version, body, is_flexible)
     e.kafka.canned.pop((key, version), None)
@@ -407,7 +407,7 @@ for row in RELAYED:
     attack(row[0], row[1])(functools.partial(relay, row))
 
 
-@attack("Metadata", "all topics, from the state, since the broker's reply is wrong")
+@attack("Metadata", "all topics, from the state, since the broker's response is wrong")
 def _(e, measured):
     e.kafka.canned[3, 1] = b""
     with measured():

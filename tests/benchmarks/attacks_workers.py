@@ -37,8 +37,8 @@ def ask(e, method, path, body=None, expected=(200, 204)):
                 body and json.dumps(body, separators=",:"),
                 {"Content-Type": "application/json"},
             )
-            reply = link.getresponse()
-            got[:] = reply.status, reply.read()
+            response = link.getresponse()
+            got[:] = response.status, response.read()
         return got[0] != 503
 
     got = []
@@ -369,7 +369,7 @@ def long_polls(e, wait_s):
 def _(e, measured):
     with long_polls(e, 10) as links, measured():
         if any(link.recv(12)[-3:] != b"200" for link in links):
-            raise RuntimeError("a worker is refused")
+            raise RuntimeError("a worker is rejected")
 
 
 @attack("workers", f"PUT {MEMBER}, the sessions of 8,000 groups end together", is_long=True)

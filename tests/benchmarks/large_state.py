@@ -53,7 +53,7 @@ def commits(group, topic, partitions, offset=1):
 
 
 def skim(client):
-    """Reads a reply to its end, and returns a Reader of its beginning."""
+    """Reads a response to its end, and returns a Reader of its beginning."""
 
     def take(most):
         part = client.socket.recv(most)
@@ -111,7 +111,7 @@ class LargeState:
 
     def send(self, key, version, bodies, is_flexible=False):
         """Sends each body on a connection of its own; a single one AT_ONCE times. The last bytes
-        of all leave together. Returns the beginnings of the replies."""
+        of all leave together. Returns the beginnings of the responses."""
 
         def hear(client):
             with client, contextlib.suppress(ConnectionError, WireError):
@@ -124,9 +124,9 @@ class LargeState:
             for client, frame in zip(clients, frames):
                 with contextlib.suppress(ConnectionError):
                     client.socket.sendall(memoryview(frame)[part])
-        replies = at_once(hear, clients)
-        self.closed += replies.count(None)
-        return [reply for reply in replies if reply is not None]
+        responses = at_once(hear, clients)
+        self.closed += responses.count(None)
+        return [response for response in responses if response is not None]
 
     def count(self, what, node=None):
         said = status.ask(self.cluster, node or self.cluster.wait_leader(), MAX_WAIT_S)
@@ -195,9 +195,9 @@ class LargeState:
             )
 
     def gather(self, group, count, metadata, then=None):
-        """Lets [count] static members join a classic group. Returns the reply of the leader of the
-        generation that has all. [then] gets that reply, and the clients of all other members.
-        [metadata] may also be a function that returns a member's protocols."""
+        """Lets [count] static members join a classic group. Returns the response of the leader of
+        the generation that has all. [then] gets that response, and the clients of all other
+        members. [metadata] may also be a function that returns a member's protocols."""
         protocols = metadata if callable(metadata) else lambda: [("range", metadata)]
         port = self.cluster.ports[self.cluster.wait_leader()]
         with contextlib.ExitStack() as stack:
@@ -248,10 +248,10 @@ class LargeState:
         """Lets a member join a KIP-848 group for each of [wishes], which are arguments of
         consumers.heartbeat(). Returns (member, epoch) pairs."""
 
-        def send_heartbeat(reply):
-            reply.tags()
-            _, error, _ = reply.int32(), reply.int16(), reply.compact_string()
-            return None if error else (reply.compact_string(), reply.int32())
+        def send_heartbeat(response):
+            response.tags()
+            _, error, _ = response.int32(), response.int16(), response.compact_string()
+            return None if error else (response.compact_string(), response.int32())
 
         bodies = [
             consumers.heartbeat(group, self.new_name(), 0, rebalance_ms=LONG_MS, owned=[], **wish)

@@ -62,41 +62,43 @@ def encode(acl):
     )
 
 
-def _error(reply):
-    return reply.int16(), reply.string()
+def _error(response):
+    return response.int16(), response.string()
 
 
-def _resource(reply):
-    return reply.int8(), reply.string(), reply.int8()
+def _resource(response):
+    return response.int8(), response.string(), response.int8()
 
 
-def _entry(reply):
-    return reply.string(), reply.string(), reply.int8(), reply.int8()
+def _entry(response):
+    return response.string(), response.string(), response.int8(), response.int8()
 
 
 def create(connection, acls):
     """Returns an error for each."""
-    reply = connection.call(CREATE_ACLS, 1, array(map(encode, acls)))
-    reply.int32()
-    return reply.array(lambda: _error(reply)[0])
+    response = connection.call(CREATE_ACLS, 1, array(map(encode, acls)))
+    response.int32()
+    return response.array(lambda: _error(response)[0])
 
 
 def delete(connection, filters):
     """Returns (error, the deleted ACLs) for each."""
 
     def deleted():
-        _error(reply)
-        return Acl(*_resource(reply), *_entry(reply))
+        _error(response)
+        return Acl(*_resource(response), *_entry(response))
 
-    reply = connection.call(DELETE_ACLS, 1, array(map(encode, filters)))
-    reply.int32()
-    return reply.array(lambda: (_error(reply)[0], reply.array(deleted)))
+    response = connection.call(DELETE_ACLS, 1, array(map(encode, filters)))
+    response.int32()
+    return response.array(lambda: (_error(response)[0], response.array(deleted)))
 
 
 def describe(connection, wanted=Acl()):
     """Returns (error, ACLs)."""
-    reply = connection.call(DESCRIBE_ACLS, 1, encode(wanted))
-    reply.int32()
-    error = _error(reply)[0]
-    resources = reply.array(lambda: (_resource(reply), reply.array(lambda: _entry(reply))))
+    response = connection.call(DESCRIBE_ACLS, 1, encode(wanted))
+    response.int32()
+    error = _error(response)[0]
+    resources = response.array(
+        lambda: (_resource(response), response.array(lambda: _entry(response)))
+    )
     return error, [Acl(*resource, *entry) for resource, entries in resources for entry in entries]

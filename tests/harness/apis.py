@@ -165,7 +165,7 @@ class Api:
     def is_flexible(self, version):
         return version >= self.flexible
 
-    def has_reply_tags(self, version):
+    def has_response_tags(self, version):
         return self.is_flexible(version) and self.name != "ApiVersions"
 
     def _codec(self, version):
@@ -197,7 +197,7 @@ def send(connection, api_name, version, /, **request):
 
 def receive(connection, api_name, version):
     api = APIS[api_name]
-    return api.decode_response(version, connection.receive(api.has_reply_tags(version)))
+    return api.decode_response(version, connection.receive(api.has_response_tags(version)))
 
 
 def call(connection, api_name, version, /, **request):

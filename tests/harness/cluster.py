@@ -237,7 +237,7 @@ class Cluster:
 
     # Clients' view
 
-    def connect(self, i, timeout_s=timing.REPLY_S):
+    def connect(self, i, timeout_s=timing.RESPONSE_S):
         """A connection to node i itself, past any proxy."""
         return Connection("127.0.0.1", self.ports[i], timeout_s)
 

@@ -161,9 +161,9 @@ class Client(groups.Client):
     def describe(self, *names):
         """Describes these groups, in the order of the request."""
         self.send(DESCRIBE, 1, compact_array(map(compact_string, names)) + b"\0" + tags(), True)
-        reply = self.receive(True)
-        reply.int32()
-        return reply.compact_array(lambda: read_described(reply))
+        response = self.receive(True)
+        response.int32()
+        return response.compact_array(lambda: read_described(response))
 
     def commit_at(self, group, member, epoch, offsets, instance=None):
         """Sends OffsetCommit v9, the first version that knows member epochs. [offsets] is {(topic
@@ -187,54 +187,54 @@ class Client(groups.Client):
             + tags(),
             True,
         )
-        reply, errors = self.receive(True), {}
+        response, errors = self.receive(True), {}
 
         def partition(name):
-            number, errors[name, number] = reply.int32(), reply.int16()
-            reply.tags()
+            number, errors[name, number] = response.int32(), response.int16()
+            response.tags()
 
         def topic():
-            name = reply.compact_string()
-            reply.compact_array(lambda: partition(name))
-            reply.tags()
+            name = response.compact_string()
+            response.compact_array(lambda: partition(name))
+            response.tags()
 
-        reply.int32()
-        reply.compact_array(topic)
+        response.int32()
+        response.compact_array(topic)
         return errors
 
     def topic_ids(self, names):
         """Returns {name: topic id} of those topics that exist."""
         rows = [b"\0" * 16 + compact_string(name) + tags() for name in names]
         self.send(METADATA, 12, compact_array(rows) + b"\0\0" + tags(), True)
-        reply = self.receive(True)
+        response = self.receive(True)
 
         def broker():
-            reply.int32(), reply.compact_string(), reply.int32(), reply.compact_string()
-            reply.tags()
+            response.int32(), response.compact_string(), response.int32(), response.compact_string()
+            response.tags()
 
         def partition():
-            reply.int16(), reply.int32(), reply.int32(), reply.int32()
+            response.int16(), response.int32(), response.int32(), response.int32()
             for _ in range(3):
-                reply.compact_array(reply.int32)
-            reply.tags()
+                response.compact_array(response.int32)
+            response.tags()
 
         def topic():
-            error, name, found = reply.int16(), reply.compact_string(), reply.uuid()
-            reply.int8()
-            reply.compact_array(partition)
-            reply.int32()
-            reply.tags()
+            error, name, found = response.int16(), response.compact_string(), response.uuid()
+            response.int8()
+            response.compact_array(partition)
+            response.int32()
+            response.tags()
             return name, found if error == 0 else None
 
-        reply.int32()
-        reply.compact_array(broker)
-        reply.compact_string(), reply.int32()
-        return {name: found for name, found in reply.compact_array(topic) if found is not None}
+        response.int32()
+        response.compact_array(broker)
+        response.compact_string(), response.int32()
+        return {name: found for name, found in response.compact_array(topic) if found is not None}
 
 
 class Member:
     """A member that behaves like a client library. send_heartbeat() sends one heartbeat and does
-    what its reply asks for. It calls on_revoked(member, partitions) while the member still holds
+    what its response asks for. It calls on_revoked(member, partitions) while the member still holds
     the partitions, on_assigned when the member holds them, and on_lost when they were taken away.
 
     [history] has entries (seconds, what, detail). "assigned", "revoked" and "lost" have a set of
@@ -304,28 +304,28 @@ class Member:
             fields.update(names=self.names, regex=self.regex)
         if is_full or told != self.reported:
             fields.update(owned=told)
-        reply = self.client().send_heartbeat(self.group, self.id, self.epoch, **fields)
-        if reply.error == 0:
+        response = self.client().send_heartbeat(self.group, self.id, self.epoch, **fields)
+        if response.error == 0:
             self.reported, self.is_changed = told, False
-        return reply
+        return response
 
     def send_heartbeat(self):
-        """Sends one heartbeat. Returns the error of its reply, or "broken"."""
+        """Sends one heartbeat. Returns the error of its response, or "broken"."""
         try:
-            reply = self._send()
+            response = self._send()
         except OSError:
             return self._failed("broken")
-        if reply.error != 0:
-            return self._failed(reply.error)
+        if response.error != 0:
+            return self._failed(response.error)
         self.errors[0] += 1
-        if reply.epoch != self.epoch:
-            self.epoch = reply.epoch
-            self._note("epoch", reply.epoch)
-        if reply.owner_epochs:
-            self.numbers = reply.owner_epochs
-            self._note("numbers", dict(reply.owner_epochs))
-        if reply.assigned is not None:
-            self._reconcile(reply.assigned)
+        if response.epoch != self.epoch:
+            self.epoch = response.epoch
+            self._note("epoch", response.epoch)
+        if response.owner_epochs:
+            self.numbers = response.owner_epochs
+            self._note("numbers", dict(response.owner_epochs))
+        if response.assigned is not None:
+            self._reconcile(response.assigned)
         return 0
 
     def _failed(self, error):
@@ -367,9 +367,9 @@ class Member:
         """Gives up all partitions and leaves. With LEAVE_FOR_A_WHILE a static member keeps its
         place."""
         self.lose()
-        reply = self.client().send_heartbeat(self.group, self.id, epoch, instance=self.instance)
+        response = self.client().send_heartbeat(self.group, self.id, epoch, instance=self.instance)
         self.close()
-        return reply.error
+        return response.error
 
     def commit(self, offsets, epoch=None):
         """Returns {(topic name, number): error}."""
@@ -393,7 +393,7 @@ class Runner(threading.Thread):
             while not self.ending.is_set():
                 error = self.member.send_heartbeat()
                 if error not in (0, "broken", *RETRIABLE, *LOST):
-                    raise groups.Refused(f"{self.member.name}: heartbeat", error)
+                    raise groups.Rejected(f"{self.member.name}: heartbeat", error)
                 if error != 0 or self.member.is_told():
                     self.ending.wait(self.every_s if error == 0 else 0.05)
         except Exception as fault:  # pylint: disable=broad-except
@@ -432,7 +432,7 @@ def settle(members, count, is_even=True, timeout_s=15.0):
         for member in members:
             error = member.send_heartbeat()
             if error not in (0, "broken", *RETRIABLE, *LOST):
-                raise groups.Refused(f"{member.name}: heartbeat", error)
+                raise groups.Rejected(f"{member.name}: heartbeat", error)
         time.sleep(0.02)
 
 

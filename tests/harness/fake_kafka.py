@@ -35,7 +35,7 @@ from apis import APIS, NO_ID, ROWS
 from cluster import Cluster
 from fake_kafka_sasl import Login
 
-HOST = "127.0.0.78"  # not Roster's, so that a test can look for it in replies
+HOST = "127.0.0.78"  # not Roster's, so that a test can look for it in responses
 SILENCE, HANG_UP = object(), object()
 UNKNOWN_TOPIC, NOT_LEADER, NOT_COORDINATOR, UNKNOWN_MEMBER, UNSUPPORTED_VERSION = 3, 6, 16, 25, 35
 GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_ID = 69, 100
@@ -84,7 +84,7 @@ class Call:
         """Bytes get no section of tags in front if the request is None."""
         if isinstance(response, dict):
             response = self.api.encode_response(self.version, response)
-        has_tags = self.request is not None and self.api.has_reply_tags(self.version)
+        has_tags = self.request is not None and self.api.has_response_tags(self.version)
         content = wire.int32(self.correlation_id) + (b"\0" if has_tags else b"") + response
         return wire.int32(len(content)) + content
 
@@ -567,9 +567,9 @@ class GatewayCluster(Cluster):
         try:
             with (
                 urllib.request.urlopen(address + "/readyz", timeout=1.0),
-                urllib.request.urlopen(address + "/node", timeout=1.0) as reply,
+                urllib.request.urlopen(address + "/node", timeout=1.0) as response,
             ):
-                return json.load(reply)
+                return json.load(response)
         except OSError:
             return {}
 

@@ -18,7 +18,7 @@ from logins import HASHES, OAUTHBEARER, PLAIN, b64
 UNSUPPORTED_MECHANISM, ILLEGAL_STATE, FAILED = 33, 34, 58
 
 
-class Refusal(Exception):
+class Rejection(Exception):
     pass
 
 
@@ -65,7 +65,7 @@ class Login:
             return {"auth_bytes": self.exchange.send(message.decode()).encode()}
         except StopIteration as end:
             user, last = end.value
-        except (Refusal, ValueError, KeyError, IndexError):
+        except (Rejection, ValueError, KeyError, IndexError):
             user = None
         self.exchange, self.is_bare = None, False
         if user is None or self.user not in (None, user):
@@ -82,7 +82,7 @@ class Login:
     def _plain(self):
         acts_as, name, password = (yield).split("\0")
         if self.kafka.users[name] != password or acts_as not in ("", name):
-            raise Refusal
+            raise Rejection
         return name, ""
 
     def _bearer(self):
@@ -90,7 +90,7 @@ class Login:
         name = json.loads(base64.urlsafe_b64decode(claims + "==")).get("sub")
         if self.kafka.users.get(name) != password:
             yield '{"status":"invalid_token"}'
-            raise Refusal
+            raise Rejection
         return name, ""
 
     def _scram(self, digest):
@@ -104,6 +104,6 @@ class Login:
         key = hmac.digest(salted, b"Client Key", digest)
         mask = hmac.digest(hashlib.new(digest, key).digest(), signed, digest)
         if proof != b64(bytes(a ^ b for a, b in zip(key, mask))):
-            raise Refusal
+            raise Rejection
         server_key = hmac.digest(salted, b"Server Key", digest)
         return name, "v=" + b64(hmac.digest(server_key, signed, digest))

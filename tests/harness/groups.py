@@ -91,18 +91,21 @@ class Client(Connection):
         self.send(JOIN_GROUP, version, body)
 
     def join_end(self):
-        """The reply to a JoinGroup. Only the group's leader gets members: {member id: (instance id,
-        metadata)}."""
-        reply, version = self.receive(), self.join_version
+        """The response to a JoinGroup. Only the group's leader gets members: {member id: (instance
+        id, metadata)}."""
+        response, version = self.receive(), self.join_version
         if version >= 2:
-            reply.int32()
-        error, generation, protocol = reply.int16(), reply.int32(), reply.string()
-        leader, member = reply.string(), reply.string()
+            response.int32()
+        error, generation, protocol = response.int16(), response.int32(), response.string()
+        leader, member = response.string(), response.string()
 
         def entry():
-            return reply.string(), (reply.string() if version >= 5 else None, reply.bytes())
+            return response.string(), (
+                response.string() if version >= 5 else None,
+                response.bytes(),
+            )
 
-        return Joined(error, generation, protocol, leader, member, dict(reply.array(entry)))
+        return Joined(error, generation, protocol, leader, member, dict(response.array(entry)))
 
     def join(self, *args, **kwargs):
         self.join_begin(*args, **kwargs)
@@ -115,9 +118,9 @@ class Client(Connection):
 
     def sync_end(self):
         """(error, assignment bytes)"""
-        reply = self.receive()
-        reply.int32()
-        return reply.int16(), reply.bytes()
+        response = self.receive()
+        response.int32()
+        return response.int16(), response.bytes()
 
     def sync(self, *args, **kwargs):
         self.sync_begin(*args, **kwargs)
@@ -129,9 +132,9 @@ class Client(Connection):
         )
 
     def heartbeat_end(self):
-        reply = self.receive()
-        reply.int32()
-        return reply.int16()
+        response = self.receive()
+        response.int32()
+        return response.int16()
 
     def heartbeat(self, *args, **kwargs):
         self.heartbeat_begin(*args, **kwargs)
@@ -147,10 +150,12 @@ class Client(Connection):
 
     def leave_end(self):
         """Returns (error, [error of each member])."""
-        reply = self.receive()
-        reply.int32()
-        error = reply.int16()
-        return error, reply.array(lambda: (reply.string(), reply.string(), reply.int16())[2])
+        response = self.receive()
+        response.int32()
+        error = response.int16()
+        return error, response.array(
+            lambda: (response.string(), response.string(), response.int16())[2]
+        )
 
     def leave(self, *args, **kwargs):
         self.leave_begin(*args, **kwargs)
@@ -171,16 +176,16 @@ class Client(Connection):
 
     def commit_end(self):
         """Returns {(topic, partition): error}."""
-        reply = self.receive()
-        reply.int32()
+        response = self.receive()
+        response.int32()
         errors = {}
 
         def topic():
-            name = reply.string()
-            for partition, error in reply.array(lambda: (reply.int32(), reply.int16())):
+            name = response.string()
+            for partition, error in response.array(lambda: (response.int32(), response.int16())):
                 errors[name, partition] = error
 
-        reply.array(topic)
+        response.array(topic)
         return errors
 
     def commit(self, *args, **kwargs):
@@ -194,27 +199,27 @@ class Client(Connection):
 
     def fetch_end(self):
         """Returns (error, [(topic, partition, offset, leader epoch, metadata, error)...])."""
-        reply = self.receive()
-        reply.int32()
+        response = self.receive()
+        response.int32()
         rows = []
 
         def topic():
-            name = reply.string()
+            name = response.string()
             rows.extend(
-                reply.array(
+                response.array(
                     lambda: (
                         name,
-                        reply.int32(),
-                        reply.int64(),
-                        reply.int32(),
-                        reply.string(),
-                        reply.int16(),
+                        response.int32(),
+                        response.int64(),
+                        response.int32(),
+                        response.string(),
+                        response.int16(),
                     )
                 )
             )
 
-        reply.array(topic)
-        return reply.int16(), rows
+        response.array(topic)
+        return response.int16(), rows
 
     def fetch(self, group):
         """Returns (error, {(topic, partition): offset}) for all committed offsets."""
@@ -231,32 +236,34 @@ class Client(Connection):
 
     def delete_offsets_end(self):
         """Returns (error, [(topic, partition, error)...])."""
-        reply = self.receive()
-        error, _ = reply.int16(), reply.int32()
+        response = self.receive()
+        error, _ = response.int16(), response.int32()
         rows = []
 
         def topic():
-            name = reply.string()
-            rows.extend(reply.array(lambda: (name, reply.int32(), reply.int16())))
+            name = response.string()
+            rows.extend(response.array(lambda: (name, response.int32(), response.int16())))
 
-        reply.array(topic)
+        response.array(topic)
         return error, rows
 
     def list_groups(self):
         """Returns (error, {group: protocol type})."""
         self.send(LIST_GROUPS, 2, b"")
-        reply = self.receive()
-        reply.int32()
-        return reply.int16(), dict(reply.array(lambda: (reply.string(), reply.string())))
+        response = self.receive()
+        response.int32()
+        return response.int16(), dict(
+            response.array(lambda: (response.string(), response.string()))
+        )
 
     def delete_groups_begin(self, names):
         self.send(DELETE_GROUPS, 1, array(map(string, names)))
 
     def delete_groups_end(self):
         """{group: error}"""
-        reply = self.receive()
-        reply.int32()
-        return dict(reply.array(lambda: (reply.string(), reply.int16())))
+        response = self.receive()
+        response.int32()
+        return dict(response.array(lambda: (response.string(), response.int16())))
 
     def delete_groups(self, names):
         self.delete_groups_begin(names)
@@ -265,29 +272,29 @@ class Client(Connection):
     def delete_topics(self, names, timeout_ms=10_000):
         """{topic: error}"""
         self.send(DELETE_TOPICS, 3, array(map(string, names)) + int32(timeout_ms))
-        reply = self.receive()
-        reply.int32()
-        return dict(reply.array(lambda: (reply.string(), reply.int16())))
+        response = self.receive()
+        response.int32()
+        return dict(response.array(lambda: (response.string(), response.int16())))
 
     def latest(self, topic, partition):
         """Returns (error, offset) as ListOffsets gives it for the end of a partition."""
         row = int32(partition) + int32(-1) + int64(-1)
         self.send(LIST_OFFSETS, 5, int32(-1) + b"\0" + array([string(topic) + array([row])]))
-        reply = self.receive()
-        reply.int32()
+        response = self.receive()
+        response.int32()
 
         def entry():
-            _, error, _ = reply.int32(), reply.int16(), reply.int64()
-            return error, (reply.int64(), reply.int32())[0]
+            _, error, _ = response.int32(), response.int16(), response.int64()
+            return error, (response.int64(), response.int32())[0]
 
-        return reply.array(lambda: (reply.string(), reply.array(entry))[1])[0][0]
+        return response.array(lambda: (response.string(), response.array(entry))[1])[0][0]
 
     def api_versions(self):
         """Returns (error, {key: (first, last)})."""
         self.send(API_VERSIONS, 0, b"")
-        reply = self.receive()
-        error = reply.int16()
-        rows = reply.array(lambda: (reply.int16(), reply.int16(), reply.int16()))
+        response = self.receive()
+        error = response.int16()
+        rows = response.array(lambda: (response.int16(), response.int16(), response.int16()))
         return error, {key: (first, last) for key, first, last in rows}
 
     def is_closed_by_node(self, timeout_s):
@@ -301,7 +308,7 @@ class Client(Connection):
             return False
 
 
-def connect(cluster, node, timeout_s=timing.REPLY_S, client_id="test", kind=Client):
+def connect(cluster, node, timeout_s=timing.RESPONSE_S, client_id="test", kind=Client):
     return kind("127.0.0.1", cluster.ports[node], timeout_s, client_id)
 
 
@@ -368,7 +375,7 @@ class Coordinator:
             time.sleep(0.02)
 
 
-class Refused(AssertionError):
+class Rejected(AssertionError):
     """The node answered a call with [error], although the call must succeed."""
 
     def __init__(self, what, error):
@@ -395,7 +402,7 @@ class Member:
         """A fresh connection to [node], the leader by default."""
         self.close()
         node = node or self.cluster.wait_leader()
-        self.client = connect(self.cluster, node, 2 * timing.REPLY_S, self.name)
+        self.client = connect(self.cluster, node, 2 * timing.RESPONSE_S, self.name)
         return self
 
     def close(self):
@@ -404,11 +411,12 @@ class Member:
             self.client = None
 
     def obtain_id(self):
-        """The first JoinGroup of a dynamic member. The reply is MEMBER_ID_REQUIRED with the id."""
-        reply = self.client.join(self.group, "", **self.join_options)
-        if reply.error != MEMBER_ID_REQUIRED:
-            raise Refused(f"{self.name}: first JoinGroup", reply.error)
-        self.id = reply.member
+        """The first JoinGroup of a dynamic member. The response is MEMBER_ID_REQUIRED with the
+        id."""
+        response = self.client.join(self.group, "", **self.join_options)
+        if response.error != MEMBER_ID_REQUIRED:
+            raise Rejected(f"{self.name}: first JoinGroup", response.error)
+        self.id = response.member
 
     def join_begin(self):
         if not self.id and self.instance is None:
@@ -465,7 +473,7 @@ def rebalance(members, partitions):
     for member in members:
         error = member.join_end()
         if error != 0:
-            raise Refused(f"{member.name}: JoinGroup", error)
+            raise Rejected(f"{member.name}: JoinGroup", error)
     return assign(members, partitions)
 
 
@@ -495,7 +503,7 @@ def assign(members, partitions):
     for member in members:
         error = member.sync_end()
         if error != 0:
-            raise Refused(f"{member.name}: SyncGroup", error)
+            raise Rejected(f"{member.name}: SyncGroup", error)
     generations = {member.generation for member in members}
     assert len(generations) == 1, f"several generations: {generations}"
     return generations.pop()
@@ -522,8 +530,8 @@ class Worker(threading.Thread):
                 if self.member.client is None:
                     self.member.open()
                 error = self._step()
-            except Refused as refused:
-                error = refused.error
+            except Rejected as rejected:
+                error = rejected.error
             except OSError:
                 error = "broken"
             if error != 0:

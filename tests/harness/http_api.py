@@ -61,7 +61,7 @@ class Answer:
         return f"{self.status} {dict(self.headers)} {self.body[:2000]!r}"
 
 
-def send(port, method, target, body=None, headers=None, timeout_s=timing.REPLY_S):
+def send(port, method, target, body=None, headers=None, timeout_s=timing.RESPONSE_S):
     """Sends one request on a connection of its own. [body]: bytes, or an object that becomes
     JSON. Bodies are declared as JSON unless [headers] say otherwise."""
     if body is not None:

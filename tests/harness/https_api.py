@@ -106,7 +106,7 @@ class Case(http_api.AdminTest):
         link = Link(
             "127.0.0.1",
             self.port(listener, node),
-            timeout=timing.REPLY_S,
+            timeout=timing.RESPONSE_S,
             context=context or self.context,
             source_address=(source, 0),
         )

@@ -60,7 +60,10 @@ class LifecycleTest(http_api.AdminTest):
             "rebalance_ms": 60_000,
             "protocols": [("range", groups.subscription(["jobs"]))],
         }
-        first = {**options, "session_ms": 30_000}  # the group waits for an id whose reply was lost
+        first = {
+            **options,
+            "session_ms": 30_000,
+        }  # the group waits for an id whose response was lost
         member = self.call(lambda client: client.join(group, "", **first)).member
         return self.wait(enter, 10, f"{group} does not form")
 

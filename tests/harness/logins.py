@@ -1,7 +1,7 @@
 """SASL and users for a wire.Connection. SCRAM is written from RFC 5802, with Python's digests.
 
     set_user(admin_connection, "alice", "secret")       # both mechanisms; at the leader
-    login(connection, "alice", "secret")                # raises Refused; returns the lifetime
+    login(connection, "alice", "secret")                # raises Rejected; returns the lifetime
     login(connection, "alice", "secret", PLAIN)
     login(connection, None, token, OAUTHBEARER)         # tokens.py makes tokens
 
@@ -22,7 +22,7 @@ HASHES = {SHA_256: "sha256", SHA_512: "sha512"}
 NUMBERS = {SHA_256: 1, SHA_512: 2}
 
 
-class Refused(Exception):
+class Rejected(Exception):
     def __init__(self, error, message=None):
         super().__init__(f"{error}: {message}")
         self.error, self.message = error, message
@@ -34,8 +34,8 @@ def b64(data):
 
 def handshake(connection, mechanism, version=1):
     """Returns (error, mechanisms)."""
-    reply = connection.call(HANDSHAKE, version, string(mechanism))
-    return reply.int16(), reply.array(reply.string)
+    response = connection.call(HANDSHAKE, version, string(mechanism))
+    return response.int16(), response.array(response.string)
 
 
 def step_begin(connection, message):
@@ -45,10 +45,15 @@ def step_begin(connection, message):
 
 def step_end(connection):
     """Returns the server's message and the session's lifetime."""
-    reply = connection.receive()
-    error, text, answer, lifetime = reply.int16(), reply.string(), reply.bytes(), reply.int64()
+    response = connection.receive()
+    error, text, answer, lifetime = (
+        response.int16(),
+        response.string(),
+        response.bytes(),
+        response.int64(),
+    )
     if error:
-        raise Refused(error, text)
+        raise Rejected(error, text)
     return answer.decode(), lifetime
 
 
@@ -96,7 +101,7 @@ def bearer(token, header="n,,"):
 def login(connection, name, secret, mechanism=SHA_256, version=1):
     error, _ = handshake(connection, mechanism, version)
     if error:
-        raise Refused(error)
+        raise Rejected(error)
     send = step if version else bare_step
     if mechanism == PLAIN:
         return send(connection, f"\0{name}\0{secret}")[1]
@@ -143,10 +148,15 @@ def alter_body(upsertions=(), deletions=()):
 def alter(connection, upsertions=(), deletions=()):
     """Returns {user: error}."""
     connection.send(ALTER_USERS, 0, alter_body(upsertions, deletions), True)
-    reply = connection.receive(True)
-    reply.int32()
-    results = reply.compact_array(
-        lambda: (reply.compact_string(), reply.int16(), reply.compact_string(), reply.tags())
+    response = connection.receive(True)
+    response.int32()
+    results = response.compact_array(
+        lambda: (
+            response.compact_string(),
+            response.int16(),
+            response.compact_string(),
+            response.tags(),
+        )
     )
     return {name: error for name, error, _, _ in results}
 
@@ -154,7 +164,7 @@ def alter(connection, upsertions=(), deletions=()):
 def set_user(connection, name, password):
     error = alter(connection, [upsertion(name, password, each) for each in HASHES])[name]
     if error:
-        raise Refused(error)
+        raise Rejected(error)
 
 
 def describe_body(names=None):
@@ -165,15 +175,17 @@ def describe_body(names=None):
 def describe(connection, names=None):
     """Returns {user: error, or {mechanism's number: rounds}}."""
     connection.send(DESCRIBE_USERS, 0, describe_body(names), True)
-    reply = connection.receive(True)
-    _, error, text = reply.int32(), reply.int16(), reply.compact_string()
+    response = connection.receive(True)
+    _, error, text = response.int32(), response.int16(), response.compact_string()
     if error:
-        raise Refused(error, text)
+        raise Rejected(error, text)
 
     def result():
-        name, error, _ = reply.compact_string(), reply.int16(), reply.compact_string()
-        found = reply.compact_array(lambda: (reply.int8(), reply.int32(), reply.tags())[:2])
-        reply.tags()
+        name, error, _ = response.compact_string(), response.int16(), response.compact_string()
+        found = response.compact_array(
+            lambda: (response.int8(), response.int32(), response.tags())[:2]
+        )
+        response.tags()
         return name, error or dict(found)
 
-    return dict(reply.compact_array(result))
+    return dict(response.compact_array(result))

@@ -112,10 +112,10 @@ class Node(Cluster):
         user, system = fields.split()[11:13]
         return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
 
-    def client(self, timeout_s=timing.REPLY_S, client_id="test"):
+    def client(self, timeout_s=timing.RESPONSE_S, client_id="test"):
         return Client("127.0.0.1", self.port, timeout_s, client_id)
 
-    def dial(self, timeout_s=timing.REPLY_S):
+    def dial(self, timeout_s=timing.RESPONSE_S):
         self.raws.append(Raw(self.port, timeout_s))
         return self.raws[-1]
 
@@ -123,7 +123,7 @@ class Node(Cluster):
 class Raw:
     """A socket, and the frames on it, which may be malformed."""
 
-    def __init__(self, port, timeout_s=timing.REPLY_S):
+    def __init__(self, port, timeout_s=timing.RESPONSE_S):
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout_s)
 
     def __enter__(self):

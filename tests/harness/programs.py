@@ -9,7 +9,7 @@ import subprocess
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 ROSTERD = os.environ.get("ROSTERD", str(ROOT / ".build/dev/server/rosterd"))
 ROSTERCTL = os.environ.get("ROSTERCTL", str(ROOT / ".build/dev/server/rosterctl"))
-OK, REFUSED, USAGE, UNREACHABLE, UNKNOWN = range(5)  # exit statuses of rosterctl
+OK, REJECTED, USAGE, UNREACHABLE, UNKNOWN = range(5)  # exit statuses of rosterctl
 
 # A line of a log that fails any test.
 CRASH_REPORT = re.compile(r"ERROR: \w+Sanitizer|runtime error:|broken_invariant")

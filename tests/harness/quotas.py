@@ -23,15 +23,15 @@ def alter_body(entries, validate_only=False):
     ) + bytes([validate_only])
 
 
-def _entity(reply):
-    return dict(reply.array(lambda: (reply.string(), reply.string())))
+def _entity(response):
+    return dict(response.array(lambda: (response.string(), response.string())))
 
 
 def alter(connection, entries, validate_only=False):
     """Returns the error of each entry."""
-    reply = connection.call(ALTER, 0, alter_body(entries, validate_only))
-    reply.int32()
-    return reply.array(lambda: (reply.int16(), reply.string(), _entity(reply))[0])
+    response = connection.call(ALTER, 0, alter_body(entries, validate_only))
+    response.int32()
+    return response.array(lambda: (response.int16(), response.string(), _entity(response))[0])
 
 
 def describe_body(components=(), strict=False):
@@ -43,10 +43,10 @@ def describe_body(components=(), strict=False):
 
 def describe(connection, components=(), strict=False):
     """Returns the error, or a list of (entity, {key: value})."""
-    reply = connection.call(DESCRIBE, 0, describe_body(components, strict))
+    response = connection.call(DESCRIBE, 0, describe_body(components, strict))
 
     def value():
-        return reply.string(), struct.unpack(">d", struct.pack(">q", reply.int64()))[0]
+        return response.string(), struct.unpack(">d", struct.pack(">q", response.int64()))[0]
 
-    _, error, _ = reply.int32(), reply.int16(), reply.string()
-    return error or reply.array(lambda: (_entity(reply), dict(reply.array(value))))
+    _, error, _ = response.int32(), response.int16(), response.string()
+    return error or response.array(lambda: (_entity(response), dict(response.array(value))))

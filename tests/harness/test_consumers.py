@@ -1,5 +1,5 @@
 """consumers.py without a node. Its bytes equal those of another implementation
-(tests/compatibility/golden), a member obeys the replies of a coordinator that the test plays, and
+(tests/compatibility/golden), a member obeys the responses of a coordinator that the test plays, and
 the checkers find each fault.
 """
 
@@ -51,7 +51,7 @@ class Bytes(unittest.TestCase):
             golden("consumer_group_heartbeat", "consumer_group_heartbeat_request", 1, "default"),
         )
 
-    def test_heartbeat_replies(self):
+    def test_heartbeat_responses(self):
         body = golden("consumer_group_heartbeat", "consumer_group_heartbeat_response", 1, "full")
         reader = Reader(body)
         heartbeat = consumers.read_heartbeat(reader)
@@ -91,10 +91,10 @@ class Bytes(unittest.TestCase):
 
 
 class Played:
-    """A coordinator that gives prepared replies. [asked] collects the requests."""
+    """A coordinator that gives prepared responses. [asked] collects the requests."""
 
-    def __init__(self, *replies):
-        self.replies, self.asked, self.client, self.closed = list(replies), [], self, 0
+    def __init__(self, *responses):
+        self.responses, self.asked, self.client, self.closed = list(responses), [], self, 0
 
     def find(self):
         self.client = self
@@ -108,23 +108,23 @@ class Played:
         self.asked.append(
             (epoch, {k: v for k, v in fields.items() if v is not None and v is not False})
         )
-        reply = self.replies.pop(0)
-        if isinstance(reply, Exception):
-            raise reply
-        return reply
+        response = self.responses.pop(0)
+        if isinstance(response, Exception):
+            raise response
+        return response
 
 
 def ok(epoch, assigned=None, numbers=None):
     return HeartbeatResponse(0, None, "m", epoch, 5000, assigned, numbers)
 
 
-def refused(error):
+def rejected(error):
     return HeartbeatResponse(error, "no", "m", 0, 5000, None, None)
 
 
 class Members(unittest.TestCase):
-    def member(self, *replies, **kwargs):
-        self.played = Played(*replies)
+    def member(self, *responses, **kwargs):
+        self.played = Played(*responses)
         return Member(None, "g", "m", connect=self.played, **kwargs)
 
     def test_full_then_what_changed(self):
@@ -160,7 +160,7 @@ class Members(unittest.TestCase):
         self.assertEqual(seen, [(zero, zero), (zero, zero), (one, one)])
 
     def test_all_is_told_again_after_a_break(self):
-        for fault in (OSError(), refused(16), refused(15), refused(14)):
+        for fault in (OSError(), rejected(16), rejected(15), rejected(14)):
             member = self.member(ok(2, {(TOPIC, 0)}), fault, ok(2, {(TOPIC, 0)}))
             member.send_heartbeat()
             self.assertNotEqual(member.send_heartbeat(), 0)
@@ -177,7 +177,7 @@ class Members(unittest.TestCase):
             lost = []
             member = self.member(
                 ok(2, {(TOPIC, 0)}),
-                refused(error),
+                rejected(error),
                 ok(4, {(OTHER, 0)}),
                 on_lost=lambda m, what: lost.append(what),
             )

@@ -11,7 +11,7 @@ import os
 
 CHECKS_TIMES = os.environ.get("ROSTER_TIMES") == "judge"
 TIMEOUT_FACTOR = int(os.environ.get("ROSTER_PATIENCE", 1 if CHECKS_TIMES else 10))
-REPLY_S = 10 * TIMEOUT_FACTOR  # for a reply that must come
+RESPONSE_S = 10 * TIMEOUT_FACTOR  # for a response that must come
 
 # A stall of a second deposes a leader with the shipped election timeout, and most tests count on
 # their leader. The shortest session that a node allows is four election timeouts.

@@ -2,8 +2,8 @@
 
 Most of them have non-flexible versions, without compact strings and tagged fields, so a request
 is a handful of lines. Other functions write the fields of flexible versions. One Connection is
-one socket. call() waits for its reply; send() and receive() are the two halves of this. If a
-socket breaks or a reply cannot be read, WireError is raised. It is an OSError, so that callers
+one socket. call() waits for its response; send() and receive() are the two halves of this. If a
+socket breaks or a response cannot be read, WireError is raised. It is an OSError, so that callers
 that retry need to catch only one class.
 """
 
@@ -18,7 +18,7 @@ FETCH = 1
 
 
 class WireError(OSError):
-    """The peer has closed the connection, or has sent bytes that are no reply to the request."""
+    """The peer has closed the connection, or has sent bytes that are no response to the request."""
 
 
 class ClosedError(WireError):
@@ -80,14 +80,14 @@ def tags(fields=()):
 
 
 class Reader:
-    """Reads the fields of one reply in order."""
+    """Reads the fields of one response in order."""
 
     def __init__(self, data):
         self.data, self.at = data, 0
 
     def take(self, count):
         if count < 0 or self.at + count > len(self.data):
-            raise WireError("reply is shorter than its fields")
+            raise WireError("response is shorter than its fields")
         self.at += count
         return self.data[self.at - count : self.at]
 
@@ -135,15 +135,15 @@ class Reader:
         return None if length < 0 else [element() for _ in range(length)]
 
     def tags(self):
-        """Returns {number: a Reader of the field}. The header of a flexible reply ends with such a
-        section."""
+        """Returns {number: a Reader of the field}. The header of a flexible response ends with such
+        a section."""
         return {self.uvarint(): Reader(self.take(self.uvarint())) for _ in range(self.uvarint())}
 
 
 class Connection:
     """One connection to a node; a context manager."""
 
-    def __init__(self, host, port, timeout_s=timing.REPLY_S, client_id="test", source=None):
+    def __init__(self, host, port, timeout_s=timing.RESPONSE_S, client_id="test", source=None):
         self.socket = socket.create_connection((host, port), timeout_s, source and (source, 0))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.client_id, self.correlation_id = client_id, 0
@@ -165,7 +165,7 @@ class Connection:
         return bytes(data)
 
     def frame(self, api_key, version, body, is_flexible=False):
-        """The bytes of one request (header v1 or v2). From now on its reply is expected."""
+        """The bytes of one request (header v1 or v2). From now on its response is expected."""
         self.correlation_id += 1
         frame = int16(api_key) + int16(version) + int32(self.correlation_id)
         frame += string(self.client_id) + (tags() if is_flexible else b"") + body
@@ -173,26 +173,26 @@ class Connection:
         return int32(len(frame)) + frame
 
     def send(self, api_key, version, body, is_flexible=False):
-        """Sends one request. receive() returns its reply."""
+        """Sends one request. receive() returns its response."""
         self.socket.sendall(self.frame(api_key, version, body, is_flexible))
 
     def receive(self, is_flexible=False):
-        """Returns a Reader of the next reply's body (after header v0 or v1). Replies come in the
-        order of the requests."""
-        reply = self.body(self._read(struct.unpack(">i", self._read(4))[0]))
+        """Returns a Reader of the next response's body (after header v0 or v1). Responses come in
+        the order of the requests."""
+        response = self.body(self._read(struct.unpack(">i", self._read(4))[0]))
         if is_flexible:
-            reply.tags()
-        return reply
+            response.tags()
+        return response
 
     def body(self, content):
-        """Returns a Reader of a reply's body."""
-        reply = Reader(content)
-        if reply.int32() != self.awaited.popleft():
-            raise WireError("reply to another request")
-        return reply
+        """Returns a Reader of a response's body."""
+        response = Reader(content)
+        if response.int32() != self.awaited.popleft():
+            raise WireError("response to another request")
+        return response
 
     def call(self, api_key, version, body):
-        """Sends one request and returns a Reader of its reply's body."""
+        """Sends one request and returns a Reader of its response's body."""
         self.send(api_key, version, body)
         return self.receive()
 
@@ -201,10 +201,10 @@ class Connection:
 
     def find_coordinator_end(self):
         """The coordinator of a group as this node names it: (error, node id, host, port)."""
-        reply = self.receive()
-        reply.int32()
-        error, _ = reply.int16(), reply.string()
-        return error, reply.int32(), reply.string(), reply.int32()
+        response = self.receive()
+        response.int32()
+        error, _ = response.int16(), response.string()
+        return error, response.int32(), response.string(), response.int32()
 
     def find_coordinator(self, group):
         self.find_coordinator_begin(group)
@@ -214,26 +214,26 @@ class Connection:
         """Returns {'brokers': {id: (host, port)}, 'controller': id, 'topics': {name: (error,
         leaders)}}, where leaders maps partitions to leader ids. topics=None asks for all topics."""
         names = int32(-1) if topics is None else array(map(string, topics))
-        reply = self.call(METADATA, 1, names)
+        response = self.call(METADATA, 1, names)
 
         def broker():
-            entry = reply.int32(), reply.string(), reply.int32()
-            reply.string()
+            entry = response.int32(), response.string(), response.int32()
+            response.string()
             return entry
 
         def partition():
-            _, index, leader = reply.int16(), reply.int32(), reply.int32()
-            reply.array(reply.int32)
-            reply.array(reply.int32)
+            _, index, leader = response.int16(), response.int32(), response.int32()
+            response.array(response.int32)
+            response.array(response.int32)
             return index, leader
 
         def topic():
-            error, name, _ = reply.int16(), reply.string(), reply.int8()
-            return name, (error, dict(reply.array(partition)))
+            error, name, _ = response.int16(), response.string(), response.int8()
+            return name, (error, dict(response.array(partition)))
 
-        brokers = {node: (host, port) for node, host, port in reply.array(broker)}
-        controller = reply.int32()
-        return {"brokers": brokers, "controller": controller, "topics": dict(reply.array(topic))}
+        brokers = {node: (host, port) for node, host, port in response.array(broker)}
+        controller = response.int32()
+        return {"brokers": brokers, "controller": controller, "topics": dict(response.array(topic))}
 
     def create_topic_begin(self, name, partitions, timeout_ms=10_000):
         topic = string(name) + int32(partitions) + int16(-1) + array([]) + array([])
@@ -241,9 +241,9 @@ class Connection:
 
     def create_topic_end(self):
         """Returns Kafka's error code: 0 if the topic was created, 36 if it exists already."""
-        reply = self.receive()
-        reply.int32()
-        results = reply.array(lambda: (reply.string(), reply.int16(), reply.string()))
+        response = self.receive()
+        response.int32()
+        results = response.array(lambda: (response.string(), response.int16(), response.string()))
         return results[0][1]
 
     def create_topic(self, *args, **kwargs):
@@ -255,23 +255,23 @@ class Connection:
 
     def describe_group_end(self):
         """Returns (error, state, protocol, members), with one dict per member."""
-        reply = self.receive()
-        reply.int32()
+        response = self.receive()
+        response.int32()
 
         def member():
             return {
-                "member_id": reply.string(),
-                "instance_id": reply.string(),
-                "client_id": reply.string(),
-                "host": reply.string(),
-                "metadata": reply.bytes(),
-                "assignment": reply.bytes(),
+                "member_id": response.string(),
+                "instance_id": response.string(),
+                "client_id": response.string(),
+                "host": response.string(),
+                "metadata": response.bytes(),
+                "assignment": response.bytes(),
             }
 
-        reply.int32()
-        error, _, state = reply.int16(), reply.string(), reply.string()
-        _, protocol = reply.string(), reply.string()
-        return error, state, protocol, reply.array(member)
+        response.int32()
+        error, _, state = response.int16(), response.string(), response.string()
+        _, protocol = response.string(), response.string()
+        return error, state, protocol, response.array(member)
 
     def describe_group(self, group):
         self.describe_group_begin(group)

@@ -30,7 +30,7 @@ ALONE = {"raft.election.timeout.ms": 10_000, "group.min.session.timeout.ms": 40_
 
 def call(cluster, method, target, body=None):
     """Asks the leader, whichever node that is or becomes."""
-    end = time.monotonic() + timing.REPLY_S
+    end = time.monotonic() + timing.RESPONSE_S
     for port in itertools.cycle(cluster.workers_ports.values()):
         try:
             answer = http_api.send(port, method, target, body)
@@ -46,7 +46,7 @@ class Held(http.client.HTTPConnection):
     """A request whose answer is read later."""
 
     def __init__(self, port, method, target, body=None, source="127.0.0.1"):
-        super().__init__("127.0.0.1", port, timing.REPLY_S, (source, 0))
+        super().__init__("127.0.0.1", port, timing.RESPONSE_S, (source, 0))
         self.request(
             method, target, body and json.dumps(body).encode(), {"Content-Type": "application/json"}
         )
@@ -141,12 +141,12 @@ class Case(http_api.AdminTest):
                 poll.register(held.sock, select.EPOLLIN | select.EPOLLONESHOT)
             self.cluster.kill(1, signal.SIGCONT)
             while missing:
-                ((fd, _),) = poll.poll(timing.REPLY_S, 1)
+                ((fd, _),) = poll.poll(timing.RESPONSE_S, 1)
                 count += fd not in missing
                 missing.discard(fd)
         return count
 
-    def assert_refused(self, answer, status, phrase):
+    def assert_rejected(self, answer, status, phrase):
         self.assertEqual(answer.status, status, answer)
         self.assertIn(phrase, answer.json["message"])
 

@@ -20,7 +20,7 @@ one listener, including `admin` and `workers`. It cannot be set in the environme
 
 SIGHUP (`systemctl reload roster`) reloads [some keys](#reloadable-keys). The node logs
 `setting_changed` or `setting_needs_restart` for each changed key, and then `reloaded`. If the file
-is invalid, it logs `reload_refused` and changes nothing. Reload all nodes, since any can lead.
+is invalid, it logs `reload_rejected` and changes nothing. Reload all nodes, since any can lead.
 
 `tests/lint/configuration.py` generates this page from `server/config/config.def`.
 

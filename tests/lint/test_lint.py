@@ -82,7 +82,7 @@ class Rules(unittest.TestCase):
 
 
 INVARIANTS = """
-- **R13 (lost replies).** A client that has missed a reply gets it again.
+- **R13 (lost responses).** A client that has missed a response gets it again.
 | L8 (torn truncation) | cannot load it | `raftlog/disk/truncation.h` |
 """
 DOCUMENTS = citations.Documents(
@@ -100,12 +100,12 @@ class Citations(unittest.TestCase):
         self.assertIn(what, offence)
 
     def test_a_rule_exists(self):
-        self.check("/* R13 (lost replies) */", "/* R99 (lost replies) */", "not in docs")
+        self.check("/* R13 (lost responses) */", "/* R99 (lost responses) */", "not in docs")
         self.check("/* L8 (torn truncation) */", "/* L7 (torn truncation) */", "not in docs")
 
     def test_a_rule_has_its_name_the_first_time(self):
-        self.check("/* R13 (lost replies). */ int a; /* R13 */", "/* R13 */ int a;")
-        self.check("/* R13 (lost\n * replies) */", "/* R13 (lost calls) */")
+        self.check("/* R13 (lost responses). */ int a; /* R13 */", "/* R13 */ int a;")
+        self.check("/* R13 (lost\n * responses) */", "/* R13 (lost calls) */")
 
     def test_a_heading_exists(self):
         self.check('/* protocol.md, "JoinGroup" */', '/* protocol.md, "JoinGroups" */')

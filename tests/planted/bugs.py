@@ -39,13 +39,13 @@ BUGS = {
     18: Bug("damaged segments are put aside in silence", ("disk",), ("cluster",)),
     19: Bug("guard without G3: acks are not clamped to what is verified", ("guard",), ("cluster",)),
     20: Bug(
-        "guard without G4: refused pre-votes do not tell the real term", ("guard",), ("cluster",)
+        "guard without G4: rejected pre-votes do not tell the real term", ("guard",), ("cluster",)
     ),
     22: Bug('one bad partition of a commit makes all of them "ok"', CORE),
     23: Bug("a partition is handed on before its owner has given it up", OWNERS, ("cluster",)),
     24: Bug("a heartbeat of the epoch before takes the member on (R13)", OWNERS, ("cluster",)),
     25: Bug(
-        "a member is refused by state that may be old",
+        "a member is rejected by state that may be old",
         ("coordinators", "subscribers"),
         ("cluster",),
     ),

@@ -92,9 +92,9 @@ RULES = {
         "R6",
         "whoever is being removed is served meanwhile",
         "scenario.classic.pending_write",
-        "scenario.classic.leave_refused",
+        "scenario.classic.leave_rejected",
     ),
-    2062: part("R6", "whoever is being removed joins meanwhile", "scenario.classic.leave_refused"),
+    2062: part("R6", "whoever is being removed joins meanwhile", "scenario.classic.leave_rejected"),
     2071: part("R7", "ids of what is gone are used again", "core.apply"),
     2072: part("R7", "a record makes a dead id a member again", "core.apply"),
     2081: part("R8", "a generation is one record, however large", "scenario.classic.chunks"),
@@ -136,7 +136,7 @@ RULES = {
     ),
     2122: part(
         "R12",
-        "replies leave as they are ready",
+        "responses leave as they are ready",
         "server.protocol Protocol.test_row_6_pipelined_commits",
     ),
     2123: part(

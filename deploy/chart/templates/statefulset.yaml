@@ -66,7 +66,7 @@ spec:
             - name: ROSTER_NODE_ID
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
-            # A release without this port ignores the variable, and would refuse a flag.
+            # A release without this port ignores the variable, and would reject a flag.
             - name: ROSTER_WORKERS_LISTEN
               value: ":9095"
             - name: ROSTER_ADVERTISED_LISTENERS

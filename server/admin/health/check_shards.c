@@ -218,7 +218,7 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     struct lag lag = lag_of(check->health->server, topic, s->partition, s->row, check->wall_ms);
     bool is_empty = lag.end == MAX(lag.start, 0); /* retention may have deleted all records */
     /* Kafka's last offset may be a transaction marker, which consumers need not commit. */
-    s->lag = is_empty || (topic->is_kafkas && lag.offsets == 1) ? 0 : lag.offsets;
+    s->lag = is_empty || (topic->is_upstream && lag.offsets == 1) ? 0 : lag.offsets;
     track_progress(check, s, s->owner != NULL && is_running(s->track->status));
     enum shard_status status =
         shard_status_of(check->health, check->slot, topic, s->partition, s->owner);

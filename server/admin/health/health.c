@@ -152,7 +152,7 @@ static bool is_monitored(const struct state *state, const struct group *group)
 {
     return group_protocol_type(group).len > 0 &&
            !(group_cutover_of(group)->stage == CUTOVER_COPIED &&
-             group_routes_is_kafkas(state, group->name));
+             group_routes_is_upstream(state, group->name));
 }
 
 /* Checks the next group, or drops an obsolete track before it. Returns false after the last. */

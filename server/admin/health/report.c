@@ -100,7 +100,7 @@ void health_report_set(struct exchange *exchange, const struct group *group, jso
     to_json_set(json, "findings", findings);
 }
 
-void group_health_show(struct exchange *exchange, const void *response)
+void group_health_respond(struct exchange *exchange, const void *response)
 {
     const struct group_slot *slot = group_summary_find(exchange);
     (void)response;

@@ -17,7 +17,7 @@ void family_node_memory(struct exposition *out);
 /* One series for each listener with TLS. [field] is the offset of 64 bits in struct tls_listener.
  */
 void family_node_listeners(struct exposition *out, const struct server *server, size_t field);
-void family_node_replies(struct exposition *out, const struct server *server);
+void family_node_responses(struct exposition *out, const struct server *server);
 void family_node_waits(struct exposition *out, const struct server *server);
 void family_node_limits(struct exposition *out,
                         const struct admin *admin,

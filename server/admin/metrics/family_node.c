@@ -62,12 +62,12 @@ void family_node_listeners(struct exposition *out, const struct server *server, 
 
 /* ---- Requests ---- */
 
-void family_node_replies(struct exposition *out, const struct server *server)
+void family_node_responses(struct exposition *out, const struct server *server)
 {
     for (const struct api *api = NULL; (api = api_next(api)) != NULL;) {
         for (int i = 0; i < KAFKA_ERRORS; i++) {
             int error = KAFKA_UNKNOWN_SERVER_ERROR + i;
-            uint64_t count = server->conns.replies[api->row].by_error[i];
+            uint64_t count = server->conns.responses[api->row].by_error[i];
             if (count > 0 || error == KAFKA_NONE) {
                 const char *labels = exposition_print(out->arena, "api=\"%s\",error=\"%s\"",
                                                       api->name, kafka_error_name(error));
@@ -82,7 +82,7 @@ void family_node_waits(struct exposition *out, const struct server *server)
     for (const struct api *api = NULL; (api = api_next(api)) != NULL;) {
         if (coordinator_serves(api->key)) {
             exposition_histogram(out, exposition_print(out->arena, "api=\"%s\"", api->name),
-                                 &server->conns.replies[api->row].waits);
+                                 &server->conns.responses[api->row].waits);
         }
     }
 }

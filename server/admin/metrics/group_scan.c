@@ -144,7 +144,7 @@ static void keep_partition(struct scanner *s,
 
 /* [labels]: those of a group that is shown, or NULL. If offsets are deleted during a yield, others
  * may be missed. Reading from the last row to the first would find some twice, and Prometheus
- * refuses that. */
+ * rejects that. */
 static struct group_scan_group sum_up(struct scanner *s,
                                       const struct group_slot *slot,
                                       const char *labels)

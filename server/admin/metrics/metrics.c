@@ -81,7 +81,7 @@ static void scrape(struct exchange *exchange, const void *response)
     admin->scrapes--;
 }
 
-void metrics_show(struct exchange *exchange, const void *response)
+void metrics_respond(struct exchange *exchange, const void *response)
 {
     struct admin *admin = exchange->port->options.owner;
     (void)response;

@@ -39,7 +39,7 @@ static void add(struct exchange *exchange, const struct acl *acl)
 }
 
 /* Not paginated: positions shift, so a cursor could skip an ACL. */
-void acl_routes_show(struct exchange *exchange, const void *response)
+void acl_routes_respond(struct exchange *exchange, const void *response)
 {
     struct acls_cursor walk = {0};
     (void)response;
@@ -67,7 +67,7 @@ void acl_routes_add_begin(struct exchange *exchange)
     exchange_call_large(exchange, API_CreateAcls, 3, request);
 }
 
-void acl_routes_add_show(struct exchange *exchange, const void *response)
+void acl_routes_add_respond(struct exchange *exchange, const void *response)
 {
     const struct create_acls_request *request = exchange->req.body;
     const struct create_acls_response *created = response;
@@ -131,7 +131,7 @@ void acl_routes_remove_begin(struct exchange *exchange)
     exchange_call_large(exchange, API_DeleteAcls, 3, request);
 }
 
-void acl_routes_remove_show(struct exchange *exchange, const void *response)
+void acl_routes_remove_respond(struct exchange *exchange, const void *response)
 {
     if (exchange->req.api_key == REQUEST_READ) {
         list_matches(exchange, exchange->req.body);

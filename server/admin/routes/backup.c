@@ -49,7 +49,7 @@ static void send_copy(struct exchange *exchange, bool with_tail)
     }
 }
 
-void backup_show(struct exchange *exchange, const void *response)
+void backup_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
     send_copy(exchange, false);
@@ -94,7 +94,7 @@ static void add_nodes(const struct driver *driver, json_t *json)
     to_json_set(json, "hears_majority", json_boolean(2 * voters > members));
 }
 
-void backup_log_show(struct exchange *exchange, const void *response)
+void backup_log_respond(struct exchange *exchange, const void *response)
 {
     const struct server *server = exchange->server;
     json_t *json = to_json_object();
@@ -112,7 +112,7 @@ void backup_log_show(struct exchange *exchange, const void *response)
     respond_json(exchange, 200, json);
 }
 
-void backup_salvage_show(struct exchange *exchange, const void *response)
+void backup_salvage_respond(struct exchange *exchange, const void *response)
 {
     uint64_t term;
     uint64_t index;
@@ -130,7 +130,7 @@ void backup_salvage_show(struct exchange *exchange, const void *response)
     }
 }
 
-static bool refuses_backup(struct exchange *exchange)
+static bool rejects_backup(struct exchange *exchange)
 {
     if (!awaits_backup(exchange->server)) {
         respond_error(
@@ -143,15 +143,15 @@ static bool refuses_backup(struct exchange *exchange)
 
 void backup_restore_begin(struct exchange *exchange)
 {
-    if (!refuses_backup(exchange)) {
+    if (!rejects_backup(exchange)) {
         acquire_transfer(exchange);
     }
 }
 
-void backup_restore_show(struct exchange *exchange, const void *response)
+void backup_restore_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    if (refuses_backup(exchange)) {
+    if (rejects_backup(exchange)) {
         return;
     }
     const char *problem =

@@ -121,7 +121,7 @@ static json_t *show_totals(const struct state_totals *totals, const struct confi
     return json;
 }
 
-void cluster_show(struct exchange *exchange, const void *response)
+void cluster_respond(struct exchange *exchange, const void *response)
 {
     const struct server *server = exchange->server;
     const struct state *state = exchange_state(exchange);

@@ -37,7 +37,7 @@ static json_t *show_members(const struct raftlog *log)
 
 static void answer(struct exchange *exchange, enum raftlog_outcome outcome, const char *message)
 {
-    if (outcome == RAFTLOG_REFUSED) {
+    if (outcome == RAFTLOG_REJECTED) {
         respond_error(exchange, 409, KAFKA_POLICY_VIOLATION, "%s", message);
         return;
     }
@@ -87,7 +87,7 @@ void cluster_change_nodes_begin(struct exchange *exchange)
     }
 }
 
-void cluster_change_nodes_show(struct exchange *exchange, const void *response)
+void cluster_change_nodes_respond(struct exchange *exchange, const void *response)
 {
     const struct raftlog_change *change = exchange->req.body;
     char message[MESSAGE_BYTES];
@@ -110,7 +110,7 @@ void cluster_change_leader_begin(struct exchange *exchange)
     }
 }
 
-void cluster_change_leader_show(struct exchange *exchange, const void *response)
+void cluster_change_leader_respond(struct exchange *exchange, const void *response)
 {
     const int64_t *id = exchange->req.body;
     char message[MESSAGE_BYTES];

@@ -3,7 +3,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/core/raise_level.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
 #include "server/http/reject.h"
@@ -33,7 +33,7 @@ void feature_level_begin(struct exchange *exchange)
     exchange_call(exchange, REQUEST_RAISE_LEVEL, 0, request);
 }
 
-void feature_level_show(struct exchange *exchange, const void *response)
+void feature_level_respond(struct exchange *exchange, const void *response)
 {
     const struct request_error *result = response;
     if (result->error == KAFKA_NONE) {

@@ -45,7 +45,7 @@ static json_t *show_group(const struct state *state, struct span name)
     json_t *json = to_json_object();
     to_json_set(json, "group", to_json_text(name));
     to_json_set(json, "coordinator",
-                json_string(group_routes_is_kafkas(state, name) ? "kafka" : "roster"));
+                json_string(group_routes_is_upstream(state, name) ? "kafka" : "roster"));
     to_json_set(json, "route", json_string(group_routes_kind_name(group_routes_kind(state, name))));
     to_json_set(json, "stage", json_string(stages[cutover->stage]));
     to_json_set(json, "transacts", json_boolean(cutover->transacts));

@@ -3,7 +3,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/core/gateway/group_move.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
@@ -41,7 +41,7 @@ static json_t *warning_of(struct exchange *exchange, const struct group_move_req
                : json_string("The group has no offsets. Unless it is new, check its name.");
 }
 
-void gateway_move_show(struct exchange *exchange, const void *response)
+void gateway_move_respond(struct exchange *exchange, const void *response)
 {
     const struct group_move_request *request = exchange->req.body;
     const struct request_error *result = response;

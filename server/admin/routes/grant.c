@@ -19,7 +19,7 @@ struct grant_parser {
     struct grant *grant;
 };
 
-static bool refuse(const struct grant_parser *parser, const char *why)
+static bool reject(const struct grant_parser *parser, const char *why)
 {
     respond_error(parser->exchange, 400, KAFKA_INVALID_REQUEST, "%s", why);
     return false;
@@ -41,7 +41,7 @@ static bool read_principal(struct grant_parser *parser)
         return false;
     }
     if (user.len == 0 || (user.len >= kind.len && memcmp(user.data, kind.data, kind.len) == 0)) {
-        return refuse(parser, "Give the user's name, without \"User:\" before it.");
+        return reject(parser, "Give the user's name, without \"User:\" before it.");
     }
     uint8_t *principal = arena_alloc(&exchange->arena, kind.len + user.len);
     memcpy(principal, kind.data, kind.len);
@@ -63,7 +63,7 @@ static bool read_operations(struct grant_parser *parser, enum acl_permission per
     for (int32_t i = 0; i < count; i++) {
         int8_t operation = acl_value(ACL_FIELD_OPERATION, words[i]);
         if (operation == 0) {
-            return refuse(parser,
+            return reject(parser,
                           "An operation is unknown. Roster asks for read, describe, create, alter, "
                           "delete, describe_configs, alter_configs and cluster_action; all stands "
                           "for each.");
@@ -93,7 +93,7 @@ static bool read_cluster(struct grant_parser *parser)
         set_name(parser, ACL_CLUSTER, ACL_CLUSTER_NAME);
     }
     return cluster == NULL || json_is_boolean(cluster) ||
-           refuse(parser, "\"cluster\" must be true or false.");
+           reject(parser, "\"cluster\" must be true or false.");
 }
 
 static bool read_role(struct grant_parser *parser)
@@ -104,14 +104,14 @@ static bool read_role(struct grant_parser *parser)
     }
     parser->role = roles_find(name);
     if (parser->role == NULL) {
-        return refuse(parser, "The role must be " ROLES_NAMES ".");
+        return reject(parser, "The role must be " ROLES_NAMES ".");
     }
     if (has(parser, "allow") || has(parser, "deny") || has(parser, "cluster")) {
-        return refuse(parser, "A role goes only with groups, topics and a host.");
+        return reject(parser, "A role goes only with groups, topics and a host.");
     }
     for (enum acl_resource resource = ACL_TOPIC; resource <= ACL_GROUP; resource++) {
         if (parser->names_count[resource] == 0 && parser->role->needs_names) {
-            return refuse(parser, "Name the groups and the topics of this role; \"*\" means all.");
+            return reject(parser, "Name the groups and the topics of this role; \"*\" means all.");
         }
         if (parser->names_count[resource] == 0) {
             set_name(parser, resource, ACL_WILDCARD);
@@ -136,10 +136,10 @@ static bool add(struct grant_parser *parser,
         acl.permission = (int8_t)permission;
         acl.operation = operation;
         if (!parser->are_filters && acl_validate(&acl) != NULL) {
-            return refuse(parser, acl_validate(&acl));
+            return reject(parser, acl_validate(&acl));
         }
         if (grant->count == LIMIT_CHANGES) {
-            return refuse(parser, "This stands for too many ACLs. Send several smaller requests.");
+            return reject(parser, "This stands for too many ACLs. Send several smaller requests.");
         }
         grant->acls[grant->count++] = acl;
     }
@@ -154,7 +154,7 @@ static bool add_operations(struct grant_parser *parser, struct acl acl)
     if ((parser->operations[ACL_ALLOW] | parser->operations[ACL_DENY]) == 0) {
         return parser->are_filters
                    ? add(parser, acl, (enum acl_permission)ACL_ANY, 1 << ACL_ANY)
-                   : refuse(parser, "Give a role, or operations to allow or to deny.");
+                   : reject(parser, "Give a role, or operations to allow or to deny.");
     }
     return add(parser, acl, ACL_DENY, parser->operations[ACL_DENY]) &&
            add(parser, acl, ACL_ALLOW, parser->operations[ACL_ALLOW]);
@@ -168,7 +168,7 @@ static bool add_name(struct grant_parser *parser, enum acl_resource resource, st
     acl.pattern = is_prefix ? ACL_PREFIXED : ACL_LITERAL;
     acl.name = span_of(name.data, name.len - is_prefix);
     if (!parser->are_filters && name.len > 1 && memchr(acl.name.data, '*', acl.name.len) != NULL) {
-        return refuse(parser, "A name may have \"*\" only at its end.");
+        return reject(parser, "A name may have \"*\" only at its end.");
     }
     return add_operations(parser, acl);
 }
@@ -188,7 +188,7 @@ static bool add_all(struct grant_parser *parser)
         return true;
     }
     return parser->are_filters ? add_operations(parser, parser->base)
-                               : refuse(parser, "Name groups, topics or the cluster.");
+                               : reject(parser, "Name groups, topics or the cluster.");
 }
 
 bool grant_read(struct exchange *exchange, bool are_filters, struct grant *grant)

@@ -65,7 +65,7 @@ static void copy_page(struct exchange *exchange, const struct group_slot *slot, 
     yield_step(exchange->yield, arena->used - before);
 }
 
-void group_show(struct exchange *exchange, const void *response)
+void group_respond(struct exchange *exchange, const void *response)
 {
     const struct group_slot *slot = group_summary_find(exchange);
     (void)response;
@@ -85,7 +85,7 @@ void group_show(struct exchange *exchange, const void *response)
     int32_t i = 0;
     copy_page(exchange, slot, &page);
     for (int32_t numbers = 0; i < page.count && numbers < ADMIN_PAGE_NUMBERS; i++) {
-        numbers += member_show(exchange, page.members[i]);
+        numbers += member_respond(exchange, page.members[i]);
     }
     page_answer(exchange, page.places[i] >= 0, (uint64_t)page.places[i], 0);
 }

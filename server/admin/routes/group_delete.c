@@ -45,7 +45,7 @@ void group_delete_begin(struct exchange *exchange)
     exchange_call(exchange, API_DeleteGroups, 2, request);
 }
 
-void group_delete_show(struct exchange *exchange, const void *response)
+void group_delete_respond(struct exchange *exchange, const void *response)
 {
     const struct delete_groups_response *deleted = response;
     int16_t error = deleted->results[0].error_code;

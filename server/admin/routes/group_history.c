@@ -180,7 +180,7 @@ static void find_awaited(struct exchange *exchange,
     }
 }
 
-void group_history_show(struct exchange *exchange, const void *response)
+void group_history_respond(struct exchange *exchange, const void *response)
 {
     const struct group_slot *slot = group_summary_find(exchange);
     struct arena *arena = &exchange->arena;

@@ -22,7 +22,7 @@ struct item {
     uint64_t topic;
     int32_t partition;
     int32_t leader_epoch;
-    bool is_kafkas;
+    bool is_upstream;
     struct span name;
     struct shard_label label;
     struct span metadata;
@@ -64,7 +64,7 @@ static void copy_page(const struct group_topics *topics,
             .leader_epoch = row == NULL ? -1 : offset_row_leader_epoch(row),
             .name = arena_copy(arena, topic->name),
             .label = label,
-            .is_kafkas = topic->is_kafkas,
+            .is_upstream = topic->is_upstream,
             .metadata = row == NULL ? SPAN_NULL : arena_copy(arena, offset_row_metadata(row)),
             .lag = lag_of(exchange->server, topic, at->partition, row, now_ms),
             .commit_ms = row == NULL ? -1 : offset_row_commit_ms(row),
@@ -107,7 +107,7 @@ static json_t *show_item(const struct item *item, int64_t at_ms)
     if (item->label.name.len > 0) {
         to_json_set(json, "name", to_json_text(item->label.name));
     }
-    if (item->is_kafkas) {
+    if (item->is_upstream) {
         to_json_set(json, "is_kafkas", json_true());
         to_json_set(json, "start", to_json_optional(lag->start));
     }
@@ -127,7 +127,7 @@ static json_t *show_item(const struct item *item, int64_t at_ms)
     return json;
 }
 
-void group_offsets_show(struct exchange *exchange, const void *response)
+void group_offsets_respond(struct exchange *exchange, const void *response)
 {
     const struct group_slot *slot = group_summary_find(exchange);
     struct page page = {0};

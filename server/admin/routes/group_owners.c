@@ -41,7 +41,7 @@ static json_t *show_owner(const struct state *state,
     return json;
 }
 
-void group_owners_show(struct exchange *exchange, const void *response)
+void group_owners_respond(struct exchange *exchange, const void *response)
 {
     const struct state *state = exchange_state(exchange);
     const struct group_slot *slot = group_summary_find(exchange);

@@ -42,7 +42,7 @@ static json_t *show_move(const struct planned_move *move)
                      "to", show_id(move->to));
 }
 
-void group_plan_route_show(struct exchange *exchange, const void *response)
+void group_plan_route_respond(struct exchange *exchange, const void *response)
 {
     const struct group_plan_response *plan = response;
     if (plan->failure.error != KAFKA_NONE) {

@@ -77,7 +77,7 @@ static void add_rules(struct exchange *exchange, const char *name, enum policy_k
     }
 }
 
-void group_policy_show(struct exchange *exchange, const void *response)
+void group_policy_respond(struct exchange *exchange, const void *response)
 {
     const struct group_slot *slot = group_summary_find(exchange);
     (void)response;

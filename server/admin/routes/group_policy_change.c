@@ -158,7 +158,7 @@ static void respond_progress(struct exchange *exchange,
     respond_json(exchange, result->is_done ? 200 : 202, json);
 }
 
-void group_policy_change_show(struct exchange *exchange, const void *response)
+void group_policy_change_respond(struct exchange *exchange, const void *response)
 {
     const struct group_policy_request *request = exchange->req.body;
     const struct group_policy_response *result = response;

@@ -44,7 +44,7 @@ void group_remove_member_begin(struct exchange *exchange)
     exchange_call(exchange, API_LeaveGroup, 5, request);
 }
 
-void group_remove_member_show(struct exchange *exchange, const void *response)
+void group_remove_member_respond(struct exchange *exchange, const void *response)
 {
     const struct leave_group_response *left = response;
     if (left->error_code != KAFKA_NONE) {

@@ -111,7 +111,7 @@ static struct offset_query *query_of(struct exchange *exchange,
         const struct topic *topic =
             state_topic(exchange_state(exchange), request->offsets[i].topic);
         int32_t partition = topic == NULL ? -1 : seek_partition(&request->offsets[i], topic);
-        if (partition >= 0 && partition < topic->partitions_count && topic->is_kafkas) {
+        if (partition >= 0 && partition < topic->partitions_count && topic->is_upstream) {
             ranges[count++] = (struct range){topic->id, partition, 1};
         }
     }
@@ -169,7 +169,7 @@ static json_t *offset_json(const struct group_seek_response_offset *item)
     return json;
 }
 
-void group_seek_show(struct exchange *exchange, const void *response)
+void group_seek_respond(struct exchange *exchange, const void *response)
 {
     const struct group_seek_request *request = exchange->req.body;
     const struct group_seek_response *seek = response;

@@ -328,7 +328,7 @@ static void show_page(const struct listing *list)
     page_answer(exchange, list->has_more || shown < list->count, next[0], next[1]);
 }
 
-void group_shard_list_show(struct exchange *exchange, const void *response)
+void group_shard_list_respond(struct exchange *exchange, const void *response)
 {
     struct listing list = {.exchange = exchange, .now_ms = clock_wall_ms(), .lag = -1};
     const struct group_slot *slot = group_summary_find(exchange);

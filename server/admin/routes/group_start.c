@@ -26,7 +26,7 @@ void group_start_begin(struct exchange *exchange)
     exchange_call(exchange, SHARD_REQUEST_ShardStart, 0, request);
 }
 
-void group_start_show(struct exchange *exchange, const void *response)
+void group_start_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_start_response *set = response;
     if (set->error_code == KAFKA_NONE) {

@@ -53,7 +53,7 @@ void group_summary_not_found(struct exchange *exchange)
     struct span name = exchange->parts[0];
     respond_error(exchange, 404, KAFKA_GROUP_ID_NOT_FOUND, "There is no group \"%.*s\"%s",
                   (int)name.len, (const char *)name.data,
-                  group_routes_is_kafkas(exchange_state(exchange), name)
+                  group_routes_is_upstream(exchange_state(exchange), name)
                       ? " in Roster. The gateway leaves this name to Kafka: use Kafka's tools."
                       : ". rosterctl group list or GET /v1/groups lists all.");
 }
@@ -103,7 +103,7 @@ static bool works_on_topic(struct exchange *exchange, const struct group *group,
     return wanted != NULL && group_topics_include(exchange, group->id, wanted->id);
 }
 
-void groups_show(struct exchange *exchange, const void *response)
+void groups_respond(struct exchange *exchange, const void *response)
 {
     const struct state *state = exchange_state(exchange);
     const struct query *query = &exchange->query;

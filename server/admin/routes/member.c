@@ -296,7 +296,7 @@ static int32_t show_classic(struct exchange *exchange, const struct member_copy 
     return numbers;
 }
 
-int32_t member_show(struct exchange *exchange, const struct member_copy *member)
+int32_t member_respond(struct exchange *exchange, const struct member_copy *member)
 {
     json_t *json = to_json_object();
     to_json_set(json, "member_id", to_json_text(member->member_id));

@@ -17,7 +17,7 @@ const struct member_copy *member_copy(struct arena *arena,
                                       const struct group_slot *slot,
                                       const struct member *member);
 /* Adds the member to the open list (page.h). Returns how many partitions and topics it has. */
-int32_t member_show(struct exchange *exchange, const struct member_copy *member);
+int32_t member_respond(struct exchange *exchange, const struct member_copy *member);
 
 /* Whether [name] is null, or is the name or id of [member], which may be NULL. */
 bool member_is_named(const struct member *member, struct span name);

@@ -66,7 +66,7 @@ void named_shards_delete_begin(struct exchange *exchange)
 
 /* ---- Responses ---- */
 
-static bool is_refused(struct exchange *exchange, const struct shard_names_response *done)
+static bool is_rejected(struct exchange *exchange, const struct shard_names_response *done)
 {
     if (done->error_code != KAFKA_NONE) {
         exchange->retry_later = done->error_code == KAFKA_REASSIGNMENT_IN_PROGRESS;
@@ -84,27 +84,27 @@ static void answer_shard(struct exchange *exchange, unsigned status, int32_t par
     respond_json(exchange, status, json);
 }
 
-void named_shards_show(struct exchange *exchange, const void *response)
+void named_shards_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_names_response *done = response;
-    if (!is_refused(exchange, done)) {
+    if (!is_rejected(exchange, done)) {
         respond_json(exchange, 200,
                      json_pack("{si si}", "created", done->created, "deleted", done->deleted));
     }
 }
 
-void named_shards_put_show(struct exchange *exchange, const void *response)
+void named_shards_put_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_names_response *done = response;
-    if (!is_refused(exchange, done)) {
+    if (!is_rejected(exchange, done)) {
         answer_shard(exchange, done->created > 0 ? 201 : 200, done->partition);
     }
 }
 
-void named_shards_delete_show(struct exchange *exchange, const void *response)
+void named_shards_delete_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_names_response *done = response;
-    if (is_refused(exchange, done)) {
+    if (is_rejected(exchange, done)) {
         return;
     }
     if (done->ending > 0) {

@@ -2,7 +2,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/core/raise_epoch.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
@@ -10,7 +10,7 @@
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
-void owner_epoch_show(struct exchange *exchange, const void *response)
+void owner_epoch_respond(struct exchange *exchange, const void *response)
 {
     json_t *json = to_json_object();
     (void)response;
@@ -30,11 +30,11 @@ void owner_epoch_raise_begin(struct exchange *exchange)
     }
 }
 
-void owner_epoch_raise_show(struct exchange *exchange, const void *response)
+void owner_epoch_raise_respond(struct exchange *exchange, const void *response)
 {
     const struct request_error *result = response;
     if (result->error == KAFKA_NONE) {
-        owner_epoch_show(exchange, NULL);
+        owner_epoch_respond(exchange, NULL);
     } else {
         reject_with_error(exchange, result->error, result->text);
     }

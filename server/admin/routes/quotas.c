@@ -32,7 +32,7 @@ static json_t *quota_json(struct exchange *exchange, const struct quotas_row *ro
     return json;
 }
 
-void quotas_show(struct exchange *exchange, const void *response)
+void quotas_respond(struct exchange *exchange, const void *response)
 {
     const struct state *state = exchange_state(exchange);
     const struct quotas_row *row;
@@ -99,7 +99,7 @@ void quotas_change_begin(struct exchange *exchange)
     }
 }
 
-void quotas_change_show(struct exchange *exchange, const void *response)
+void quotas_change_respond(struct exchange *exchange, const void *response)
 {
     const struct alter_client_quotas_response_entry *entry =
         ((const struct alter_client_quotas_response *)response)->entries;

@@ -82,7 +82,7 @@ void shard_end_begin(struct exchange *exchange)
     begin_change(exchange, SHARD_REQUEST_ShardEnd);
 }
 
-void shard_change_show(struct exchange *exchange, const void *response)
+void shard_change_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_response *changed = response;
     if (changed->error_code != KAFKA_NONE) {

@@ -40,7 +40,7 @@ void shard_holders_begin(struct exchange *exchange)
     };
     if (request->partition < 0 && is_named) {
         respond_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                      "The topic has no shard \"%.*s\".", REPLY_SPAN(exchange->parts[1]));
+                      "The topic has no shard \"%.*s\".", RESPONSE_SPAN(exchange->parts[1]));
         return;
     }
     if (request->partition < 0) {
@@ -52,7 +52,7 @@ void shard_holders_begin(struct exchange *exchange)
     exchange_call(exchange, SHARD_REQUEST_ShardHolders, 0, request);
 }
 
-void shard_holders_show(struct exchange *exchange, const void *response)
+void shard_holders_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_holders_response *found = response;
     if (found->error_code != KAFKA_NONE) {

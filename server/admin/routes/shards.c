@@ -38,8 +38,8 @@ static json_t *show_shard(const struct exchange *exchange,
     return json;
 }
 
-void shards_show(struct exchange *exchange, const void *response)
+void shards_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    topic_page_show(exchange, "shards", show_shard);
+    topic_page_respond(exchange, "shards", show_shard);
 }

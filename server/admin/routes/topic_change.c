@@ -31,7 +31,7 @@ void topic_create_begin(struct exchange *exchange)
     exchange_call(exchange, API_CreateTopics, 7, request);
 }
 
-void topic_create_show(struct exchange *exchange, const void *response)
+void topic_create_respond(struct exchange *exchange, const void *response)
 {
     const struct create_topics_response_topic *topic =
         ((const struct create_topics_response *)response)->topics;
@@ -66,7 +66,7 @@ void topic_grow_begin(struct exchange *exchange)
     exchange_call(exchange, API_CreatePartitions, 3, request);
 }
 
-void topic_grow_show(struct exchange *exchange, const void *response)
+void topic_grow_respond(struct exchange *exchange, const void *response)
 {
     const struct create_partitions_response *grown = response;
     if (grown->results->error_code == KAFKA_NONE) {
@@ -85,7 +85,7 @@ void topic_delete_begin(struct exchange *exchange)
     exchange_call(exchange, API_DeleteTopics, 5, request);
 }
 
-void topic_delete_show(struct exchange *exchange, const void *response)
+void topic_delete_respond(struct exchange *exchange, const void *response)
 {
     const struct delete_topics_response_topic *topic =
         ((const struct delete_topics_response *)response)->responses;

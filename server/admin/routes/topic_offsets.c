@@ -27,7 +27,7 @@ void topic_offsets_begin(struct exchange *exchange)
 {
     struct server *server = exchange->server;
     const struct topic *topic = state_topic(exchange_state(exchange), exchange->parts[0]);
-    if (topic == NULL || !topic->is_kafkas || server->to_kafka == NULL ||
+    if (topic == NULL || !topic->is_upstream || server->to_kafka == NULL ||
         exchange->query.after[0] >= (uint64_t)topic->partitions_count) {
         exchange_call(exchange, REQUEST_READ, 0, NULL);
         return;
@@ -55,9 +55,9 @@ static json_t *show_partition(const struct exchange *exchange,
 {
     const struct offset_query_partition *part = part_of(exchange, topic, partition);
     int64_t start = 0, end = lineage_shard(topic, partition)->end, at = -1;
-    int16_t error = part != NULL       ? part->error
-                    : topic->is_kafkas ? KAFKA_BROKER_NOT_AVAILABLE
-                                       : KAFKA_NONE;
+    int16_t error = part != NULL         ? part->error
+                    : topic->is_upstream ? KAFKA_BROKER_NOT_AVAILABLE
+                                         : KAFKA_NONE;
     if (shard_names_phase(topic, partition) != SHARD_LIVE) {
         return NULL;
     }
@@ -80,8 +80,8 @@ static json_t *show_partition(const struct exchange *exchange,
     return json;
 }
 
-void topic_offsets_show(struct exchange *exchange, const void *response)
+void topic_offsets_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    topic_page_show(exchange, "partitions", show_partition);
+    topic_page_respond(exchange, "partitions", show_partition);
 }

@@ -17,7 +17,7 @@ json_t *topic_page_head(struct exchange *exchange, const struct topic *topic)
                 json_string(percent_encode(&exchange->arena, "/v1/topics/", topic->name)));
     to_json_set(json, "id", to_json_uuid(topic->uuid));
     to_json_set(json, "partition_count", json_integer(topic->partitions_count));
-    if (topic->is_kafkas) {
+    if (topic->is_upstream) {
         to_json_set(json, "is_kafkas", json_true());
     }
     return json;
@@ -44,7 +44,7 @@ static const struct topic *find_topic(struct exchange *exchange)
     return topic;
 }
 
-void topic_page_show(struct exchange *exchange, const char *key, topic_page_item *show)
+void topic_page_respond(struct exchange *exchange, const char *key, topic_page_item *show)
 {
     const struct topic *topic = find_topic(exchange);
     if (topic == NULL) {

@@ -18,7 +18,7 @@ typedef json_t *topic_page_item(const struct exchange *exchange,
 
 /* Answers with the topic that the path names and with a list [key] of its partitions. The response
  * is 404 if there is no such topic. */
-void topic_page_show(struct exchange *exchange, const char *key, topic_page_item *show);
+void topic_page_respond(struct exchange *exchange, const char *key, topic_page_item *show);
 /* Sets the field "partition", and "name" if the shard has one. */
 void topic_page_set_partition(json_t *item, const struct topic *topic, int32_t partition);
 

@@ -19,7 +19,7 @@ static bool matches_filter(const struct query *query, const struct topic *topic)
             memcmp(topic->name.data, query->prefix.data, query->prefix.len) == 0);
 }
 
-void topics_show(struct exchange *exchange, const void *response)
+void topics_respond(struct exchange *exchange, const void *response)
 {
     const struct state *state = exchange_state(exchange);
     const struct query *query = &exchange->query;
@@ -62,8 +62,8 @@ static json_t *show_partition(const struct exchange *exchange,
 }
 
 /* GET /v1/topics/{topic}: a topic and a page of its partitions. */
-void topic_show(struct exchange *exchange, const void *response)
+void topic_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    topic_page_show(exchange, "partitions", show_partition);
+    topic_page_respond(exchange, "partitions", show_partition);
 }

@@ -30,7 +30,7 @@ static json_t *user_json(struct exchange *exchange, const struct user *user)
     return json;
 }
 
-void users_show(struct exchange *exchange, const void *response)
+void users_respond(struct exchange *exchange, const void *response)
 {
     const struct state *state = exchange_state(exchange);
     const struct user *user;
@@ -57,7 +57,7 @@ static void answer_user(struct exchange *exchange, unsigned status, struct span 
     }
 }
 
-void users_one_show(struct exchange *exchange, const void *response)
+void users_one_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
     answer_user(exchange, 200, exchange->parts[0]);
@@ -162,7 +162,7 @@ void users_delete_begin(struct exchange *exchange)
                   new_request(exchange, exchange->parts[0], false));
 }
 
-void users_change_show(struct exchange *exchange, const void *response)
+void users_change_respond(struct exchange *exchange, const void *response)
 {
     const struct change_users_request *request = exchange->req.body;
     const struct alter_users_response_result *result =

@@ -5,7 +5,7 @@
 
 /* SECURITY_DISABLED tells Kafka's tools that authorization is off. The admin port still accepts
  * changes, so that an operator can prepare ACLs before enabling them. */
-bool acl_change_refuses(struct coordinator *c, struct request *req, int32_t items)
+bool acl_change_rejects(struct coordinator *c, struct request *req, int32_t items)
 {
     if (!access_is_on(&c->access) && !req->is_operator) {
         request_reject(c, req, KAFKA_SECURITY_DISABLED);

@@ -6,7 +6,7 @@
 #include "server/core/request/coordinator_private.h"
 
 /* Sends an error and returns true if authorization is disabled or [items] exceeds the limit. */
-bool acl_change_refuses(struct coordinator *c, struct request *req, int32_t items);
+bool acl_change_rejects(struct coordinator *c, struct request *req, int32_t items);
 /* Returns the message for a request-level error, or a null span if it has none. */
 struct span acl_change_text(int16_t error);
 

@@ -8,7 +8,7 @@
 #include "server/core/handlers.h"
 #include "server/core/request/audit.h"
 #include "server/core/request/coordinator_private.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/security/quotas.h"
 
 #define UNCHANGED (-1.0)
@@ -61,7 +61,7 @@ static void describe(struct effects *effects,
     for (int32_t i = 0; i < count; i++) {
         struct span name = parts[i].entity_name;
         len += (size_t)snprintf(line + len, AUDIT_MESSAGE_BYTES - len, " %.*s=%s",
-                                REPLY_SPAN(parts[i].entity_type),
+                                RESPONSE_SPAN(parts[i].entity_type),
                                 span_is_null(name) ? "<default>" : effect_text(effects, name));
     }
     for (int key = 0; key < QUOTA_KEYS; key++) {
@@ -87,12 +87,12 @@ static const char *text_of(int16_t error)
     }
 }
 
-static void refuse_item(struct request *req, void *response, int32_t item, int16_t error)
+static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
 {
-    struct alter_client_quotas_response *reply = response;
+    struct alter_client_quotas_response *message = response;
     (void)req;
-    reply->entries[item].error_code = error;
-    reply->entries[item].error_message = span_from_cstr(text_of(error));
+    message->entries[item].error_code = error;
+    message->entries[item].error_message = span_from_cstr(text_of(error));
 }
 
 void alter_client_quotas_handle(struct coordinator *c, struct request *req)
@@ -118,21 +118,21 @@ void alter_client_quotas_handle(struct coordinator *c, struct request *req)
         }
     }
     audit->awaits_propagation = true;
-    audit_propose_items(c, audit, req, refuse_item);
+    audit_propose_items(c, audit, req, reject_item);
 }
 
 void *alter_client_quotas_error(struct request *req, int16_t error)
 {
     const struct alter_client_quotas_request *request = req->body;
     struct alter_client_quotas_response *response =
-        reply_new(req, alter_client_quotas_response_schema());
+        response_new(req, alter_client_quotas_response_schema());
     response->entries_count = request->entries_count;
     response->entries =
-        reply_elements(req, alter_client_quotas_response_entry_schema(), request->entries_count);
+        response_elements(req, alter_client_quotas_response_entry_schema(), request->entries_count);
     for (int32_t i = 0; i < request->entries_count; i++) {
         response->entries[i].entity = request->entries[i].entity;
         response->entries[i].entity_count = request->entries[i].entity_count;
-        refuse_item(req, response, i, error);
+        reject_item(req, response, i, error);
         yield_steps(req->yield, 1);
     }
     return response;

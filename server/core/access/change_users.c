@@ -5,7 +5,7 @@
 #include "server/core/request/audit.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/security/user.h"
 
 /* The combined changes for one user. */
@@ -26,10 +26,10 @@ static struct request_error explain(struct request *req, int16_t error)
         case KAFKA_RESOURCE_NOT_FOUND:
             return (struct request_error){error, SPAN_LITERAL("There is no such user.")};
         case KAFKA_POLICY_VIOLATION:
-            return reply_format_error(req, error, "A cluster may have %d users.", LIMIT_USERS);
+            return response_format_error(req, error, "A cluster may have %d users.", LIMIT_USERS);
         case KAFKA_INVALID_REQUEST:
-            return reply_format_error(req, error, "A request may change %d credentials.",
-                                      LIMIT_USER_CHANGES);
+            return response_format_error(req, error, "A request may change %d credentials.",
+                                         LIMIT_USER_CHANGES);
         default:
             return (struct request_error){error, SPAN_NULL};
     }
@@ -42,7 +42,7 @@ static struct request_error check(const struct coordinator *c,
     const struct change_users_request *request = req->body;
     int8_t mechanism = change->credential.mechanism;
     if (!user_name_is_legal(change->name)) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_UNACCEPTABLE_CREDENTIAL,
             "A user's name has 1 to %d bytes of UTF-8 without control characters, "
             "is neither * nor ANONYMOUS, and does not begin with \"kafka:\".",
@@ -55,12 +55,12 @@ static struct request_error check(const struct coordinator *c,
     }
     if (change->is_removal && !request->must_exist &&
         user_credential(user_find(c->state, change->name), mechanism) == NULL) {
-        return reply_format_error(req, KAFKA_RESOURCE_NOT_FOUND,
-                                  "This user has no credential for %s.",
-                                  user_mechanism_name(mechanism));
+        return response_format_error(req, KAFKA_RESOURCE_NOT_FOUND,
+                                     "This user has no credential for %s.",
+                                     user_mechanism_name(mechanism));
     }
     if (!change->is_removal && !user_credential_is_valid(&change->credential)) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_UNACCEPTABLE_CREDENTIAL,
             "A credential has %d to %d iterations, a salt of %d to %d bytes, and "
             "a salted password as long as the hash.",
@@ -121,7 +121,7 @@ static void set_error(struct alter_users_response_result *result, struct request
     result->error_message = failure.text;
 }
 
-static void refuse_item(struct request *req, void *response, int32_t item, int16_t error)
+static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
 {
     set_error(&((struct alter_users_response *)response)->results[item], explain(req, error));
 }
@@ -174,7 +174,7 @@ void change_users_handle(struct coordinator *c, struct request *req)
                       list_mechanisms(plan.record.removed));
         }
     }
-    audit_propose_items(c, audit, req, refuse_item);
+    audit_propose_items(c, audit, req, reject_item);
 }
 
 static bool has_result(const struct alter_users_response *response, struct span name)
@@ -191,9 +191,10 @@ static bool has_result(const struct alter_users_response *response, struct span 
 void *change_users_error(struct request *req, int16_t error)
 {
     const struct change_users_request *request = req->body;
-    struct alter_users_response *response = reply_new(req, alter_users_response_schema());
+    struct alter_users_response *response = response_new(req, alter_users_response_schema());
     struct request_error failure = explain(req, error);
-    response->results = reply_elements(req, alter_users_response_result_schema(), request->count);
+    response->results =
+        response_elements(req, alter_users_response_result_schema(), request->count);
     response->results_count = 0;
     for (int32_t i = 0; i < request->count; i++) {
         struct span name = request->changes[i].name;

@@ -6,9 +6,9 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/access/acl_change.h"
 #include "server/core/handlers.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
-static void refuse_item(struct request *req, void *response, int32_t item, int16_t error)
+static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
 {
     (void)req;
     ((struct create_acls_response *)response)->results[item] =
@@ -30,7 +30,7 @@ static void create(const struct coordinator *c, struct audit *audit, int32_t ite
 void create_acls_handle(struct coordinator *c, struct request *req)
 {
     const struct create_acls_request *request = req->body;
-    if (acl_change_refuses(c, req, request->creations_count)) {
+    if (acl_change_rejects(c, req, request->creations_count)) {
         return;
     }
     struct audit *audit = audit_new(c, req, create_acls_error(req, KAFKA_NONE));
@@ -43,16 +43,16 @@ void create_acls_handle(struct coordinator *c, struct request *req)
             }
         }
     }
-    audit_propose_items(c, audit, req, refuse_item);
+    audit_propose_items(c, audit, req, reject_item);
 }
 
 void *create_acls_error(struct request *req, int16_t error)
 {
     const struct create_acls_request *request = req->body;
-    struct create_acls_response *response = reply_new(req, create_acls_response_schema());
+    struct create_acls_response *response = response_new(req, create_acls_response_schema());
     response->results_count = request->creations_count;
     response->results =
-        reply_elements(req, create_acls_response_result_schema(), request->creations_count);
+        response_elements(req, create_acls_response_result_schema(), request->creations_count);
     for (int32_t i = 0; i < request->creations_count; i++) {
         response->results[i].error_code = error;
         response->results[i].error_message = i < LIMIT_CHANGES ? acl_change_text(error) : SPAN_NULL;

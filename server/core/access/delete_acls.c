@@ -6,7 +6,7 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/access/acl_change.h"
 #include "server/core/handlers.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* The ACLs matched by the request's filters. */
 struct deletion {
@@ -56,7 +56,7 @@ _Static_assert(LIMIT_CHANGES == 1000, "the text above says so");
 void delete_acls_handle(struct coordinator *c, struct request *req)
 {
     const struct delete_acls_request *request = req->body;
-    if (acl_change_refuses(c, req, request->filters_count)) {
+    if (acl_change_rejects(c, req, request->filters_count)) {
         return;
     }
     struct delete_acls_response *response = delete_acls_error(req, KAFKA_NONE);
@@ -79,10 +79,10 @@ void delete_acls_handle(struct coordinator *c, struct request *req)
 void *delete_acls_error(struct request *req, int16_t error)
 {
     const struct delete_acls_request *request = req->body;
-    struct delete_acls_response *response = reply_new(req, delete_acls_response_schema());
+    struct delete_acls_response *response = response_new(req, delete_acls_response_schema());
     response->filter_results_count = request->filters_count;
     response->filter_results =
-        reply_elements(req, delete_acls_response_result_schema(), request->filters_count);
+        response_elements(req, delete_acls_response_result_schema(), request->filters_count);
     for (int32_t i = 0; i < request->filters_count; i++) {
         struct delete_acls_response_result *result = &response->filter_results[i];
         result->error_code = error;

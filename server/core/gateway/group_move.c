@@ -5,7 +5,7 @@
 #include "server/core/group/runtime/deletable.h"
 #include "server/core/handlers.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/group_routes.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/ledger_prefix.h"
@@ -23,7 +23,7 @@ static enum import_kind kind_of(const struct request *req)
 }
 
 /* The reasons that need no request to Kafka. NULL: none. */
-static const char *find_refusal(const struct coordinator *c, const struct request *req)
+static const char *find_rejection(const struct coordinator *c, const struct request *req)
 {
     const struct group_move_request *request = req->body;
     const struct group_slot *slot = state_group(c->state, request->group_id);
@@ -43,11 +43,11 @@ static const char *find_refusal(const struct coordinator *c, const struct reques
 static void begin(struct coordinator *c, struct request *req)
 {
     const struct group_move_request *request = req->body;
-    const char *refusal = find_refusal(c, req);
-    if (refusal != NULL) {
+    const char *rejection = find_rejection(c, req);
+    if (rejection != NULL) {
         struct request_error *response = group_move_error(req, KAFKA_POLICY_VIOLATION);
-        response->text = span_from_cstr(refusal);
-        reply_send(c, req, response);
+        response->text = span_from_cstr(rejection);
+        response_send(c, req, response);
     } else {
         import_waits_add(c, req, kind_of(req), request->group_id, SPAN_EMPTY);
     }
@@ -57,8 +57,8 @@ void group_move_handle(struct coordinator *c, struct request *req)
 {
     const struct group_move_request *request = req->body;
     if (req->moved > 0 || (req->api_key == REQUEST_GROUP_MARK &&
-                           group_routes_is_kafkas(c->state, request->group_id))) {
-        reply_ok(c, req);
+                           group_routes_is_upstream(c->state, request->group_id))) {
+        respond_ok(c, req);
     } else if (request->group_id.len == 0 || request->group_id.len > LIMIT_GROUP_ID_BYTES ||
                ledger_is_name(request->group_id)) {
         request_reject(c, req, KAFKA_INVALID_GROUP_ID);

@@ -1,7 +1,7 @@
 /* Requests that change who coordinates a group (state/group_routes.h). They wait for the gateway's
  * offset sync, which does the work (server/gateway/offsets/move.c).
  *
- * Both return a struct request_error. POLICY_VIOLATION is a refusal, with the reason as its text.
+ * Both return a struct request_error. POLICY_VIOLATION is a rejection, with the reason as its text.
  * After COORDINATOR_LOAD_IN_PROGRESS, repeat the request. */
 #ifndef SERVER_CORE_GATEWAY_GROUP_MOVE_H
 #define SERVER_CORE_GATEWAY_GROUP_MOVE_H

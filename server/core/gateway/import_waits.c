@@ -11,7 +11,7 @@
 #include "server/core/containers/table.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/import_result.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/group_routes.h"
 
 struct import_wait {
@@ -21,8 +21,8 @@ struct import_wait {
     bool is_started;
     struct request_list requests; /* if empty, the import is only kept for a retry */
     struct deadline due;
-    bool has_result;    /* a move has ended between two requests, */
-    struct buf refusal; /* and has succeeded if this is empty */
+    bool has_result;      /* a move has ended between two requests, */
+    struct buf rejection; /* and has succeeded if this is empty */
 };
 
 struct import_waits {
@@ -97,7 +97,7 @@ static void set_result(struct request *req, enum import_result result)
 bool import_waits_redirect(struct coordinator *c, struct request *req)
 {
     if (count_groups(req) >= 2) {
-        set_result(req, IMPORT_RESULT_KAFKAS);
+        set_result(req, IMPORT_RESULT_UPSTREAM);
         return false;
     }
     req->has_waited_for_kafka = true;
@@ -122,9 +122,9 @@ static void resume_request(struct coordinator *c,
 {
     has_failed = has_failed && import_result_of(req, req->moved) != IMPORT_RESULT_FAILED;
     if (c->role == ROLE_FOLLOWING || c->is_stopping) {
-        reply_deposed(c, req);
+        respond_deposed(c, req);
     } else if (has_failed && kind != IMPORT_CONFLICT_CHECK) {
-        reply_error(c, req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+        response_send_error(c, req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     } else {
         req->moved += kind != IMPORT_CONFLICT_CHECK && kind != IMPORT_TAKEOVER;
         request_dispatch(c, req);
@@ -152,7 +152,7 @@ static void end(struct coordinator *c, struct import_wait *wait, bool has_failed
     deadline_clear(&c->deadlines, &wait->due);
     resume_requests(c, wait, has_failed);
     principal_release(wait->spec.principal);
-    buf_close(&wait->refusal);
+    buf_close(&wait->rejection);
     free(wait);
 }
 
@@ -247,8 +247,8 @@ void import_waits_add(struct coordinator *c,
         w->requests[queue]++;
         request_list_push(&wait->requests, req);
         if (wait->has_result) {
-            import_waits_finish(c, wait->spec.number, wait->refusal.len > 0,
-                                buf_span(&wait->refusal));
+            import_waits_finish(c, wait->spec.number, wait->rejection.len > 0,
+                                buf_span(&wait->rejection));
         }
     }
 }
@@ -276,31 +276,32 @@ bool import_waits_next(struct coordinator *c,
 }
 
 /* Answers the requests of a failed import that a retry would not help. */
-static void refuse_requests(struct coordinator *c, struct import_wait *wait, struct span refusal)
+static void reject_requests(struct coordinator *c, struct import_wait *wait, struct span rejection)
 {
-    if (is_move(wait) ? refusal.len == 0 : !group_routes_is_kafkas(c->state, wait->spec.group)) {
+    if (is_move(wait) ? rejection.len == 0
+                      : !group_routes_is_upstream(c->state, wait->spec.group)) {
         return;
     }
     c->import_waits->requests[wait->queue] -= wait->requests.count;
     for (struct request *req; (req = request_list_pop(&wait->requests)) != NULL;) {
         if (is_move(wait)) {
             struct request_error *response = req->handler->error(req, KAFKA_POLICY_VIOLATION);
-            response->text = arena_copy(req->arena, refusal);
-            reply_send(c, req, response);
+            response->text = arena_copy(req->arena, rejection);
+            response_send(c, req, response);
         } else {
             request_dispatch(c, req); /* redirects it */
         }
     }
 }
 
-/* Keeps a refusal, or the success of a dry run, for the client's next request. The success of a
+/* Keeps a rejection, or the success of a dry run, for the client's next request. The success of a
  * move is not kept: another move could undo it, and repeating it needs no request to Kafka. */
-static bool keep_result(struct import_wait *wait, bool has_failed, struct span refusal)
+static bool keep_result(struct import_wait *wait, bool has_failed, struct span rejection)
 {
     wait->has_result = is_move(wait) && wait->requests.count == 0 &&
-                       (has_failed ? refusal.len > 0 : wait->spec.kind >= IMPORT_CHECK_MOVE_IN);
+                       (has_failed ? rejection.len > 0 : wait->spec.kind >= IMPORT_CHECK_MOVE_IN);
     if (wait->has_result && has_failed) {
-        buf_append(&wait->refusal, refusal.data, refusal.len);
+        buf_append(&wait->rejection, rejection.data, rejection.len);
     }
     return wait->has_result;
 }
@@ -308,15 +309,15 @@ static bool keep_result(struct import_wait *wait, bool has_failed, struct span r
 void import_waits_finish(struct coordinator *c,
                          uint64_t number,
                          bool has_failed,
-                         struct span refusal)
+                         struct span rejection)
 {
     for (int queue = 0; queue < IMPORT_QUEUES; queue++) {
         struct import_wait *wait = sorted_array_find(&c->import_waits->by_number[queue], number);
-        if (wait == NULL || keep_result(wait, has_failed, refusal)) {
+        if (wait == NULL || keep_result(wait, has_failed, rejection)) {
             continue;
         }
         if (has_failed) {
-            refuse_requests(c, wait, refusal);
+            reject_requests(c, wait, rejection);
         }
         if (has_failed && wait->spec.kind != IMPORT_CONFLICT_CHECK) {
             set_results(wait, IMPORT_RESULT_FAILED, 2);

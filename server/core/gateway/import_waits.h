@@ -81,11 +81,11 @@ void import_waits_add(struct coordinator *c,
                       enum import_kind kind,
                       struct span group,
                       struct span topics);
-/* A failed move is refused with [refusal], unless that is empty. */
+/* A failed move is rejected with [rejection], unless that is empty. */
 void import_waits_finish(struct coordinator *c,
                          uint64_t number,
                          bool has_failed,
-                         struct span refusal);
+                         struct span rejection);
 /* Fails the request's current group, which is Kafka's. Returns false if the request has other
  * groups, and true if it has been answered. */
 bool import_waits_redirect(struct coordinator *c, struct request *req);

@@ -17,9 +17,9 @@ static void batch_done(struct coordinator *c,
     audit_log(proposal->data, apply_results, count);
     audit_free(proposal->data);
     if (req != NULL && count == 0) {
-        reply_error(c, req, KAFKA_INCONSISTENT_CLUSTER_ID);
+        response_send_error(c, req, KAFKA_INCONSISTENT_CLUSTER_ID);
     } else if (req != NULL && kafka_cluster_of(c->state) == NULL) {
-        reply_send(c, req, kafka_forget_error(req, KAFKA_NONE));
+        response_send(c, req, kafka_forget_error(req, KAFKA_NONE));
     } else if (req != NULL) {
         request_dispatch(c, req);
     }

@@ -3,7 +3,7 @@
 #ifndef SERVER_CORE_GATEWAY_KAFKA_REQUESTS_H
 #define SERVER_CORE_GATEWAY_KAFKA_REQUESTS_H
 
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/records/record.h"
 
 enum { REQUEST_KAFKA_UPDATE = 20400, REQUEST_KAFKA_FORGET = 20401 };

@@ -53,7 +53,7 @@ static void update_done(struct coordinator *c,
             response->errors[i] = apply_results[--count].error;
         }
     }
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }
 
 void kafka_update_handle(struct coordinator *c, struct request *req)
@@ -67,7 +67,7 @@ void kafka_update_handle(struct coordinator *c, struct request *req)
     }
     for (int32_t i = 0; i < request->gone_count; i++) {
         const struct topic *topic = state_topic_by_uuid(c->state, &request->gone[i]);
-        if (topic != NULL && topic->is_kafkas) {
+        if (topic != NULL && topic->is_upstream) {
             record_append(&records, RECORD_TOPIC_DELETED,
                           &(struct record_topic_deleted){topic->id});
         }
@@ -81,7 +81,7 @@ void kafka_update_handle(struct coordinator *c, struct request *req)
         }
     }
     if (records.len == 0) {
-        reply_send(c, req, response);
+        response_send(c, req, response);
     } else {
         proposal_submit(c, req, &records, update_done)->data = response;
     }

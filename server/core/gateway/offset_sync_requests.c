@@ -5,7 +5,7 @@
 #include "server/core/group/runtime/deletable.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/handlers.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/kafka_cluster.h"
 
@@ -27,7 +27,7 @@ static void applied(struct coordinator *c,
     if (proposal->req != NULL) {
         struct offset_sync_response *response = offset_sync_error(proposal->req, last->error);
         response->group = (int64_t)last->group;
-        reply_send(c, proposal->req, response);
+        response_send(c, proposal->req, response);
     }
     if (slot != NULL && group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN) {
         import_waits_taken_over(c, slot->committed);
@@ -78,7 +78,7 @@ static void copy(struct coordinator *c, struct request *req, const struct group 
 {
     const struct offset_sync_request *request = req->body;
     if (!reserve_quota(c, req, group)) {
-        reply_error(c, req, KAFKA_POLICY_VIOLATION);
+        response_send_error(c, req, KAFKA_POLICY_VIOLATION);
         return;
     }
     struct buf records = BUF_EMPTY;
@@ -94,12 +94,13 @@ static void copy(struct coordinator *c, struct request *req, const struct group 
     propose(c, req, &records, RECORD_OFFSETS_COPIED, &record);
 }
 
-/* Holds back the group's requests until the next proposal is applied, or replies with an error. */
+/* Holds back the group's requests until the next proposal is applied, or responses with an error.
+ */
 static bool begin_release(struct coordinator *c, struct request *req, const struct group_slot *slot)
 {
     if (!deletable_group(slot) || import_waits_releasing_group(c) != 0) {
-        reply_error(c, req,
-                    deletable_group(slot) ? KAFKA_CONCURRENT_TRANSACTIONS : KAFKA_NON_EMPTY_GROUP);
+        response_send_error(
+            c, req, deletable_group(slot) ? KAFKA_CONCURRENT_TRANSACTIONS : KAFKA_NON_EMPTY_GROUP);
         return false;
     }
     c->released = slot->committed->id;
@@ -119,7 +120,7 @@ static void release(struct coordinator *c, struct request *req, const struct gro
     }
 }
 
-static void refuse_route(struct request *req, void *response, int32_t item, int16_t error)
+static void reject_route(struct request *req, void *response, int32_t item, int16_t error)
 {
     (void)req;
     (void)item;
@@ -139,7 +140,7 @@ static void route(struct coordinator *c, struct request *req, const struct group
               effect_text(&c->effects, request->group_id),
               group_routes_kind_name((enum group_route_kind)request->route));
     audit->awaits_propagation = true;
-    audit_propose_items(c, audit, req, refuse_route);
+    audit_propose_items(c, audit, req, reject_route);
 }
 
 void offset_sync_handle(struct coordinator *c, struct request *req)
@@ -150,17 +151,18 @@ void offset_sync_handle(struct coordinator *c, struct request *req)
     uint64_t id = group == NULL ? 0 : group->id;
     struct buf records = BUF_EMPTY;
     if (req->api_key == REQUEST_OFFSET_SYNC_IMPORT_DONE) {
-        reply_ok(c, req);
-        import_waits_finish(c, (uint64_t)request->import_id, request->has_failed, request->refusal);
+        respond_ok(c, req);
+        import_waits_finish(c, (uint64_t)request->import_id, request->has_failed,
+                            request->rejection);
     } else if (kafka_cluster_of(c->state) == NULL) {
-        reply_error(c, req, KAFKA_INCONSISTENT_CLUSTER_ID);
+        response_send_error(c, req, KAFKA_INCONSISTENT_CLUSTER_ID);
     } else if (req->api_key == REQUEST_OFFSET_SYNC_ROUTE) {
         route(c, req, slot);
     } else if (req->api_key == REQUEST_OFFSET_SYNC_COPY &&
                (request->known_id == 0 || (uint64_t)request->known_id == id)) {
         copy(c, req, group);
     } else if (req->api_key == REQUEST_OFFSET_SYNC_COPY || group == NULL) {
-        reply_error(c, req, KAFKA_RESOURCE_NOT_FOUND);
+        response_send_error(c, req, KAFKA_RESOURCE_NOT_FOUND);
     } else if (req->api_key == REQUEST_OFFSET_SYNC_RELEASE) {
         release(c, req, slot);
     } else if (req->api_key == REQUEST_OFFSET_SYNC_MIRRORED) {
@@ -175,7 +177,7 @@ void offset_sync_handle(struct coordinator *c, struct request *req)
 
 void *offset_sync_error(struct request *req, int16_t error)
 {
-    struct offset_sync_response *response = reply_new(req, offset_sync_response_schema());
+    struct offset_sync_response *response = response_new(req, offset_sync_response_schema());
     response->error_code = error;
     return response;
 }

@@ -62,7 +62,7 @@ int16_t commit_check_group(struct coordinator *c,
 void commit_check_log_limit(struct coordinator *c, const struct request *req, const char *limit)
 {
     const struct offset_commit_request *request = req->body;
-    effects_log(&c->effects, EFFECT_WARN, "commit_refused group=%s limit=%s client_id=%s host=%s",
+    effects_log(&c->effects, EFFECT_WARN, "commit_rejected group=%s limit=%s client_id=%s host=%s",
                 effect_text(&c->effects, request->group_id), limit,
                 effect_text(&c->effects, req->client_id),
                 effect_text(&c->effects, req->client_host));
@@ -76,7 +76,7 @@ static void log_non_member(struct coordinator *c,
     struct effects *effects = &c->effects;
     const struct member *member = group->members[0];
     effects_log(effects, EFFECT_WARN,
-                "commit_refused group=%s members=%d used_by=%s used_at=%s by=%s host=%s "
+                "commit_rejected group=%s members=%d used_by=%s used_at=%s by=%s host=%s "
                 "hint=\"pause the partitions with rosterctl group pause, or stop the members\"",
                 effect_text(effects, group->name), group->members_count,
                 effect_text(effects, member->member_id), effect_text(effects, member->client_host),

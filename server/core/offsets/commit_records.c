@@ -49,7 +49,7 @@ static int64_t put_topic(struct coordinator *c,
 {
     const struct offset_commit_request *request = req->body;
     const struct offset_commit_request_topic *requested = &request->topics[at];
-    struct offset_commit_response_topic *reply = &commit->response->topics[at];
+    struct offset_commit_response_topic *response = &commit->response->topics[at];
     int64_t added = 0;
     if (commit->topics[at] == 0) {
         return 0;
@@ -59,22 +59,22 @@ static int64_t put_topic(struct coordinator *c,
         arena_alloc(req->arena, sizeof *out->offsets * (size_t)requested->partitions_count);
     for (int32_t i = 0; i < requested->partitions_count; i++) {
         const struct offset_commit_request_partition *from = &requested->partitions[i];
-        if (reply->partitions[i].error_code != KAFKA_NONE) {
+        if (response->partitions[i].error_code != KAFKA_NONE) {
             continue;
         }
         if (from->committed_metadata.len > (size_t)c->limits.offset_metadata_bytes_max) {
-            reply->partitions[i].error_code = KAFKA_OFFSET_METADATA_TOO_LARGE;
+            response->partitions[i].error_code = KAFKA_OFFSET_METADATA_TOO_LARGE;
             c->counters.limit_offset_metadata++;
             continue;
         }
         if (from->committed_offset == OFFSET_UNBOUNDED && commit->member == 0) {
-            reply->partitions[i].error_code = KAFKA_OFFSET_OUT_OF_RANGE;
+            response->partitions[i].error_code = KAFKA_OFFSET_OUT_OF_RANGE;
             continue;
         }
         const struct offset_row *row =
             group == NULL ? NULL : offsets_find(&group->offsets, out->topic, from->partition_index);
         if (!reserve_quota(c, req, commit, row, from->committed_metadata)) {
-            reply->partitions[i].error_code = KAFKA_POLICY_VIOLATION;
+            response->partitions[i].error_code = KAFKA_POLICY_VIOLATION;
             continue;
         }
         added += row == NULL;
@@ -133,7 +133,7 @@ int16_t commit_records_append(struct coordinator *c,
                                                .creator = state_quota_creator(c, req)};
         record_append(records, RECORD_GROUP_CREATED, &created);
     }
-    if (c->limits.refuses_rewinds && commit->member != 0) {
+    if (c->limits.rejects_rewinds && commit->member != 0) {
         record_append(records, RECORD_FORWARD_ONLY, &(struct record_forward_only){commit->group});
     }
     bool may_fit = commit->metadata_bytes <= LIMIT_PROPOSAL_BYTES;

@@ -73,7 +73,7 @@ bool expiry_batch_log(struct coordinator *c,
                       int count,
                       uint64_t id)
 {
-    bool is_refused = false;
+    bool is_rejected = false;
     int at = 0;
     for (int32_t i = 0; i < batch->groups_count; i++) {
         const struct expiry_group *group = &batch->groups[i];
@@ -81,7 +81,7 @@ bool expiry_batch_log(struct coordinator *c,
             if (apply_results[at].error == KAFKA_NONE) {
                 log_rows(c, batch, group);
             } else {
-                is_refused = is_refused || group->id == id;
+                is_rejected = is_rejected || group->id == id;
             }
             at++;
         }
@@ -92,7 +92,7 @@ bool expiry_batch_log(struct coordinator *c,
         }
     }
     ensure(at == count);
-    return is_refused;
+    return is_rejected;
 }
 
 void expiry_batch_log_unknown(const struct expiry_batch *batch)

@@ -15,7 +15,7 @@
 #include "server/core/handlers.h"
 #include "server/core/offsets/commit.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 static int16_t unknown_topic(const struct request *req)
 {
@@ -39,27 +39,27 @@ static int32_t check_partitions(struct coordinator *c, struct request *req, stru
     const struct offset_commit_request *request = req->body;
     int32_t remaining = 0;
     for (int32_t i = 0; i < request->topics_count; i++) {
-        struct offset_commit_response_topic *reply = &commit->response->topics[i];
+        struct offset_commit_response_topic *response = &commit->response->topics[i];
         const struct topic *topic = req->api_version >= 10
-                                        ? state_topic_by_uuid(c->state, &reply->topic_id)
-                                        : state_topic(c->state, reply->name);
+                                        ? state_topic_by_uuid(c->state, &response->topic_id)
+                                        : state_topic(c->state, response->name);
         if (topic != NULL && req->api_version >= 10 &&
             access_decide(&c->access, req->principal, ACL_READ, ACL_TOPIC, topic->name) ==
                 ACCESS_UNDECIDED) {
             topic = NULL; /* its id was unknown when the request arrived */
         }
-        bool is_refused = is_denied(c, req, topic, reply->name);
-        commit->topics[i] = topic == NULL || is_refused ? 0 : topic->id;
-        for (int32_t k = 0; k < reply->partitions_count; k++) {
-            int32_t partition = reply->partitions[k].partition_index;
-            if (is_refused) {
-                reply->partitions[k].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        bool is_rejected = is_denied(c, req, topic, response->name);
+        commit->topics[i] = topic == NULL || is_rejected ? 0 : topic->id;
+        for (int32_t k = 0; k < response->partitions_count; k++) {
+            int32_t partition = response->partitions[k].partition_index;
+            if (is_rejected) {
+                response->partitions[k].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
             } else if (topic == NULL) {
-                reply->partitions[k].error_code = unknown_topic(req);
+                response->partitions[k].error_code = unknown_topic(req);
                 c->counters.topics_missed++;
             } else if (partition < 0 || partition >= topic->partitions_count) {
                 c->counters.topics_missed++;
-                reply->partitions[k].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+                response->partitions[k].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
             } else {
                 remaining++;
             }
@@ -69,19 +69,19 @@ static int32_t check_partitions(struct coordinator *c, struct request *req, stru
 }
 
 /* Sets [error] on each partition that has no error yet. */
-static void refuse_topic(struct offset_commit_response_topic *reply, int16_t error)
+static void reject_topic(struct offset_commit_response_topic *response, int16_t error)
 {
-    for (int32_t i = 0; i < reply->partitions_count; i++) {
-        if (reply->partitions[i].error_code == KAFKA_NONE) {
-            reply->partitions[i].error_code = error;
+    for (int32_t i = 0; i < response->partitions_count; i++) {
+        if (response->partitions[i].error_code == KAFKA_NONE) {
+            response->partitions[i].error_code = error;
         }
     }
 }
 
-static void refuse_rest(struct offset_commit_response *response, int16_t error)
+static void reject_rest(struct offset_commit_response *response, int16_t error)
 {
     for (int32_t i = 0; i < response->topics_count; i++) {
-        refuse_topic(&response->topics[i], error);
+        reject_topic(&response->topics[i], error);
     }
 }
 
@@ -117,14 +117,14 @@ static void touch_member(struct coordinator *c, uint64_t group_id, uint64_t memb
 }
 
 /* Rejects topics that were deleted while the commit was in flight. */
-static void refuse_deleted(struct coordinator *c,
+static void reject_deleted(struct coordinator *c,
                            const struct request *req,
                            const struct commit *commit)
 {
     int16_t error = unknown_topic(req);
     for (int32_t i = 0; i < commit->response->topics_count; i++) {
         if (commit->topics[i] != 0 && state_topic_by_id(c->state, commit->topics[i]) == NULL) {
-            refuse_topic(&commit->response->topics[i], error);
+            reject_topic(&commit->response->topics[i], error);
         }
     }
 }
@@ -147,25 +147,25 @@ static void commit_done(struct coordinator *c,
     ensure(count >= (creates ? 2 : 1));
     const struct apply_result *apply_result = &apply_results[count - 1];
     c->counters.groups_created += creates && apply_results[0].id != 0;
-    refuse_rest(commit->response, apply_result->error);
-    refuse_deleted(c, req, commit);
+    reject_rest(commit->response, apply_result->error);
+    reject_deleted(c, req, commit);
     uint64_t accepted = count_accepted(commit->response);
     if (accepted > 0) {
         c->counters.commits += accepted - apply_result->ignored;
         c->counters.commits_ignored += apply_result->ignored;
         touch_member(c, apply_result->group, commit->member);
     } else if (apply_result->error == KAFKA_POLICY_VIOLATION) {
-        c->counters.rewinds_refused++;
+        c->counters.rewinds_rejected++;
         commit_check_log_limit(c, req, "offsets.rewind.policy");
     } else {
         commit_check_log_fenced(c, req, apply_result->error);
     }
-    reply_items(c, req, commit->response);
+    response_items(c, req, commit->response);
 }
 
 /* ---- The request ---- */
 
-static void refuse_commit(struct coordinator *c,
+static void reject_commit(struct coordinator *c,
                           struct request *req,
                           struct offset_commit_response *response,
                           int16_t error)
@@ -177,8 +177,8 @@ static void refuse_commit(struct coordinator *c,
         error == KAFKA_UNKNOWN_MEMBER_ID || error == KAFKA_FENCED_INSTANCE_ID) {
         commit_check_log_fenced(c, req, error);
     }
-    refuse_rest(response, error);
-    reply_items(c, req, response);
+    reject_rest(response, error);
+    response_items(c, req, response);
 }
 
 /* R12 (order on a connection): a commit that is handled again must not overwrite a later one.
@@ -221,7 +221,7 @@ void offset_commit_handle(struct coordinator *c, struct request *req)
     commit->topics =
         arena_alloc(req->arena, sizeof *commit->topics * (size_t)request->topics_count);
     if (check_partitions(c, req, commit) == 0) {
-        reply_items(c, req, commit->response);
+        response_items(c, req, commit->response);
         return;
     }
     struct group_slot *slot = state_group(c->state, request->group_id);
@@ -243,7 +243,7 @@ void offset_commit_handle(struct coordinator *c, struct request *req)
     }
     if (error != KAFKA_NONE || records.len == 0) {
         buf_close(&records);
-        refuse_commit(c, req, commit->response, error);
+        reject_commit(c, req, commit->response, error);
         return;
     }
     proposal_submit(c, req, &records, commit_done)->data = commit;
@@ -252,18 +252,18 @@ void offset_commit_handle(struct coordinator *c, struct request *req)
 void *offset_commit_error(struct request *req, int16_t error)
 {
     const struct offset_commit_request *request = req->body;
-    struct offset_commit_response *response = reply_new(req, offset_commit_response_schema());
+    struct offset_commit_response *response = response_new(req, offset_commit_response_schema());
     response->topics_count = request->topics_count;
     response->topics =
-        reply_elements(req, offset_commit_response_topic_schema(), request->topics_count);
+        response_elements(req, offset_commit_response_topic_schema(), request->topics_count);
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct offset_commit_request_topic *requested = &request->topics[i];
         struct offset_commit_response_topic *topic = &response->topics[i];
         topic->name = requested->name;
         topic->topic_id = requested->topic_id;
         topic->partitions_count = requested->partitions_count;
-        topic->partitions = reply_elements(req, offset_commit_response_partition_schema(),
-                                           requested->partitions_count);
+        topic->partitions = response_elements(req, offset_commit_response_partition_schema(),
+                                              requested->partitions_count);
         for (int32_t k = 0; k < requested->partitions_count; k++) {
             topic->partitions[k].partition_index = requested->partitions[k].partition_index;
             topic->partitions[k].error_code = error;

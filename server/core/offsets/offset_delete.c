@@ -6,7 +6,7 @@
 #include "server/core/request/audit.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 static int16_t check_group(const struct group_slot *slot)
 {
@@ -45,7 +45,7 @@ static void decide_topic(struct coordinator *c,
                          struct audit *audit,
                          bool is_subscribed,
                          const struct offset_delete_request_topic *requested,
-                         struct offset_delete_response_topic *reply)
+                         struct offset_delete_response_topic *response)
 {
     const struct topic *topic = state_topic(c->state, requested->name);
     bool is_denied =
@@ -53,19 +53,19 @@ static void decide_topic(struct coordinator *c,
     struct record_offsets_deleted record = {.group = group->id};
     record.partitions =
         arena_alloc(req->arena, sizeof *record.partitions * (size_t)requested->partitions_count);
-    reply->name = requested->name;
-    reply->partitions_count = requested->partitions_count;
-    reply->partitions =
-        reply_elements(req, offset_delete_response_partition_schema(), requested->partitions_count);
+    response->name = requested->name;
+    response->partitions_count = requested->partitions_count;
+    response->partitions = response_elements(req, offset_delete_response_partition_schema(),
+                                             requested->partitions_count);
     for (int32_t i = 0; i < requested->partitions_count; i++) {
         int32_t partition = requested->partitions[i].partition_index;
-        reply->partitions[i].partition_index = partition;
+        response->partitions[i].partition_index = partition;
         if (is_denied) {
-            reply->partitions[i].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+            response->partitions[i].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
         } else if (topic == NULL || partition < 0 || partition >= topic->partitions_count) {
-            reply->partitions[i].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+            response->partitions[i].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         } else if (is_subscribed) {
-            reply->partitions[i].error_code = KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
+            response->partitions[i].error_code = KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
         } else if (offsets_find(&group->offsets, topic->id, partition) != NULL) {
             record.partitions[record.partitions_count++] = (uint64_t)partition;
         }
@@ -95,7 +95,7 @@ static void delete_done(struct coordinator *c,
         }
     }
     if (proposal->req != NULL) {
-        reply_items(
+        response_items(
             c, proposal->req,
             error == KAFKA_NONE ? audit->response : offset_delete_error(proposal->req, error));
     }
@@ -129,7 +129,7 @@ void offset_delete_handle(struct coordinator *c, struct request *req)
         const bool *subscribed = find_subscribed(c, req, slot->committed);
         response->topics_count = request->topics_count;
         response->topics =
-            reply_elements(req, offset_delete_response_topic_schema(), request->topics_count);
+            response_elements(req, offset_delete_response_topic_schema(), request->topics_count);
         for (int32_t i = 0; i < request->topics_count; i++) {
             is_in_use |= subscribed[i];
             decide_topic(c, req, slot->committed, audit, subscribed[i], &request->topics[i],
@@ -144,7 +144,7 @@ void offset_delete_handle(struct coordinator *c, struct request *req)
 
 void *offset_delete_error(struct request *req, int16_t error)
 {
-    struct offset_delete_response *response = reply_new(req, offset_delete_response_schema());
+    struct offset_delete_response *response = response_new(req, offset_delete_response_schema());
     response->error_code = error;
     return response;
 }

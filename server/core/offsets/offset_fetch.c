@@ -13,7 +13,7 @@
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/import_result.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* Approximate sizes in the response, excluding strings. */
 enum { PARTITION_BYTES = 32, TOPIC_BYTES = 32, GROUP_BYTES = 32 };
@@ -35,7 +35,7 @@ struct key {
 
 static bool is_too_large(const struct fetch *fetch)
 {
-    return fetch->bytes > LIMIT_REPLY_BYTES;
+    return fetch->bytes > LIMIT_RESPONSE_BYTES;
 }
 
 /* Looks the group up on each use, because the state may change during a yield. */
@@ -266,7 +266,7 @@ static void fill_groups(struct fetch *fetch,
 {
     response->groups_count = request->groups_count;
     response->groups =
-        reply_elements(fetch->req, offset_fetch_response_group_schema(), request->groups_count);
+        response_elements(fetch->req, offset_fetch_response_group_schema(), request->groups_count);
     for (int32_t i = 0; i < request->groups_count && !is_too_large(fetch); i++) {
         const struct offset_fetch_request_group *requested = &request->groups[i];
         struct offset_fetch_response_group *group = &response->groups[i];
@@ -297,7 +297,7 @@ static void fill_groups(struct fetch *fetch,
 static const void *build_response(struct coordinator *c, struct request *req)
 {
     const struct offset_fetch_request *request = req->body;
-    struct offset_fetch_response *response = reply_new(req, offset_fetch_response_schema());
+    struct offset_fetch_response *response = response_new(req, offset_fetch_response_schema());
     struct fetch fetch = {.c = c, .req = req};
     uint64_t restores = c->restores;
     c->counters.fetches++;
@@ -316,7 +316,7 @@ static const void *build_response(struct coordinator *c, struct request *req)
         return offset_fetch_error(req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     }
     if (is_too_large(&fetch)) {
-        reply_log_too_large(c, req, "OffsetFetch");
+        response_log_too_large(c, req, "OffsetFetch");
         return offset_fetch_error(req, KAFKA_INVALID_REQUEST);
     }
     return response;
@@ -335,14 +335,14 @@ static void fetch_partition_errors(struct request *req,
 {
     int32_t count = request->topics_count > 0 ? request->topics_count : 0;
     response->topics_count = count;
-    response->topics = reply_elements(req, offset_fetch_response_topic_schema(), count);
+    response->topics = response_elements(req, offset_fetch_response_topic_schema(), count);
     for (int32_t i = 0; i < count; i++) {
         const struct offset_fetch_request_topic *requested = &request->topics[i];
         struct offset_fetch_response_topic *topic = &response->topics[i];
         topic->name = requested->name;
         topic->partitions_count = requested->partition_indexes_count;
-        topic->partitions = reply_elements(req, offset_fetch_response_partition_schema(),
-                                           requested->partition_indexes_count);
+        topic->partitions = response_elements(req, offset_fetch_response_partition_schema(),
+                                              requested->partition_indexes_count);
         for (int32_t k = 0; k < requested->partition_indexes_count; k++) {
             topic->partitions[k].partition_index = requested->partition_indexes[k];
             topic->partitions[k].committed_offset = -1;
@@ -355,14 +355,14 @@ static void fetch_partition_errors(struct request *req,
 void *offset_fetch_error(struct request *req, int16_t error)
 {
     const struct offset_fetch_request *request = req->body;
-    struct offset_fetch_response *response = reply_new(req, offset_fetch_response_schema());
+    struct offset_fetch_response *response = response_new(req, offset_fetch_response_schema());
     response->error_code = error;
     if (req->api_version < 2) {
         fetch_partition_errors(req, request, response, error);
     } else if (req->api_version >= 8) {
         response->groups_count = request->groups_count;
         response->groups =
-            reply_elements(req, offset_fetch_response_group_schema(), request->groups_count);
+            response_elements(req, offset_fetch_response_group_schema(), request->groups_count);
         for (int32_t i = 0; i < request->groups_count; i++) {
             response->groups[i].group_id = request->groups[i].group_id;
             response->groups[i].error_code = error;

@@ -115,7 +115,7 @@ static bool is_delegated(const struct access *access,
     }
     if (resource == ACL_TOPIC) {
         const struct topic *topic = state_topic(access->state, name);
-        return topic == NULL || topic->is_kafkas;
+        return topic == NULL || topic->is_upstream;
     }
     return resource == ACL_GROUP || (resource == ACL_CLUSTER && operation == ACL_DESCRIBE);
 }
@@ -163,9 +163,9 @@ bool access_check(const struct access *access,
     if (access->denied != NULL) {
         struct acl_query question = question_of(principal, resource, name);
         const struct acl *rule = acls_find_deny(acls_of(access->state), &question, operation);
-        bool is_kafkas = is_delegated(access, principal, operation, resource, name);
+        bool is_upstream = is_delegated(access, principal, operation, resource, name);
         access->denied(access->ctx, &(struct access_denial){principal, operation, resource, name,
-                                                            rule, is_kafkas});
+                                                            rule, is_upstream});
     }
     return false;
 }

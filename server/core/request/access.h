@@ -29,7 +29,7 @@ struct access_denial {
     enum acl_resource resource;
     struct span name;
     const struct acl *rule; /* the ACL that denies; NULL: none allows */
-    bool is_kafkas;         /* Kafka's ACLs decide on the resource */
+    bool is_upstream;       /* Kafka's ACLs decide on the resource */
 };
 
 struct access {

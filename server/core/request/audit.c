@@ -9,7 +9,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* Enough for the longest names and the key=value pairs after them. */
 enum { LINE_BYTES = AUDIT_MESSAGE_BYTES };
@@ -189,10 +189,10 @@ static void items_done(struct coordinator *c,
             continue;
         }
         if (apply_results[i].error != KAFKA_NONE && req != NULL) {
-            audit->refuse_item(req, audit->response, audit->changes[i].item,
+            audit->reject_item(req, audit->response, audit->changes[i].item,
                                apply_results[i].error);
-            if (audit->log_refused != NULL) {
-                audit->log_refused(c, req, audit->changes[i].item);
+            if (audit->log_rejected != NULL) {
+                audit->log_rejected(c, req, audit->changes[i].item);
             }
         } else if (apply_results[i].error == KAFKA_NONE && audit->counter != NULL) {
             ++*audit->counter;
@@ -200,9 +200,9 @@ static void items_done(struct coordinator *c,
     }
     audit_log(audit, apply_results, count);
     if (req != NULL && audit->awaits_propagation && count > 0) {
-        reply_after_propagation(c, req, audit->response);
+        response_send_after_propagation(c, req, audit->response);
     } else if (req != NULL) {
-        reply_items(c, req, audit->response);
+        response_items(c, req, audit->response);
     }
     audit_free(audit);
 }
@@ -210,9 +210,9 @@ static void items_done(struct coordinator *c,
 void audit_propose_items(struct coordinator *c,
                          struct audit *audit,
                          struct request *req,
-                         audit_refuse_item *refuse_item)
+                         audit_reject_item *reject_item)
 {
-    audit->refuse_item = refuse_item;
+    audit->reject_item = reject_item;
     audit_propose(c, audit, req, items_done);
 }
 

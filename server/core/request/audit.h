@@ -8,7 +8,7 @@
  *
  * A handler calls audit_rejects_count(), audit_new(), and audit_add() for each change. If its
  * response has a result per item, it ends with audit_propose_items(). Otherwise it ends with
- * audit_propose(), whose callback replies and calls audit_free().
+ * audit_propose(), whose callback responses and calls audit_free().
  *
  * An audit is on the heap, because the request may time out before its proposal completes: R11
  * (deadlines). */
@@ -29,7 +29,7 @@ struct audit_change {
 
 /* Sets [error] in the result of [item]. Apply has rejected the change, because the state changed
  * after the handler had validated it. */
-typedef void audit_refuse_item(struct request *req, void *response, int32_t item, int16_t error);
+typedef void audit_reject_item(struct request *req, void *response, int32_t item, int16_t error);
 typedef void audit_log_item(struct coordinator *c, const struct request *req, int32_t item);
 
 struct audit {
@@ -37,19 +37,19 @@ struct audit {
     struct principal *who; /* these three are taken from the request, and outlive it */
     struct buf client_id;
     struct buf client_host;
-    void *response;     /* in the request's arena: valid until the reply */
+    void *response;     /* in the request's arena: valid until the response */
     struct buf records; /* a handler may add records without a line */
     struct audit_change *changes;
     int32_t count;
     int32_t cap;
-    bool awaits_propagation;        /* reply with reply_after_propagation() */
+    bool awaits_propagation;        /* response with response_send_after_propagation() */
     bool is_settled;                /* the outcome of the proposal is known */
-    audit_refuse_item *refuse_item; /* these three are for audit_propose_items() */
-    audit_log_item *log_refused;    /* follows refuse_item; may be NULL */
+    audit_reject_item *reject_item; /* these three are for audit_propose_items() */
+    audit_log_item *log_rejected;   /* follows reject_item; may be NULL */
     uint64_t *counter;              /* counts the changes that took effect; may be NULL */
 };
 
-/* Replies INVALID_REQUEST and returns true if [changes] exceeds LIMIT_CHANGES. */
+/* Responses INVALID_REQUEST and returns true if [changes] exceeds LIMIT_CHANGES. */
 bool audit_rejects_count(struct coordinator *c, struct request *req, int32_t changes);
 
 struct audit *audit_new(struct coordinator *c, const struct request *req, void *response);
@@ -73,12 +73,12 @@ void audit_propose(struct coordinator *c,
                    struct request *req,
                    proposal_fn *done);
 
-/* Like audit_propose(), then sends the response and frees the audit. [refuse_item] is called for
- * each change that apply rejects. [req] and [refuse_item] may both be NULL. */
+/* Like audit_propose(), then sends the response and frees the audit. [reject_item] is called for
+ * each change that apply rejects. [req] and [reject_item] may both be NULL. */
 void audit_propose_items(struct coordinator *c,
                          struct audit *audit,
                          struct request *req,
-                         audit_refuse_item *refuse_item);
+                         audit_reject_item *reject_item);
 
 /* Logs the lines of the changes that took effect. [apply_results] has one for each change. */
 void audit_log(const struct audit *audit, const struct apply_result *apply_results, int count);

@@ -23,11 +23,11 @@ struct request_error authorize_item(const struct coordinator *c,
     if (access_check(&c->access, req->principal, operation, resource, name)) {
         return REQUEST_ERROR_NONE;
     }
-    return reply_format_error(req, access_error(resource),
-                              "The user \"%.*s\" lacks the permission \"%s\" on the %s \"%.*s\".",
-                              REPLY_SPAN(req->principal->name),
-                              acl_value_name(ACL_FIELD_OPERATION, (int)operation),
-                              acl_value_name(ACL_FIELD_RESOURCE, (int)resource), REPLY_SPAN(name));
+    return response_format_error(
+        req, access_error(resource),
+        "The user \"%.*s\" lacks the permission \"%s\" on the %s \"%.*s\".",
+        RESPONSE_SPAN(req->principal->name), acl_value_name(ACL_FIELD_OPERATION, (int)operation),
+        acl_value_name(ACL_FIELD_RESOURCE, (int)resource), RESPONSE_SPAN(name));
 }
 
 struct request_error authorize_topic_or_cluster(const struct coordinator *c,
@@ -52,7 +52,7 @@ bool authorize_rejects(struct coordinator *c,
     if (!read_barrier_delays(c, req)) {
         struct request_error failure = authorize_item(c, req, operation, resource, name);
         req->denial = failure.text;
-        reply_error(c, req, failure.error);
+        response_send_error(c, req, failure.error);
     }
     return true;
 }
@@ -84,10 +84,10 @@ bool authorize_rejects_other_user(struct coordinator *c,
         return false;
     }
     req->denial =
-        reply_text(req,
-                   "This member belongs to another user than \"%.*s\". Log in as the user "
-                   "that has joined, or join with a new UUID.",
-                   REPLY_SPAN(req->principal->name));
+        response_text(req,
+                      "This member belongs to another user than \"%.*s\". Log in as the user "
+                      "that has joined, or join with a new UUID.",
+                      RESPONSE_SPAN(req->principal->name));
     struct audit_event event = {
         .kind = AUDIT_REQUEST,
         .outcome = AUDIT_DENIED,
@@ -103,7 +103,7 @@ bool authorize_rejects_other_user(struct coordinator *c,
     };
     c->counters.access_denials++;
     effects_audit(&c->effects, &event);
-    reply_error(c, req, event.error);
+    response_send_error(c, req, event.error);
     return true;
 }
 

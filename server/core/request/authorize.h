@@ -4,7 +4,7 @@
 #define SERVER_CORE_REQUEST_AUTHORIZE_H
 
 #include "server/core/request/access.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 struct member;
 

@@ -1,7 +1,7 @@
 /* The definition of struct coordinator, private to server/core.
  *
- * A handler reads the state and the group runtime. It then replies, proposes records, or delays the
- * request in the group runtime. */
+ * A handler reads the state and the group runtime. It then responses, proposes records, or delays
+ * the request in the group runtime. */
 #ifndef SERVER_CORE_REQUEST_COORDINATOR_PRIVATE_H
 #define SERVER_CORE_REQUEST_COORDINATOR_PRIVATE_H
 
@@ -56,10 +56,10 @@ struct coordinator {
     struct access access;
 
     /* Requests. */
-    size_t delayed; /* requests without a reply so far */
+    size_t delayed; /* requests without a response so far */
     uint64_t next_sequence;
     struct request_list loading;     /* delayed until this node is LEADING */
-    struct request_list propagating; /* see reply_after_propagation() */
+    struct request_list propagating; /* see response_send_after_propagation() */
     struct ready_queue ready;
     int64_t swept_ms;            /* when state_sweep() ran last */
     struct request_list orphans; /* their group was deleted; handled again after apply */

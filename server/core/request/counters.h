@@ -13,10 +13,10 @@
     X(access_denials, "operations that the authorizer has denied")                        \
     X(heartbeats, "heartbeats accepted")                                                  \
     X(commits, "offset commits accepted, by partition")                                   \
-    X(commits_fenced, "offset commits refused for their generation or member")            \
+    X(commits_fenced, "offset commits rejected for their generation or member")           \
     X(commits_ignored, "entries of offset commits ignored: not the member's partition")   \
     X(offsets_rewound, "offsets that a commit has lowered")                               \
-    X(rewinds_refused, "commits refused: offsets.rewind.policy")                          \
+    X(rewinds_rejected, "commits rejected: offsets.rewind.policy")                        \
     X(fetches, "offset fetches answered")                                                 \
     X(joins, "JoinGroup requests")                                                        \
     X(generations, "generations begun")                                                   \
@@ -26,7 +26,7 @@
     X(syncs_expired, "members removed because their SyncGroup did not come")              \
     X(joins_expired, "members removed because they did not rejoin in time")               \
     X(static_replacements, "static members replaced by a new incarnation")                \
-    X(members_fenced, "requests refused because their instance id has a newer holder")    \
+    X(members_fenced, "requests rejected because their instance id has a newer holder")   \
     X(offsets_expired, "offsets removed by retention")                                    \
     X(offsets_deleted, "offsets removed by an operator")                                  \
     X(groups_created, "groups created")                                                   \
@@ -47,31 +47,31 @@
     X(proposals, "proposals made")                                                        \
     X(proposals_rejected, "proposals rejected by the log")                                \
     X(proposals_timed_out, "requests that timed out waiting for a proposal")              \
-    X(limit_group_size, "joins refused: group.max.size")                                  \
+    X(limit_group_size, "joins rejected: group.max.size")                                 \
     X(limit_rebalances, "clients backed off: group.max.rebalances.per.minute")            \
-    X(limit_group_metadata, "joins refused: group.max.metadata.bytes")                    \
-    X(limit_member_metadata, "joins refused: group.max.member.metadata.bytes")            \
+    X(limit_group_metadata, "joins rejected: group.max.metadata.bytes")                   \
+    X(limit_member_metadata, "joins rejected: group.max.member.metadata.bytes")           \
     X(limit_member_topics, "joins and targets: group.consumer.max.member.topics")         \
     X(limit_member_partitions, "targets truncated: group.consumer.max.member.partitions") \
     X(limit_group_partitions, "joins and targets: group.consumer.max.partitions")         \
-    X(limit_groups, "requests refused: coordinator.max.groups")                           \
-    X(limit_per_ip, "requests refused: coordinator.max.percent.per.ip")                   \
-    X(limit_per_user, "requests refused: coordinator.max.percent.per.user, or groups")    \
-    X(limit_first_joins, "joins refused: coordinator.max.first.joins.per.user")           \
+    X(limit_groups, "requests rejected: coordinator.max.groups")                          \
+    X(limit_per_ip, "requests rejected: coordinator.max.percent.per.ip")                  \
+    X(limit_per_user, "requests rejected: coordinator.max.percent.per.user, or groups")   \
+    X(limit_first_joins, "joins rejected: coordinator.max.first.joins.per.user")          \
     X(limit_mutation_rate, "changes of topics beyond controller_mutation_rate")           \
-    X(limit_topics, "requests refused: coordinator.max.topics")                           \
-    X(limit_partitions, "requests refused: coordinator.max.partitions")                   \
-    X(limit_offsets, "commits refused: coordinator.max.offsets")                          \
-    X(limit_state_bytes, "growth refused: coordinator.max.state.bytes")                   \
-    X(limit_offset_metadata, "commits refused: offset.metadata.max.bytes")                \
-    X(limit_proposal_bytes, "requests refused: too large for one log entry")              \
-    X(limit_changes, "requests refused: too many topics or groups to change at once")     \
-    X(limit_reply_bytes, "reads refused: the reply would be too large")                   \
+    X(limit_topics, "requests rejected: coordinator.max.topics")                          \
+    X(limit_partitions, "requests rejected: coordinator.max.partitions")                  \
+    X(limit_offsets, "commits rejected: coordinator.max.offsets")                         \
+    X(limit_state_bytes, "growth rejected: coordinator.max.state.bytes")                  \
+    X(limit_offset_metadata, "commits rejected: offset.metadata.max.bytes")               \
+    X(limit_proposal_bytes, "requests rejected: too large for one log entry")             \
+    X(limit_changes, "requests rejected: too many topics or groups to change at once")    \
+    X(limit_response_bytes, "reads rejected: the response would be too large")            \
     X(targets, "target assignments computed for consumer groups")                         \
     X(revocations_expired, "members removed after their revocation timeout")              \
-    X(limit_patterns, "regular expressions refused: too many of one group")               \
-    X(limit_waiting_requests, "requests refused: too many wait for one group")            \
-    X(limit_loading_requests, "requests refused: too many wait for a new leader")
+    X(limit_patterns, "regular expressions rejected: too many of one group")              \
+    X(limit_waiting_requests, "requests rejected: too many wait for one group")           \
+    X(limit_loading_requests, "requests rejected: too many wait for a new leader")
 
 struct coordinator_counters {
 #define X(name, help) uint64_t name;

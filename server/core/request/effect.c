@@ -31,9 +31,9 @@ static struct effect *push(struct effects *effects, enum effect_kind kind)
     return effect;
 }
 
-void effects_reply(struct effects *effects, struct request *req, const void *response)
+void effects_response(struct effects *effects, struct request *req, const void *response)
 {
-    struct effect *effect = push(effects, EFFECT_REPLY);
+    struct effect *effect = push(effects, EFFECT_RESPONSE);
     effect->req = req;
     effect->response = response;
 }

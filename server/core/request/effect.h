@@ -13,7 +13,7 @@
 #include "server/core/request/request.h"
 
 enum effect_kind {
-    EFFECT_REPLY, /* Send [response]. The coordinator no longer references [req]. */
+    EFFECT_RESPONSE, /* Send [response]. The coordinator no longer references [req]. */
     /* Call coordinator_build_response(), then coordinator_response_built(). */
     EFFECT_BUILD_RESPONSE,
     EFFECT_PROPOSE, /* Propose [records]; else coordinator_proposal_rejected(). */
@@ -27,7 +27,7 @@ enum effect_level { EFFECT_DEBUG, EFFECT_INFO, EFFECT_WARN, EFFECT_ERROR };
 struct effect {
     enum effect_kind kind;
     struct effect *next;
-    /* EFFECT_REPLY, EFFECT_BUILD_RESPONSE */
+    /* EFFECT_RESPONSE, EFFECT_BUILD_RESPONSE */
     struct request *req;
     const void *response; /* struct <api>_response in the request's arena */
     /* EFFECT_PROPOSE */
@@ -52,7 +52,7 @@ struct effects {
 void effects_init(struct effects *effects);
 void effects_close(struct effects *effects);
 
-void effects_reply(struct effects *effects, struct request *req, const void *response);
+void effects_response(struct effects *effects, struct request *req, const void *response);
 void effects_build_response(struct effects *effects, struct request *req);
 /* Copies [records]. */
 void effects_propose(struct effects *effects, uint64_t number, struct span records);

@@ -7,9 +7,9 @@
 
 enum import_result {
     IMPORT_RESULT_NONE,
-    IMPORT_RESULT_FAILED,  /* this group gets COORDINATOR_LOAD_IN_PROGRESS; the others proceed */
-    IMPORT_RESULT_DELETED, /* Kafka has deleted the group */
-    IMPORT_RESULT_KAFKAS,  /* Kafka coordinates the group, which gets NOT_COORDINATOR */
+    IMPORT_RESULT_FAILED,   /* this group gets COORDINATOR_LOAD_IN_PROGRESS; the others proceed */
+    IMPORT_RESULT_DELETED,  /* Kafka has deleted the group */
+    IMPORT_RESULT_UPSTREAM, /* Kafka coordinates the group, which gets NOT_COORDINATOR */
 };
 
 /* [at] is the group's index in the request. */
@@ -25,7 +25,7 @@ static inline int16_t import_result_error(const struct request *req, int32_t at)
     switch (import_result_of(req, at)) {
         case IMPORT_RESULT_FAILED:
             return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-        case IMPORT_RESULT_KAFKAS:
+        case IMPORT_RESULT_UPSTREAM:
             return KAFKA_NOT_COORDINATOR;
         default:
             return KAFKA_NONE;

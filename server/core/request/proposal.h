@@ -19,7 +19,7 @@ struct group_runtime;
 struct proposal;
 
 /* Called when the proposal has been applied, with one result per record. Unless proposal->req is
- * NULL, the callback must reply to it or delay it again. */
+ * NULL, the callback must respond to it or delay it again. */
 typedef void proposal_fn(struct coordinator *c,
                          struct proposal *proposal,
                          const struct apply_result *apply_results,

@@ -46,10 +46,10 @@ struct request_error rate_quota_check_mutation(struct coordinator *c,
     if (req->api_version < since) {
         return REQUEST_ERROR_NONE;
     }
-    return reply_format_error(req, KAFKA_THROTTLING_QUOTA_EXCEEDED,
-                              "You may create and delete %g partitions in a second "
-                              "(controller_mutation_rate). Try again in %d ms.",
-                              quota.value, req->throttle_ms);
+    return response_format_error(req, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                                 "You may create and delete %g partitions in a second "
+                                 "(controller_mutation_rate). Try again in %d ms.",
+                                 quota.value, req->throttle_ms);
 }
 
 void rate_quota_charge_mutation(struct coordinator *c, struct request *req, int32_t partitions)
@@ -74,6 +74,6 @@ bool rate_quota_rejects_join(struct coordinator *c, struct request *req)
     }
     c->counters.limit_first_joins++;
     log_excess(c, req, "coordinator.max.first.joins.per.user");
-    reply_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    response_send_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
     return true;
 }

@@ -4,7 +4,7 @@
 #ifndef SERVER_CORE_REQUEST_RATE_QUOTA_H
 #define SERVER_CORE_REQUEST_RATE_QUOTA_H
 
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* Burst sizes, as time at the allowed rate. Kafka uses 11 windows of one second for mutations. */
 enum { RATE_QUOTA_MUTATIONS_BURST_MS = 11000, RATE_QUOTA_JOINS_BURST_MS = 10000 };
@@ -17,7 +17,7 @@ struct request_error rate_quota_check_mutation(struct coordinator *c,
 /* Charges the partitions of such a change. Both functions set req->throttle_ms. */
 void rate_quota_charge_mutation(struct coordinator *c, struct request *req, int32_t partitions);
 
-/* Charges the first join of a member. If its user is over the limit, replies with the retriable
+/* Charges the first join of a member. If its user is over the limit, responses with the retriable
  * COORDINATOR_NOT_AVAILABLE and returns true. */
 bool rate_quota_rejects_join(struct coordinator *c, struct request *req);
 

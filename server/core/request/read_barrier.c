@@ -1,7 +1,7 @@
 #include "server/core/request/read_barrier.h"
 
 #include "server/core/request/coordinator_private.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 bool read_barrier_is_needed(const struct coordinator *c)
 {
@@ -10,7 +10,7 @@ bool read_barrier_is_needed(const struct coordinator *c)
 
 bool read_barrier_delays_error(struct coordinator *c, struct request *req, int16_t error)
 {
-    return reply_is_fencing_error(error) && read_barrier_delays(c, req);
+    return response_is_fencing_error(error) && read_barrier_delays(c, req);
 }
 
 bool read_barrier_delays(struct coordinator *c, struct request *req)
@@ -42,7 +42,7 @@ void read_barrier_then(struct coordinator *c, struct request *req, request_fn *n
 
 static void begin_read(struct coordinator *c, struct request *req)
 {
-    reply_build(c, req, req->build);
+    response_build(c, req, req->build);
 }
 
 void read_barrier_read(struct coordinator *c, struct request *req, response_builder_fn *build)

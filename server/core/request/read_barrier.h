@@ -21,7 +21,7 @@ bool read_barrier_is_needed(const struct coordinator *c);
 /* A linearizable read: proposes an empty entry, and calls [next] when it has been applied. */
 void read_barrier_then(struct coordinator *c, struct request *req, request_fn *next);
 
-/* The same for a long read, whose response is built by reply_build(). */
+/* The same for a long read, whose response is built by response_build(). */
 void read_barrier_read(struct coordinator *c, struct request *req, response_builder_fn *build);
 
 #endif

@@ -1,7 +1,7 @@
 #include "server/core/request/ready_queue.h"
 
 #include "server/core/request/coordinator_private.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* What takes about as long as a small request. */
 enum { ITEMS_PER_UNIT = 200, BYTES_PER_UNIT = 2048 };
@@ -67,15 +67,15 @@ static void respond(struct coordinator *c, struct request *req, request_fn *send
 
 static void send_response(struct coordinator *c, struct request *req)
 {
-    reply_items(c, req, req->response);
+    response_items(c, req, req->response);
 }
 
 static void send_error(struct coordinator *c, struct request *req)
 {
-    reply_error(c, req, req->error);
+    response_send_error(c, req, req->error);
 }
 
-void ready_reply(struct coordinator *c, struct request *req, const void *response)
+void ready_response(struct coordinator *c, struct request *req, const void *response)
 {
     req->response = response;
     respond(c, req, send_response);
@@ -89,12 +89,12 @@ void ready_error(struct coordinator *c, struct request *req, int16_t error)
 
 void ready_timed_out(struct coordinator *c, struct request *req)
 {
-    respond(c, req, reply_timed_out);
+    respond(c, req, respond_timed_out);
 }
 
 void ready_redirect(struct coordinator *c, struct request *req)
 {
-    respond(c, req, reply_deposed);
+    respond(c, req, respond_deposed);
 }
 
 void ready_redirect_all(struct coordinator *c, struct request_list *list)
@@ -150,7 +150,7 @@ void ready_cancel_undecided(struct coordinator *c)
 {
     for (struct request *req = c->ready.requests.first; req != NULL; req = req->next) {
         if (req->resume == request_dispatch) {
-            req->resume = reply_deposed;
+            req->resume = respond_deposed;
         }
     }
     c->ready.undecided = 0;

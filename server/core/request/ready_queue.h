@@ -19,8 +19,8 @@ struct ready_queue {
 };
 
 /* Sends [response], which must not point into the state or into the arena of the effects. */
-void ready_reply(struct coordinator *c, struct request *req, const void *response);
-/* The queued forms of reply_error(), reply_timed_out() and reply_deposed(). */
+void ready_response(struct coordinator *c, struct request *req, const void *response);
+/* The queued forms of response_send_error(), respond_timed_out() and respond_deposed(). */
 void ready_error(struct coordinator *c, struct request *req, int16_t error);
 void ready_timed_out(struct coordinator *c, struct request *req);
 void ready_redirect(struct coordinator *c, struct request *req);

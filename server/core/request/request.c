@@ -5,7 +5,7 @@
 #include "server/core/request/authorize.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 void request_unpin(struct coordinator *c, struct request *req)
 {
@@ -52,7 +52,7 @@ static void wait_until_loaded(struct coordinator *c, struct request *req)
 {
     if (c->loading.count >= LIMIT_LOADING_REQUESTS) {
         c->counters.limit_loading_requests++;
-        reply_error(c, req, KAFKA_NOT_COORDINATOR);
+        response_send_error(c, req, KAFKA_NOT_COORDINATOR);
         return;
     }
     int64_t wait_ms = c->limits.election_timeout_ms;
@@ -68,7 +68,7 @@ void request_dispatch(struct coordinator *c, struct request *req)
     reservation_release(&c->reservations, &req->reserved);
     switch (c->role) {
         case ROLE_FOLLOWING:
-            reply_deposed(c, req);
+            respond_deposed(c, req);
             break;
         case ROLE_LOADING:
             wait_until_loaded(c, req);
@@ -87,7 +87,7 @@ void request_dispatch(struct coordinator *c, struct request *req)
 void request_reject(struct coordinator *c, struct request *req, int16_t error)
 {
     if (!read_barrier_delays_error(c, req, error)) {
-        reply_error(c, req, error);
+        response_send_error(c, req, error);
     }
 }
 

@@ -1,7 +1,7 @@
 /* A decoded request and its context in the coordinator.
  *
  * The server owns the request, its frame and its arena. It keeps them until it has executed the
- * request's EFFECT_REPLY, even if the connection closes earlier. */
+ * request's EFFECT_RESPONSE, even if the connection closes earlier. */
 #ifndef SERVER_CORE_REQUEST_REQUEST_H
 #define SERVER_CORE_REQUEST_REQUEST_H
 
@@ -62,7 +62,7 @@ struct request {
     bool is_permitted;              /* the permission in handlers.def is granted */
     int32_t permitted_names;        /* how many of its topic names are authorized so far */
     struct span denial;             /* for the server: the authorization error; null: none */
-    bool is_unanswered;             /* for the server: close the connection without a reply */
+    bool is_unanswered;             /* for the server: close the connection without a response */
     bool skips_long_poll;           /* set by coordinator_end_long_poll() */
     struct range_set *report;       /* cache of consumer_report_of(); NULL: not computed yet */
     struct long_poll *long_poll;    /* of a worker heartbeat; else NULL */
@@ -119,7 +119,7 @@ void request_unpin(struct coordinator *c, struct request *req);
 request_fn request_dispatch;
 
 /* Fails the request that is being handled with [error]. A fencing error goes through the read
- * barrier first (read_barrier.h). Handlers use this instead of reply_error(). */
+ * barrier first (read_barrier.h). Handlers use this instead of response_send_error(). */
 void request_reject(struct coordinator *c, struct request *req, int16_t error);
 
 /* An intrusive FIFO list. A request is in at most one list. */

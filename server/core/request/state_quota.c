@@ -45,7 +45,7 @@ static struct request_error check_state(struct coordinator *c,
     }
     c->counters.limit_state_bytes++;
     effects_log(&c->effects, EFFECT_WARN,
-                "state_full limit=coordinator.max.state.bytes refused=%s name=%s wanted=%" PRId64
+                "state_full limit=coordinator.max.state.bytes rejected=%s name=%s wanted=%" PRId64
                 " taken=%" PRId64 " allowed=%" PRId64 " client_id=%s host=%s",
                 use_names[claim->use], effect_text(&c->effects, claim->name),
                 claim->more.stored_size, taken, ceiling_of(limit, claim->use),

@@ -15,7 +15,7 @@
 #define SERVER_CORE_REQUEST_STATE_QUOTA_H
 
 #include "server/core/limits.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/state_size.h"
 
 enum state_quota_use {

@@ -60,7 +60,7 @@ bool group_routes_is_native(const struct group *group)
            (group->members_count > 0 || group->offsets.count > 0);
 }
 
-bool group_routes_is_kafkas(const struct state *state, struct span name)
+bool group_routes_is_upstream(const struct state *state, struct span name)
 {
     if (ledger_is_name(name)) {
         return false; /* no client may reach a ledger through an endpoint */

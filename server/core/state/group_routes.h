@@ -43,7 +43,7 @@ struct group_routes {
 };
 
 /* False without a known Kafka cluster. Allocates nothing. */
-bool group_routes_is_kafkas(const struct state *state, struct span name);
+bool group_routes_is_upstream(const struct state *state, struct span name);
 /* Whether the group has members or offsets, and has used only Roster's own topics. */
 bool group_routes_is_native(const struct group *group);
 /* Whether gateway.groups matches the name. */

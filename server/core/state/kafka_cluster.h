@@ -1,6 +1,7 @@
 /* Metadata of the Kafka cluster behind the gateway: its id, API versions and brokers. It is
  * replicated so that all nodes map a broker to the same port, and can serve ApiVersions and
- * Metadata while Kafka is unreachable. Kafka's topics are stored as in topic.h, with is_kafkas set.
+ * Metadata while Kafka is unreachable. Kafka's topics are stored as in topic.h, with is_upstream
+ * set.
  *
  * The struct is immutable; each kafka_cluster record replaces it. Pointers are valid until the next
  * apply. */

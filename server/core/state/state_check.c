@@ -58,7 +58,7 @@ static void check_topics(const struct state *state, struct state_totals *found, 
         ensure(state_topic_by_uuid(state, &topic->uuid) == topic);
         *hash += topic->hash;
         found->topics++;
-        found->kafka_topics += topic->is_kafkas;
+        found->kafka_topics += topic->is_upstream;
         found->stored_size += usage_of_topic(topic).stored_size;
         found->partitions += (uint64_t)topic->partitions_count;
         for (int32_t i = 0; topic->lineage != NULL && i < topic->partitions_count; i++) {

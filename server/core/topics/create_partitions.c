@@ -20,25 +20,25 @@ static struct request_error check_count(struct request *req,
                                         const struct create_partitions_request_topic *requested)
 {
     if (topic->labels != NULL) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_INVALID_PARTITIONS,
             "This topic's shards have names. Add one with rosterctl shard create.");
     }
     if (requested->assignments_count > 0) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_INVALID_REPLICA_ASSIGNMENT,
             "Topics have no replicas to place here. Leave out the assignments.");
     }
     if (requested->count <= topic->partitions_count) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_INVALID_PARTITIONS,
             "The topic has %d partitions already. The count is the new total, so it "
             "must be higher.",
             topic->partitions_count);
     }
     if (requested->count > LIMIT_PARTITIONS) {
-        return reply_format_error(req, KAFKA_INVALID_PARTITIONS,
-                                  "A topic has at most %d partitions.", LIMIT_PARTITIONS);
+        return response_format_error(req, KAFKA_INVALID_PARTITIONS,
+                                     "A topic has at most %d partitions.", LIMIT_PARTITIONS);
     }
     return REQUEST_ERROR_NONE;
 }
@@ -78,14 +78,14 @@ static void grow(struct coordinator *c,
               effect_text(&c->effects, topic->name), topic->partitions_count, requested->count);
 }
 
-static void refuse_item(struct request *req, void *response, int32_t item, int16_t error)
+static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
 {
-    struct create_partitions_response *reply = response;
+    struct create_partitions_response *message = response;
     const char *text = error == KAFKA_INVALID_PARTITIONS
                            ? "Another request has added partitions: the topic has as many already."
                            : "Another request has deleted the topic.";
     (void)req;
-    set_result(&reply->results[item], (struct request_error){error, span_from_cstr(text)});
+    set_result(&message->results[item], (struct request_error){error, span_from_cstr(text)});
 }
 
 void create_partitions_handle(struct coordinator *c, struct request *req)
@@ -104,26 +104,26 @@ void create_partitions_handle(struct coordinator *c, struct request *req)
     const uint8_t *is_repeated = repeated_names(req->arena, names, count);
     for (int32_t i = 0; i < count; i++) {
         struct request_error failure =
-            is_repeated[i] ? topics_refuse_repeated() : check_topic(c, req, &request->topics[i]);
+            is_repeated[i] ? topics_reject_repeated() : check_topic(c, req, &request->topics[i]);
         set_result(&response->results[i], failure);
         if (failure.error == KAFKA_NONE && !request->validate_only) {
             grow(c, req, audit, i, &request->topics[i]);
         }
     }
-    audit_propose_items(c, audit, req, refuse_item);
+    audit_propose_items(c, audit, req, reject_item);
 }
 
 void *create_partitions_error(struct request *req, int16_t error)
 {
     const struct create_partitions_request *request = req->body;
     struct create_partitions_response *response =
-        reply_new(req, create_partitions_response_schema());
+        response_new(req, create_partitions_response_schema());
     response->results_count = request->topics_count;
     response->results =
-        reply_elements(req, create_partitions_response_result_schema(), request->topics_count);
+        response_elements(req, create_partitions_response_result_schema(), request->topics_count);
     for (int32_t i = 0; i < request->topics_count; i++) {
         response->results[i].name = request->topics[i].name;
-        set_result(&response->results[i], topics_refuse_request(error));
+        set_result(&response->results[i], topics_reject_request(error));
         yield_steps(req->yield, 1);
     }
     return response;

@@ -1,6 +1,6 @@
 /* CreateTopics (19), v0-7: protocol.md, "Topics without data".
  *
- * Version notes: v1 texts for errors, and validate_only; v5 the reply describes the topic; v6
+ * Version notes: v1 texts for errors, and validate_only; v5 the response describes the topic; v6
  * THROTTLING_QUOTA_EXCEEDED; v7 topic ids. */
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
@@ -22,32 +22,33 @@ static struct request_error check_parameters(const struct coordinator *c,
 {
     int16_t nodes = topics_replication(c);
     if (requested->assignments_count > 0) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_INVALID_REPLICA_ASSIGNMENT,
             "Topics have no replicas to place here. Give a number of partitions "
             "instead of assignments.");
     }
     if (requested->configs_count > 0) {
-        return reply_format_error(req, KAFKA_INVALID_CONFIG,
-                                  "Topics have no configuration here. Leave out \"%.*s\".",
-                                  REPLY_SPAN(requested->configs[0].name));
+        return response_format_error(req, KAFKA_INVALID_CONFIG,
+                                     "Topics have no configuration here. Leave out \"%.*s\".",
+                                     RESPONSE_SPAN(requested->configs[0].name));
     }
     if (requested->num_partitions != -1 && requested->num_partitions < 1) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_INVALID_PARTITIONS,
             "A topic needs at least one partition, or -1 for the default of %d.",
             PARTITIONS_DEFAULT);
     }
     if (requested->num_partitions > LIMIT_PARTITIONS) {
-        return reply_format_error(req, KAFKA_INVALID_PARTITIONS,
-                                  "A topic has at most %d partitions.", LIMIT_PARTITIONS);
+        return response_format_error(req, KAFKA_INVALID_PARTITIONS,
+                                     "A topic has at most %d partitions.", LIMIT_PARTITIONS);
     }
     if (requested->replication_factor != -1 &&
         (requested->replication_factor < 1 || requested->replication_factor > nodes)) {
-        return reply_format_error(req, KAFKA_INVALID_REPLICATION_FACTOR,
-                                  "The replication factor is -1, or from 1 to the number of nodes, "
-                                  "which is %d.",
-                                  nodes);
+        return response_format_error(
+            req, KAFKA_INVALID_REPLICATION_FACTOR,
+            "The replication factor is -1, or from 1 to the number of nodes, "
+            "which is %d.",
+            nodes);
     }
     return REQUEST_ERROR_NONE;
 }
@@ -58,7 +59,7 @@ static void set_error(struct create_topics_response_topic *result, struct reques
     result->error_message = failure.text;
 }
 
-/* Checks a topic of the request, and describes it in the reply. */
+/* Checks a topic of the request, and describes it in the response. */
 static struct request_error check_topic(struct coordinator *c,
                                         struct request *req,
                                         const struct create_topics_request_topic *requested,
@@ -100,15 +101,15 @@ static void create(struct coordinator *c,
 }
 
 /* A concurrent request created the topic after the check. */
-static void refuse_item(struct request *req, void *response, int32_t item, int16_t error)
+static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
 {
-    struct create_topics_response *reply = response;
-    struct create_topics_response_topic *result = &reply->topics[item];
+    struct create_topics_response *message = response;
+    struct create_topics_response_topic *result = &message->topics[item];
     struct span name = result->name;
     codec_set_defaults(create_topics_response_topic_schema(), result);
     result->name = name;
-    set_error(result,
-              reply_format_error(req, error, "Topic '%.*s' already exists.", REPLY_SPAN(name)));
+    set_error(result, response_format_error(req, error, "Topic '%.*s' already exists.",
+                                            RESPONSE_SPAN(name)));
 }
 
 void create_topics_handle(struct coordinator *c, struct request *req)
@@ -128,25 +129,25 @@ void create_topics_handle(struct coordinator *c, struct request *req)
         const struct create_topics_request_topic *requested = &request->topics[i];
         struct create_topics_response_topic *result = &response->topics[i];
         struct request_error failure =
-            is_repeated[i] ? topics_refuse_repeated() : check_topic(c, req, requested, result);
+            is_repeated[i] ? topics_reject_repeated() : check_topic(c, req, requested, result);
         set_error(result, failure);
         if (failure.error == KAFKA_NONE && !request->validate_only) {
             create(c, req, audit, i, result);
         }
     }
-    audit_propose_items(c, audit, req, refuse_item);
+    audit_propose_items(c, audit, req, reject_item);
 }
 
 void *create_topics_error(struct request *req, int16_t error)
 {
     const struct create_topics_request *request = req->body;
-    struct create_topics_response *response = reply_new(req, create_topics_response_schema());
+    struct create_topics_response *response = response_new(req, create_topics_response_schema());
     response->topics_count = request->topics_count;
     response->topics =
-        reply_elements(req, create_topics_response_topic_schema(), request->topics_count);
+        response_elements(req, create_topics_response_topic_schema(), request->topics_count);
     for (int32_t i = 0; i < request->topics_count; i++) {
         response->topics[i].name = request->topics[i].name;
-        set_error(&response->topics[i], topics_refuse_request(error));
+        set_error(&response->topics[i], topics_reject_request(error));
         yield_steps(req->yield, 1);
     }
     return response;

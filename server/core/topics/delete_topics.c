@@ -86,7 +86,7 @@ static const struct topic **find_topics(const struct coordinator *c,
 }
 
 /* Rejects items that refer to the same topic, by name or by id. */
-static void refuse_repeated(struct request *req,
+static void reject_repeated(struct request *req,
                             struct delete_topics_response *response,
                             const struct topic **topics)
 {
@@ -103,18 +103,18 @@ static void refuse_repeated(struct request *req,
     const uint8_t *is_repeated = repeated_names(req->arena, names, found);
     for (int32_t i = 0; i < found; i++) {
         if (is_repeated[i]) {
-            set_error(&response->responses[items[i]], topics_refuse_repeated());
+            set_error(&response->responses[items[i]], topics_reject_repeated());
             topics[items[i]] = NULL;
         }
     }
 }
 
-static void refuse_item(struct request *req, void *response, int32_t item, int16_t error)
+static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
 {
-    struct delete_topics_response *reply = response;
+    struct delete_topics_response *message = response;
     (void)req;
     set_error(
-        &reply->responses[item],
+        &message->responses[item],
         (struct request_error){error, SPAN_LITERAL("Another request has deleted the topic.")});
 }
 
@@ -126,7 +126,7 @@ void delete_topics_handle(struct coordinator *c, struct request *req)
     struct delete_topics_response *response = delete_topics_error(req, KAFKA_NONE);
     struct audit *audit = audit_new(c, req, response);
     const struct topic **topics = find_topics(c, req, response);
-    refuse_repeated(req, response, topics);
+    reject_repeated(req, response, topics);
     for (int32_t i = 0; i < response->responses_count; i++) {
         if (topics[i] != NULL) {
             set_error(&response->responses[i], rate_quota_check_mutation(c, req, 5));
@@ -139,24 +139,24 @@ void delete_topics_handle(struct coordinator *c, struct request *req)
                       effect_text(&c->effects, topics[i]->name), topics[i]->partitions_count);
         }
     }
-    audit_propose_items(c, audit, req, refuse_item);
+    audit_propose_items(c, audit, req, reject_item);
 }
 
 void *delete_topics_error(struct request *req, int16_t error)
 {
     const struct delete_topics_request *request = req->body;
-    struct delete_topics_response *response = reply_new(req, delete_topics_response_schema());
+    struct delete_topics_response *response = response_new(req, delete_topics_response_schema());
     bool by_names = req->api_version < 6;
     int32_t count = count_of(req);
     response->responses_count = count;
-    response->responses = reply_elements(req, delete_topics_response_topic_schema(), count);
+    response->responses = response_elements(req, delete_topics_response_topic_schema(), count);
     for (int32_t i = 0; i < count; i++) {
         struct delete_topics_response_topic *result = &response->responses[i];
         result->name = by_names ? request->topic_names[i] : request->topics[i].name;
         if (!by_names) {
             result->topic_id = request->topics[i].topic_id;
         }
-        set_error(result, topics_refuse_request(error));
+        set_error(result, topics_reject_request(error));
         yield_steps(req->yield, 1);
     }
     return response;

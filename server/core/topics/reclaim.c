@@ -43,7 +43,7 @@ static void complete_waiting(struct coordinator *c, bool is_over)
                            shard_names_phase(topic, response->partition) == SHARD_ENDING;
         if (response->ending == 0 || is_over || req->gone || req->deadline_ms <= c->now_ms) {
             request_list_remove(waiting, req);
-            reply_send(c, req, response);
+            response_send(c, req, response);
         }
     }
 }
@@ -54,7 +54,7 @@ void reclaim_await(struct coordinator *c, struct request *req)
     int32_t wait_ms =
         request->wait_ms < LIMIT_SHARD_WAIT_MS ? request->wait_ms : LIMIT_SHARD_WAIT_MS;
     if (wait_ms <= 0 || c->is_stopping || c->reclaim->waiting.count >= LIMIT_SHARD_WAITS) {
-        reply_send(c, req, req->response);
+        response_send(c, req, req->response);
         return;
     }
     req->deadline_ms = req->arrived_ms + wait_ms;

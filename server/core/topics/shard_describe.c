@@ -4,7 +4,7 @@
 #include "server/core/handlers.h"
 #include "server/core/request/authorize.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/topics/shard_requests.h"
 #include "server/core/topics/topics.h"
@@ -35,10 +35,10 @@ static void describe(struct coordinator *c, struct request *req)
     const struct topic *topic = NULL;
     struct request_error failure = topics_find(c, request->topic, &topic);
     if (failure.error != KAFKA_NONE) {
-        shard_requests_refuse(c, req, failure);
+        shard_requests_reject(c, req, failure);
         return;
     }
-    struct shard_describe_response *response = reply_new(req, shard_describe_response_schema());
+    struct shard_describe_response *response = response_new(req, shard_describe_response_schema());
     response->topic_id = topic->uuid;
     response->partitions = topic->partitions_count;
     int32_t first = request->first > 0 ? request->first : 0;
@@ -47,11 +47,11 @@ static void describe(struct coordinator *c, struct request *req)
     max_count = max_count < LIMIT_DESCRIBED_SHARDS ? max_count : LIMIT_DESCRIBED_SHARDS;
     response->shards_count = left < max_count ? left : max_count;
     response->shards =
-        reply_elements(req, shard_describe_response_shard_schema(), response->shards_count);
+        response_elements(req, shard_describe_response_shard_schema(), response->shards_count);
     for (int32_t i = 0; i < response->shards_count; i++) {
         fill_shard(req, topic, first + i, &response->shards[i]);
     }
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }
 
 void shard_describe_handle(struct coordinator *c, struct request *req)
@@ -61,7 +61,7 @@ void shard_describe_handle(struct coordinator *c, struct request *req)
 
 void *shard_describe_error(struct request *req, int16_t error)
 {
-    return shard_requests_error(req, topics_refuse_request(error));
+    return shard_requests_error(req, topics_reject_request(error));
 }
 
 /* ---- Groups that block a shard's retirement ---- */
@@ -105,7 +105,7 @@ static void fill_holders(struct coordinator *c,
     const struct shard_holders_request *request = req->body;
     int32_t max_count = request->limit > 0 ? request->limit : 0;
     max_count = max_count < LIMIT_DESCRIBED_HOLDERS ? max_count : LIMIT_DESCRIBED_HOLDERS;
-    response->groups = reply_elements(req, shard_holders_response_group_schema(), max_count);
+    response->groups = response_elements(req, shard_holders_response_group_schema(), max_count);
     uint64_t at = 0;
     const struct topic *topic;
     for (const struct group_slot *slot; (topic = state_topic_by_id(c->state, topic_id)) != NULL &&
@@ -139,7 +139,7 @@ static const void *build_holders_response(struct coordinator *c, struct request 
     if (failure.error != KAFKA_NONE) {
         return shard_requests_error(req, failure);
     }
-    struct shard_holders_response *response = reply_new(req, shard_holders_response_schema());
+    struct shard_holders_response *response = response_new(req, shard_holders_response_schema());
     const struct shard *shard = lineage_shard(topic, request->partition);
     response->state = (int8_t)shard->state;
     response->end_offset = shard->end;
@@ -154,5 +154,5 @@ void shard_holders_handle(struct coordinator *c, struct request *req)
 
 void *shard_holders_error(struct request *req, int16_t error)
 {
-    return shard_requests_error(req, topics_refuse_request(error));
+    return shard_requests_error(req, topics_reject_request(error));
 }

@@ -29,7 +29,7 @@ static struct request_error check(struct coordinator *c,
             return failure;
         }
         if (requested->end_offset < 0) {
-            return reply_format_error(
+            return response_format_error(
                 req, KAFKA_INVALID_REQUEST,
                 "An end offset is 0 or more. It is the first offset that is not written yet.");
         }
@@ -52,9 +52,9 @@ static void end_done(struct coordinator *c,
         return;
     }
     if (error == KAFKA_NONE) {
-        reply_ok(c, req);
+        respond_ok(c, req);
     } else {
-        shard_requests_refuse(c, req, shard_requests_conflict(error));
+        shard_requests_reject(c, req, shard_requests_conflict(error));
     }
 }
 
@@ -63,7 +63,7 @@ void shard_end_handle(struct coordinator *c, struct request *req)
     struct record_ends_reported record = {.topic = 0};
     struct request_error failure = check(c, req, &record);
     if (failure.error != KAFKA_NONE) {
-        shard_requests_refuse(c, req, failure);
+        shard_requests_reject(c, req, failure);
         return;
     }
     struct buf records = BUF_EMPTY;
@@ -71,10 +71,10 @@ void shard_end_handle(struct coordinator *c, struct request *req)
     if (records.len > LIMIT_PROPOSAL_BYTES) {
         c->counters.limit_proposal_bytes++;
         buf_close(&records);
-        shard_requests_refuse(
+        shard_requests_reject(
             c, req,
-            reply_format_error(req, KAFKA_INVALID_REQUEST,
-                               "The request is too large. Report fewer shards at once."));
+            response_format_error(req, KAFKA_INVALID_REQUEST,
+                                  "The request is too large. Report fewer shards at once."));
         return;
     }
     proposal_submit(c, req, &records, end_done);
@@ -82,5 +82,5 @@ void shard_end_handle(struct coordinator *c, struct request *req)
 
 void *shard_end_error(struct request *req, int16_t error)
 {
-    return shard_requests_error(req, topics_refuse_request(error));
+    return shard_requests_error(req, topics_reject_request(error));
 }

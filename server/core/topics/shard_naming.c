@@ -38,7 +38,7 @@ static const char *join_names(struct request *req, const struct span *names, int
     char *text = arena_alloc(req->arena, BYTES);
     int len = 0;
     for (int32_t i = 0; i < count && len < BYTES - WORD; i++) {
-        len += snprintf(text + len, WORD, "%s%.*s", i == 0 ? "" : ",", REPLY_SPAN(names[i]));
+        len += snprintf(text + len, WORD, "%s%.*s", i == 0 ? "" : ",", RESPONSE_SPAN(names[i]));
     }
     return count == 0 ? "-" : text;
 }
@@ -65,7 +65,7 @@ static struct request_error reserve_quota(struct coordinator *c,
     }
     if (topic != NULL && record->growth > LIMIT_PARTITIONS - topic->partitions_count) {
         c->counters.limit_partitions += !read_barrier_is_needed(c);
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_POLICY_VIOLATION,
             "A topic has at most %d numbers for its shards, and the number of a "
             "deleted one is reserved for an hour. This topic has %" PRId32
@@ -160,10 +160,10 @@ static bool add_to_response(struct coordinator *c,
         if (phase == SHARD_ENDING && !list.is_deletion && response->error_code == KAFKA_NONE) {
             response->error_code = KAFKA_REASSIGNMENT_IN_PROGRESS;
             response->error_message =
-                reply_text(req,
-                           "The shard \"%.*s\" was deleted, and its owner may still work on it. "
-                           "Retry the request shortly.",
-                           REPLY_SPAN(list.names[i]));
+                response_text(req,
+                              "The shard \"%.*s\" was deleted, and its owner may still work on it. "
+                              "Retry the request shortly.",
+                              RESPONSE_SPAN(list.names[i]));
         }
     }
     response->ending += ending;
@@ -196,7 +196,7 @@ static void list_applied(struct coordinator *c,
     } else if (req->done == 1 && request->remove_count == 1 && response->ending == 1) {
         reclaim_await(c, req);
     } else {
-        reply_send(c, req, response);
+        response_send(c, req, response);
     }
 }
 
@@ -215,22 +215,22 @@ static struct request_error check_request(struct request *req)
 {
     const struct shard_names_request *request = req->body;
     if (request->create_count + request->remove_count > LIMIT_SHARD_NAMES) {
-        return reply_format_error(req, KAFKA_INVALID_REQUEST,
-                                  "One request may name %d shards. Nothing was done: split it.",
-                                  LIMIT_SHARD_NAMES);
+        return response_format_error(req, KAFKA_INVALID_REQUEST,
+                                     "One request may name %d shards. Nothing was done: split it.",
+                                     LIMIT_SHARD_NAMES);
     }
     if (total_bytes(request->create, request->create_count) +
             total_bytes(request->remove, request->remove_count) >
         LIMIT_SHARD_NAMES_BYTES) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_INVALID_REQUEST,
             "The names of one request may have %d bytes. Nothing was done: send "
             "several requests.",
             LIMIT_SHARD_NAMES_BYTES);
     }
     if (request->weight > LIMIT_SHARD_WEIGHT) {
-        return reply_format_error(req, KAFKA_INVALID_REQUEST, "A weight is at most %d.",
-                                  LIMIT_SHARD_WEIGHT);
+        return response_format_error(req, KAFKA_INVALID_REQUEST, "A weight is at most %d.",
+                                     LIMIT_SHARD_WEIGHT);
     }
     struct request_error failure =
         shard_requests_check_names(req, request->create, request->create_count);
@@ -279,7 +279,7 @@ static struct request_error decide(struct coordinator *c, struct request *req, s
         return missing;
     }
     if (topic != NULL && topic->labels == NULL) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_TOPIC_ALREADY_EXISTS,
             "This topic's shards are numbered. Named shards need another topic, "
             "which the first of them creates.");
@@ -303,11 +303,11 @@ void shard_naming_handle(struct coordinator *c, struct request *req)
     }
     const struct shard_names_response *response = req->response;
     if (response->error_code == KAFKA_INVALID_REQUEST) {
-        reply_send(c, req, response);
+        response_send(c, req, response);
         return;
     }
     if (c->is_stopping || c->now_ms - req->arrived_ms > LIMIT_SHARD_WAIT_MS) {
-        reply_timed_out(c, req);
+        respond_timed_out(c, req);
         return;
     }
     struct audit *audit = audit_new(c, req, (void *)(uintptr_t)req->response);
@@ -320,11 +320,11 @@ void shard_naming_handle(struct coordinator *c, struct request *req)
     /* The read barrier also advances the state's timestamp, so a partition number may be reusable
      * when the request is handled again. */
     if (!read_barrier_delays(c, req)) {
-        shard_requests_refuse(c, req, failure);
+        shard_requests_reject(c, req, failure);
     }
 }
 
 void *shard_naming_error(struct request *req, int16_t error)
 {
-    return shard_requests_error(req, topics_refuse_request(error));
+    return shard_requests_error(req, topics_reject_request(error));
 }

@@ -44,15 +44,15 @@ const struct api *shard_requests_find(int key)
 void *shard_requests_error(struct request *req, struct request_error failure)
 {
     const struct kafka_schema *schema = shard_requests_find(req->api_key)->response();
-    uint8_t *response = reply_new(req, schema);
+    uint8_t *response = response_new(req, schema);
     *(int16_t *)(void *)(response + schema->fields[0].offset) = failure.error;
     *(struct span *)(void *)(response + schema->fields[1].offset) = failure.text;
     return response;
 }
 
-void shard_requests_refuse(struct coordinator *c, struct request *req, struct request_error failure)
+void shard_requests_reject(struct coordinator *c, struct request *req, struct request_error failure)
 {
-    reply_send(c, req, shard_requests_error(req, failure));
+    response_send(c, req, shard_requests_error(req, failure));
 }
 
 struct request_error shard_requests_check(struct request *req,
@@ -62,8 +62,8 @@ struct request_error shard_requests_check(struct request *req,
     if (partition >= 0 && partition < topic->partitions_count) {
         return REQUEST_ERROR_NONE;
     }
-    return reply_format_error(req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                              "The topic has no partition %" PRId32 ".", partition);
+    return response_format_error(req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                                 "The topic has no partition %" PRId32 ".", partition);
 }
 
 struct request_error shard_requests_find_active(struct request *req,
@@ -74,8 +74,9 @@ struct request_error shard_requests_find_active(struct request *req,
     *partition = span_is_null(requested->name) ? requested->partition
                                                : shard_names_find(topic, requested->name);
     if (*partition < 0 && !span_is_null(requested->name)) {
-        return reply_format_error(req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                                  "The topic has no shard \"%.*s\".", REPLY_SPAN(requested->name));
+        return response_format_error(req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                                     "The topic has no shard \"%.*s\".",
+                                     RESPONSE_SPAN(requested->name));
     }
     struct request_error failure = shard_requests_check(req, topic, *partition);
     if (failure.error != KAFKA_NONE) {
@@ -85,16 +86,17 @@ struct request_error shard_requests_find_active(struct request *req,
     struct shard_digits digits;
     struct span name = shard_names_of(topic, *partition, &digits);
     if (shard_names_phase(topic, *partition) != SHARD_LIVE) {
-        return reply_format_error(req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                                  "The shard \"%.*s\" of partition %" PRId32 " was deleted.",
-                                  REPLY_SPAN(name), *partition);
+        return response_format_error(req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                                     "The shard \"%.*s\" of partition %" PRId32 " was deleted.",
+                                     RESPONSE_SPAN(name), *partition);
     }
     if (shard->state == SHARD_ACTIVE) {
         return REQUEST_ERROR_NONE;
     }
-    return reply_format_error(req, KAFKA_INVALID_REQUEST, "%s %.*s is %s: it ended at %" PRId64 ".",
-                              topic->labels == NULL ? "Partition" : "The shard", REPLY_SPAN(name),
-                              lineage_state_name(shard->state), shard->end);
+    return response_format_error(req, KAFKA_INVALID_REQUEST,
+                                 "%s %.*s is %s: it ended at %" PRId64 ".",
+                                 topic->labels == NULL ? "Partition" : "The shard",
+                                 RESPONSE_SPAN(name), lineage_state_name(shard->state), shard->end);
 }
 
 struct request_error shard_requests_check_names(struct request *req,
@@ -103,11 +105,11 @@ struct request_error shard_requests_check_names(struct request *req,
 {
     for (int32_t i = 0; i < count; i++) {
         if (!shard_names_is_legal(names[i])) {
-            return reply_format_error(
+            return response_format_error(
                 req, KAFKA_INVALID_REQUEST,
                 "\"%.*s\" cannot be a shard's name. A name has 1 to %d characters "
                 "of a-z, A-Z, 0-9 and ._:@+=~-, and is neither \".\" nor \"..\".",
-                REPLY_SPAN(names[i]), LIMIT_SHARD_NAME_BYTES);
+                RESPONSE_SPAN(names[i]), LIMIT_SHARD_NAME_BYTES);
         }
     }
     return REQUEST_ERROR_NONE;
@@ -120,13 +122,13 @@ struct request_error shard_requests_check_group(struct coordinator *c,
     /* As in Kafka, the group with the empty id can have offsets, but no members. */
     if ((span_is_empty(name) && req->api_key != SHARD_REQUEST_GroupSeek) ||
         name.len > LIMIT_GROUP_ID_BYTES) {
-        return reply_format_error(req, KAFKA_INVALID_GROUP_ID, "A group id has 1 to %d bytes.",
-                                  LIMIT_GROUP_ID_BYTES);
+        return response_format_error(req, KAFKA_INVALID_GROUP_ID, "A group id has 1 to %d bytes.",
+                                     LIMIT_GROUP_ID_BYTES);
     }
     if (state_group(c->state, name) == NULL &&
         state_totals(c->state)->groups >= (uint64_t)c->limits.groups_max) {
         c->counters.limit_groups++;
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_POLICY_VIOLATION,
             "The cluster has %d groups and may have no more: delete some or raise "
             "coordinator.max.groups.",

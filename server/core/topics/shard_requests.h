@@ -9,7 +9,7 @@
 
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/schema.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/topic/topic.h"
 
 #define REQUEST(...)
@@ -37,7 +37,7 @@ const struct api *shard_requests_find(int key);
 /* Builds an error response in the request's arena. */
 void *shard_requests_error(struct request *req, struct request_error failure);
 /* Sends an error response. */
-void shard_requests_refuse(struct coordinator *c,
+void shard_requests_reject(struct coordinator *c,
                            struct request *req,
                            struct request_error failure);
 

@@ -52,7 +52,7 @@ static struct request_error check_shard(struct request *req,
     int64_t end =
         requested->end_offset == -1 ? lineage_shard(topic, partition)->end : requested->end_offset;
     if (end < 0) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_INVALID_REQUEST,
             "Nobody has reported where partition %" PRId32
             " ends. Give its end offset, which is the first offset that will not "
@@ -72,11 +72,11 @@ static struct request_error check_children(struct coordinator *c,
     int32_t names = topic->labels == NULL ? 0 : children;
     int64_t labels_bytes = 0;
     if (request->children_count != names) {
-        return reply_format_error(req, KAFKA_INVALID_REQUEST,
-                                  "In a topic with %s shards this request takes %" PRId32
-                                  " names of children, not %" PRId32 ".",
-                                  topic->labels == NULL ? "numbered" : "named", names,
-                                  request->children_count);
+        return response_format_error(req, KAFKA_INVALID_REQUEST,
+                                     "In a topic with %s shards this request takes %" PRId32
+                                     " names of children, not %" PRId32 ".",
+                                     topic->labels == NULL ? "numbered" : "named", names,
+                                     request->children_count);
     }
     struct request_error failure = shard_requests_check_names(req, request->children, names);
     if (failure.error != KAFKA_NONE) {
@@ -86,7 +86,7 @@ static struct request_error check_children(struct coordinator *c,
         labels_bytes += STATE_SIZE_LABEL + (int64_t)request->children[i].len;
     }
     if (children > LIMIT_PARTITIONS - topic->partitions_count) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_INVALID_PARTITIONS,
             "A topic has at most %d partitions, sealed and retired ones included.",
             LIMIT_PARTITIONS);
@@ -124,9 +124,9 @@ static struct request_error check(struct coordinator *c,
     qsort(record->shards, (size_t)count, sizeof *record->shards, by_partition);
     for (int32_t i = 1; i < count; i++) {
         if (record->shards[i].partition == record->shards[i - 1].partition) {
-            return reply_format_error(req, KAFKA_INVALID_REQUEST,
-                                      "The request names partition %" PRIu64 " more than once.",
-                                      record->shards[i].partition);
+            return response_format_error(req, KAFKA_INVALID_REQUEST,
+                                         "The request names partition %" PRIu64 " more than once.",
+                                         record->shards[i].partition);
         }
     }
     return check_children(c, req, topic, kind->children);
@@ -160,17 +160,17 @@ static void seal_done(struct coordinator *c,
         return;
     }
     if (error != KAFKA_NONE) {
-        shard_requests_refuse(c, req, shard_requests_conflict(error));
+        shard_requests_reject(c, req, shard_requests_conflict(error));
         return;
     }
-    struct shard_response *response = reply_new(req, shard_response_schema());
+    struct shard_response *response = response_new(req, shard_response_schema());
     response->children_count = kind_of(req)->children;
     response->children =
         arena_alloc(req->arena, sizeof *response->children * (size_t)response->children_count);
     for (int32_t i = 0; i < response->children_count; i++) {
         response->children[i] = (int32_t)apply_results[0].id + i;
     }
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }
 
 void shard_seal_handle(struct coordinator *c, struct request *req)
@@ -179,7 +179,7 @@ void shard_seal_handle(struct coordinator *c, struct request *req)
     struct record_shards_sealed record = {.topic = 0};
     struct request_error failure = check(c, req, &record);
     if (failure.error != KAFKA_NONE) {
-        shard_requests_refuse(c, req, failure);
+        shard_requests_reject(c, req, failure);
         return;
     }
     struct audit *audit = audit_new(c, req, NULL);
@@ -195,5 +195,5 @@ void shard_seal_handle(struct coordinator *c, struct request *req)
 
 void *shard_seal_error(struct request *req, int16_t error)
 {
-    return shard_requests_error(req, topics_refuse_request(error));
+    return shard_requests_error(req, topics_reject_request(error));
 }

@@ -24,7 +24,7 @@ static void start_done(struct coordinator *c,
     if (req != NULL && last->error == KAFKA_UNKNOWN_MEMBER_ID) {
         request_dispatch(c, req); /* the group was deleted concurrently; create it again */
     } else if (req != NULL) {
-        reply_error(c, req, last->error);
+        response_send_error(c, req, last->error);
     }
 }
 
@@ -34,7 +34,7 @@ void shard_start_handle(struct coordinator *c, struct request *req)
     const struct group_slot *slot = state_group(c->state, request->group_id);
     struct request_error failure = shard_requests_check_group(c, req, request->group_id);
     if (failure.error != KAFKA_NONE) {
-        shard_requests_refuse(c, req, failure);
+        shard_requests_reject(c, req, failure);
         return;
     }
     struct audit *audit = audit_new(c, req, NULL);
@@ -53,5 +53,5 @@ void shard_start_handle(struct coordinator *c, struct request *req)
 
 void *shard_start_error(struct request *req, int16_t error)
 {
-    return shard_requests_error(req, topics_refuse_request(error));
+    return shard_requests_error(req, topics_reject_request(error));
 }

@@ -22,7 +22,7 @@ struct request_error topics_find_own(const struct coordinator *c,
                                      const struct topic **topic)
 {
     struct request_error failure = topics_find(c, name, topic);
-    if (*topic == NULL || !(*topic)->is_kafkas) {
+    if (*topic == NULL || !(*topic)->is_upstream) {
         return failure;
     }
     *topic = NULL;
@@ -37,7 +37,7 @@ struct request_error topics_check_new(const struct coordinator *c,
                                       struct span name)
 {
     if (!topic_name_is_legal(name)) {
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_INVALID_TOPIC_EXCEPTION,
             "A topic's name has 1 to %d characters of a-z, A-Z, 0-9, '.', '_' "
             "and '-', and is neither \".\" nor \"..\".",
@@ -45,8 +45,9 @@ struct request_error topics_check_new(const struct coordinator *c,
     }
     const struct topic *topic = state_topic(c->state, name);
     if (topic != NULL) {
-        return reply_format_error(req, KAFKA_TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists%s.",
-                                  REPLY_SPAN(name), topic->is_kafkas ? " in Kafka" : "");
+        return response_format_error(req, KAFKA_TOPIC_ALREADY_EXISTS,
+                                     "Topic '%.*s' already exists%s.", RESPONSE_SPAN(name),
+                                     topic->is_upstream ? " in Kafka" : "");
     }
     return REQUEST_ERROR_NONE;
 }
@@ -76,10 +77,10 @@ struct request_error topics_reserve(struct coordinator *c,
     if (state_topic(c->state, name) == NULL &&
         topics + (uint64_t)c->reservations.total.topics >= (uint64_t)c->limits.topics_max) {
         c->counters.limit_topics++;
-        return reply_format_error(req, KAFKA_POLICY_VIOLATION,
-                                  "The cluster has %" PRIu64 " topics and may have %" PRId32
-                                  ": delete some or raise coordinator.max.topics.",
-                                  topics, c->limits.topics_max);
+        return response_format_error(req, KAFKA_POLICY_VIOLATION,
+                                     "The cluster has %" PRIu64 " topics and may have %" PRId32
+                                     ": delete some or raise coordinator.max.topics.",
+                                     topics, c->limits.topics_max);
     }
     int64_t have = (int64_t)state_totals(c->state)->partitions;
     if (partitions == 0 ||
@@ -87,7 +88,7 @@ struct request_error topics_reserve(struct coordinator *c,
         return state_quota_reserve_partitions(c, req, name, partitions, labels_bytes);
     }
     c->counters.limit_partitions++;
-    return reply_format_error(
+    return response_format_error(
         req, KAFKA_POLICY_VIOLATION,
         "The cluster has %lld partitions and may have %lld: delete topics or raise "
         "coordinator.max.partitions.",
@@ -104,7 +105,7 @@ int16_t topics_replication(const struct coordinator *c)
     return nodes == 0 ? 1 : nodes;
 }
 
-struct request_error topics_refuse_repeated(void)
+struct request_error topics_reject_repeated(void)
 {
     return (struct request_error){KAFKA_INVALID_REQUEST,
                                   SPAN_LITERAL("The request names this topic more than once.")};
@@ -134,7 +135,7 @@ static struct span text_of(int16_t error)
     }
 }
 
-struct request_error topics_refuse_request(int16_t error)
+struct request_error topics_reject_request(int16_t error)
 {
     return (struct request_error){error, text_of(error)};
 }

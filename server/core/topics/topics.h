@@ -3,7 +3,7 @@
 #define SERVER_CORE_TOPICS_H
 
 #include "server/core/request/coordinator_private.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* Finds a topic, or returns UNKNOWN_TOPIC_OR_PARTITION and sets [*topic] to NULL. */
 struct request_error topics_find(const struct coordinator *c,
@@ -34,9 +34,9 @@ struct request_error topics_reserve(struct coordinator *c,
 int16_t topics_replication(const struct coordinator *c);
 
 /* Returns the error for a topic that a request names more than once. */
-struct request_error topics_refuse_repeated(void);
+struct request_error topics_reject_repeated(void);
 
 /* Returns a request-level [error], with a message if the code needs explanation. */
-struct request_error topics_refuse_request(int16_t error);
+struct request_error topics_reject_request(int16_t error);
 
 #endif

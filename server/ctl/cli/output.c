@@ -59,13 +59,13 @@ static json_t *lossy_string(uint8_t *text, size_t len)
 
 void ctl_errors_flush(enum ctl_status status)
 {
-    static const char *const codes[] = {"", "REFUSED", "USAGE", "UNREACHABLE", "UNKNOWN_OUTCOME"};
+    static const char *const codes[] = {"", "REJECTED", "USAGE", "UNREACHABLE", "UNKNOWN_OUTCOME"};
     if (errors.lines.len == 0) {
         return;
     }
     json_t *message = lossy_string(errors.lines.data, errors.lines.len - 1);
     const char *code =
-        status == CTL_REFUSED && errors.code[0] != '\0' ? errors.code : codes[status];
+        status == CTL_REJECTED && errors.code[0] != '\0' ? errors.code : codes[status];
     json_t *json = status == CTL_OK ? json_pack("{so}", "warning", message)
                                     : json_pack("{ssso}", "error", code, "message", message);
     json_dumpf(json, stderr, 0);

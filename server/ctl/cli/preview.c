@@ -17,7 +17,7 @@ static enum ctl_status check_deletable(struct ctl *ctl, const char *kind, const 
     enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &response);
     if (json_array_size(json_object_get(response, "members")) > 0) {
         ctl_error("group %s has members, so it cannot be deleted; stop them first", name);
-        status = CTL_REFUSED;
+        status = CTL_REJECTED;
     }
     json_decref(response);
     free(path);

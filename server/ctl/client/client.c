@@ -35,7 +35,7 @@ struct client {
     char asked[NODES_URL_BYTES]; /* the last attempt's node, after redirects */
     int64_t timeout_ms;
     int64_t probed_ms; /* what client_probe() has used of the next request's time */
-    bool was_probe_refused;
+    bool was_probe_rejected;
     struct buf response;
     size_t response_bytes_max;
     bool is_too_long;
@@ -173,7 +173,7 @@ static void set_up(struct client *client,
     client->is_too_long = false;
 }
 
-enum outcome { DONE, REFUSED, TRY_NEXT, LOST, KAFKA_PORT, WORKERS_PORT, REDIRECTED, DISTRUSTED };
+enum outcome { DONE, REJECTED, TRY_NEXT, LOST, KAFKA_PORT, WORKERS_PORT, REDIRECTED, DISTRUSTED };
 
 /* Copies the message of a JSON error response, or else the HTTP status. */
 static enum outcome explain(struct client *client, long status, bool is_change)
@@ -208,7 +208,7 @@ static enum outcome explain(struct client *client, long status, bool is_change)
            : is_for_workers                 ? WORKERS_PORT
            : status == 503 || status == 307 ? TRY_NEXT
            : status == 504                  ? LOST
-                                            : REFUSED;
+                                            : REJECTED;
 }
 
 /* Handles a transport error. If any byte of a write was sent, its outcome is unknown. */
@@ -259,7 +259,7 @@ static enum outcome prompt(struct client *client, const struct request *request,
     free(url);
     if (client->is_too_long) {
         report_error(client, node, "the response is too long");
-        return request->is_change ? LOST : REFUSED;
+        return request->is_change ? LOST : REJECTED;
     }
     if (code != CURLE_OK) {
         return handle_transport_error(client, request, node, code);
@@ -375,10 +375,10 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
     switch (outcome) {
         case DONE:
             return CTL_OK;
-        case REFUSED:
+        case REJECTED:
             ctl_errors_set_code(client->code);
             ctl_error("%s", client->message);
-            return CTL_REFUSED;
+            return CTL_REJECTED;
         case DISTRUSTED:
             ctl_error("%s", client->message);
             return CTL_UNREACHABLE;
@@ -569,13 +569,13 @@ json_t *client_probe(struct client *client, const char *path)
     int64_t began_ms = clock_monotonic_ms();
     enum outcome outcome = retry(client, &(struct request){.method = "GET", .path = path}, 1);
     client->probed_ms += clock_monotonic_ms() - began_ms;
-    client->was_probe_refused |= outcome != DONE && outcome != TRY_NEXT;
+    client->was_probe_rejected |= outcome != DONE && outcome != TRY_NEXT;
     return peek(client, outcome);
 }
 
 bool client_pause(struct client *client)
 {
-    if (client->was_probe_refused || 2 * client->probed_ms >= client->timeout_ms ||
+    if (client->was_probe_rejected || 2 * client->probed_ms >= client->timeout_ms ||
         client->probed_ms >= CLIENT_PROBES_MS) {
         return false;
     }
@@ -587,7 +587,7 @@ bool client_pause(struct client *client)
 void client_reset_probes(struct client *client)
 {
     client->probed_ms = 0;
-    client->was_probe_refused = false;
+    client->was_probe_rejected = false;
 }
 
 enum ctl_status client_pages(struct client *client,

@@ -151,9 +151,9 @@ const char *credentials_hint_on_failure(CURLcode code, const char *error)
                    "in PEM, without a passphrase.";
         case CURLE_SSL_CONNECT_ERROR:
             return " If this port has no TLS, write http:// before the node.";
-        case CURLE_RECV_ERROR: /* with TLS 1.3 the refusal comes after the client's handshake */
+        case CURLE_RECV_ERROR: /* with TLS 1.3 the rejection comes after the client's handshake */
             return value_of(CERT_FILE) != NULL && strstr(error, " alert ") != NULL
-                       ? " The node has refused the certificate of --cert-file; its log line "
+                       ? " The node has rejected the certificate of --cert-file; its log line "
                          "handshake_failed says why."
                        : "";
         default:

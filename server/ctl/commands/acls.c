@@ -135,7 +135,7 @@ enum ctl_status acls_remove(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK && count_of(response) == 0) {
         ctl_error("no ACL of %s matches, so nothing was removed; rosterctl acl list shows all",
                   argv[0]);
-        status = CTL_REFUSED;
+        status = CTL_REJECTED;
     }
     json_object_set_new(response, "executed", json_boolean(ctl->executes));
     if (show(ctl, status, response) == CTL_OK && !ctl->executes) {

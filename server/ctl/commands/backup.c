@@ -17,7 +17,7 @@ static enum ctl_status check(const char *name, struct span bytes, struct backup_
     if (problem != NULL) {
         ctl_error("%s %s", name, problem);
     }
-    return problem == NULL ? CTL_OK : CTL_REFUSED;
+    return problem == NULL ? CTL_OK : CTL_REJECTED;
 }
 
 static void describe(const struct ctl *ctl, const struct backup_file *file, FILE *out)

@@ -217,7 +217,7 @@ enum ctl_status cluster_health_run(struct ctl *ctl, int argc, char **argv)
                 "node %s %s", ctl_text(node, "id"),
                 is_up ? "may not vote until it has caught up" : "is down: start or replace it");
             ctl_errors_set_code("UNHEALTHY");
-            status = status == CTL_OK ? CTL_REFUSED : status;
+            status = status == CTL_OK ? CTL_REJECTED : status;
         }
     }
     if (ctl->is_json) {

@@ -115,7 +115,7 @@ static enum ctl_status check_metadata_sync(const json_t *gateway)
     }
     ctl_error("the leader's last refresh of Kafka's metadata failed (%s)\nRemedy: %s",
               ctl_text(refresh, "problem"), ctl_text(refresh, "remedy"));
-    return CTL_REFUSED;
+    return CTL_REJECTED;
 }
 
 enum ctl_status gateway_run(struct ctl *ctl, int argc, char **argv)
@@ -180,7 +180,7 @@ static enum ctl_status preview_forget(struct ctl *ctl, const char *cluster_id)
     if (status == CTL_OK && (known == NULL || strcmp(known, cluster_id) != 0)) {
         ctl_error(
             "Roster knows no Kafka cluster with this id; rosterctl gateway status shows its own");
-        status = CTL_REFUSED;
+        status = CTL_REJECTED;
     } else if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(gateway);
     } else if (status == CTL_OK) {

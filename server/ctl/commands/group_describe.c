@@ -323,5 +323,5 @@ enum ctl_status group_describe_owner_run(struct ctl *ctl, int argc, char **argv)
     group_rows_close(&rows);
     json_decref(group);
     free(topic);
-    return is_owned ? CTL_OK : CTL_REFUSED;
+    return is_owned ? CTL_OK : CTL_REJECTED;
 }

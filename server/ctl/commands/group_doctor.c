@@ -89,7 +89,7 @@ enum ctl_status group_doctor_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK) {
         bool is_ok = path == NULL ? show_all(ctl, json_object_get(response, "groups"))
                                   : show_one(ctl, response);
-        status = is_ok ? CTL_OK : CTL_REFUSED;
+        status = is_ok ? CTL_OK : CTL_REJECTED;
     }
     json_decref(response);
     free(path);

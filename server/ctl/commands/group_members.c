@@ -127,7 +127,7 @@ enum ctl_status group_members_select(struct client *client,
     if (matches > 1) {
         ctl_error("%d members are called %s; give an ID from rosterctl group members", matches,
                   given);
-        return CTL_REFUSED;
+        return CTL_REJECTED;
     }
     return status;
 }

@@ -177,7 +177,7 @@ static enum ctl_status wait_for_drain(struct ctl *ctl, const char *name, const j
     json_decref(ids);
     if (is_cancelled) {
         ctl_error("the drain was cancelled; see rosterctl group history %s", name);
-        return CTL_REFUSED;
+        return CTL_REJECTED;
     }
     if (!is_done) {
         ctl_error(

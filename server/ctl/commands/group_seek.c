@@ -109,7 +109,7 @@ static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
             "brokers. "
             "Nothing was changed.",
             topic, plan_shard(row), ctl_text(reported, "error"));
-        return CTL_REFUSED;
+        return CTL_REJECTED;
     }
     if (status == CTL_OK) {
         plan_add(seek->plan, row, json_integer_value(found));
@@ -117,14 +117,14 @@ static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
     return status;
 }
 
-static bool is_kafkas(const json_t *row)
+static bool is_upstream(const json_t *row)
 {
     return json_is_true(json_object_get(row, "is_kafkas"));
 }
 
 static enum ctl_status add_row(struct seek *seek, const json_t *row)
 {
-    if (seek->to != TO_OFFSET && is_kafkas(row)) {
+    if (seek->to != TO_OFFSET && is_upstream(row)) {
         return add_row_of_kafka(seek, row);
     }
     const json_t *found = json_object_get(row, seek->to == TO_END ? "end" : "committed_then");
@@ -141,7 +141,7 @@ static enum ctl_status add_row(struct seek *seek, const json_t *row)
                                  : "the group had no offset at that time, or the leader does "
                                    "not remember it; name a later time, a whole minute, or "
                                    "other partitions");
-    return CTL_REFUSED;
+    return CTL_REJECTED;
 }
 
 /* Gets the partitions of [topic], or those of the group if it is NULL. */
@@ -174,7 +174,7 @@ static void explain_empty(const struct seek *seek,
 {
     if (scope == NULL) {
         ctl_error("the group has no partition to seek in; name TOPIC or TOPIC/SHARD");
-    } else if (seek->to == TO_TIME && !is_kafkas(json_array_get(rows, 0))) {
+    } else if (seek->to == TO_TIME && !is_upstream(json_array_get(rows, 0))) {
         ctl_error("the group has no offset in %s; rosterctl group describe lists its offsets",
                   scope);
     } else if (json_array_size(rows) == 0 ||
@@ -196,7 +196,7 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
     json_t *rows;
     enum ctl_status status = fetch_rows(seek, topic, &rows);
     if (status == CTL_OK && topic != NULL && seek->to == TO_TIME &&
-        !is_kafkas(json_array_get(rows, 0))) {
+        !is_upstream(json_array_get(rows, 0))) {
         json_decref(rows); /* only the group knows where it was in a topic without records */
         status = fetch_rows(seek, NULL, &rows);
     }
@@ -209,7 +209,7 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
     }
     if (status == CTL_OK && json_array_size(seek->plan) == before) {
         explain_empty(seek, scope, topic, rows);
-        status = CTL_REFUSED;
+        status = CTL_REJECTED;
     }
     json_decref(rows);
     free(topic);

@@ -188,7 +188,7 @@ static enum ctl_status await_end(struct ctl *ctl, const char *group, json_t **se
         ctl_error("the seek %s. It changed no offset, and its pause has ended.",
                   has_status(*seek, "expired") ? "was not done by its deadline"
                                                : "was cancelled, or one of its shards was resumed");
-        status = CTL_REFUSED;
+        status = CTL_REJECTED;
     }
     json_decref(reported);
     json_decref(id);

@@ -81,10 +81,10 @@ static enum ctl_status choose(const struct ctl *ctl, size_t *chosen)
     json_t *logs = json_array();
     json_t *best = NULL;
     enum ctl_status status = CTL_UNREACHABLE;
-    for (size_t i = 0; status != CTL_REFUSED && client_node(client, i) != NULL; i++) {
+    for (size_t i = 0; status != CTL_REJECTED && client_node(client, i) != NULL; i++) {
         json_t *log = client_probe_at(client, i, "/node/log");
         if (!check_node_log(client_node(client, i), log, best)) {
-            status = CTL_REFUSED;
+            status = CTL_REJECTED;
         } else if (is_ahead(log, best)) {
             best = log;
             *chosen = i;
@@ -98,7 +98,7 @@ static enum ctl_status choose(const struct ctl *ctl, size_t *chosen)
             "backup");
     }
     if (status == CTL_OK && !ctl->is_forced && !is_final(logs)) {
-        status = CTL_REFUSED;
+        status = CTL_REJECTED;
     }
     json_decref(logs);
     return status;

@@ -52,7 +52,7 @@ static enum ctl_status give(struct restore *r, size_t node, const struct cluster
             "%s is an old id. If a cluster has served under it, its generations would be given out "
             "again; use cluster.id=%s, or add --force",
             r->id, next);
-        return CTL_REFUSED;
+        return CTL_REJECTED;
     }
     enum ctl_status status = client_transfer(r->ctl->client, node, "/node/backup", &bytes);
     fprintf(stderr, "%s has %s the backup\n", client_node(r->ctl->client, node),
@@ -72,7 +72,7 @@ static enum ctl_status serve(struct restore *r, size_t node, const json_t *log)
     if (!r->is_served[node] && r->is_recovery && json_is_integer(json_object_get(log, "leader"))) {
         ctl_error("%s knows of a leader again, so the file is out of date; keep the old cluster.id",
                   address);
-        return CTL_REFUSED;
+        return CTL_REJECTED;
     }
     if (!r->is_served[node]) {
         r->missing++;
@@ -83,7 +83,7 @@ static enum ctl_status serve(struct restore *r, size_t node, const json_t *log)
             "%s has cluster.id=%s, but another node has %s; give all nodes one id with a higher "
             "count",
             address, text, r->id);
-        return CTL_REFUSED;
+        return CTL_REJECTED;
     }
     snprintf(r->id, sizeof r->id, "%s", text);
     return json_is_true(json_object_get(log, "awaits_backup")) ? give(r, node, &id) : CTL_OK;

@@ -111,7 +111,7 @@ static void check_absent(struct import *im)
     for (size_t i = 0; i < json_array_size(topics); i++) {
         if (strcmp(ctl_text(json_array_get(topics, i), "topic"), im->topic) == 0) {
             ctl_error("the topic %s exists already. Nothing was changed.", im->topic);
-            im->status = CTL_REFUSED;
+            im->status = CTL_REJECTED;
         }
     }
     json_decref(found);

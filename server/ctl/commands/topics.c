@@ -70,7 +70,7 @@ enum ctl_status topic_export_run(struct ctl *ctl, int argc, char **argv)
     size_t count = (size_t)json_integer_value(json_object_get(topic, "partition_count"));
     if (count != json_array_size(json_object_get(topic, "shards"))) {
         ctl_error("the topic has got more partitions during the export; repeat it");
-        status = CTL_REFUSED;
+        status = CTL_REJECTED;
     }
     if (status == CTL_OK) {
         ctl_print_json(topic);

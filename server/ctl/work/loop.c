@@ -244,7 +244,7 @@ int loop_run(struct worker *worker)
                 "rosterctl work: cannot supervise commands: PR_SET_CHILD_SUBREAPER: %s. Under "
                 "emulation, use the build for this machine's architecture.\n",
                 strerror(errno));
-        return WORK_REFUSED;
+        return WORK_REJECTED;
     }
     raise_files_limit(worker);
     open_worker(worker);

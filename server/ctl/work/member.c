@@ -14,7 +14,7 @@
 #include "server/system/entropy.h"
 #include "server/system/log/log.h"
 
-enum { REFUSED_PAUSE_MS = 500, PROBE_MS = 2000 };
+enum { REJECTED_PAUSE_MS = 500, PROBE_MS = 2000 };
 enum {
     STATUS_UNAUTHORIZED = 401,
     STATUS_FORBIDDEN = 403,
@@ -99,7 +99,7 @@ static void handle_error(struct worker *worker, const struct transport_response 
         log_dedup_warn(&error_log, clock_boottime_ms(),
                        "waiting group=%s status=%ld reason=\"%s\"%s", group, status,
                        response->message, status == STATUS_NOT_FOUND ? topic_hint : "");
-        member->retry_at_ms += REFUSED_PAUSE_MS;
+        member->retry_at_ms += REJECTED_PAUSE_MS;
         return;
     }
     member->state = MEMBER_FENCED;
@@ -107,14 +107,14 @@ static void handle_error(struct worker *worker, const struct transport_response 
     if (status == STATUS_GONE && has_error(response, "FENCED_INSTANCE_ID")) {
         log_event(LOG_LEVEL_ERROR, "name_taken group=%s reason=\"%s\" hint=\"%s\"", group,
                   response->message, "give each running worker its own --name");
-        worker_shutdown(worker, WORK_REFUSED, "name_taken");
+        worker_shutdown(worker, WORK_REJECTED, "name_taken");
     } else if (status == STATUS_GONE) {
         log_event(LOG_LEVEL_WARN, "fenced group=%s member=%s reason=\"%s\"", group, member->id,
                   response->message);
     } else {
-        log_event(LOG_LEVEL_ERROR, "refused group=%s status=%ld reason=\"%s\"", group, status,
+        log_event(LOG_LEVEL_ERROR, "rejected group=%s status=%ld reason=\"%s\"", group, status,
                   response->message);
-        worker_shutdown(worker, WORK_REFUSED, "refused");
+        worker_shutdown(worker, WORK_REJECTED, "rejected");
     }
 }
 
@@ -139,7 +139,7 @@ static void handle_heartbeat(struct worker *worker, json_t *response)
 static void handle_final_commit(struct worker *worker, long status)
 {
     if (is_retriable(worker, status)) {
-        worker->member.retry_at_ms += REFUSED_PAUSE_MS;
+        worker->member.retry_at_ms += REJECTED_PAUSE_MS;
     } else if (status == STATUS_GONE ? assignment_ack_final(worker) : status != 0) {
         worker->member.state = MEMBER_LEAVING;
     }
@@ -151,14 +151,14 @@ static void handle_leave(struct worker *worker, const struct transport_response 
     if (!member->has_failed) {
         log_event(LOG_LEVEL_INFO, "left group=%s member=%s", worker->options.group, member->id);
     } else if (member->has_joined) {
-        member->retry_at_ms += response->status == 0 ? 0 : REFUSED_PAUSE_MS;
+        member->retry_at_ms += response->status == 0 ? 0 : REJECTED_PAUSE_MS;
         return;
     }
     worker->is_over = worker->is_stopping;
     if (!worker->is_over) {
         member_close(worker);
         member_init(worker);
-        member->retry_at_ms = clock_boottime_ms() + REFUSED_PAUSE_MS;
+        member->retry_at_ms = clock_boottime_ms() + REJECTED_PAUSE_MS;
     }
 }
 

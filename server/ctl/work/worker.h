@@ -57,6 +57,6 @@ void worker_drain(struct worker *worker, const char *reason);
 void worker_shutdown(struct worker *worker, int status, const char *reason);
 
 /* Exit statuses, beside 0. They are those of all rosterctl commands. */
-enum { WORK_REFUSED = 1, WORK_USAGE = 2, WORK_UNFINISHED = 4 };
+enum { WORK_REJECTED = 1, WORK_USAGE = 2, WORK_UNFINISHED = 4 };
 
 #endif

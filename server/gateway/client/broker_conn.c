@@ -42,8 +42,8 @@ static void time_first_request(struct broker_conn *conn)
     conn->has_timed_out = false;
     uv_timer_stop(&conn->timer);
     if (first != NULL) {
-        set_timeout(conn, first->reply.timeout_ms > 0 ? first->reply.timeout_ms
-                                                      : conn->conns->config->gateway_request_ms);
+        set_timeout(conn, first->response.timeout_ms > 0 ? first->response.timeout_ms
+                                                         : conn->conns->config->gateway_request_ms);
     }
 }
 
@@ -236,14 +236,14 @@ static void serve_some(uv_idle_t *idle)
 
 void broker_conn_send_frame(struct broker_conn *conn,
                             struct buf *frame,
-                            struct broker_conn_reply reply)
+                            struct broker_conn_response response)
 {
     struct broker_conn_request *request = malloc(sizeof *request);
     ensure(request != NULL && frame->len >= FRAME_PREFIX_BYTES);
-    *request = (struct broker_conn_request){.frame = *frame, .reply = reply};
+    *request = (struct broker_conn_request){.frame = *frame, .response = response};
     *frame = BUF_EMPTY;
     TAILQ_INSERT_TAIL(&conn->requests, request, entry);
-    conn->in_flight += reply.bytes_max > 0;
+    conn->in_flight += response.bytes_max > 0;
     conn->unsent = conn->unsent != NULL ? conn->unsent : request;
     if (conn->phase == BROKER_CONN_OPEN) {
         if (request == TAILQ_FIRST(&conn->requests)) {
@@ -253,19 +253,21 @@ void broker_conn_send_frame(struct broker_conn *conn,
     }
 }
 
-void broker_conn_send(struct broker_conn *conn, struct span content, struct broker_conn_reply reply)
+void broker_conn_send(struct broker_conn *conn,
+                      struct span content,
+                      struct broker_conn_response response)
 {
     struct buf frame = BUF_EMPTY;
     buf_put_be32(&frame, (uint32_t)content.len);
     buf_append(&frame, content.data, content.len);
-    broker_conn_send_frame(conn, &frame, reply);
+    broker_conn_send_frame(conn, &frame, response);
 }
 
 void broker_conn_retire(struct broker_conn *conn, struct broker_conn_request *request)
 {
     bool was_first = request == TAILQ_FIRST(&conn->requests);
     TAILQ_REMOVE(&conn->requests, request, entry);
-    conn->in_flight -= request->reply.bytes_max > 0;
+    conn->in_flight -= request->response.bytes_max > 0;
     lazy_free_buf(conn->conns->loop, &request->frame);
     free(request);
     if (was_first) {
@@ -313,7 +315,7 @@ void broker_conn_free(struct broker_conn *conn)
         broker_conn_retire(conn, TAILQ_FIRST(&conn->requests));
     }
     conn->conns->count--;
-    lazy_free_buf(conn->conns->loop, &conn->reply);
+    lazy_free_buf(conn->conns->loop, &conn->response);
     buf_close(&conn->cipher);
     uv_close((uv_handle_t *)&conn->timer, free_conn);
 }

@@ -25,7 +25,7 @@ struct broker_conns {
 /* Each callback may free the connection. */
 struct broker_conn_callbacks {
     /* The next response, with its length prefix. To keep it, replace it with BUF_EMPTY. */
-    void (*replied)(void *ctx, struct buf *frame);
+    void (*responded)(void *ctx, struct buf *frame);
     /* Must free the connection. The error is already logged, except UPSTREAM_ERROR_CLOSED. */
     void (*failed)(void *ctx, enum upstream_error error);
     /* Optional. An incomplete response now occupies [bytes] of memory. */
@@ -45,19 +45,19 @@ struct broker_conn *broker_conn_new(struct broker_conns *conns,
 void broker_conn_free(struct broker_conn *conn);
 
 /* Limits for a request's response. */
-struct broker_conn_reply {
-    size_t bytes_max;   /* without the prefix; 0: the request has no reply (Produce with acks=0) */
+struct broker_conn_response {
+    size_t bytes_max; /* without the prefix; 0: the request has no response (Produce with acks=0) */
     int64_t timeout_ms; /* starts once connected and all earlier responses have arrived */
 };
 
 /* Sends a request: [content] is a frame without its length prefix, and is copied. */
 void broker_conn_send(struct broker_conn *conn,
                       struct span content,
-                      struct broker_conn_reply reply);
+                      struct broker_conn_response response);
 /* The same for a whole frame with its prefix. Takes the buffer, and leaves BUF_EMPTY. */
 void broker_conn_send_frame(struct broker_conn *conn,
                             struct buf *frame,
-                            struct broker_conn_reply reply);
+                            struct broker_conn_response response);
 
 const struct endpoint *broker_conn_broker(const struct broker_conn *conn);
 /* Whether it was ever established. If not, its requests are safe to retry. */

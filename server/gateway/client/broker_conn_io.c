@@ -36,7 +36,7 @@ static void count_sent(struct broker_conn *conn, size_t len)
     }
     conn->unsent = TAILQ_NEXT(request, entry);
     lazy_free_buf(conn->conns->loop, &request->frame);
-    if (request->reply.bytes_max == 0) {
+    if (request->response.bytes_max == 0) {
         broker_conn_retire(conn, request);
     }
 }
@@ -61,15 +61,15 @@ static void write_chunk(struct broker_conn *conn)
 
 /* ---- Input ---- */
 
-static void refuse_reply(struct broker_conn *conn, size_t bytes_max)
+static void reject_response(struct broker_conn *conn, size_t bytes_max)
 {
-    struct span first = buf_span(&conn->reply);
+    struct span first = buf_span(&conn->response);
     struct reader prefix = reader_of(first);
     char detail[100];
     if (conn->tls == NULL && tls_record_begins(first, TLS_RECORD_ALERT)) {
         broker_conn_fail(conn, UPSTREAM_ERROR_PROTOCOL, "the broker speaks TLS");
     } else {
-        snprintf(detail, sizeof detail, "a reply has %u bytes, and may have %zu",
+        snprintf(detail, sizeof detail, "a response has %u bytes, and may have %zu",
                  reader_be32(&prefix), bytes_max);
         broker_conn_fail(conn, UPSTREAM_ERROR_TOO_LARGE, detail);
     }
@@ -78,10 +78,10 @@ static void refuse_reply(struct broker_conn *conn, size_t bytes_max)
 static void deliver(struct broker_conn *conn)
 {
     struct broker_conns *conns = conn->conns;
-    struct buf frame = conn->reply;
-    conn->reply = BUF_EMPTY;
+    struct buf frame = conn->response;
+    conn->response = BUF_EMPTY;
     broker_conn_retire(conn, TAILQ_FIRST(&conn->requests));
-    conn->callbacks->replied(conn->ctx, &frame);
+    conn->callbacks->responded(conn->ctx, &frame);
     lazy_free_buf(conns->loop, &frame);
 }
 
@@ -95,19 +95,19 @@ static void on_plaintext(struct broker_conn *conn, struct span bytes)
             return;
         }
         struct frame frame;
-        frame_parse(buf_span(&conn->reply), first->reply.bytes_max, &frame);
+        frame_parse(buf_span(&conn->response), first->response.bytes_max, &frame);
         size_t len = frame.missing < bytes.len ? frame.missing : bytes.len;
-        buf_append(&conn->reply, bytes.data, len);
+        buf_append(&conn->response, bytes.data, len);
         bytes = span_of(bytes.data + len, bytes.len - len);
         enum frame_status status =
-            frame_parse(buf_span(&conn->reply), first->reply.bytes_max, &frame);
+            frame_parse(buf_span(&conn->response), first->response.bytes_max, &frame);
         if (status == FRAME_COMPLETE ||
-            span_equal(buf_span(&conn->reply), SPAN_LITERAL("\0\0\0\0"))) {
+            span_equal(buf_span(&conn->response), SPAN_LITERAL("\0\0\0\0"))) {
             deliver(conn);
         } else if (status == FRAME_INVALID) {
-            refuse_reply(conn, first->reply.bytes_max);
+            reject_response(conn, first->response.bytes_max);
         } else if (bytes.len == 0 && conn->callbacks->partial != NULL) {
-            conn->callbacks->partial(conn->ctx, conn->reply.cap);
+            conn->callbacks->partial(conn->ctx, conn->response.cap);
         }
     }
 }

@@ -19,7 +19,7 @@ enum broker_conn_phase {
 struct broker_conn_request {
     struct buf frame; /* empty once it is sent */
     size_t sent;
-    struct broker_conn_reply reply;
+    struct broker_conn_response response;
     TAILQ_ENTRY(broker_conn_request) entry;
 };
 
@@ -48,7 +48,7 @@ struct broker_conn {
     TAILQ_HEAD(, broker_conn_request) requests;
     struct broker_conn_request *unsent; /* the first not fully sent, or NULL */
     size_t in_flight;
-    struct buf reply; /* a partial response */
+    struct buf response; /* a partial response */
 };
 
 /* Closes the socket, and schedules the failed() callback. */

@@ -68,7 +68,7 @@ static bool is_stuck(const struct broker_pool *pool, const struct broker_pool_sl
     const struct broker_session *session = slot->session;
     return session != NULL && session->is_ready && session->own.api == NULL &&
            !broker_session_is_idle(session) &&
-           clock_ms(pool) - session->last_reply_ms >= KAFKA_CLIENT_STUCK_MS;
+           clock_ms(pool) - session->last_response_ms >= KAFKA_CLIENT_STUCK_MS;
 }
 
 bool broker_pool_is_unresponsive(const struct broker_pool *pool)
@@ -77,7 +77,7 @@ bool broker_pool_is_unresponsive(const struct broker_pool *pool)
     for (const struct broker_pool_slot *slot = pool->slots; slot < end_of(pool); slot++) {
         has_idle |= is_idle(slot);
     }
-    return !has_idle && clock_ms(pool) - pool->last_reply_ms >= KAFKA_CLIENT_STUCK_MS;
+    return !has_idle && clock_ms(pool) - pool->last_response_ms >= KAFKA_CLIENT_STUCK_MS;
 }
 
 /* Assigns idle sessions to waiters, and opens another session if needed. */
@@ -148,12 +148,12 @@ static struct broker_pool_slot *slot_of(const struct broker_session *session)
 static void on_ready(struct broker_session *session)
 {
     struct broker_pool *pool = session->ctx;
-    pool->last_reply_ms = clock_ms(pool);
+    pool->last_response_ms = clock_ms(pool);
     set_status(pool, true, UPSTREAM_ERROR_NONE);
     dispatch_waiters(pool);
 }
 
-static void on_replied(struct broker_session *session, struct buf *frame)
+static void on_responded(struct broker_session *session, struct buf *frame)
 {
     struct broker_pool *pool = session->ctx;
     pool->backoff_ms = 0;
@@ -190,7 +190,8 @@ static void on_failed(struct broker_session *session, enum upstream_error error)
     }
 }
 
-static const struct broker_session_callbacks session_callbacks = {on_ready, on_replied, on_failed};
+static const struct broker_session_callbacks session_callbacks = {on_ready, on_responded,
+                                                                  on_failed};
 
 /* ---- Lifecycle ---- */
 
@@ -201,7 +202,7 @@ struct broker_pool *broker_pool_new(struct broker_conns *conns,
     struct broker_pool *pool = malloc(sizeof *pool);
     ensure(pool != NULL);
     *pool = (struct broker_pool){.conns = conns, .id = id, .at = *at, .status.is_reachable = true};
-    pool->last_reply_ms = pool->status.since_ms = clock_ms(pool);
+    pool->last_response_ms = pool->status.since_ms = clock_ms(pool);
     TAILQ_INIT(&pool->waiting);
     return pool;
 }
@@ -210,8 +211,8 @@ void broker_pool_maintain(struct broker_pool *pool, bool keeps_alive)
 {
     bool needs_one = pool->keeps_alive = keeps_alive;
     for (struct broker_pool_slot *slot = pool->slots; slot < end_of(pool); slot++) {
-        bool is_quiet =
-            is_idle(slot) && clock_ms(pool) - slot->session->last_reply_ms >= KAFKA_CLIENT_PROBE_MS;
+        bool is_quiet = is_idle(slot) &&
+                        clock_ms(pool) - slot->session->last_response_ms >= KAFKA_CLIENT_PROBE_MS;
         if (is_quiet && needs_one && clock_ms(pool) <= slot->session->stale_ms) {
             pool->backoff_ms = 0;
             broker_session_probe(slot->session);

@@ -10,7 +10,7 @@
 struct pool_waiter {
     /* The waiter may send one request on the session. Return false to release it immediately. */
     bool (*granted)(struct pool_waiter *waiter, struct broker_session *session);
-    /* The claim has ended. On success [frame] is as in broker_conn_callbacks.replied(). */
+    /* The claim has ended. On success [frame] is as in broker_conn_callbacks.responded(). */
     void (*ended)(struct pool_waiter *waiter, enum upstream_error error, struct buf *frame);
 
     struct broker_pool *pool; /* NULL: inactive */
@@ -26,7 +26,7 @@ struct broker_pool {
     bool has_answered;  /* since its last failure */
     int64_t backoff_ms; /* 0 after a success */
     int64_t next_try_ms;
-    int64_t last_reply_ms; /* on any session */
+    int64_t last_response_ms; /* on any session */
     struct broker_pool_slot {
         struct broker_session *session; /* NULL: free slot */
         struct pool_waiter *waiter;     /* its current user, or NULL */

@@ -40,7 +40,7 @@ static void send_own(struct broker_session *session,
     request_codec_write(&session->own, request, &frame, NULL);
     int64_t ms = key == API_ApiVersions ? config->gateway_connect_ms : config->gateway_request_ms;
     broker_conn_send_frame(session->conn, &frame,
-                           (struct broker_conn_reply){KAFKA_CLIENT_HANDSHAKE_BYTES, ms});
+                           (struct broker_conn_response){KAFKA_CLIENT_HANDSHAKE_BYTES, ms});
 }
 
 void broker_session_probe(struct broker_session *session)
@@ -101,7 +101,7 @@ static void on_authenticate(struct broker_session *session,
 {
     int64_t lifetime_ms = response->session_lifetime_ms;
     if (response->error_code != KAFKA_NONE) {
-        fail(session, UPSTREAM_ERROR_LOGIN, "Kafka refuses: ", response->error_message);
+        fail(session, UPSTREAM_ERROR_LOGIN, "Kafka rejects: ", response->error_message);
         return;
     }
     if (lifetime_ms > 0) {
@@ -147,14 +147,14 @@ static bool is_too_old(const struct request_codec *own, struct span frame)
     return reader_be16(&reader) == KAFKA_UNSUPPORTED_VERSION;
 }
 
-static void on_replied(void *ctx, struct buf *frame)
+static void on_responded(void *ctx, struct buf *frame)
 {
     struct broker_session *session = ctx;
     struct request_codec own = session->own;
-    session->last_reply_ms = clock_ms(session);
+    session->last_response_ms = clock_ms(session);
     session->own.api = NULL;
     if (own.api == NULL) {
-        session->callbacks->replied(session, frame);
+        session->callbacks->responded(session, frame);
         return;
     }
     struct arena arena;
@@ -191,7 +191,7 @@ struct broker_session *broker_session_new(struct broker_conns *conns,
                                           const struct broker_session_callbacks *callbacks,
                                           void *ctx)
 {
-    static const struct broker_conn_callbacks conn_callbacks = {.replied = on_replied,
+    static const struct broker_conn_callbacks conn_callbacks = {.responded = on_responded,
                                                                 .failed = on_failed};
     struct broker_session *session = malloc(sizeof *session);
     ensure(session != NULL);
@@ -219,5 +219,6 @@ bool broker_session_is_idle(const struct broker_session *session)
 void broker_session_send(struct broker_session *session, struct buf *frame, int64_t timeout_ms)
 {
     size_t bytes_max = (size_t)session->conns->config->gateway_response_bytes_max;
-    broker_conn_send_frame(session->conn, frame, (struct broker_conn_reply){bytes_max, timeout_ms});
+    broker_conn_send_frame(session->conn, frame,
+                           (struct broker_conn_response){bytes_max, timeout_ms});
 }

@@ -20,8 +20,8 @@ struct broker_session;
 struct broker_session_callbacks {
     /* The handshake or a health check has succeeded. */
     void (*ready)(struct broker_session *session);
-    /* The response to broker_session_send(); see broker_conn_callbacks.replied(). */
-    void (*replied)(struct broker_session *session, struct buf *frame);
+    /* The response to broker_session_send(); see broker_conn_callbacks.responded(). */
+    void (*responded)(struct broker_session *session, struct buf *frame);
     /* Must free the session. The error is already logged, unless the session was idle. */
     void (*failed)(struct broker_session *session, enum upstream_error error);
 };
@@ -35,7 +35,7 @@ struct broker_session {
     bool has_versions; /* ApiVersions has completed */
     bool is_ready;     /* so has SASL, if required */
     struct broker_session_versions versions;
-    int64_t last_reply_ms;
+    int64_t last_response_ms;
     /* After this time the SASL session is about to expire and must be replaced. */
     int64_t stale_ms;
 

@@ -94,7 +94,7 @@ struct kafka_client_status kafka_client_status(const struct kafka_client *kafka,
 
 /* ---- Broker selection ---- */
 
-/* The higher, the better. A broker that refuses the gateway's login may still serve clients. */
+/* The higher, the better. A broker that rejects the gateway's login may still serve clients. */
 static int rank_of(const struct broker_pool *pool)
 {
     if (pool->has_answered && pool->keeps_alive && !broker_pool_is_unresponsive(pool)) {

@@ -37,7 +37,7 @@ struct pending_request {
     struct request_codec codec;
     struct task *task;    /* NULL: none */
     bool is_cancelled;    /* the task was cancelled */
-    struct buf frame;     /* of the request, and then of the reply */
+    struct buf frame;     /* of the request, and then of the response */
     struct arena structs; /* of the response */
     enum codec_error error;
     struct response_errors errors;
@@ -127,7 +127,7 @@ static void check_response(struct pending_request *r)
     if (r->error != CODEC_OK) {
         enum upstream_error error =
             r->error == CODEC_LIMIT ? UPSTREAM_ERROR_TOO_LARGE : UPSTREAM_ERROR_PROTOCOL;
-        log_error(r, error, "the reply cannot be read");
+        log_error(r, error, "the response cannot be read");
         fail(r, error);
     } else if (r->to == TO_COORDINATOR && r->errors.not_coordinator != 0) {
         retry(r, UPSTREAM_ERROR_NO_BROKER);

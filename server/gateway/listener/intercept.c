@@ -8,12 +8,12 @@
 #include "server/gateway/listener/frontend.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pipeline.h"
-#include "server/net/conn_reply.h"
+#include "server/net/conn_response.h"
 #include "server/system/tasks/lazy_free.h"
 
 enum stage { AWAITING_METADATA, BEGINNING, AWAITING_MEMORY, FORWARDED, CALLING, ENDING };
 
-/* Replies that are expected to be smaller need no reservation. */
+/* Responses that are expected to be smaller need no reservation. */
 enum { SMALL_BYTES = 65536 };
 
 struct intercept {
@@ -31,7 +31,7 @@ struct intercept {
     struct broker_map *broker_map;
     struct arena arena;
     struct client_info memo; /* at an endpoint */
-    struct buf reply;
+    struct buf response;
     size_t charged, reserved;
 };
 
@@ -56,7 +56,7 @@ static void charge(void *data)
 {
     struct intercept *c = data;
     const struct rewrite *a = &c->rewrite;
-    charge_for(c, c->arena.held + c->reply.cap + a->out.cap + a->scratch.cap);
+    charge_for(c, c->arena.held + c->response.cap + a->out.cap + a->scratch.cap);
 }
 
 /* The response and its rewritten copy are in memory at the same time. */
@@ -95,7 +95,7 @@ static void free_intercept(struct intercept *c)
     }
     lazy_free_buf(loop, &c->rewrite.out);
     lazy_free_buf(loop, &c->rewrite.scratch);
-    lazy_free_buf(loop, &c->reply);
+    lazy_free_buf(loop, &c->response);
     lazy_free_arena(loop, &c->arena);
     broker_map_release(c->broker_map);
     principal_release(c->client.principal);
@@ -118,7 +118,7 @@ static void end(struct intercept *c)
                     a->header.api_version, a->fault);
     }
     if (c->step == REWRITE_RESPOND && c->client.conn != NULL && a->api != NULL) {
-        conn_reply_count(conns, a->api, a->error);
+        conn_response_count(conns, a->api, a->error);
     }
     charge_for(c, 0);
     c->client.conn = NULL; /* end() may close it */
@@ -156,9 +156,10 @@ static void run_rewrite(void *data, struct yield *yield)
                                       conn != NULL ? &conn->memo : &c->memo);
     a->local.cluster_id =
         span_is_null(a->broker_map->cluster_id) ? "" : (const char *)a->broker_map->cluster_id.data;
-    c->step = c->stage == BEGINNING
-                  ? rewrite_begin(a, yield)
-                  : rewrite_end(a, c->reply.len == 0 ? SPAN_NULL : buf_span(&c->reply), yield);
+    c->step =
+        c->stage == BEGINNING
+            ? rewrite_begin(a, yield)
+            : rewrite_end(a, c->response.len == 0 ? SPAN_NULL : buf_span(&c->response), yield);
 }
 
 /* Charges Roster's request_percentage quota. The response reports only Kafka's throttle time. */
@@ -321,12 +322,12 @@ struct intercept *intercept_begin(struct frontend *frontend,
     return c;
 }
 
-void intercept_replied(struct intercept *c, struct buf *frame)
+void intercept_responded(struct intercept *c, struct buf *frame)
 {
     ensure(c->stage == FORWARDED);
-    lazy_free_buf(&c->frontend->server->loop, &c->reply);
+    lazy_free_buf(&c->frontend->server->loop, &c->response);
     if (frame != NULL) {
-        c->reply = *frame;
+        c->response = *frame;
         *frame = BUF_EMPTY;
     }
     c->frontend->counters.unanswered += frame == NULL;

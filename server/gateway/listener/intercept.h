@@ -3,7 +3,7 @@
  * (queued.max.bytes) to rewrite/rewrite.h.
  *
  *   intercept_begin() --+---------------------------------------+--> end()
- *                       '--> forward() --> intercept_replied() --'
+ *                       '--> forward() --> intercept_responded() --'
  *
  * Callbacks are asynchronous, except in intercept_resume_all(). */
 #ifndef SERVER_GATEWAY_LISTENER_INTERCEPT_H
@@ -26,7 +26,7 @@ struct intercept_client {
 
 /* Frames include the length prefix. To keep one, replace it with BUF_EMPTY. */
 struct intercept_events {
-    /* Send this request to the broker, then call intercept_replied(). May be called again. */
+    /* Send this request to the broker, then call intercept_responded(). May be called again. */
     void (*forward)(void *ctx, struct buf *frame);
     /* Send this response to the client, or close its connection if NULL. The interception then
      * frees itself. */
@@ -42,7 +42,7 @@ struct intercept *intercept_begin(struct frontend *frontend,
                                   const struct intercept_events *events,
                                   void *ctx);
 /* Takes ownership of [frame]. NULL: the broker did not respond. */
-void intercept_replied(struct intercept *intercept, struct buf *frame);
+void intercept_responded(struct intercept *intercept, struct buf *frame);
 /* Frees the interception. No further callback runs. */
 void intercept_cancel(struct intercept *intercept);
 

@@ -12,7 +12,7 @@
 #include "server/kafka/txn_offset_commit.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pipeline.h"
-#include "server/net/conn_reply.h"
+#include "server/net/conn_response.h"
 
 enum { ENTRY_BYTES = 128 /* with its part of the table, without the name */, UNKNOWN = -1 };
 
@@ -188,25 +188,25 @@ static struct conn_request *take_waiting(struct kafka_authz *authz)
     return request;
 }
 
-static void refuse(struct kafka_authz *authz, struct conn_request *request, const char *why)
+static void reject(struct kafka_authz *authz, struct conn_request *request, const char *why)
 {
     struct log_text user;
     log_limited(&authz->frontend->undecided_log_rate, LOG_LEVEL_INFO,
                 "access_undecided effect=closed user=\"%s\" client=%s why=%s",
                 log_text(&user, authz->conn->principal->name), authz->conn->client_host, why);
-    conn_reply_refuse(request);
+    conn_response_reject(request);
 }
 
-static void on_reply(void *ctx, struct buf *reply)
+static void on_response(void *ctx, struct buf *response)
 {
     struct kafka_authz *authz = ctx;
     struct acl_probe probe = probe_of(authz, authz->sent_kind, authz->sent_count);
     authz->sent_count = 0;
     schedule(authz);
-    if (reply == NULL || !acl_probe_read(&probe, buf_span(reply))) {
+    if (response == NULL || !acl_probe_read(&probe, buf_span(response))) {
         cancel_probes(authz);
-        if (reply != NULL && authz->waiting != NULL) {
-            refuse(authz, take_waiting(authz), "kafka-protocol-error");
+        if (response != NULL && authz->waiting != NULL) {
+            reject(authz, take_waiting(authz), "kafka-protocol-error");
         }
         return;
     }
@@ -236,7 +236,7 @@ static void on_send_due(void *ctx, struct deadline *deadline)
             authz->sent_count = probe.count;
             authz->sent_ms = clock_ms(authz);
             upstream_conn_send(authz->upstream, &frame, server->config->gateway_request_ms,
-                               on_reply, authz);
+                               on_response, authz);
         }
     }
     if (authz->sent_count == 0 && authz->waiting != NULL) {
@@ -296,16 +296,16 @@ void kafka_authz_look_up(struct conn_request *request, struct yield *yield)
 }
 
 /* Keeps the connection, since the client could not log in again. */
-static void reply_retriable(struct conn_request *request)
+static void respond_retriable(struct conn_request *request)
 {
     struct request *req = &request->req;
     int16_t error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     buf_close(&request->encoded);
     conn_memory_subtract(request->conn, request->charged);
     request->charged = 0;
-    conn_reply(request, req->api_key == API_TxnOffsetCommit
-                            ? txn_offset_commit_error(req, error)
-                            : handlers_find(req->api_key)->error(req, error));
+    conn_response(request, req->api_key == API_TxnOffsetCommit
+                               ? txn_offset_commit_error(req, error)
+                               : handlers_find(req->api_key)->error(req, error));
 }
 
 bool kafka_authz_awaits(struct conn_request *request)
@@ -319,17 +319,17 @@ bool kafka_authz_awaits(struct conn_request *request)
         if (!authz->has_missing) {
             return false;
         } else if (request->req.is_large) {
-            refuse(authz, request, "kafka-unreachable");
+            reject(authz, request, "kafka-unreachable");
         } else {
-            reply_retriable(request);
+            respond_retriable(request);
         }
     } else if (!can_probe(authz)) {
-        refuse(authz, request, "login-lost");
+        reject(authz, request, "login-lost");
     } else if (authz->is_full) {
-        refuse(authz, request, "too-many-names");
+        reject(authz, request, "too-many-names");
     } else if (clock_ms(authz) - authz->began_ms >
                authz->frontend->server->config->gateway_request_ms) {
-        refuse(authz, request, "timeout");
+        reject(authz, request, "timeout");
     } else {
         authz->waiting = request;
         conn_memory_charge(request);
@@ -363,7 +363,7 @@ void kafka_authz_close(struct conn *conn)
     }
     table_close(&authz->entries);
     if (authz->waiting != NULL) {
-        conn_reply(authz->waiting, NULL);
+        conn_response(authz->waiting, NULL);
     }
     free(authz);
 }

@@ -8,7 +8,7 @@
 #include "server/gateway/listener/txn_authz.h"
 #include "server/gateway/rewrite/routes.h"
 #include "server/kafka/txn_offset_commit.h"
-#include "server/net/conn_reply.h"
+#include "server/net/conn_response.h"
 
 struct listener_session {
     struct conn_session base; /* must be first */
@@ -29,10 +29,10 @@ static void close_session(struct conn_session *base)
     kafka_authz_close(session->conn);
     if (session->request != NULL) {
         intercept_cancel(session->intercept);
-        conn_reply(session->request, NULL);
+        conn_response(session->request, NULL);
     }
     if (session->commit != NULL) {
-        conn_reply(session->commit, NULL);
+        conn_response(session->commit, NULL);
     }
     free(session);
 }
@@ -66,11 +66,11 @@ struct upstream_conn *listener_session_renew_upstream(struct frontend *frontend,
     return session->upstream = upstream_conn_new(&frontend->upstreams, conn);
 }
 
-static void refuse(struct listener_session *session)
+static void reject(struct listener_session *session)
 {
     struct conn_request *request = session->request;
     session->request = NULL;
-    conn_reply_refuse(request);
+    conn_response_reject(request);
 }
 
 /* Clients request Metadata over an existing connection, so one that keeps getting "no leader" here
@@ -82,15 +82,16 @@ static bool should_reconnect(const struct listener_session *session)
            broker_map_serves_any(session->frontend->broker_map, conn->listener->index);
 }
 
-static void on_reply(void *ctx, struct buf *reply)
+static void on_response(void *ctx, struct buf *response)
 {
     struct listener_session *session = ctx;
-    if (reply == NULL && (upstream_conn_is_lost(session->upstream) || should_reconnect(session))) {
+    if (response == NULL &&
+        (upstream_conn_is_lost(session->upstream) || should_reconnect(session))) {
         intercept_cancel(session->intercept);
-        refuse(session);
+        reject(session);
     } else {
-        session->was_unanswered = reply == NULL;
-        intercept_replied(session->intercept, reply);
+        session->was_unanswered = response == NULL;
+        intercept_responded(session->intercept, response);
     }
 }
 
@@ -102,7 +103,7 @@ static void forward(void *ctx, struct buf *frame)
     bool is_urgent = session->request->req.api_key == API_Metadata;
     upstream_conn_send(session->upstream, frame,
                        is_urgent ? config->gateway_metadata_ms : config->gateway_request_ms,
-                       on_reply, session);
+                       on_response, session);
 }
 
 static void end(void *ctx, struct buf *frame)
@@ -110,14 +111,14 @@ static void end(void *ctx, struct buf *frame)
     struct listener_session *session = ctx;
     struct conn_request *request = session->request;
     if (frame == NULL) {
-        refuse(session);
+        reject(session);
         return;
     }
     if (request->req.api_key == API_ApiVersions) {
         session->sent_default_versions = span_is_null(session->frontend->broker_map->cluster_id);
     }
     session->request = NULL;
-    conn_reply_frame(request, frame);
+    conn_response_frame(request, frame);
 }
 
 bool listener_session_intercept(void *ctx, struct conn_request *request)
@@ -135,7 +136,7 @@ bool listener_session_intercept(void *ctx, struct conn_request *request)
     struct listener_session *session = session_of(frontend, conn);
     session->request = request;
     if (session->sent_default_versions && !span_is_null(frontend->broker_map->cluster_id)) {
-        refuse(session); /* the client reconnects and gets the real versions */
+        reject(session); /* the client reconnects and gets the real versions */
         return true;
     }
     struct intercept_client client = {conn->listener, conn->principal, conn};
@@ -148,21 +149,21 @@ bool listener_session_intercept(void *ctx, struct conn_request *request)
 
 static void committed(struct request *req, const void *response)
 {
-    conn_reply(conn_request_of_request(req), response);
+    conn_response(conn_request_of_request(req), response);
 }
 
-static void on_txn_authz(void *ctx, struct buf *reply)
+static void on_txn_authz(void *ctx, struct buf *response)
 {
     struct listener_session *session = ctx;
     struct conn_request *request = session->commit;
     struct request *req = &request->req;
     session->commit = NULL;
-    if (reply == NULL && upstream_conn_is_lost(session->upstream)) {
-        conn_reply_refuse(request);
+    if (response == NULL && upstream_conn_is_lost(session->upstream)) {
+        conn_response_reject(request);
         return;
     }
-    int16_t error =
-        reply == NULL ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : txn_authz_read(req, buf_span(reply));
+    int16_t error = response == NULL ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS
+                                     : txn_authz_read(req, buf_span(response));
     if (error == KAFKA_NONE) {
         offset_sync_commit(session->frontend->offset_sync, req, committed);
     } else {

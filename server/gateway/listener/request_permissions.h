@@ -1,5 +1,5 @@
 /* The permissions that a group request is known to need before it runs. For a write these must be
- * all that its handler checks, because the handler refuses what is undecided (kafka_authz.h). */
+ * all that its handler checks, because the handler rejects what is undecided (kafka_authz.h). */
 #ifndef SERVER_GATEWAY_LISTENER_REQUEST_PERMISSIONS_H
 #define SERVER_GATEWAY_LISTENER_REQUEST_PERMISSIONS_H
 

@@ -116,9 +116,9 @@ static struct span read_message(const struct sasl_observer *observer, struct rea
 
 /* ---- Requests ---- */
 
-static enum sasl_observer_action refuse(struct sasl_observer *observer, const char *why)
+static enum sasl_observer_action reject(struct sasl_observer *observer, const char *why)
 {
-    observer->state = SASL_OBSERVER_REFUSED;
+    observer->state = SASL_OBSERVER_REJECTED;
     observer->why = why;
     return SASL_OBSERVER_CLOSE;
 }
@@ -157,7 +157,7 @@ static enum sasl_observer_action on_handshake(struct sasl_observer *observer,
             return SASL_OBSERVER_RELAY;
         }
     }
-    refuse(observer, "mechanism");
+    reject(observer, "mechanism");
     offer_mechanisms(observer, mechanisms, response);
     return SASL_OBSERVER_RESPOND;
 }
@@ -167,7 +167,7 @@ static enum sasl_observer_action on_message(struct sasl_observer *observer,
                                             struct span message)
 {
     if (++observer->messages > 2) { /* no mechanism has more */
-        return refuse(observer, "too-many-messages");
+        return reject(observer, "too-many-messages");
     }
     if (observer->messages == 1 && observer->mechanism == CONFIG_OAUTHBEARER) {
         observer->name.len = observer->bearer.len = observer->claim.len = 0;
@@ -198,23 +198,23 @@ enum sasl_observer_action sasl_observer_request(struct sasl_observer *observer,
     if (header.api_key == API_SaslHandshake) {
         return is_read && (state == SASL_OBSERVER_NEW || state == SASL_OBSERVER_ACCEPTED)
                    ? on_handshake(observer, rules->mechanisms, &reader, response)
-                   : refuse(observer, "out-of-order");
+                   : reject(observer, "out-of-order");
     }
     if (header.api_key == API_SaslAuthenticate) {
         struct span message = read_message(observer, &reader);
         return is_read && state == SASL_OBSERVER_EXCHANGING && !reader_is_failed(&reader)
                    ? on_message(observer, rules, message)
-                   : refuse(observer, "out-of-order");
+                   : reject(observer, "out-of-order");
     }
     if (state == SASL_OBSERVER_ACCEPTED) {
-        return now_ms < observer->ends_ms ? SASL_OBSERVER_OTHER : refuse(observer, "session-ended");
+        return now_ms < observer->ends_ms ? SASL_OBSERVER_OTHER : reject(observer, "session-ended");
     }
     return state == SASL_OBSERVER_NEW && header.api_key == API_ApiVersions
                ? SASL_OBSERVER_OTHER
-               : refuse(observer, "no-login");
+               : reject(observer, "no-login");
 }
 
-/* ---- Replies ---- */
+/* ---- Responses ---- */
 
 /* A broker rejects a token by first sending a non-empty message without an error code. */
 static bool is_final_message(const struct sasl_observer *observer, struct span message)
@@ -236,12 +236,12 @@ static bool read_head(const struct sasl_observer *observer, struct reader *reade
     return is_ours && tags <= TAGS_MAX && reader_be16(reader) == 0 && !reader_is_failed(reader);
 }
 
-void sasl_observer_reply(struct sasl_observer *observer, struct span frame, int64_t now_ms)
+void sasl_observer_response(struct sasl_observer *observer, struct span frame, int64_t now_ms)
 {
     struct reader reader = content_of(frame);
     if (observer->state == SASL_OBSERVER_HANDSHAKING) {
         observer->state =
-            read_head(observer, &reader, false) ? SASL_OBSERVER_EXCHANGING : SASL_OBSERVER_REFUSED;
+            read_head(observer, &reader, false) ? SASL_OBSERVER_EXCHANGING : SASL_OBSERVER_REJECTED;
         return;
     }
     bool ok = observer->state == SASL_OBSERVER_EXCHANGING;
@@ -259,7 +259,7 @@ void sasl_observer_reply(struct sasl_observer *observer, struct span frame, int6
         }
     }
     if (!ok || reader_is_failed(&reader)) {
-        observer->state = SASL_OBSERVER_REFUSED;
+        observer->state = SASL_OBSERVER_REJECTED;
     } else if (is_final_message(observer, message)) {
         if (observer->mechanism == CONFIG_OAUTHBEARER) {
             parse_name(observer, buf_span(&observer->bearer));

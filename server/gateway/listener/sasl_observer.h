@@ -16,7 +16,7 @@ enum sasl_observer_state {
     SASL_OBSERVER_HANDSHAKING, /* SaslHandshake is in flight */
     SASL_OBSERVER_EXCHANGING,
     SASL_OBSERVER_ACCEPTED,
-    SASL_OBSERVER_REFUSED /* final */
+    SASL_OBSERVER_REJECTED /* final */
 };
 
 /* Initialize with zeros. */
@@ -57,6 +57,6 @@ enum sasl_observer_action sasl_observer_request(struct sasl_observer *observer,
                                                 int64_t now_ms,
                                                 struct buf *response);
 /* Observes the broker's response, which the caller forwards unchanged. */
-void sasl_observer_reply(struct sasl_observer *observer, struct span frame, int64_t now_ms);
+void sasl_observer_response(struct sasl_observer *observer, struct span frame, int64_t now_ms);
 
 #endif

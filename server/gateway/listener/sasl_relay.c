@@ -21,7 +21,7 @@ struct sasl_relay {
     struct span message; /* borrowed from the client's pending request */
 };
 
-static void on_reply(void *ctx, struct buf *frame);
+static void on_response(void *ctx, struct buf *frame);
 
 static void destroy(void *relayed)
 {
@@ -49,27 +49,28 @@ static void fail(struct sasl_relay *login, enum login_outcome outcome, const cha
 }
 
 /* The client's handshake has been answered already, so this error comes one step late. */
-static void refuse_mechanism(struct sasl_relay *login)
+static void reject_mechanism(struct sasl_relay *login)
 {
     struct sasl_session *session = login->session;
-    struct login_result result = result_of(login, LOGIN_REFUSED, "kafka-lacks-mechanism");
+    struct login_result result = result_of(login, LOGIN_REJECTED, "kafka-lacks-mechanism");
     struct sasl_authenticate_response *response =
         codec_new(&session->request->arena, sasl_authenticate_response_schema(), 1);
     response->error_code = KAFKA_UNSUPPORTED_SASL_MECHANISM;
     response->error_message = SPAN_LITERAL("Kafka's brokers do not offer this mechanism.");
-    sasl_reply_log_failure(session, &result);
-    sasl_reply_and_close(session, session->is_bare ? NULL : response, 0);
-    sasl_reply_cleanup(session);
+    sasl_response_log_failure(session, &result);
+    sasl_respond_and_close(session, session->is_bare ? NULL : response, 0);
+    sasl_response_cleanup(session);
 }
 
-/* sasl_reply_success() rejects re-authentication as another user, and blocks further requests. */
+/* sasl_response_success() rejects re-authentication as another user, and blocks further requests.
+ */
 static void succeed(struct sasl_relay *login, struct span last_message)
 {
     struct sasl_session *session = login->session;
     struct login_result result = result_of(login, LOGIN_ACCEPTED, NULL);
     result.grant.ends_ms = login->observer.ends_ms;
     session->relayed = NULL;
-    sasl_reply_success(session, &result, last_message);
+    sasl_response_success(session, &result, last_message);
     destroy(login);
 }
 
@@ -86,9 +87,9 @@ static void send_request(struct sasl_relay *login, enum api_key key, const void 
     request_codec_write(&login->codec, request, &frame, NULL);
     if (sasl_observer_request(&login->observer, &rules, buf_span(&frame), clock_wall_ms(),
                               &unused) == SASL_OBSERVER_RELAY) {
-        upstream_conn_send(login->upstream, &frame, LOGIN_WAIT_MS, on_reply, login);
+        upstream_conn_send(login->upstream, &frame, LOGIN_WAIT_MS, on_response, login);
     } else {
-        fail(login, LOGIN_REFUSED, login->observer.why);
+        fail(login, LOGIN_REJECTED, login->observer.why);
     }
     buf_close(&frame);
     buf_close(&unused);
@@ -118,13 +119,13 @@ static void on_client_message(void *ctx, struct sasl_session *session, struct sp
 
 /* ---- From Kafka ---- */
 
-static void on_handshake(struct sasl_relay *login, const struct sasl_handshake_response *reply)
+static void on_handshake(struct sasl_relay *login, const struct sasl_handshake_response *response)
 {
     if (login->observer.state == SASL_OBSERVER_EXCHANGING) {
         upstream_conn_bind(login->upstream);
         send_message(login);
-    } else if (reply->error_code == KAFKA_UNSUPPORTED_SASL_MECHANISM) {
-        refuse_mechanism(login);
+    } else if (response->error_code == KAFKA_UNSUPPORTED_SASL_MECHANISM) {
+        reject_mechanism(login);
     } else {
         fail(login, LOGIN_UNDECIDED, "kafka-sasl-disabled");
     }
@@ -132,25 +133,25 @@ static void on_handshake(struct sasl_relay *login, const struct sasl_handshake_r
 
 /* Only SCRAM has a real challenge. For OAUTHBEARER it means rejection (RFC 7628, 3.2.2). */
 static void on_authenticate(struct sasl_relay *login,
-                            const struct sasl_authenticate_response *reply)
+                            const struct sasl_authenticate_response *response)
 {
     const struct sasl_observer *observer = &login->observer;
     bool continues = observer->state == SASL_OBSERVER_EXCHANGING && observer->messages == 1;
     if (observer->state == SASL_OBSERVER_ACCEPTED && observer->name.len > 0) {
-        succeed(login, reply->auth_bytes);
+        succeed(login, response->auth_bytes);
     } else if (observer->state == SASL_OBSERVER_ACCEPTED) {
-        fail(login, LOGIN_REFUSED, "user-name-unknown");
-    } else if (reply->error_code == KAFKA_SASL_AUTHENTICATION_FAILED ||
+        fail(login, LOGIN_REJECTED, "user-name-unknown");
+    } else if (response->error_code == KAFKA_SASL_AUTHENTICATION_FAILED ||
                (continues && observer->mechanism == CONFIG_OAUTHBEARER)) {
-        fail(login, LOGIN_REFUSED, "kafka-rejected");
+        fail(login, LOGIN_REJECTED, "kafka-rejected");
     } else if (continues && observer->mechanism != CONFIG_PLAIN) {
-        sasl_reply_challenge(login->session, reply->auth_bytes);
+        sasl_response_challenge(login->session, response->auth_bytes);
     } else {
         fail(login, LOGIN_UNDECIDED, "kafka-protocol-error");
     }
 }
 
-static void on_reply(void *ctx, struct buf *frame)
+static void on_response(void *ctx, struct buf *frame)
 {
     struct sasl_relay *login = ctx;
     if (frame == NULL) {
@@ -158,16 +159,16 @@ static void on_reply(void *ctx, struct buf *frame)
         return;
     }
     struct arena arena;
-    const void *reply;
+    const void *response;
     arena_init(&arena, KAFKA_CLIENT_HANDSHAKE_BYTES);
-    sasl_observer_reply(&login->observer, buf_span(frame), clock_wall_ms());
+    sasl_observer_response(&login->observer, buf_span(frame), clock_wall_ms());
     if (frame->len > KAFKA_CLIENT_HANDSHAKE_BYTES ||
-        request_codec_read(&login->codec, buf_span(frame), &arena, &reply, NULL) != CODEC_OK) {
+        request_codec_read(&login->codec, buf_span(frame), &arena, &response, NULL) != CODEC_OK) {
         fail(login, LOGIN_UNDECIDED, "kafka-protocol-error");
     } else if (login->codec.api->key == API_SaslHandshake) {
-        on_handshake(login, reply);
+        on_handshake(login, response);
     } else {
-        on_authenticate(login, reply);
+        on_authenticate(login, response);
     }
     arena_close(&arena);
 }

@@ -27,11 +27,11 @@ void txn_authz_write(const struct request *req, struct buf *frame)
     request_codec_write(&codec, &probe, frame, NULL);
 }
 
-int16_t txn_authz_read(const struct request *req, struct span reply)
+int16_t txn_authz_read(const struct request *req, struct span encoded)
 {
     struct request_codec codec = codec_of(req);
     const void *decoded;
-    if (request_codec_read(&codec, reply, req->arena, &decoded, NULL) != CODEC_OK) {
+    if (request_codec_read(&codec, encoded, req->arena, &decoded, NULL) != CODEC_OK) {
         return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     }
     const struct txn_offset_commit_response *response = decoded;

@@ -13,7 +13,7 @@
 
 /* Appends the probe request to [frame]. */
 void txn_authz_write(const struct request *req, struct buf *frame);
-/* Returns the error for the client: KAFKA_NONE only if [reply] proves all permissions. */
-int16_t txn_authz_read(const struct request *req, struct span reply);
+/* Returns the error for the client: KAFKA_NONE only if [encoded] proves all permissions. */
+int16_t txn_authz_read(const struct request *req, struct span encoded);
 
 #endif

@@ -69,7 +69,7 @@ static void disconnect(struct upstream_conn *upstream)
     }
 }
 
-static void finish(struct upstream_conn *upstream, struct buf *reply)
+static void finish(struct upstream_conn *upstream, struct buf *response)
 {
     upstream_conn_done *done = upstream->done;
     void *ctx = upstream->ctx;
@@ -87,11 +87,11 @@ static void finish(struct upstream_conn *upstream, struct buf *reply)
         upstream_conn_send(upstream, &next.frame, next.timeout_ms, next.done, next.ctx);
     }
     if (done != NULL) {
-        done(ctx, reply);
+        done(ctx, response);
     }
 }
 
-static void on_replied(void *ctx, struct buf *frame)
+static void on_responded(void *ctx, struct buf *frame)
 {
     finish(ctx, frame);
 }
@@ -137,7 +137,7 @@ static bool has_capacity(struct upstream_conns *all)
 /* Returns false if no broker connection is available. */
 static bool send_request(struct upstream_conn *upstream)
 {
-    static const struct broker_conn_callbacks callbacks = {on_replied, on_failed, on_partial};
+    static const struct broker_conn_callbacks callbacks = {on_responded, on_failed, on_partial};
     struct upstream_conns *all = upstream->all;
     if (upstream->broker_conn == NULL) {
         struct endpoint broker;
@@ -149,15 +149,15 @@ static bool send_request(struct upstream_conn *upstream)
         all->count++;
     }
     struct buf *frame = &upstream->frame;
-    struct broker_conn_reply reply = {(size_t)all->config->gateway_response_bytes_max,
-                                      all->config->gateway_request_ms};
+    struct broker_conn_response response = {(size_t)all->config->gateway_response_bytes_max,
+                                            all->config->gateway_request_ms};
     upstream->tries++;
     if (frame->len > KEPT_BYTES_MAX) {
-        broker_conn_send_frame(upstream->broker_conn, frame, reply);
+        broker_conn_send_frame(upstream->broker_conn, frame, response);
     } else {
         broker_conn_send(upstream->broker_conn,
                          span_of(frame->data + FRAME_PREFIX_BYTES, frame->len - FRAME_PREFIX_BYTES),
-                         reply);
+                         response);
     }
     return true;
 }

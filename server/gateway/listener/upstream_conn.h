@@ -37,8 +37,8 @@ struct upstream_conn *upstream_conn_new(struct upstream_conns *all, struct conn 
 /* Cancels a request in flight without calling done(). */
 void upstream_conn_free(struct upstream_conn *upstream);
 
-/* [reply] includes the length prefix; NULL: failure. To keep it, replace it with BUF_EMPTY. */
-typedef void upstream_conn_done(void *ctx, struct buf *reply);
+/* [response] includes the length prefix; NULL: failure. To keep it, replace it with BUF_EMPTY. */
+typedef void upstream_conn_done(void *ctx, struct buf *response);
 
 /* Sends [frame], which includes the length prefix, and takes ownership of it. Tries other brokers
  * if connecting fails. The response must start within [timeout_ms] and finish within

@@ -84,29 +84,31 @@ static int32_t at_most(int32_t count, int32_t limit)
     return count < limit ? count : limit;
 }
 
-void common_versions_add(struct common_versions *common, const struct api_versions_response *reply)
+void common_versions_add(struct common_versions *common,
+                         const struct api_versions_response *response)
 {
     struct record_kafka_api apis[LIMIT_KAFKA_APIS];
     struct record_kafka_feature features[LIMIT_KAFKA_FEATURES];
     struct record_kafka_cluster reported = {
         .apis = apis,
-        .apis_count = at_most(reply->api_keys_count, LIMIT_KAFKA_APIS),
+        .apis_count = at_most(response->api_keys_count, LIMIT_KAFKA_APIS),
         .features = features,
-        .features_count = at_most(reply->supported_features_count, LIMIT_KAFKA_FEATURES),
-        .features_epoch = reply->finalized_features_epoch,
+        .features_count = at_most(response->supported_features_count, LIMIT_KAFKA_FEATURES),
+        .features_epoch = response->finalized_features_epoch,
     };
     for (int32_t i = 0; i < reported.apis_count; i++) {
-        const struct api_versions_response_api_key *api = &reply->api_keys[i];
+        const struct api_versions_response_api_key *api = &response->api_keys[i];
         apis[i] = (struct record_kafka_api){api->api_key, api->min_version, api->max_version};
     }
     for (int32_t i = 0; i < reported.features_count; i++) {
-        const struct api_versions_response_supported_feature *from = &reply->supported_features[i];
+        const struct api_versions_response_supported_feature *from =
+            &response->supported_features[i];
         features[i] =
             (struct record_kafka_feature){from->name, from->min_version, from->max_version, 0};
-        for (int32_t k = 0; k < at_most(reply->finalized_features_count, LIMIT_KAFKA_FEATURES);
+        for (int32_t k = 0; k < at_most(response->finalized_features_count, LIMIT_KAFKA_FEATURES);
              k++) {
-            if (span_equal(reply->finalized_features[k].name, from->name)) {
-                features[i].level = reply->finalized_features[k].max_version_level;
+            if (span_equal(response->finalized_features[k].name, from->name)) {
+                features[i].level = response->finalized_features[k].max_version_level;
             }
         }
     }

@@ -20,7 +20,8 @@ struct common_versions {
 };
 
 /* Intersects with one broker's versions. Finalized levels come from the highest epoch. */
-void common_versions_add(struct common_versions *common, const struct api_versions_response *reply);
+void common_versions_add(struct common_versions *common,
+                         const struct api_versions_response *response);
 /* Intersects with the stored versions, which represent brokers that did not respond. */
 void common_versions_add_stored(struct common_versions *common, const struct kafka_cluster *known);
 

@@ -106,14 +106,15 @@ void deletion_check_begin_probe(struct deletion_check *check,
     check->probe_ms = now_ms;
 }
 
-static bool matches_cluster(const struct state *state, const struct metadata_response *reply)
+static bool matches_cluster(const struct state *state, const struct metadata_response *response)
 {
     const struct kafka_cluster *known = kafka_cluster_of(state);
-    bool fits = known != NULL && reply->error_code == KAFKA_NONE && reply->brokers_count > 0 &&
-                span_equal(known->record.cluster_id, reply->cluster_id);
-    for (int32_t i = 0; fits && i < reply->brokers_count; i++) {
+    bool fits = known != NULL && response->error_code == KAFKA_NONE &&
+                response->brokers_count > 0 &&
+                span_equal(known->record.cluster_id, response->cluster_id);
+    for (int32_t i = 0; fits && i < response->brokers_count; i++) {
         const struct record_kafka_broker *broker =
-            kafka_cluster_broker(known, reply->brokers[i].node_id);
+            kafka_cluster_broker(known, response->brokers[i].node_id);
         fits = broker != NULL && broker->is_listed;
     }
     return fits;
@@ -141,13 +142,13 @@ static bool reports_deleted(const struct metadata_response_topic *reported,
 void deletion_check_on_response(struct deletion_check *check,
                                 const struct state *state,
                                 int32_t broker_id,
-                                const struct metadata_response *reply)
+                                const struct metadata_response *response)
 {
-    if (reply->topics_count > METADATA_SYNC_PROBE_MAX || !matches_cluster(state, reply)) {
+    if (response->topics_count > METADATA_SYNC_PROBE_MAX || !matches_cluster(state, response)) {
         return;
     }
-    for (int32_t i = 0; i < reply->topics_count; i++) {
-        const struct metadata_response_topic *reported = &reply->topics[i];
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        const struct metadata_response_topic *reported = &response->topics[i];
         struct missing_topic *missing = missing_of(check, state, reported);
         if (missing != NULL && missing->is_probed && missing->last_broker != broker_id) {
             missing->last_broker = broker_id;

@@ -64,7 +64,7 @@ void deletion_check_begin_probe(struct deletion_check *check,
 void deletion_check_on_response(struct deletion_check *check,
                                 const struct state *state,
                                 int32_t broker_id,
-                                const struct metadata_response *reply);
+                                const struct metadata_response *response);
 /* Ends a probe of [brokers] brokers. Appends the struct uuid of each topic to drop to [gone]. */
 void deletion_check_end_probe(struct deletion_check *check,
                               int32_t brokers,

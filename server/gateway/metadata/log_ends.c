@@ -71,7 +71,7 @@ struct metadata_sync_bounds log_ends_find(const struct log_ends *ends,
 
 static void watch_topic(struct log_ends *ends, const struct topic *topic)
 {
-    if (topic == NULL || !topic->is_kafkas) {
+    if (topic == NULL || !topic->is_upstream) {
         return;
     }
     struct watched *watched = find(ends, topic->id);

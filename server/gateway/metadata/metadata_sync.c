@@ -165,8 +165,8 @@ void metadata_sync_report_topic(struct metadata_sync *sync,
     const struct topic *topic = sync->refresher == NULL ? NULL : state_topic(state_of(sync), name);
     if (partitions > 0 &&
         (topic == NULL ||
-         (topic->is_kafkas && (partitions > topic->partitions_count ||
-                               (!uuid_is_zero(uuid) && !uuid_equal(uuid, topic->uuid)))))) {
+         (topic->is_upstream && (partitions > topic->partitions_count ||
+                                 (!uuid_is_zero(uuid) && !uuid_equal(uuid, topic->uuid)))))) {
         trigger(sync);
     }
 }

@@ -131,14 +131,14 @@ const struct offset_query_partition *offset_query_find(const struct offset_query
 static void send_call(struct leader_request *req);
 
 static void handle_offsets(const struct leader_request *req,
-                           const struct list_offsets_response *reply)
+                           const struct list_offsets_response *response)
 {
     const struct offset_query *query = &req->owner->query;
-    for (int32_t i = 0; i < reply->topics_count; i++) {
-        const struct offset_query_range *range = range_of(req->owner, reply->topics[i].name);
-        for (int32_t k = 0; range != NULL && k < reply->topics[i].partitions_count; k++) {
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        const struct offset_query_range *range = range_of(req->owner, response->topics[i].name);
+        for (int32_t k = 0; range != NULL && k < response->topics[i].partitions_count; k++) {
             const struct list_offsets_response_partition *reported =
-                &reply->topics[i].partitions[k];
+                &response->topics[i].partitions[k];
             struct offset_query_partition *part = part_of(range, reported->partition_index);
             if (part == NULL || part->leader != req->broker_id || part->known != req->time) {
                 continue;
@@ -244,12 +244,12 @@ static void add_part(struct query_state *q,
 
 static void send_calls(struct query_state *q,
                        const struct kafka_cluster *known,
-                       const struct metadata_response *reply)
+                       const struct metadata_response *response)
 {
     q->calls_count = known->record.brokers_count;
     q->requests = arena_alloc(&q->arena, (size_t)q->calls_count * sizeof *q->requests);
-    for (int32_t i = 0; i < reply->topics_count; i++) {
-        handle_leaders(q, known, &reply->topics[i]);
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        handle_leaders(q, known, &response->topics[i]);
     }
     for (int32_t i = 0; i < q->query.ranges_count; i++) {
         const struct offset_query_range *range = &q->query.ranges[i];

@@ -66,12 +66,12 @@ static void end_refresh(struct refresher *r, enum metadata_sync_problem problem)
     wake(r);
 }
 
-static void refuse_list(struct refresher *r, enum metadata_sync_problem problem)
+static void reject_list(struct refresher *r, enum metadata_sync_problem problem)
 {
     const struct metadata_response *list = r->req->response;
     struct log_text id;
     if (log_hint_is_due(&r->hints, clock_ms(r), metadata_sync_problem_name(problem), SPAN_EMPTY)) {
-        log_event(LOG_LEVEL_ERROR, "kafka_refused problem=%s cluster_id=%s remedy=\"%s\"",
+        log_event(LOG_LEVEL_ERROR, "kafka_rejected problem=%s cluster_id=%s remedy=\"%s\"",
                   metadata_sync_problem_name(problem), log_text(&id, list->cluster_id),
                   metadata_sync_problem_remedy(problem));
     }
@@ -112,9 +112,9 @@ static void on_list(void *ctx, struct kafka_request *req)
     if (list == NULL || list->error_code != KAFKA_NONE) {
         end_refresh(r, METADATA_SYNC_NO_RESPONSE);
     } else if (known != NULL && !span_equal(known->record.cluster_id, list->cluster_id)) {
-        refuse_list(r, METADATA_SYNC_OTHER_CLUSTER);
+        reject_list(r, METADATA_SYNC_OTHER_CLUSTER);
     } else if (!broker_slots_update(&r->slots, known, list, req->broker_id, &rules, clock_ms(r))) {
-        refuse_list(r, METADATA_SYNC_UNSUPPORTED);
+        reject_list(r, METADATA_SYNC_UNSUPPORTED);
     } else {
         r->cluster_id.len = 0;
         buf_append(&r->cluster_id, list->cluster_id.data, list->cluster_id.len);
@@ -165,10 +165,10 @@ static void begin_refresh(struct refresher *r)
 static void on_versions(void *ctx, int32_t broker_id, const void *response)
 {
     struct refresher *r = ctx;
-    const struct api_versions_response *reply = response;
+    const struct api_versions_response *encoded = response;
     (void)broker_id;
-    if (reply->error_code == KAFKA_NONE) {
-        common_versions_add(&r->collected, reply);
+    if (encoded->error_code == KAFKA_NONE) {
+        common_versions_add(&r->collected, encoded);
     }
 }
 

@@ -20,7 +20,7 @@ static bool compare(struct topic_diff *diff,
 {
     const struct topic *topic = state_topic(state, reported->name);
     bool is_known =
-        topic != NULL && topic->is_kafkas && uuid_equal(topic->uuid, reported->topic_id);
+        topic != NULL && topic->is_upstream && uuid_equal(topic->uuid, reported->topic_id);
     if (reported->partitions_count <= (is_known ? topic->partitions_count : 0)) {
         return is_known;
     }
@@ -29,8 +29,8 @@ static bool compare(struct topic_diff *diff,
         hidden_topics_add(&diff->hidden, reported->name, HIDDEN_UNSUPPORTED);
     } else if (topic != NULL && !is_known) {
         hidden_topics_add(&diff->hidden, reported->name,
-                          topic->is_kafkas ? HIDDEN_REPLACED : HIDDEN_OWN);
-        diff->is_recreated |= topic->is_kafkas;
+                          topic->is_upstream ? HIDDEN_REPLACED : HIDDEN_OWN);
+        diff->is_recreated |= topic->is_upstream;
     } else {
         struct record_kafka_topic added = {reported->name, reported->topic_id,
                                            reported->partitions_count};
@@ -67,7 +67,7 @@ static void find_missing(struct topic_diff *diff,
     uint64_t at = 0;
     for (const struct topic *topic; (topic = state_next_topic(state, &at)) != NULL;) {
         const struct metadata_response_topic *reported = find_listed(diff, topic->name);
-        if (topic->is_kafkas &&
+        if (topic->is_upstream &&
             (reported == NULL || !uuid_equal(reported->topic_id, topic->uuid))) {
             bool is_recreated = reported != NULL && !uuid_is_zero(reported->topic_id);
             if (deletion_check_add(check, &topic->uuid, is_recreated)->is_denied) {

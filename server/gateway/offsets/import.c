@@ -36,7 +36,7 @@ static bool was_seen(const struct copy *copy, struct key key)
     return table_find(&copy->seen, key_hash_pair(key.topic, key.partition), is_key, &key) != NULL;
 }
 
-static bool refuse(struct sync_task *task, const char *why, const char *what_to_do)
+static bool reject(struct sync_task *task, const char *why, const char *what_to_do)
 {
     return group_sync_warn(task, "takeover_blocked", why, what_to_do);
 }
@@ -55,7 +55,7 @@ static bool write_batch(struct copy *copy, bool takes)
     offset_batch_clear(&copy->batch);
     copy->group = response.group;
     if (response.error_code == KAFKA_POLICY_VIOLATION) {
-        return refuse(copy->task, "over-limit",
+        return reject(copy->task, "over-limit",
                       "raise coordinator.max.groups, coordinator.max.offsets or "
                       "coordinator.max.state.bytes, or the client's share of them");
     }
@@ -86,14 +86,14 @@ static bool are_usable(struct sync_task *task, struct kafka_group_offsets offset
             continue;
         }
         if (offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT) {
-            return refuse(task, "open-transaction", "wait until Kafka has ended the transaction");
+            return reject(task, "open-transaction", "wait until Kafka has ended the transaction");
         }
         if (offset.error != KAFKA_NONE) {
-            return refuse(task, kafka_error_name(offset.error),
+            return reject(task, kafka_error_name(offset.error),
                           "look at the log of Kafka's brokers");
         }
         if (offset.item.topic == 0 && offset.item.value.offset >= 0) {
-            return refuse(task, "unknown-topic",
+            return reject(task, "unknown-topic",
                           "wait for a metadata refresh; if that does not help, rosterctl "
                           "gateway status says which topic cannot be declared");
         }
@@ -155,19 +155,19 @@ static bool is_empty_in_kafka(struct sync_task *task)
 {
     struct group_sync *group_sync = task->group_sync;
     if (group_sync->direct_members > 0 &&
-        sync_tasks_now_ms(task->sync) < group_sync->direct_members_ms + OFFSET_SYNC_REFUSED_MS) {
+        sync_tasks_now_ms(task->sync) < group_sync->direct_members_ms + OFFSET_SYNC_REJECTED_MS) {
         return false;
     }
     if (!kafka_group_describe(task) ||
         (group_sync->direct_members == 0 && !kafka_group_find_type(task))) {
-        return refuse(task, group_sync->error, "check that the gateway can describe the group");
+        return reject(task, group_sync->error, "check that the gateway can describe the group");
     }
     if (task->is_share_or_streams) {
-        return refuse(task, "share-or-streams",
+        return reject(task, "share-or-streams",
                       "leave it to Kafka, which alone coordinates such groups");
     }
     if (group_sync->direct_members > 0) {
-        task->sync->counters.takeovers_refused++;
+        task->sync->counters.takeovers_rejected++;
         group_sync_warn_of_direct_members(
             task, "takeover_blocked",
             "stop the members that Kafka coordinates, or wait until their sessions expire");
@@ -176,15 +176,15 @@ static bool is_empty_in_kafka(struct sync_task *task)
     return group_sync->direct_members == 0;
 }
 
-static bool refuse_unread(struct sync_task *task)
+static bool reject_unread(struct sync_task *task)
 {
-    return refuse(task, task->group_sync->error, "check that the gateway can read its offsets");
+    return reject(task, task->group_sync->error, "check that the gateway can read its offsets");
 }
 
 static bool fetch_all(struct sync_task *task, struct kafka_group_offsets *offsets)
 {
     return kafka_group_fetch(task, NULL, true, offsets) ? are_usable(task, *offsets)
-                                                        : refuse_unread(task);
+                                                        : reject_unread(task);
 }
 
 static bool fetch(struct sync_task *task, struct kafka_group_offsets *offsets)
@@ -201,7 +201,7 @@ static bool await_kafka(struct sync_task *task)
     int64_t until_ms = sync_tasks_now_ms(task->sync) + LIMIT_IMPORT_MS;
     while (kafka_cluster_of(offset_sync_state(task->sync)) == NULL) {
         if (sync_tasks_now_ms(task->sync) >= until_ms || !sync_task_sleep(task, STATE_POLL_MS)) {
-            return refuse(task, "no-kafka-metadata",
+            return reject(task, "no-kafka-metadata",
                           "rosterctl gateway status shows why the refresh fails");
         }
     }
@@ -218,7 +218,7 @@ bool import_is_possible(struct sync_task *task)
 
 bool import_group(struct sync_task *task, bool takes)
 {
-    if (sync_task_is_kafkas(task)) {
+    if (sync_task_is_upstream(task)) {
         return false;
     }
     if (sync_task_owned_group(task) != NULL) {
@@ -228,7 +228,7 @@ bool import_group(struct sync_task *task, bool takes)
         return true;
     }
     if (ledger_is_name(task->group_sync->name)) {
-        return !takes || refuse(task, "reserved-name", "give the group another name");
+        return !takes || reject(task, "reserved-name", "give the group another name");
     }
     if (!await_kafka(task)) {
         return false;
@@ -291,14 +291,14 @@ bool import_covers(struct sync_task *task, struct span topics)
     }
     struct kafka_group_offsets offsets = {0};
     bool ok =
-        await_kafka(task) && (kafka_group_probe(task, topics, &offsets) || refuse_unread(task));
+        await_kafka(task) && (kafka_group_probe(task, topics, &offsets) || reject_unread(task));
     for (struct kafka_group_offset offset;
          ok && kafka_group_next_offset(task, &offsets, &offset);) {
         if (offset.error == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
             struct log_text name;
             char why[sizeof name.bytes + 32];
             snprintf(why, sizeof why, "topic-denied topic=%s", log_text(&name, offset.topic->name));
-            ok = refuse(task, why, "give the gateway's user Describe and Read on the topic");
+            ok = reject(task, why, "give the gateway's user Describe and Read on the topic");
         }
     }
     kafka_group_offsets_close(&offsets);

@@ -242,7 +242,7 @@ bool kafka_group_next_offset(struct sync_task *task,
                        .metadata = from->metadata.len == 0 ? SPAN_EMPTY : from->metadata},
         .error = from->error_code,
         .topic = named};
-    if (topic != NULL && topic->is_kafkas && from->partition_index >= 0 &&
+    if (topic != NULL && topic->is_upstream && from->partition_index >= 0 &&
         from->partition_index < topic->partitions_count) {
         offset->item.topic = topic->id;
         offset->row =

@@ -23,7 +23,7 @@ enum {
     OFFSET_SYNC_BATCH_OFFSETS = 500, /* per Kafka request or log entry */
     OFFSET_SYNC_SCAN_ROWS = 4000,    /* offsets scanned per loop iteration */
     OFFSET_SYNC_SCAN_GROUPS = 1000,  /* groups scanned per loop iteration */
-    OFFSET_SYNC_REFUSED_MS = 500,    /* retry delay for a group with members in Kafka */
+    OFFSET_SYNC_REJECTED_MS = 500,   /* retry delay for a group with members in Kafka */
 
     /* In units of gateway.offsets.mirror.interval.ms. */
     OFFSET_SYNC_LIST_INTERVALS = 6,    /* between ListGroups scans */

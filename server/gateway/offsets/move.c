@@ -8,14 +8,14 @@
 
 enum { NODES_POLL_MS = 20 };
 
-static bool refuse(struct sync_task *task, const char *why, const char *what_to_do)
+static bool reject(struct sync_task *task, const char *why, const char *what_to_do)
 {
-    return group_sync_warn(task, "move_refused", why, what_to_do);
+    return group_sync_warn(task, "move_rejected", why, what_to_do);
 }
 
-static bool refuse_open_transaction(struct sync_task *task)
+static bool reject_open_transaction(struct sync_task *task)
 {
-    return refuse(task, "open-transaction", "wait until Kafka has ended the transaction");
+    return reject(task, "open-transaction", "wait until Kafka has ended the transaction");
 }
 
 static enum group_route_kind route_of(const struct sync_task *task)
@@ -30,7 +30,7 @@ static bool set_route(struct sync_task *task, enum group_route_kind kind, uint64
         .group_id = task->group_sync->name, .index = (int64_t)index, .route = (int8_t)kind};
     int16_t error = sync_task_call(task, REQUEST_OFFSET_SYNC_ROUTE, &request).error_code;
     if (error == KAFKA_POLICY_VIOLATION) {
-        return refuse(task, "over-limit",
+        return reject(task, "over-limit",
                       "too many groups are exceptions to gateway.groups; make the list agree with "
                       "some, and repeat their moves");
     }
@@ -69,7 +69,7 @@ static bool await_nodes(struct sync_task *task)
         if (sync_tasks_now_ms(task->sync) >= until_ms) {
             char why[64];
             snprintf(why, sizeof why, "node-behind node=%" PRIu64, node);
-            return refuse(task, why, "start this node, let it catch up, or remove it");
+            return reject(task, why, "start this node, let it catch up, or remove it");
         }
     }
     return false;
@@ -81,10 +81,10 @@ static bool is_batch_stable(struct sync_task *task, struct offset_batch *batch)
     struct kafka_group_offsets offsets = {0};
     offset_batch_sort(batch);
     bool ok = kafka_group_fetch(task, batch, true, &offsets) ||
-              refuse(task, task->group_sync->error, "check that the gateway can read its offsets");
+              reject(task, task->group_sync->error, "check that the gateway can read its offsets");
     for (struct kafka_group_offset offset;
          ok && kafka_group_next_offset(task, &offsets, &offset);) {
-        ok = offset.error != KAFKA_UNSTABLE_OFFSET_COMMIT || refuse_open_transaction(task);
+        ok = offset.error != KAFKA_UNSTABLE_OFFSET_COMMIT || reject_open_transaction(task);
     }
     kafka_group_offsets_close(&offsets);
     offset_batch_clear(batch);
@@ -102,7 +102,7 @@ static bool are_all_partitions_stable(struct sync_task *task)
     offset_batch_init(&batch);
     while (ok && (topic = state_next_topic(offset_sync_state(task->sync), &at)) != NULL) {
         struct offset_batch_item item = {.topic = topic->id};
-        uint64_t count = topic->is_kafkas ? (uint64_t)topic->partitions_count : 0;
+        uint64_t count = topic->is_upstream ? (uint64_t)topic->partitions_count : 0;
         for (; ok && item.value.partition < count; item.value.partition++) {
             offset_batch_add(&batch, item);
             ok = !offset_batch_is_full(&batch) || is_batch_stable(task, &batch);
@@ -132,13 +132,13 @@ bool move_in(struct sync_task *task, bool is_dry_run)
         return is_dry_run || set_route(task, GROUP_ROUTE_ROSTER, 0);
     }
     if (!task->sync->server->config->gateway.takes_over) {
-        return refuse(task, "takeover-off", "set gateway.offsets.takeover to true");
+        return reject(task, "takeover-off", "set gateway.offsets.takeover to true");
     }
-    if (!is_dry_run && !sync_task_is_kafkas(task)) {
+    if (!is_dry_run && !sync_task_is_upstream(task)) {
         return (route_of(task) == GROUP_ROUTE_MOVING_IN || are_all_partitions_stable(task)) &&
                move_take_over(task);
     }
-    /* Checked first, so that a refused move does not disturb the group's clients. */
+    /* Checked first, so that a rejected move does not disturb the group's clients. */
     if (!import_is_possible(task) || !are_all_partitions_stable(task) || !await_nodes(task)) {
         return false;
     }
@@ -165,9 +165,9 @@ static bool can_mirror_all(struct sync_task *task)
     bool is_open = pending.count > 0 && sync_task_owned_group(task) != NULL;
     offset_batch_close(&pending);
     if (cursor.has_own) {
-        return refuse(task, "own-topics", "delete the group's offsets for Roster's own topics");
+        return reject(task, "own-topics", "delete the group's offsets for Roster's own topics");
     }
-    return !is_open || refuse_open_transaction(task);
+    return !is_open || reject_open_transaction(task);
 }
 
 static bool check_move_out(struct sync_task *task)
@@ -176,11 +176,11 @@ static bool check_move_out(struct sync_task *task)
         return can_mirror_all(task);
     }
     if (!task->sync->server->config->gateway.mirrors) {
-        return refuse(task, "mirror-off", "set gateway.offsets.mirror to true");
+        return reject(task, "mirror-off", "set gateway.offsets.mirror to true");
     }
     if (!txn_outcome_resolve(task, TXN_OUTCOME_ALL) || !kafka_group_describe(task)) {
         return task->group_sync->error != NULL &&
-               refuse(task, task->group_sync->error, "check that the gateway can reach Kafka");
+               reject(task, task->group_sync->error, "check that the gateway can reach Kafka");
     }
     return can_mirror_all(task);
 }

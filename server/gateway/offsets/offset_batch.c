@@ -95,8 +95,8 @@ void offset_batch_fill(struct offset_batch *batch,
             return;
         }
         const struct topic *topic = state_topic_by_id(offset_sync_state(task->sync), row->topic);
-        cursor->has_own |= topic != NULL && !topic->is_kafkas;
-        if (topic != NULL && topic->is_kafkas && cursor->filter(cursor->ctx, group, row)) {
+        cursor->has_own |= topic != NULL && !topic->is_upstream;
+        if (topic != NULL && topic->is_upstream && cursor->filter(cursor->ctx, group, row)) {
             struct record_offset value = {.partition = (uint64_t)row->partition,
                                           .offset = row->offset,
                                           .leader_epoch = offset_row_leader_epoch(row),

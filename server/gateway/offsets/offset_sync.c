@@ -68,9 +68,9 @@ static void run_import(struct sync_task *task)
     if (group_sync_lock(task)) {
         done.has_failed =
             !import_covers(task, import_job->topics) || !execute(task, import_job->kind);
-        done.refusal = task->warning;
+        done.rejection = task->warning;
         if (task->is_share_or_streams && import_job->kind < IMPORT_MARK &&
-            !sync_task_is_kafkas(task)) {
+            !sync_task_is_upstream(task)) {
             move_out(task, GROUP_ROUTE_MARKED, false);
         }
         task->group_sync->is_locked = false;

@@ -31,8 +31,8 @@ int16_t offset_sync_check_commit(const struct request *req);
 
 struct offset_sync_counters {
     uint64_t takeovers;
-    uint64_t takeovers_refused; /* attempts that found members in Kafka */
-    uint64_t releases;          /* groups handed back to Kafka */
+    uint64_t takeovers_rejected; /* attempts that found members in Kafka */
+    uint64_t releases;           /* groups handed back to Kafka */
     uint64_t offsets_mirrored;
     uint64_t mirror_failures;
     uint64_t transactions; /* successful transactional commits */

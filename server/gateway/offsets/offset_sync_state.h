@@ -47,9 +47,9 @@ static inline const struct group *sync_task_owned_group(const struct sync_task *
     return group != NULL && group_cutover_of(group)->stage == CUTOVER_TAKEN ? group : NULL;
 }
 
-static inline bool sync_task_is_kafkas(const struct sync_task *task)
+static inline bool sync_task_is_upstream(const struct sync_task *task)
 {
-    return group_routes_is_kafkas(offset_sync_state(task->sync), task->group_sync->name);
+    return group_routes_is_upstream(offset_sync_state(task->sync), task->group_sync->name);
 }
 
 static inline bool sync_task_is_restored(const struct sync_task *task)

@@ -136,7 +136,7 @@ static int16_t relay_and_mark(struct sync_task *task,
     task->group_sync->relays++;
     int16_t error = relay(task, req, plain);
     if (error == KAFKA_GROUP_AUTHORIZATION_FAILED) { /* the gateway's ACLs, not the client's */
-        group_sync_warn(task, "transaction_refused", kafka_error_name(error),
+        group_sync_warn(task, "transaction_rejected", kafka_error_name(error),
                         "give the gateway's user Read at Kafka on the group's ledger");
     }
     if (error == KAFKA_NONE) {
@@ -212,14 +212,14 @@ static int16_t validate(struct offset_sync *sync, const struct txn_offset_commit
                             "gateway.offsets.takeover and gateway.offsets.mirror to true";
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct topic *topic = state_topic(offset_sync_state(sync), request->topics[i].name);
-        if (topic != NULL && !topic->is_kafkas) {
+        if (topic != NULL && !topic->is_upstream) {
             why =
                 "a client commits offsets of Roster's own topic in a transaction: commit them "
                 "without one";
         }
     }
     if (why != NULL) {
-        log_hint_write(&sync->hints, sync_tasks_now_ms(sync), "transaction_refused",
+        log_hint_write(&sync->hints, sync_tasks_now_ms(sync), "transaction_rejected",
                        request->transactional_id, why);
         return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     }

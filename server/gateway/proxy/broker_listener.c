@@ -42,7 +42,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     if (fd >= 0) {
         downstream_accept(port->endpoint, port->listener, fd, &from.any);
     } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-        log_limited(&proxy->rates.refused, LOG_LEVEL_ERROR,
+        log_limited(&proxy->rates.rejected, LOG_LEVEL_ERROR,
                     "accept_failed listener=%s error=\"%s\"",
                     proxy->server->config->listener[port->listener].name, strerror(errno));
         uv_poll_stop(poll); /* avoids spinning until broker_listener_listen() retries */

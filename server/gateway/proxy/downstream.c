@@ -90,7 +90,7 @@ void downstream_count_user(struct downstream *downstream)
         NULL) {
         downstream->counted = principal_hold(downstream->principal);
     } else {
-        downstream->endpoint->counters.refused++;
+        downstream->endpoint->counters.rejected++;
         downstream_close(downstream, MESSAGE_CLOSE);
     }
 }
@@ -130,17 +130,17 @@ static void log_closed(struct downstream *downstream, enum log_level level, cons
     }
 }
 
-static void log_refused(struct broker_listener *endpoint,
-                        const struct config_listener *listener,
-                        const struct address *address,
-                        const char *limit)
+static void log_rejected(struct broker_listener *endpoint,
+                         const struct config_listener *listener,
+                         const struct address *address,
+                         const char *limit)
 {
     char client[ADDRESS_TEXT_BYTES];
     address_format(address, client);
-    log_limited(&endpoint->proxy->rates.refused, LOG_LEVEL_WARN,
-                "endpoint_connection_refused client=%s listener=%s broker=%d limit=\"%s\"", client,
+    log_limited(&endpoint->proxy->rates.rejected, LOG_LEVEL_WARN,
+                "endpoint_connection_rejected client=%s listener=%s broker=%d limit=\"%s\"", client,
                 listener->name, endpoint->broker_id, limit);
-    endpoint->counters.refused++;
+    endpoint->counters.rejected++;
 }
 
 static void report_broker_error(struct downstream *downstream,
@@ -205,13 +205,13 @@ static void report_end(struct downstream *downstream,
     static const enum upstream_error errors[] = {
         [SESSION_END_CONNECT] = UPSTREAM_ERROR_CONNECT,
         [SESSION_END_BROKER_TLS] = UPSTREAM_ERROR_TLS,
-        [SESSION_END_REPLY] = UPSTREAM_ERROR_PROTOCOL,
+        [SESSION_END_RESPONSE] = UPSTREAM_ERROR_PROTOCOL,
         [SESSION_END_TIMEOUT] = UPSTREAM_ERROR_TIMEOUT,
-        [SESSION_END_LARGE_REPLY] = UPSTREAM_ERROR_TOO_LARGE};
+        [SESSION_END_LARGE_RESPONSE] = UPSTREAM_ERROR_TOO_LARGE};
     if (errors[end] != UPSTREAM_ERROR_NONE) {
         report_broker_error(downstream, errors[end], reason);
     } else if (end == SESSION_END_FILES) {
-        log_refused(downstream->endpoint, downstream->listener, &downstream->address, FILES);
+        log_rejected(downstream->endpoint, downstream->listener, &downstream->address, FILES);
     } else if (end == SESSION_END_NORMAL || end == SESSION_END_IDLE) {
         log_closed(downstream, LOG_LEVEL_DEBUG, reason);
     } else {
@@ -289,7 +289,7 @@ static void on_resolved(struct dns_lookup *lookup)
         .traffic = &downstream->endpoint->traffic,
         .request_bytes_max = config->request_bytes_max,
         .unauthenticated_bytes_max = downstream->listener->sasl_frame_bytes_max,
-        .held_reply_bytes_max = config->gateway_response_bytes_max,
+        .held_response_bytes_max = config->gateway_response_bytes_max,
         .memory_bytes_max = config->queued_bytes_max,
         .login_ms = config->unauth_timeout_ms,
         .connect_ms = config->gateway_connect_ms,
@@ -338,7 +338,7 @@ void downstream_accept(struct broker_listener *endpoint,
     struct address address = address_of(from);
     const char *limit = exceeded_limit(proxy, fd, &address);
     if (limit != NULL) {
-        log_refused(endpoint, listener, &address, limit);
+        log_rejected(endpoint, listener, &address, limit);
         close(fd);
         return;
     }

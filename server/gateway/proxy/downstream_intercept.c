@@ -66,8 +66,8 @@ static void log_login_failure(struct downstream *downstream, const char *why)
     address_format(&downstream->address, client);
     downstream->endpoint->counters.client_errors++;
     log_limited(&downstream->endpoint->proxy->rates.login, LOG_LEVEL_WARN,
-                "endpoint_login_refused client=%s listener=%s broker=%d user=\"%s\" why=%s", client,
-                downstream->listener->name, downstream->endpoint->broker_id,
+                "endpoint_login_rejected client=%s listener=%s broker=%d user=\"%s\" why=%s",
+                client, downstream->listener->name, downstream->endpoint->broker_id,
                 log_text(&name, buf_span(&downstream->observer.name)), why);
 }
 
@@ -112,9 +112,9 @@ static void on_sasl_request(struct downstream *downstream, struct buf *request)
 }
 
 /* After a failed login, closing the connection is left to the broker. */
-static void on_sasl_reply(struct downstream *downstream, struct buf *reply)
+static void on_sasl_response(struct downstream *downstream, struct buf *response)
 {
-    sasl_observer_reply(&downstream->observer, buf_span(reply), clock_ms(downstream));
+    sasl_observer_response(&downstream->observer, buf_span(response), clock_ms(downstream));
     if (downstream->observer.state == SASL_OBSERVER_ACCEPTED &&
         downstream->observer.name.len == 0) {
         fail_login(downstream, "user-name-unknown");
@@ -125,10 +125,10 @@ static void on_sasl_reply(struct downstream *downstream, struct buf *reply)
     if (is_accepted) {
         downstream_set_principal(downstream, buf_span(&downstream->observer.name));
         audit(downstream, NULL);
-    } else if (downstream->observer.state == SASL_OBSERVER_REFUSED) {
+    } else if (downstream->observer.state == SASL_OBSERVER_REJECTED) {
         fail_login(downstream, "broker");
     }
-    send_frame(downstream, MESSAGE_RESPOND, reply);
+    send_frame(downstream, MESSAGE_RESPOND, response);
     if (is_accepted) {
         downstream_count_user(downstream);
     }
@@ -136,10 +136,10 @@ static void on_sasl_reply(struct downstream *downstream, struct buf *reply)
 
 void downstream_intercept_on_message(struct downstream *downstream, struct message *message)
 {
-    if (message->kind == MESSAGE_REPLY && downstream->intercept != NULL) {
-        intercept_replied(downstream->intercept, &message->bytes);
-    } else if (message->kind == MESSAGE_REPLY) {
-        on_sasl_reply(downstream, &message->bytes);
+    if (message->kind == MESSAGE_RESPONSE && downstream->intercept != NULL) {
+        intercept_responded(downstream->intercept, &message->bytes);
+    } else if (message->kind == MESSAGE_RESPONSE) {
+        on_sasl_response(downstream, &message->bytes);
     } else if (downstream->listener->has_sasl) {
         on_sasl_request(downstream, &message->bytes);
     } else {

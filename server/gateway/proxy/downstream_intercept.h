@@ -5,7 +5,7 @@
 
 #include "server/gateway/proxy/downstream.h"
 
-/* Handles MESSAGE_REQUEST or MESSAGE_REPLY. */
+/* Handles MESSAGE_REQUEST or MESSAGE_RESPONSE. */
 void downstream_intercept_on_message(struct downstream *downstream, struct message *message);
 /* Cancels any request in progress when the connection has ended. */
 void downstream_intercept_close(struct downstream *downstream);

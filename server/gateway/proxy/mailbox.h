@@ -23,7 +23,7 @@ enum message_kind {
     /* To the main loop; the target is a downstream. */
     MESSAGE_TLS_DONE, /* the bytes are the user name from the client certificate */
     MESSAGE_REQUEST,  /* an intercepted request */
-    MESSAGE_REPLY,    /* the broker's response to MESSAGE_FORWARD */
+    MESSAGE_RESPONSE, /* the broker's response to MESSAGE_FORWARD */
     MESSAGE_ENDED,    /* the bytes are the reason, NUL-terminated */
 
     MESSAGE_BROKER_MAP, /* to a proxy thread, which takes over the reference */

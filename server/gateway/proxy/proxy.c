@@ -68,7 +68,7 @@ struct proxy_counters proxy_counters(const struct proxy *proxy, int32_t broker_i
         if (endpoint != NULL && endpoint->broker_id == broker_id) {
             struct proxy_counters counters = endpoint->counters;
             counters.request_bytes = atomic_load(&endpoint->traffic.request_bytes);
-            counters.reply_bytes = atomic_load(&endpoint->traffic.reply_bytes);
+            counters.response_bytes = atomic_load(&endpoint->traffic.response_bytes);
             return counters;
         }
     }

@@ -30,10 +30,10 @@ struct proxy_owner {
 struct proxy_counters {
     uint64_t connections; /* currently open */
     uint64_t accepted;
-    uint64_t refused;       /* because of a connection limit */
+    uint64_t rejected;      /* because of a connection limit */
     uint64_t client_errors; /* connections closed because of a client error */
     uint64_t broker_errors; /* ... because the broker was unreachable or misbehaved */
-    uint64_t request_bytes, reply_bytes;
+    uint64_t request_bytes, response_bytes;
     uint64_t ports_failed; /* ports that currently cannot be bound */
 };
 

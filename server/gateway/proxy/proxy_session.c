@@ -205,7 +205,7 @@ static int64_t unauthenticated_due_ms(const struct proxy_session *session)
 
 /* The main loop reserves memory while an intercepted request is at the broker, and other clients
  * may be waiting for that memory. */
-static int64_t reply_due_ms(const struct proxy_session *session)
+static int64_t response_due_ms(const struct proxy_session *session)
 {
     return session->intercept == SESSION_INTERCEPT_AT_BROKER
                ? session->forwarded_ms + session->config.request_ms
@@ -228,13 +228,13 @@ static int64_t idle_due_ms(const struct proxy_session *session)
  * readable, and the last packet is corked until then. */
 static bool forward(struct proxy_session *session, bool may_continue)
 {
-    size_t replied = response_path_forward(session);
+    size_t responded = response_path_forward(session);
     if (session->phase != SASL_SESSION_OPEN) {
         return false;
     }
-    bool reply_continues = may_continue && replied > 0 && session->reply_left > 0 &&
-                           proxy_socket_has_more(&session->broker);
-    size_t sent = proxy_socket_send(&session->client, reply_continues);
+    bool response_continues = may_continue && responded > 0 && session->respond_left > 0 &&
+                              proxy_socket_has_more(&session->broker);
+    size_t sent = proxy_socket_send(&session->client, response_continues);
     size_t requested = request_path_forward(session);
     if (session->phase != SASL_SESSION_OPEN) {
         return false;
@@ -242,19 +242,19 @@ static bool forward(struct proxy_session *session, bool may_continue)
     bool request_continues = may_continue && requested > 0 && session->request_left > 0 &&
                              proxy_socket_has_more(&session->client);
     sent += proxy_socket_send(&session->broker, request_continues);
-    if (replied + sent + requested > 0) {
+    if (responded + sent + requested > 0) {
         session->active_ms = clock_ms(session);
     }
     if (requested > 0) {
         atomic_fetch_add_explicit(&session->config.traffic->request_bytes, requested,
                                   memory_order_relaxed);
     }
-    if (replied > 0) {
-        atomic_fetch_add_explicit(&session->config.traffic->reply_bytes, replied,
+    if (responded > 0) {
+        atomic_fetch_add_explicit(&session->config.traffic->response_bytes, responded,
                                   memory_order_relaxed);
     }
     end_if_done(session);
-    return session->phase == SASL_SESSION_OPEN && (reply_continues || request_continues);
+    return session->phase == SASL_SESSION_OPEN && (response_continues || request_continues);
 }
 
 /* The timeout flushes the bytes of a slow sender. It must be well below the idle timeout. */
@@ -265,7 +265,7 @@ static void coalesce(struct proxy_session *session)
         session->active_ms + (most_ms < PROXY_COALESCE_MS ? most_ms : PROXY_COALESCE_MS);
     bool has_time = clock_ms(session) < due_ms;
     proxy_socket_coalesce(&session->client, has_time ? session->request_left : 0);
-    proxy_socket_coalesce(&session->broker, has_time ? session->reply_left : 0);
+    proxy_socket_coalesce(&session->broker, has_time ? session->respond_left : 0);
     if (session->client.low_water > 0 || session->broker.low_water > 0) {
         alarm_schedule(&session->alarm, due_ms);
     }
@@ -297,7 +297,7 @@ static void process(void *ctx)
                        !is_open && session->broker.tls == NULL);
     alarm_schedule(&session->alarm, connect_due_ms(session));
     alarm_schedule(&session->alarm, unauthenticated_due_ms(session));
-    alarm_schedule(&session->alarm, reply_due_ms(session));
+    alarm_schedule(&session->alarm, response_due_ms(session));
     alarm_schedule(&session->alarm, idle_due_ms(session));
     proxy_thread_charge(session, proxy_socket_memory(&session->client) +
                                      proxy_socket_memory(&session->broker) +
@@ -313,7 +313,7 @@ static void on_alarm(void *ctx)
     } else if (now_ms >= unauthenticated_due_ms(session)) {
         proxy_session_end(session, SESSION_END_UNAUTHENTICATED,
                           "it has not authenticated within connections.max.unauthenticated.ms");
-    } else if (now_ms >= reply_due_ms(session)) {
+    } else if (now_ms >= response_due_ms(session)) {
         proxy_session_end(session, SESSION_END_TIMEOUT, "a client's request at an endpoint");
     } else if (now_ms >= idle_due_ms(session)) {
         proxy_session_end(session, SESSION_END_IDLE, "idle for %lld ms",

@@ -33,14 +33,14 @@ enum proxy_session_end {
     SESSION_END_FILES,   /* no file descriptor for the broker connection */
     SESSION_END_CONNECT, /* this and the rest are broker errors */
     SESSION_END_BROKER_TLS,
-    SESSION_END_REPLY,   /* malformed or unsolicited response */
-    SESSION_END_TIMEOUT, /* no response to an intercepted request */
-    SESSION_END_LARGE_REPLY
+    SESSION_END_RESPONSE, /* malformed or unsolicited response */
+    SESSION_END_TIMEOUT,  /* no response to an intercepted request */
+    SESSION_END_LARGE_RESPONSE
 };
 
 /* Bytes received from clients and from the broker, including TLS overhead. */
 struct proxy_session_traffic {
-    _Atomic uint64_t request_bytes, reply_bytes;
+    _Atomic uint64_t request_bytes, response_bytes;
 };
 
 /* Settings that the main loop copies for a session. */
@@ -56,7 +56,7 @@ struct proxy_session_config {
     union dns_lookup_address address[DNS_LOOKUP_ADDRESSES];
     int addresses;
     struct proxy_session_traffic *traffic;
-    int64_t request_bytes_max, unauthenticated_bytes_max, held_reply_bytes_max, memory_bytes_max;
+    int64_t request_bytes_max, unauthenticated_bytes_max, held_response_bytes_max, memory_bytes_max;
     int64_t login_ms, connect_ms, idle_ms, request_ms;
 };
 
@@ -91,8 +91,8 @@ struct proxy_session {
     /* response_path.c */
     struct request_head in_flight[PROXY_IN_FLIGHT_MAX]; /* ring buffer */
     unsigned in_flight_first, in_flight_count;
-    size_t reply_left; /* bytes of the current response still to forward */
-    bool is_scanning;  /* [tail] is parsing them */
+    size_t respond_left; /* bytes of the current response still to forward */
+    bool is_scanning;    /* [tail] is parsing them */
     struct response_tail tail;
 
     struct alarm alarm;

@@ -31,7 +31,7 @@ struct proxy {
     struct addresses networks; /* unauthenticated connections per source network */
 
     struct {
-        struct log_rate refused, closed, login;
+        struct log_rate rejected, closed, login;
     } rates;
 };
 

@@ -29,7 +29,7 @@ static bool read_acks(struct reader *reader, struct request_head *head)
     } else if (head->version >= PRODUCE_WITH_TRANSACTIONS) {
         skip_string(reader);
     }
-    head->has_reply = reader_be16(reader) != 0;
+    head->has_response = reader_be16(reader) != 0;
     return true;
 }
 
@@ -40,7 +40,7 @@ enum request_head_status request_head_read(struct span bytes, size_t len, struct
     head->key = (int16_t)reader_be16(&reader);
     head->version = (int16_t)reader_be16(&reader);
     head->correlation_id = (int32_t)reader_be32(&reader);
-    head->has_reply = true;
+    head->has_response = true;
     if (head->key == API_Produce && !read_acks(&reader, head)) {
         return REQUEST_HEAD_INVALID;
     }

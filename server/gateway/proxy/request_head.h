@@ -8,7 +8,7 @@
 struct request_head {
     int16_t key, version;
     int32_t correlation_id;
-    bool has_reply; /* false for Produce with acks=0 */
+    bool has_response; /* false for Produce with acks=0 */
 };
 
 enum request_head_status { REQUEST_HEAD_READ, REQUEST_HEAD_INCOMPLETE, REQUEST_HEAD_INVALID };

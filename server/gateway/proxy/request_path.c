@@ -24,8 +24,8 @@ static void pass_through(struct proxy_session *session,
                          size_t frame_len)
 {
     proxy_socket_expect(&session->client, frame_len,
-                        head->has_reply && response_path_is_idle(session));
-    session->is_stalled = head->has_reply && !response_path_expect(session, head);
+                        head->has_response && response_path_is_idle(session));
+    session->is_stalled = head->has_response && !response_path_expect(session, head);
     session->request_left = session->is_stalled ? 0 : frame_len;
 }
 

@@ -19,13 +19,13 @@ bool response_path_expect(struct proxy_session *session, const struct request_he
 
 bool response_path_is_idle(const struct proxy_session *session)
 {
-    return session->in_flight_count == 0 && session->reply_left == 0 &&
+    return session->in_flight_count == 0 && session->respond_left == 0 &&
            session->intercept == SESSION_INTERCEPT_NONE;
 }
 
 static size_t fail(struct proxy_session *session, const char *why)
 {
-    proxy_session_end(session, SESSION_END_REPLY, "%s", why);
+    proxy_session_end(session, SESSION_END_RESPONSE, "%s", why);
     return 0;
 }
 
@@ -50,7 +50,7 @@ static size_t rewrite(struct proxy_session *session, struct span frame)
     size_t body = response_tail_scan(&session->tail, content);
     struct span tail = span_of(content.data + body, content.len - body);
     if (session->tail.state != RESPONSE_TAIL_FOUND) {
-        return fail(session, "a reply to Produce or Fetch is malformed");
+        return fail(session, "a response to Produce or Fetch is malformed");
     }
     if (tail.len == 1 && tail.data[0] == 0) {
         proxy_socket_write(&session->client, frame);
@@ -64,15 +64,15 @@ static size_t rewrite(struct proxy_session *session, struct span frame)
         proxy_socket_write(&session->client, buf_span(&rewritten));
     }
     buf_close(&rewritten);
-    return ok ? frame.len : fail(session, "the tagged fields of a reply are malformed");
+    return ok ? frame.len : fail(session, "the tagged fields of a response are malformed");
 }
 
 /* The length prefix has already been sent, so the replacement must have the same size. */
 static size_t blank(struct proxy_session *session, struct span bytes)
 {
-    size_t len = session->reply_left;
+    size_t len = session->respond_left;
     if (len > PROXY_TAIL_BYTES_MAX) {
-        return fail(session, "the tagged fields of a reply are too long");
+        return fail(session, "the tagged fields of a response are too long");
     }
     if (bytes.len < len) {
         return 0;
@@ -80,11 +80,11 @@ static size_t blank(struct proxy_session *session, struct span bytes)
     struct buf nothing = BUF_EMPTY;
     if (!response_tail_blank(session->tail.key, len, &nothing)) {
         buf_close(&nothing);
-        return fail(session, "the tagged fields of a reply are malformed");
+        return fail(session, "the tagged fields of a response are malformed");
     }
     proxy_socket_write(&session->client, buf_span(&nothing));
     buf_close(&nothing);
-    session->reply_left = 0;
+    session->respond_left = 0;
     session->is_scanning = false;
     return len;
 }
@@ -96,28 +96,29 @@ static size_t resume(struct proxy_session *session, struct span bytes)
     if (session->is_scanning && session->tail.state == RESPONSE_TAIL_FOUND) {
         return blank(session, bytes);
     }
-    size_t len = bytes.len < session->reply_left ? bytes.len : session->reply_left;
+    size_t len = bytes.len < session->respond_left ? bytes.len : session->respond_left;
     if (session->is_scanning) {
         len = response_tail_scan(&session->tail, bytes);
         if (session->tail.state == RESPONSE_TAIL_INVALID) {
-            return fail(session, "a reply to Produce or Fetch is malformed");
+            return fail(session, "a response to Produce or Fetch is malformed");
         }
     }
     proxy_socket_write(&session->client, span_of(bytes.data, len));
-    session->reply_left -= len;
+    session->respond_left -= len;
     return len;
 }
 
 static size_t buffer_intercepted(struct proxy_session *session, struct span bytes, size_t len)
 {
-    if ((int64_t)len > session->config.held_reply_bytes_max) {
-        proxy_session_end(session, SESSION_END_LARGE_REPLY, "a reply has %zu bytes", len);
+    if ((int64_t)len > session->config.held_response_bytes_max) {
+        proxy_session_end(session, SESSION_END_LARGE_RESPONSE, "a response has %zu bytes", len);
         return 0;
     }
     if (bytes.len < FRAME_PREFIX_BYTES + len) {
         return 0;
     }
-    proxy_session_intercept(session, MESSAGE_REPLY, span_of(bytes.data, FRAME_PREFIX_BYTES + len));
+    proxy_session_intercept(session, MESSAGE_RESPONSE,
+                            span_of(bytes.data, FRAME_PREFIX_BYTES + len));
     return FRAME_PREFIX_BYTES + len;
 }
 
@@ -135,7 +136,7 @@ static size_t begin(struct proxy_session *session, struct span bytes)
         return buffer_intercepted(session, bytes, len);
     }
     if (len < CORRELATION_BYTES || len > INT32_MAX) {
-        return fail(session, "a reply has an impossible length");
+        return fail(session, "a response has an impossible length");
     }
     const struct request_head *head = &session->in_flight[session->in_flight_first];
     size_t frame_len = FRAME_PREFIX_BYTES + (size_t)len;
@@ -146,7 +147,7 @@ static size_t begin(struct proxy_session *session, struct span bytes)
         return 0;
     }
     if ((int32_t)reader_be32(&reader) != head->correlation_id) {
-        return fail(session, "a reply does not answer the oldest request");
+        return fail(session, "a response does not answer the oldest request");
     }
     session->in_flight_first = (session->in_flight_first + 1) % PROXY_IN_FLIGHT_MAX;
     session->in_flight_count--;
@@ -158,7 +159,7 @@ static size_t begin(struct proxy_session *session, struct span bytes)
     }
     proxy_socket_write(&session->client, span_of(bytes.data, FRAME_PREFIX_BYTES));
     proxy_socket_expect(&session->broker, len, session->in_flight_count == 0);
-    session->reply_left = len;
+    session->respond_left = len;
     session->is_scanning = has_tail;
     return FRAME_PREFIX_BYTES;
 }
@@ -169,7 +170,7 @@ static void parse(struct proxy_session *session)
     size_t at = 0;
     for (size_t taken = 1; taken > 0 && at < in.len; at += taken) {
         struct span rest = span_of(in.data + at, in.len - at);
-        taken = session->reply_left == 0 ? begin(session, rest) : resume(session, rest);
+        taken = session->respond_left == 0 ? begin(session, rest) : resume(session, rest);
     }
     if (session->phase != SESSION_ENDED) {
         proxy_socket_consume(&session->broker, at);
@@ -185,12 +186,12 @@ size_t response_path_forward(struct proxy_session *session)
 {
     size_t got = 0;
     if (response_path_may_read(session)) {
-        got = session->is_scanning ? session->tail.skippable : session->reply_left;
+        got = session->is_scanning ? session->tail.skippable : session->respond_left;
         if (proxy_socket_splice(&session->broker, &session->client, &got)) {
             if (session->is_scanning) {
                 response_tail_skip(&session->tail, got);
             }
-            session->reply_left -= got;
+            session->respond_left -= got;
             return got;
         }
         got = proxy_socket_receive(&session->broker);

@@ -28,7 +28,7 @@ struct response_tail {
     } lists[RESPONSE_TAIL_DEPTH];
 };
 
-/* Whether replies of this API and version have such a tail. */
+/* Whether responses of this API and version have such a tail. */
 bool response_tail_exists(int key, int version);
 /* Starts a scan after the length prefix, whose value is [len]. */
 void response_tail_begin(struct response_tail *tail, int key, int version, uint32_t len);

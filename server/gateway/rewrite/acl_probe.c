@@ -116,13 +116,13 @@ static int32_t of_name(enum acl_probe_kind kind, const void *response, struct sp
     }
 }
 
-bool acl_probe_read(struct acl_probe *probe, struct span reply)
+bool acl_probe_read(struct acl_probe *probe, struct span encoded)
 {
     struct request_codec codec = codec_of(probe);
     struct arena arena;
     const void *response;
     arena_init(&arena, RPC_REQUEST_ARENA_BYTES);
-    bool is_decided = request_codec_read(&codec, reply, &arena, &response, NULL) == CODEC_OK;
+    bool is_decided = request_codec_read(&codec, encoded, &arena, &response, NULL) == CODEC_OK;
     for (int32_t i = 0; i < probe->count && is_decided; i++) {
         probe->allowed[i] = of_name(probe->kind, response, probe->names[i]);
         is_decided = probe->allowed[i] >= 0;

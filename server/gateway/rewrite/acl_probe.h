@@ -33,7 +33,7 @@ int32_t acl_probe_capacity(enum acl_probe_kind kind);
 
 /* Appends the request to [frame]. */
 void acl_probe_write(struct acl_probe *probe, struct buf *frame);
-/* Sets [allowed]. Returns false unless [reply] decides on every name. */
-bool acl_probe_read(struct acl_probe *probe, struct span reply);
+/* Sets [allowed]. Returns false unless [encoded] decides on every name. */
+bool acl_probe_read(struct acl_probe *probe, struct span encoded);
 
 #endif

@@ -6,7 +6,7 @@
 
 bool group_configs_is_own(const struct rewrite *a, int8_t type, struct span name)
 {
-    return type == REWRITE_GROUP && !group_routes_is_kafkas(a->local.state, name);
+    return type == REWRITE_GROUP && !group_routes_is_upstream(a->local.state, name);
 }
 
 static bool has_prefix(struct span text, const char *prefix)
@@ -14,16 +14,16 @@ static bool has_prefix(struct span text, const char *prefix)
     return text.len >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
 }
 
-bool group_configs_is_kafkas_key(struct span key)
+bool group_configs_is_upstream_key(struct span key)
 {
     return has_prefix(key, "share.") || has_prefix(key, "streams.");
 }
 
 /* Before 4.0, Kafka rejects the resource type. That matters only if it has to authorize. */
-bool group_configs_is_refused(const struct rewrite *a, int16_t kafkas_error)
+bool group_configs_is_rejected(const struct rewrite *a, int16_t upstream_error)
 {
-    return a->principal->is_relayed ? kafkas_error != KAFKA_NONE
-                                    : kafkas_error == KAFKA_GROUP_AUTHORIZATION_FAILED;
+    return a->principal->is_relayed ? upstream_error != KAFKA_NONE
+                                    : upstream_error == KAFKA_GROUP_AUTHORIZATION_FAILED;
 }
 
 /* ---- Altering ---- */
@@ -60,15 +60,16 @@ void group_configs_add(struct rewrite *a, struct group_change *change, struct gr
             config.operation == GROUP_CONFIG_SET ? parse_value(info, config.value) : -1;
         if (change->values[key] < 0 && config.operation != GROUP_CONFIG_DELETE) {
             change->invalid =
-                info->is_boolean ? reply_text(&a->req, "Set %s to true or false.", info->config_key)
-                                 : reply_text(&a->req, "Set %s to a number from 0 to %d.",
-                                              info->config_key, info->max);
+                info->is_boolean
+                    ? response_text(&a->req, "Set %s to true or false.", info->config_key)
+                    : response_text(&a->req, "Set %s to a number from 0 to %d.", info->config_key,
+                                    info->max);
         }
         return;
     }
-    change->invalid = reply_text(
+    change->invalid = response_text(
         &a->req, "Roster coordinates this group, and has no setting \"%.*s\". It has %s.",
-        REPLY_SPAN(config.key), &keys[2]);
+        RESPONSE_SPAN(config.key), &keys[2]);
 }
 
 struct request_error group_configs_prepare(struct rewrite *a,
@@ -106,10 +107,10 @@ struct request_error group_configs_prepare(struct rewrite *a,
 
 /* ---- Describing ---- */
 
-static bool is_kafkas_entry(const struct rewrite *a, const void *item)
+static bool is_upstream_entry(const struct rewrite *a, const void *item)
 {
     (void)a;
-    return group_configs_is_kafkas_key(
+    return group_configs_is_upstream_key(
         ((const struct describe_configs_response_config *)item)->name);
 }
 
@@ -127,7 +128,7 @@ static void describe(struct rewrite *a,
     one.resources = resource;
     one.resources_count = 1;
     struct rewrite_items kafkas = rewrite_message_split(a, REWRITE_ITEMS(result->configs),
-                                                        &result->configs_count, is_kafkas_entry);
+                                                        &result->configs_count, is_upstream_entry);
     a->req.is_authorized = true;
     *result = ((struct describe_configs_response *)rewrite_message_local(a, &one))->results[0];
     a->req.is_authorized = false;
@@ -145,7 +146,7 @@ void group_configs_describe(struct rewrite *a, struct describe_configs_response 
         struct describe_configs_response_result *result = &response->results[i];
         yield_step(a->req.yield, result->resource_name.len);
         if (!group_configs_is_own(a, result->resource_type, result->resource_name) ||
-            group_configs_is_refused(a, result->error_code)) {
+            group_configs_is_rejected(a, result->error_code)) {
             continue;
         }
         if (++count > GROUP_CONFIGS_MAX) {

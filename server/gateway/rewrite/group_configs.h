@@ -31,9 +31,9 @@ struct group_change {
 
 /* Whether the resource is a group that Roster coordinates, or would. */
 bool group_configs_is_own(const struct rewrite *a, int8_t type, struct span name);
-bool group_configs_is_kafkas_key(struct span key);
+bool group_configs_is_upstream_key(struct span key);
 /* Whether Kafka's result for Roster's group ends the request for it. */
-bool group_configs_is_refused(const struct rewrite *a, int16_t kafkas_error);
+bool group_configs_is_rejected(const struct rewrite *a, int16_t upstream_error);
 
 void group_configs_add(struct rewrite *a, struct group_change *change, struct group_config config);
 /* Authorizes and validates the change. Unless it returns an error, it has set a->call. */

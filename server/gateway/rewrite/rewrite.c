@@ -49,7 +49,7 @@ static enum route_action action_of(const struct rewrite *a)
                              : routes_at_listener(a->header.api_key, a->header.api_version);
 }
 
-static enum rewrite_step refuse(struct rewrite *a, const char *fault)
+static enum rewrite_step reject(struct rewrite *a, const char *fault)
 {
     a->fault = fault;
     return REWRITE_CLOSE;
@@ -68,13 +68,13 @@ enum rewrite_step rewrite_begin(struct rewrite *a, struct yield *yield)
                               .yield = yield};
     enum route_action action = action_of(a);
     if (error == CODEC_MALFORMED || error == CODEC_LIMIT) {
-        return refuse(a, codec_error_name(error));
+        return reject(a, codec_error_name(error));
     }
     if (action == ROUTE_CLOSE || action == ROUTE_LOCAL) {
-        return refuse(a, "not-served");
+        return reject(a, "not-served");
     }
     if (a->principal == NULL && a->header.api_key != API_ApiVersions) {
-        return refuse(a, "not-logged-in");
+        return reject(a, "not-logged-in");
     }
     if (action == ROUTE_PASS) {
         return rewrite_message_pass_request(a);
@@ -90,20 +90,20 @@ enum rewrite_step rewrite_begin(struct rewrite *a, struct yield *yield)
             codec_decode_yielding(schema, a->req.api_version, &body, a->arena, a->request, yield);
     }
     if (error != CODEC_OK && error != CODEC_UNKNOWN_API) {
-        return refuse(a, codec_error_name(error));
+        return reject(a, codec_error_name(error));
     }
     return action == ROUTE_DECLINE ? rewrite_decline(a)
                                    : handler_of(action, a->header.api_key).begin(a);
 }
 
-enum rewrite_step rewrite_end(struct rewrite *a, struct span reply, struct yield *yield)
+enum rewrite_step rewrite_end(struct rewrite *a, struct span encoded, struct yield *yield)
 {
-    struct reader head = reader_of(reply);
+    struct reader head = reader_of(encoded);
     reader_take(&head, FRAME_PREFIX_BYTES);
     if ((int32_t)reader_be32(&head) != a->header.correlation_id || reader_is_failed(&head)) {
-        reply = SPAN_NULL;
+        encoded = SPAN_NULL;
     }
     a->req.yield = yield;
-    return action_of(a) == ROUTE_PASS ? rewrite_message_pass_reply(a, reply)
-                                      : handler_of(action_of(a), a->header.api_key).end(a, reply);
+    return action_of(a) == ROUTE_PASS ? rewrite_message_pass_response(a, encoded)
+                                      : handler_of(action_of(a), a->header.api_key).end(a, encoded);
 }

@@ -59,7 +59,7 @@ struct rewrite {
 };
 
 enum rewrite_step rewrite_begin(struct rewrite *rewrite, struct yield *yield);
-/* [reply] is the broker's frame, or null if it did not respond. May ask for a further step. */
-enum rewrite_step rewrite_end(struct rewrite *rewrite, struct span reply, struct yield *yield);
+/* [encoded] is the broker's frame, or null if it did not respond. May ask for a further step. */
+enum rewrite_step rewrite_end(struct rewrite *rewrite, struct span encoded, struct yield *yield);
 
 #endif

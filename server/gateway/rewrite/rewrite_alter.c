@@ -22,7 +22,7 @@ enum { LOOKUP_STEPS = 4 };
 struct resource {
     int8_t type;
     struct span name;
-    bool has_only_kafkas_keys; /* and at least one */
+    bool has_only_upstream_keys; /* and at least one */
 };
 
 /* In a->own. */
@@ -43,14 +43,14 @@ static struct resource read_resource(struct rewrite *a,
     struct resource resource = {.type = (int8_t)reader_u8(&wire->reader)};
     resource.name = wire_read_string(wire);
     int32_t left = wire_read_count(wire, RPC_STRUCTS_MAX);
-    for (resource.has_only_kafkas_keys = left > 0; left > 0; left--) {
+    for (resource.has_only_upstream_keys = left > 0; left > 0; left--) {
         struct group_config config = {.key = wire_read_string(wire)};
         if (a->header.api_key == REWRITE_INCREMENTAL_ALTER_CONFIGS) {
             config.operation = reader_u8(&wire->reader);
         }
         config.value = wire_read_string(wire);
         wire_end_struct(wire, NULL, NULL);
-        resource.has_only_kafkas_keys &= group_configs_is_kafkas_key(config.key);
+        resource.has_only_upstream_keys &= group_configs_is_upstream_key(config.key);
         if (change != NULL) {
             group_configs_add(a, change, config);
         }
@@ -76,7 +76,7 @@ static void write_result(const struct wire *wire,
 
 /* ---- The request ---- */
 
-static enum rewrite_step refuse_all(struct rewrite *a, struct span message)
+static enum rewrite_step reject_all(struct rewrite *a, struct span message)
 {
     struct wire wire = rewrite_message_request_body(a);
     int32_t count = wire_read_count(&wire, RPC_STRUCTS_MAX);
@@ -96,7 +96,7 @@ static enum rewrite_step refuse_all(struct rewrite *a, struct span message)
 static bool is_own_group(const struct rewrite *a, struct resource resource)
 {
     return group_configs_is_own(a, resource.type, resource.name) &&
-           (!resource.has_only_kafkas_keys || state_group(a->local.state, resource.name) != NULL);
+           (!resource.has_only_upstream_keys || state_group(a->local.state, resource.name) != NULL);
 }
 
 /* Keeps the change of the group at [wire], and writes the resource without entries. */
@@ -129,13 +129,13 @@ enum rewrite_step rewrite_alter_begin(struct rewrite *a)
         if (!a->local.has_caught_up && (is_own || resource.type == REWRITE_GROUP)) {
             return REWRITE_CLOSE;
         } else if (is_own) {
-            return refuse_all(a, NAMES_OWN);
+            return reject_all(a, NAMES_OWN);
         } else if (!is_own_group(a, resource)) {
             wire_copy_since(&wire, start.reader.at, &a->out);
         } else if (own->changes_count < GROUP_CONFIGS_MAX) {
             take_group(a, start);
         } else {
-            return refuse_all(a, GROUP_CONFIGS_TOO_MANY);
+            return reject_all(a, GROUP_CONFIGS_TOO_MANY);
         }
     }
     own->validate_only = reader_u8(&wire.reader) != 0;
@@ -146,7 +146,7 @@ enum rewrite_step rewrite_alter_begin(struct rewrite *a)
     /* In AlterConfigs, a resource without entries loses its settings. */
     bool must_only_validate = own->changes_count > 0 && a->header.api_key == REWRITE_ALTER_CONFIGS;
     if (must_only_validate && own->changes_count < count) {
-        return refuse_all(a, IS_MIXED);
+        return reject_all(a, IS_MIXED);
     }
     buf_put_u8(&a->out, own->validate_only || must_only_validate);
     wire_write_end(&wire, &a->out);
@@ -182,7 +182,7 @@ static bool copy_result(struct rewrite *a, struct alteration *own)
     resource.name = wire_read_string(wire);
     wire_end_struct(wire, NULL, NULL);
     const struct group_change *change = take_change(a, resource);
-    if (change != NULL && !group_configs_is_refused(a, result.error)) {
+    if (change != NULL && !group_configs_is_rejected(a, result.error)) {
         result = group_configs_prepare(a, change, own->validate_only);
         if (result.error == KAFKA_NONE) {
             own->called = resource;
@@ -194,13 +194,13 @@ static bool copy_result(struct rewrite *a, struct alteration *own)
     return true;
 }
 
-enum rewrite_step rewrite_alter_end(struct rewrite *a, struct span reply)
+enum rewrite_step rewrite_alter_end(struct rewrite *a, struct span encoded)
 {
     struct alteration *own = a->own;
     struct wire *wire = &own->results;
     const struct group_policy_response *response = a->call_response;
     if (a->call.body == NULL) {
-        *wire = rewrite_message_body(a, reply);
+        *wire = rewrite_message_body(a, encoded);
         rewrite_message_begin_response(a);
         buf_put_be32(&a->out, reader_be32(&wire->reader));
         own->results_left = wire_read_count(wire, RPC_STRUCTS_MAX);

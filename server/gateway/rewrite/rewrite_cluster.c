@@ -13,9 +13,9 @@ enum rewrite_step rewrite_cluster_begin(struct rewrite *a)
     return rewrite_message_respond(a, rewrite_message_local(a, request)); /* an error */
 }
 
-enum rewrite_step rewrite_cluster_end(struct rewrite *a, struct span reply)
+enum rewrite_step rewrite_cluster_end(struct rewrite *a, struct span encoded)
 {
-    struct describe_cluster_response *response = rewrite_message_decode(a, reply);
+    struct describe_cluster_response *response = rewrite_message_decode(a, encoded);
     if (response == NULL || (response->error_code == KAFKA_NONE &&
                              !span_equal(response->cluster_id, a->broker_map->cluster_id))) {
         return REWRITE_CLOSE;

@@ -77,13 +77,13 @@ static bool names_type(const struct rewrite *a, int8_t type)
     return names;
 }
 
-enum rewrite_step rewrite_configs_end(struct rewrite *a, struct span reply)
+enum rewrite_step rewrite_configs_end(struct rewrite *a, struct span encoded)
 {
     bool names_group = names_type(a, REWRITE_GROUP);
     if (a->own == NULL && !names_group && !names_type(a, REWRITE_BROKER)) {
-        return rewrite_message_pass_reply(a, reply);
+        return rewrite_message_pass_response(a, encoded);
     }
-    struct describe_configs_response *response = rewrite_message_decode(a, reply);
+    struct describe_configs_response *response = rewrite_message_decode(a, encoded);
     if (response == NULL || (names_group && !a->local.has_caught_up)) {
         return REWRITE_CLOSE;
     }

@@ -6,7 +6,7 @@ enum { KEY_GROUP = 0, KEY_TRANSACTION = 1 };
 
 static bool is_own_group(const struct rewrite *a, const void *key)
 {
-    return !rewrite_message_is_kafkas_group(a, *(const struct span *)key);
+    return !rewrite_message_is_upstream_group(a, *(const struct span *)key);
 }
 
 static enum rewrite_step begin_groups(struct rewrite *a, struct find_coordinator_request *request)
@@ -28,10 +28,10 @@ enum rewrite_step rewrite_coordinator_begin(struct rewrite *a)
     if (request->key_type == KEY_GROUP && a->req.api_version >= 4) {
         return begin_groups(a, request);
     }
-    bool is_kafkas = request->key_type == KEY_TRANSACTION ||
-                     (request->key_type == KEY_GROUP && !is_own_group(a, &request->key));
-    return is_kafkas ? rewrite_message_pass_request(a)
-                     : rewrite_message_respond(a, rewrite_message_local(a, request));
+    bool is_upstream = request->key_type == KEY_TRANSACTION ||
+                       (request->key_type == KEY_GROUP && !is_own_group(a, &request->key));
+    return is_upstream ? rewrite_message_pass_request(a)
+                       : rewrite_message_respond(a, rewrite_message_local(a, request));
 }
 
 static void redirect(struct rewrite *a, struct find_coordinator_response_coordinator *named)
@@ -70,9 +70,9 @@ static struct find_coordinator_response *without_kafka(struct rewrite *a)
     return response;
 }
 
-enum rewrite_step rewrite_coordinator_end(struct rewrite *a, struct span reply)
+enum rewrite_step rewrite_coordinator_end(struct rewrite *a, struct span encoded)
 {
-    struct find_coordinator_response *response = rewrite_message_decode(a, reply);
+    struct find_coordinator_response *response = rewrite_message_decode(a, encoded);
     response = response != NULL ? response : without_kafka(a);
     for (int32_t i = 0; i < response->coordinators_count; i++) {
         redirect(a, &response->coordinators[i]);

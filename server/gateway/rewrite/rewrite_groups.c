@@ -8,10 +8,10 @@
 #include "server/gateway/rewrite/rewrite_message.h"
 #include "server/kafka/txn_offset_commit.h"
 
-static bool are_kafkas(const struct rewrite *a, const struct span *ids, int32_t count)
+static bool are_upstream(const struct rewrite *a, const struct span *ids, int32_t count)
 {
     int32_t i = 0;
-    while (i < count && rewrite_message_is_kafkas_group(a, ids[i])) {
+    while (i < count && rewrite_message_is_upstream_group(a, ids[i])) {
         i++;
     }
     return i > 0 && i == count;
@@ -20,10 +20,10 @@ static bool are_kafkas(const struct rewrite *a, const struct span *ids, int32_t 
 static bool fetches_from_kafka(const struct rewrite *a, const struct offset_fetch_request *request)
 {
     int32_t i = 0;
-    while (i < request->groups_count && are_kafkas(a, &request->groups[i].group_id, 1)) {
+    while (i < request->groups_count && are_upstream(a, &request->groups[i].group_id, 1)) {
         i++;
     }
-    return a->req.api_version < 8 ? are_kafkas(a, &request->group_id, 1)
+    return a->req.api_version < 8 ? are_upstream(a, &request->group_id, 1)
                                   : i > 0 && i == request->groups_count;
 }
 
@@ -37,16 +37,16 @@ static bool is_for_kafka(const struct rewrite *a)
         case API_OffsetFetch:
             return fetches_from_kafka(a, a->request);
         case API_DescribeGroups:
-            return are_kafkas(a, classic->groups, classic->groups_count);
+            return are_upstream(a, classic->groups, classic->groups_count);
         case API_ConsumerGroupDescribe:
-            return are_kafkas(a, consumers->group_ids, consumers->group_ids_count);
+            return are_upstream(a, consumers->group_ids, consumers->group_ids_count);
         case API_DeleteGroups:
-            return are_kafkas(a, deletion->groups_names, deletion->groups_names_count);
+            return are_upstream(a, deletion->groups_names, deletion->groups_names_count);
         case API_TxnOffsetCommit:
-            return are_kafkas(a, &transaction->group_id, 1);
+            return are_upstream(a, &transaction->group_id, 1);
         default: {
             size_t id_at = handlers_find(a->api->key)->permission.name_at;
-            return are_kafkas(a, (const void *)((const uint8_t *)a->request + id_at), 1);
+            return are_upstream(a, (const void *)((const uint8_t *)a->request + id_at), 1);
         }
     }
 }
@@ -73,12 +73,12 @@ static bool is_unlisted(const struct rewrite *a, const void *item)
                         span_equal(group->protocol_type, SPAN_LITERAL("streams"))) &&
                        state_group(a->local.state, group->group_id) == NULL;
     return ledger_is_name(group->group_id) ||
-           !(is_unmarked || rewrite_message_is_kafkas_group(a, group->group_id));
+           !(is_unmarked || rewrite_message_is_upstream_group(a, group->group_id));
 }
 
-enum rewrite_step rewrite_groups_list_end(struct rewrite *a, struct span reply)
+enum rewrite_step rewrite_groups_list_end(struct rewrite *a, struct span encoded)
 {
-    struct list_groups_response *response = rewrite_message_decode(a, reply);
+    struct list_groups_response *response = rewrite_message_decode(a, encoded);
     if (response != NULL && !a->local.has_caught_up) {
         *response = (struct list_groups_response){.error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS};
     } else if (response != NULL) {

@@ -24,10 +24,10 @@ enum rewrite_step rewrite_message_pass_request(struct rewrite *a)
     return REWRITE_FORWARD;
 }
 
-enum rewrite_step rewrite_message_pass_reply(struct rewrite *a, struct span reply)
+enum rewrite_step rewrite_message_pass_response(struct rewrite *a, struct span encoded)
 {
-    copy_out(a, reply);
-    return span_is_null(reply) ? REWRITE_CLOSE : REWRITE_RESPOND;
+    copy_out(a, encoded);
+    return span_is_null(encoded) ? REWRITE_CLOSE : REWRITE_RESPOND;
 }
 
 enum rewrite_step rewrite_message_forward(struct rewrite *a)
@@ -59,9 +59,9 @@ struct wire rewrite_message_wire(const struct rewrite *a, struct span bytes)
                          version >= routes_find(a->header.api_key)->flexible_since, a->req.yield};
 }
 
-struct wire rewrite_message_body(const struct rewrite *a, struct span reply)
+struct wire rewrite_message_body(const struct rewrite *a, struct span encoded)
 {
-    struct wire body = rewrite_message_wire(a, reply);
+    struct wire body = rewrite_message_wire(a, encoded);
     reader_take(&body.reader, FRAME_PREFIX_BYTES + sizeof a->header.correlation_id);
     if (a->header.api_key != API_ApiVersions) {
         wire_end_struct(&body, NULL, NULL);
@@ -89,13 +89,13 @@ struct wire rewrite_message_begin_response(struct rewrite *a)
     return wire;
 }
 
-void *rewrite_message_decode(struct rewrite *a, struct span reply)
+void *rewrite_message_decode(struct rewrite *a, struct span encoded)
 {
-    if (span_is_null(reply)) {
+    if (span_is_null(encoded)) {
         return NULL;
     }
     const struct kafka_schema *schema = a->api->response();
-    struct reader body = rewrite_message_body(a, reply).reader;
+    struct reader body = rewrite_message_body(a, encoded).reader;
     void *response = arena_alloc(a->arena, schema->size);
     enum codec_error error =
         codec_decode_large(schema, a->req.api_version, &body, a->arena, response, a->req.yield);
@@ -104,14 +104,14 @@ void *rewrite_message_decode(struct rewrite *a, struct span reply)
 
 void *rewrite_message_local(struct rewrite *a, const void *request)
 {
-    struct local_reply reply;
+    struct local_response encoded;
     a->req.body = request;
-    local_handle(&a->local, &a->req, &reply);
-    if (reply.response == NULL) {
+    local_handle(&a->local, &a->req, &encoded);
+    if (encoded.response == NULL) {
         return NULL;
     }
     size_t size = a->api->response()->size;
-    return memcpy(arena_alloc_raw(a->arena, size), reply.response, size);
+    return memcpy(arena_alloc_raw(a->arena, size), encoded.response, size);
 }
 
 bool rewrite_message_is_own(const struct rewrite *a, struct span name, const struct uuid *id)
@@ -119,14 +119,14 @@ bool rewrite_message_is_own(const struct rewrite *a, struct span name, const str
     const struct topic *topic = id != NULL && !uuid_is_zero(*id)
                                     ? state_topic_by_uuid(a->local.state, id)
                                     : state_topic(a->local.state, name);
-    return topic != NULL ? !topic->is_kafkas : !a->local.has_caught_up;
+    return topic != NULL ? !topic->is_upstream : !a->local.has_caught_up;
 }
 
-bool rewrite_message_is_kafkas_group(const struct rewrite *a, struct span id)
+bool rewrite_message_is_upstream_group(const struct rewrite *a, struct span id)
 {
     enum { LOOKUP_BYTES = 16 * YIELD_STEP_BYTES };
     yield_step(a->req.yield, LOOKUP_BYTES + id.len);
-    return a->local.has_caught_up && group_routes_is_kafkas(a->local.state, id);
+    return a->local.has_caught_up && group_routes_is_upstream(a->local.state, id);
 }
 
 static enum access_decision allow(struct principal_delegate *delegate,

@@ -19,8 +19,8 @@ enum { REWRITE_TOPIC = 2, REWRITE_BROKER = 4, REWRITE_BROKER_LOGGER = 8, REWRITE
 
 /* a->request is decoded if rpc/ knows the API. */
 typedef enum rewrite_step rewrite_request_fn(struct rewrite *a);
-/* [reply] is the broker's frame with a verified correlation id, or null if there is none. */
-typedef enum rewrite_step rewrite_response_fn(struct rewrite *a, struct span reply);
+/* [encoded] is the broker's frame with a verified correlation id, or null if there is none. */
+typedef enum rewrite_step rewrite_response_fn(struct rewrite *a, struct span encoded);
 
 rewrite_request_fn rewrite_alter_begin, rewrite_cluster_begin, rewrite_configs_begin,
     rewrite_coordinator_begin, rewrite_metadata_begin, rewrite_topics_begin, rewrite_versions_begin;
@@ -40,7 +40,7 @@ rewrite_request_fn rewrite_decline;
 /* Forwards the client's request unchanged. */
 enum rewrite_step rewrite_message_pass_request(struct rewrite *a);
 /* Returns the broker's response unchanged, or closes the connection if it is null. */
-enum rewrite_step rewrite_message_pass_reply(struct rewrite *a, struct span reply);
+enum rewrite_step rewrite_message_pass_response(struct rewrite *a, struct span encoded);
 /* Encodes and forwards a->request, which may have been modified. */
 enum rewrite_step rewrite_message_forward(struct rewrite *a);
 /* Encodes [response] for the client, or closes the connection if it is NULL. */
@@ -48,15 +48,15 @@ enum rewrite_step rewrite_message_respond(struct rewrite *a, const void *respons
 
 /* ---- Decoding, splitting and merging ---- */
 
-/* Return a cursor for the request's version: at [bytes], or at the body of [reply]. */
+/* Return a cursor for the request's version: at [bytes], or at the body of [encoded]. */
 struct wire rewrite_message_wire(const struct rewrite *a, struct span bytes);
-struct wire rewrite_message_body(const struct rewrite *a, struct span reply);
+struct wire rewrite_message_body(const struct rewrite *a, struct span encoded);
 /* Returns a cursor at the body of the client's request. */
 struct wire rewrite_message_request_body(const struct rewrite *a);
 /* Parses one to ten decimal digits. Returns -1 for anything else. */
 int64_t rewrite_message_number(struct span text);
-/* Returns NULL if the reply is null or cannot be decoded. Unknown tagged fields are dropped. */
-void *rewrite_message_decode(struct rewrite *a, struct span reply);
+/* Returns NULL if the response is null or cannot be decoded. Unknown tagged fields are dropped. */
+void *rewrite_message_decode(struct rewrite *a, struct span encoded);
 /* Serves [request] locally. Returns a shallow copy of the response, or NULL if there is none. */
 void *rewrite_message_local(struct rewrite *a, const void *request);
 /* Writes the response header to a->out. Finish with frame_end_response(&a->out, 0). */
@@ -70,9 +70,9 @@ bool rewrite_message_is_own_resource(const struct rewrite *a, int8_t type, struc
 
 /* Whether Kafka coordinates the group. A node that has not caught up assumes that Roster does, so
  * that the leader decides. May yield. */
-bool rewrite_message_is_kafkas_group(const struct rewrite *a, struct span id);
-/* Checks Roster's ACLs for an operation on a group that Kafka has not refused, and audits a denial.
- * For a relayed login only DENY rules count. */
+bool rewrite_message_is_upstream_group(const struct rewrite *a, struct span id);
+/* Checks Roster's ACLs for an operation on a group that Kafka has not rejected, and audits a
+ * denial. For a relayed login only DENY rules count. */
 bool rewrite_message_check_group(const struct rewrite *a,
                                  enum acl_operation operation,
                                  struct span id);

@@ -122,9 +122,9 @@ enum rewrite_step rewrite_metadata_begin(struct rewrite *a)
     return taken.count > 0 ? rewrite_message_forward(a) : rewrite_message_pass_request(a);
 }
 
-/* ---- The reply ---- */
+/* ---- The response ---- */
 
-/* Kafka's reply, after the first pass. */
+/* Kafka's response, after the first pass. */
 struct scan {
     struct metadata_response head;
     struct wire topics; /* at the first one */
@@ -136,7 +136,7 @@ struct scan {
 static bool inspect_topic(struct rewrite *a, const struct metadata_response_topic *seen)
 {
     const struct topic *known = state_topic(a->local.state, seen->name);
-    if (known != NULL && !known->is_kafkas) {
+    if (known != NULL && !known->is_upstream) {
         return true;
     }
     if (a->principal->is_relayed && known != NULL && seen->error_code == KAFKA_NONE &&
@@ -154,9 +154,9 @@ static bool inspect_topic(struct rewrite *a, const struct metadata_response_topi
 }
 
 /* Returns false if the response is malformed or from another cluster. */
-static bool scan_reply(struct rewrite *a, struct span reply, struct scan *scan)
+static bool scan_response(struct rewrite *a, struct span encoded, struct scan *scan)
 {
-    struct wire wire = rewrite_message_body(a, reply);
+    struct wire wire = rewrite_message_body(a, encoded);
     metadata_wire_read_head(&wire, a->arena, &scan->head);
     struct span cluster_id = scan->head.cluster_id;
     if (!span_is_null(cluster_id) && !span_equal(cluster_id, a->broker_map->cluster_id)) {
@@ -228,10 +228,10 @@ static struct wire own_topics(struct rewrite *a, const struct metadata_response 
     return wire;
 }
 
-enum rewrite_step rewrite_metadata_end(struct rewrite *a, struct span reply)
+enum rewrite_step rewrite_metadata_end(struct rewrite *a, struct span encoded)
 {
     struct scan upstream = {0};
-    if (span_is_null(reply) || !scan_reply(a, reply, &upstream)) {
+    if (span_is_null(encoded) || !scan_response(a, encoded, &upstream)) {
         return respond_from_state(a);
     }
     const struct metadata_response *own = own_part(a);
@@ -248,7 +248,7 @@ enum rewrite_step rewrite_metadata_end(struct rewrite *a, struct span reply)
     head.brokers_count += own->brokers_count;
     head.topics_count += own->topics_count - upstream.hidden_count;
 
-    buf_reserve(&a->out, reply.len + reader_left(&ours.reader));
+    buf_reserve(&a->out, encoded.len + reader_left(&ours.reader));
     rewrite_message_begin_response(a);
     metadata_wire_write_head(&upstream.topics, &head, &a->out);
     for (int32_t i = 0; i < upstream.head.topics_count; i++) {

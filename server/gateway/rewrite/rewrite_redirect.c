@@ -50,9 +50,9 @@ static enum rewrite_step ask_kafka(struct rewrite *a, struct acl_probe *probe, s
     return REWRITE_FORWARD;
 }
 
-static int16_t authorize(const struct rewrite *a, struct acl_probe *probe, struct span reply)
+static int16_t authorize(const struct rewrite *a, struct acl_probe *probe, struct span encoded)
 {
-    if (!a->local.has_caught_up || !acl_probe_read(probe, reply)) {
+    if (!a->local.has_caught_up || !acl_probe_read(probe, encoded)) {
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
     }
     return probe->allowed[0] != 0 &&
@@ -110,7 +110,7 @@ static enum rewrite_step advance(struct rewrite *a, struct redirect *r)
 {
     while (r->at < r->groups.count && a->local.leader_id == a->local.node_id) {
         struct span id = r->groups.ids[r->at];
-        if (rewrite_message_is_kafkas_group(a, id)) {
+        if (rewrite_message_is_upstream_group(a, id)) {
             finish_group(r, (struct request_error){.error = KAFKA_NOT_COORDINATOR});
         } else if (a->principal->is_relayed && !r->is_authorized) {
             return ask_kafka(a, &r->probe, id);
@@ -134,21 +134,21 @@ enum rewrite_step rewrite_redirect_begin(struct rewrite *a)
         a->fault = codec_error_name(CODEC_MALFORMED);
         return REWRITE_CLOSE;
     }
-    if (a->is_at_endpoint && rewrite_message_is_kafkas_group(a, r->groups.ids[0])) {
+    if (a->is_at_endpoint && rewrite_message_is_upstream_group(a, r->groups.ids[0])) {
         return REWRITE_PASS;
     }
     r->at = a->is_at_endpoint ? r->groups.count : 0;
     return advance(a, r);
 }
 
-enum rewrite_step rewrite_redirect_end(struct rewrite *a, struct span reply)
+enum rewrite_step rewrite_redirect_end(struct rewrite *a, struct span encoded)
 {
     struct redirect *r = a->own;
     if (!a->principal->is_relayed || r->is_authorized) {
         finish_group(r, read_call(a));
         return advance(a, r);
     }
-    int16_t error = authorize(a, &r->probe, reply);
+    int16_t error = authorize(a, &r->probe, encoded);
     if (error != KAFKA_NONE) {
         finish_group(r, (struct request_error){.error = error});
     } else {

@@ -31,12 +31,12 @@ static void write_resource(const struct wire *wire, struct span name, uint8_t ty
     wire_write_end(wire, out);
 }
 
-enum rewrite_step rewrite_resources_end(struct rewrite *a, struct span reply)
+enum rewrite_step rewrite_resources_end(struct rewrite *a, struct span encoded)
 {
-    struct wire wire = rewrite_message_body(a, reply);
+    struct wire wire = rewrite_message_body(a, encoded);
     uint32_t throttle_ms = reader_be32(&wire.reader);
     if (reader_be16(&wire.reader) != KAFKA_NONE || !asks_for_groups(a)) {
-        return rewrite_message_pass_reply(a, reply);
+        return rewrite_message_pass_response(a, encoded);
     }
     int32_t count = 0;
     for (int32_t left = wire_read_count(&wire, INT32_MAX); left > 0; left--) {

@@ -51,56 +51,57 @@ static struct rewrite_items take_own(struct rewrite *a, int32_t **left)
     return rewrite_message_split(a, REWRITE_ITEMS(deletion->topic_names), *left, is_own_name);
 }
 
-static void refuse_creations(struct rewrite *a, struct create_topics_response *response)
+static void reject_creations(struct rewrite *a, struct create_topics_response *response)
 {
     const struct rewrite_items *own = a->own;
-    struct create_topics_response_topic *refused = codec_new_yielding(
+    struct create_topics_response_topic *rejected = codec_new_yielding(
         a->arena, create_topics_response_topic_schema(), own->count, a->req.yield);
-    int32_t refused_count = own->count;
+    int32_t rejected_count = own->count;
     for (int32_t i = 0; i < own->count; i++, yield_steps(a->req.yield, 1)) {
-        refused[i].name = ((const struct create_topics_request_topic *)own->at)[i].name;
-        refused[i].error_code = KAFKA_TOPIC_ALREADY_EXISTS;
-        refused[i].error_message = IS_OWN;
+        rejected[i].name = ((const struct create_topics_request_topic *)own->at)[i].name;
+        rejected[i].error_code = KAFKA_TOPIC_ALREADY_EXISTS;
+        rejected[i].error_message = IS_OWN;
     }
     response->topics =
-        rewrite_message_join(a, REWRITE_ITEMS(response->topics), REWRITE_ITEMS(refused));
+        rewrite_message_join(a, REWRITE_ITEMS(response->topics), REWRITE_ITEMS(rejected));
     response->topics_count += own->count;
 }
 
-static void refuse_growths(struct rewrite *a, struct create_partitions_response *response)
+static void reject_growths(struct rewrite *a, struct create_partitions_response *response)
 {
     const struct rewrite_items *own = a->own;
-    struct create_partitions_response_result *refused = codec_new_yielding(
+    struct create_partitions_response_result *rejected = codec_new_yielding(
         a->arena, create_partitions_response_result_schema(), own->count, a->req.yield);
-    int32_t refused_count = own->count;
+    int32_t rejected_count = own->count;
     for (int32_t i = 0; i < own->count; i++, yield_steps(a->req.yield, 1)) {
-        refused[i].name = ((const struct create_partitions_request_topic *)own->at)[i].name;
-        refused[i].error_code = KAFKA_POLICY_VIOLATION;
-        refused[i].error_message = IS_OWN;
+        rejected[i].name = ((const struct create_partitions_request_topic *)own->at)[i].name;
+        rejected[i].error_code = KAFKA_POLICY_VIOLATION;
+        rejected[i].error_message = IS_OWN;
     }
     response->results =
-        rewrite_message_join(a, REWRITE_ITEMS(response->results), REWRITE_ITEMS(refused));
+        rewrite_message_join(a, REWRITE_ITEMS(response->results), REWRITE_ITEMS(rejected));
     response->results_count += own->count;
 }
 
-static void refuse_deletions(struct rewrite *a, struct delete_topics_response *response)
+static void reject_deletions(struct rewrite *a, struct delete_topics_response *response)
 {
     const struct rewrite_items *own = a->own;
-    struct delete_topics_response_topic *refused = codec_new_yielding(
+    struct delete_topics_response_topic *rejected = codec_new_yielding(
         a->arena, delete_topics_response_topic_schema(), own->count, a->req.yield);
-    int32_t refused_count = own->count;
+    int32_t rejected_count = own->count;
     for (int32_t i = 0; i < own->count; i++, yield_steps(a->req.yield, 1)) {
         if (a->req.api_version >= 6) {
-            refused[i].name = ((const struct delete_topics_request_topic *)own->at)[i].name;
-            refused[i].topic_id = ((const struct delete_topics_request_topic *)own->at)[i].topic_id;
+            rejected[i].name = ((const struct delete_topics_request_topic *)own->at)[i].name;
+            rejected[i].topic_id =
+                ((const struct delete_topics_request_topic *)own->at)[i].topic_id;
         } else {
-            refused[i].name = ((const struct span *)own->at)[i];
+            rejected[i].name = ((const struct span *)own->at)[i];
         }
-        refused[i].error_code = KAFKA_POLICY_VIOLATION;
-        refused[i].error_message = IS_OWN;
+        rejected[i].error_code = KAFKA_POLICY_VIOLATION;
+        rejected[i].error_message = IS_OWN;
     }
     response->responses =
-        rewrite_message_join(a, REWRITE_ITEMS(response->responses), REWRITE_ITEMS(refused));
+        rewrite_message_join(a, REWRITE_ITEMS(response->responses), REWRITE_ITEMS(rejected));
     response->responses_count += own->count;
 }
 
@@ -110,11 +111,11 @@ static enum rewrite_step respond_with_errors(struct rewrite *a, void *response)
         return REWRITE_CLOSE;
     }
     if (a->api->key == API_CreateTopics) {
-        refuse_creations(a, response);
+        reject_creations(a, response);
     } else if (a->api->key == API_CreatePartitions) {
-        refuse_growths(a, response);
+        reject_growths(a, response);
     } else {
-        refuse_deletions(a, response);
+        reject_deletions(a, response);
     }
     return rewrite_message_respond(a, response);
 }
@@ -155,12 +156,13 @@ enum rewrite_step rewrite_topics_begin(struct rewrite *a)
                      : respond_with_errors(a, codec_new(a->arena, a->api->response(), 1));
 }
 
-enum rewrite_step rewrite_topics_end(struct rewrite *a, struct span reply)
+enum rewrite_step rewrite_topics_end(struct rewrite *a, struct span encoded)
 {
     bool reports = a->api->key == API_DeleteTopics && a->hooks.deleted != NULL;
-    void *response = reports || a->own != NULL ? rewrite_message_decode(a, reply) : NULL;
+    void *response = reports || a->own != NULL ? rewrite_message_decode(a, encoded) : NULL;
     if (reports && response != NULL) {
         report_deletions(a, response);
     }
-    return a->own == NULL ? rewrite_message_pass_reply(a, reply) : respond_with_errors(a, response);
+    return a->own == NULL ? rewrite_message_pass_response(a, encoded)
+                          : respond_with_errors(a, response);
 }

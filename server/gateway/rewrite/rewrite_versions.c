@@ -130,13 +130,13 @@ enum rewrite_step rewrite_versions_begin(struct rewrite *a)
     return rewrite_message_respond(a, response);
 }
 
-enum rewrite_step rewrite_versions_end(struct rewrite *a, struct span reply)
+enum rewrite_step rewrite_versions_end(struct rewrite *a, struct span encoded)
 {
-    struct reader body = rewrite_message_body(a, reply).reader;
+    struct reader body = rewrite_message_body(a, encoded).reader;
     if ((int16_t)reader_be16(&body) == KAFKA_UNSUPPORTED_VERSION) {
         a->req.api_version = 0; /* KIP-511 */
     }
-    struct api_versions_response *response = rewrite_message_decode(a, reply);
+    struct api_versions_response *response = rewrite_message_decode(a, encoded);
     if (response != NULL && response->error_code == KAFKA_NONE) {
         restrict_versions(a, response);
     }

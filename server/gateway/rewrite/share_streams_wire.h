@@ -4,7 +4,7 @@
 #define SERVER_GATEWAY_REWRITE_SHARE_STREAMS_WIRE_H
 
 #include "rpc/base/arena.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/gateway/rewrite/wire.h"
 
 /* A request that names more groups closes its connection. */

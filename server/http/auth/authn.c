@@ -114,7 +114,7 @@ static void on_result(struct exchange *exchange, const struct login_result *logi
         exchange->port->counters.failed_logins++;
         audit(exchange, how, login);
         log_limited(&exchange->port->failed_logins, LOG_LEVEL_WARN,
-                    "login_refused listener=%s user=\"%s\" client=%s mechanism=%s reason=%s",
+                    "login_rejected listener=%s user=\"%s\" client=%s mechanism=%s reason=%s",
                     exchange->port->options.name, log_text(&name, login->name),
                     exchange->client_host, how, login->why);
         challenge(exchange, "The login has failed: the user, the password or the token is wrong.");
@@ -226,7 +226,7 @@ void authn_authenticate(struct exchange *exchange)
 {
     const struct config_listener *listener = exchange->port->options.listener;
     const struct transport *transport = &exchange->conn->transport;
-    /* The configuration would not do: it also has the values of a reload that TLS has refused. */
+    /* The configuration would not do: it also has the values of a reload that TLS has rejected. */
     bool is_required = exchange->env->tls->listener[listener->index].info.requires_certificate;
     struct span certified = buf_span(&transport->user);
     if (is_required && !transport->has_certificate) {

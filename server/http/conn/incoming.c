@@ -76,7 +76,7 @@ static size_t body_bytes_max(const struct exchange *exchange)
     return exchange->has_backup ? BACKUP_FILE_BYTES_MAX : exchange->port->options.body_bytes_max;
 }
 
-static void refuse_body(struct exchange *exchange)
+static void reject_body(struct exchange *exchange)
 {
     respond_error(exchange, HTTP_STATUS_PAYLOAD_TOO_LARGE, KAFKA_INVALID_REQUEST,
                   "The body is longer than %zu bytes (%s%s).", body_bytes_max(exchange),
@@ -139,7 +139,7 @@ void incoming_admit(struct exchange *exchange)
     const char *length = exchange->headers[HEADER_CONTENT_LENGTH];
     if (!exchange->is_answered && length != NULL &&
         strtoull(length, NULL, 10) > body_bytes_max(exchange)) {
-        refuse_body(exchange);
+        reject_body(exchange);
     }
 }
 
@@ -149,7 +149,7 @@ void incoming_body(struct exchange *exchange, struct span chunk)
         return;
     }
     if (chunk.len > body_bytes_max(exchange) - exchange->body.len) {
-        refuse_body(exchange);
+        reject_body(exchange);
         return;
     }
     if (!route_has_body(exchange->route)) { /* a probe needs no login, so it must hold no memory */
@@ -190,11 +190,11 @@ static void serve(struct exchange *exchange)
         authz_deny_route(exchange)) {
         return;
     } else if (is_local) {
-        route->show(exchange, NULL);
+        route->respond(exchange, NULL);
     } else if (exchange->query.is_stale && !driver_has_caught_up(exchange->env->driver)) {
         reject_not_caught_up(exchange);
     } else if (exchange->query.is_stale) {
-        exchange_run_task(exchange, route->show);
+        exchange_run_task(exchange, route->respond);
     } else if (route->begin == NULL) {
         exchange_call(exchange, REQUEST_READ, 0, NULL);
     } else if (exchange->body.len > HTTP_SHORT_BODY_BYTES) {
@@ -231,7 +231,7 @@ void incoming_remote(struct exchange *exchange)
     if (exchange->is_answered) {
         return;
     } else if (exchange->body.len > body_bytes_max(exchange)) {
-        refuse_body(exchange);
+        reject_body(exchange);
     } else if (!exchange_charge(exchange)) {
         reject_memory_limit(exchange);
     } else {

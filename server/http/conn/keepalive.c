@@ -63,7 +63,7 @@ static void admit(struct http_conn *conn)
     }
 }
 
-static void refuse(struct http_conn *conn, const struct parser_part *part)
+static void reject(struct http_conn *conn, const struct parser_part *part)
 {
     struct keepalive *keepalive = &conn->keepalive;
     if (keepalive->exchange == NULL) {
@@ -108,7 +108,7 @@ static void take_part(struct http_conn *conn, struct span *bytes)
             keepalive_hold_if_suspended(exchange);
             break;
         case PARSER_ERROR:
-            refuse(conn, &part);
+            reject(conn, &part);
             break;
     }
 }

@@ -28,7 +28,7 @@ static struct span take(struct span *bytes, size_t len)
     return span_of(bytes->data - len, len);
 }
 
-static enum parser_event refuse(struct parser_part *part, unsigned status, const char *error)
+static enum parser_event reject(struct parser_part *part, unsigned status, const char *error)
 {
     part->status = status;
     part->error = error;
@@ -184,7 +184,7 @@ static enum parser_event read_head(struct parser *parser,
     bool has_length = !span_is_null(part->headers[HEADER_CONTENT_LENGTH]);
     if (!span_is_null(coding) &&
         (!is_word(coding, "chunked") || has_length || lib->http_minor == 0)) {
-        return refuse(part, HTTP_STATUS_BAD_REQUEST,
+        return reject(part, HTTP_STATUS_BAD_REQUEST,
                       "Transfer-Encoding must be chunked, in HTTP/1.1, without Content-Length");
     }
     parser->keeps_alive = lib->http_minor == 1 && http_should_keep_alive(lib);
@@ -200,11 +200,11 @@ static size_t length_limit(const struct parser *parser)
                                                                          : parser->head_bytes;
 }
 
-static enum parser_event refuse_length(const struct parser *parser, struct parser_part *part)
+static enum parser_event reject_length(const struct parser *parser, struct parser_part *part)
 {
     return parser->place == PARSER_IN_HEAD && parser->checked == 0
-               ? refuse(part, HTTP_STATUS_URI_TOO_LONG, "its first line is too long")
-               : refuse(part, HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE,
+               ? reject(part, HTTP_STATUS_URI_TOO_LONG, "its first line is too long")
+               : reject(part, HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE,
                         "its headers are too long");
 }
 
@@ -229,7 +229,7 @@ enum parser_event parser_next(struct parser *parser, struct span *bytes, struct 
         size_t max = bytes->len < limit ? bytes->len : limit;
         const uint8_t *end = memchr(begin, '\n', max - parser->checked);
         if (end == NULL) {
-            return max < limit ? PARSER_MORE : refuse_length(parser, part);
+            return max < limit ? PARSER_MORE : reject_length(parser, part);
         }
         struct span line = span_of(begin, (size_t)(end + 1 - begin));
         bool is_in_head = parser->place == PARSER_IN_HEAD;
@@ -239,7 +239,7 @@ enum parser_event parser_next(struct parser *parser, struct span *bytes, struct 
         }
         const char *fault = fault_of(parser, line);
         if (fault != NULL) {
-            return refuse(part, HTTP_STATUS_BAD_REQUEST, fault);
+            return reject(part, HTTP_STATUS_BAD_REQUEST, fault);
         }
         parser->checked += line.len;
         if (is_in_head && line.len > 2) {

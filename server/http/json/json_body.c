@@ -29,7 +29,7 @@ __attribute__((constructor)) static void take_over_allocation(void)
     json_set_alloc_funcs(allocate, release);
 }
 
-static bool refuse(json_error_t *error, const char *what, int max, const char *unit)
+static bool reject(json_error_t *error, const char *what, int max, const char *unit)
 {
     snprintf(error->text, sizeof error->text, "%s more than %d %s", what, max, unit);
     return false;
@@ -53,18 +53,18 @@ static bool is_within_limits(struct span text, struct yield *yield, json_error_t
             value_bytes += ch == '"' ? 0 : 1 + escaped;
         } else if (ch == '[' || ch == '{') {
             if (depth == HTTP_JSON_DEPTH) {
-                return refuse(error, "its depth is", HTTP_JSON_DEPTH, "lists and objects");
+                return reject(error, "its depth is", HTTP_JSON_DEPTH, "lists and objects");
             }
             commas[++depth] = 0;
         } else if (ch == ']' || ch == '}') {
             depth -= depth > 0;
         } else if (ch == ',' && ++commas[depth] == HTTP_JSON_ITEMS) {
-            return refuse(error, "a list or an object has", HTTP_JSON_ITEMS, "items");
+            return reject(error, "a list or an object has", HTTP_JSON_ITEMS, "items");
         } else {
             value_bytes = ch == ',' || ch == ':' || ch <= ' ' ? 0 : value_bytes + 1;
         }
         if (value_bytes > HTTP_JSON_VALUE_BYTES) {
-            return refuse(error, "a text or a number has", HTTP_JSON_VALUE_BYTES, "bytes");
+            return reject(error, "a text or a number has", HTTP_JSON_VALUE_BYTES, "bytes");
         }
     }
     return true;

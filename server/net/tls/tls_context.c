@@ -217,7 +217,7 @@ static bool use_own(struct builder *m)
     }
     if (!is_used) {
         const char *reason = ERR_reason_error_string(ERR_peek_error());
-        return fail(m, "%s: OpenSSL refuses the certificate: %s", m->own.origin,
+        return fail(m, "%s: OpenSSL rejects the certificate: %s", m->own.origin,
                     reason == NULL ? "no reason" : reason);
     }
     describe(m, first);

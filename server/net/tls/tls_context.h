@@ -25,7 +25,7 @@ struct tls_info {
     char serial[48];           /* empty: the gateway shows Kafka no certificate */
     int64_t chain_expires_s;   /* the earliest of the own certificates */
     int64_t trust_expires_s;   /* the earliest of the trusted ones that are valid now; 0: none */
-    bool lacks_host;           /* clients that check listener->host will refuse the certificate */
+    bool lacks_host;           /* clients that check listener->host will reject the certificate */
     bool requires_certificate; /* of clients */
 };
 

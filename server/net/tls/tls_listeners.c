@@ -9,7 +9,7 @@
 #include "server/system/log/audit_log.h"
 
 #define LACKS_HOST                                                                              \
-    "clients that check the host will refuse the certificate; add the host to its alternative " \
+    "clients that check the host will reject the certificate; add the host to its alternative " \
     "names, or advertise one of these"
 #define IGNORES_CLIENT_AUTH \
     "with SASL_SSL the key counts only behind " CONFIG_LISTENER_PREFIX "NAME."
@@ -105,7 +105,7 @@ static void take_result(struct tls_listener *listener, struct tls_reload *reload
         listener->is_stale = 1;
         audit_log_node("certificate_reloaded", "listener", listener->config->name, reload->error);
         log_event(LOG_LEVEL_ERROR,
-                  "certificate_refused listener=%s reason=\"%s\" effect=\"the old one stays\"",
+                  "certificate_rejected listener=%s reason=\"%s\" effect=\"the old one stays\"",
                   listener->config->name, log_sentence(&reason, span_from_cstr(reload->error)));
     }
 }

@@ -128,7 +128,7 @@ static SSL_TICKET_RETURN check_ticket(SSL *ssl,
 static void allow_resumption(SSL_CTX *context)
 {
     static const unsigned char id[] = "roster";
-    /* Without an id, OpenSSL refuses each client with a certificate that resumes, as Java does. */
+    /* Without an id, OpenSSL rejects each client with a certificate that resumes, as Java does. */
     ensure(SSL_CTX_set_session_id_context(context, id, sizeof id));
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     ensure(SSL_CTX_set_num_tickets(context, 1));

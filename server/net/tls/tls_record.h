@@ -21,7 +21,7 @@ static inline bool tls_record_begins(struct span bytes, uint8_t type)
 }
 
 /* The length of the first record, or 0 if it is not whole yet. Of one that claims too much, this is
- * the length of its head, which OpenSSL will refuse. */
+ * the length of its head, which OpenSSL will reject. */
 static inline size_t tls_record_length(struct span bytes)
 {
     if (bytes.len < TLS_RECORD_HEAD_BYTES) {

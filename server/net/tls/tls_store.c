@@ -46,7 +46,7 @@ static void forget_bytes(struct loader *r)
     buf_close(&r->bytes);
 }
 
-static bool refuse_jks(struct loader *r)
+static bool reject_jks(struct loader *r)
 {
     return fail(
         r,
@@ -74,7 +74,7 @@ static bool read_open_file(struct loader *r, int fd)
     }
     bool is_jks = r->bytes.len >= 4 && (memcmp(room, "\xfe\xed\xfe\xed", 4) == 0 ||
                                         memcmp(room, "\xce\xce\xce\xce", 4) == 0);
-    return !is_jks || refuse_jks(r);
+    return !is_jks || reject_jks(r);
 }
 
 static bool read_file(struct loader *r, const char *key, const char *path)
@@ -215,7 +215,7 @@ static bool begin(struct loader *r)
     *r->store = (struct tls_store){.certificates = sk_X509_new_null()};
     ensure(r->store->certificates != NULL);
     if (strcasecmp(r->type, "JKS") == 0) {
-        return refuse_jks(r);
+        return reject_jks(r);
     }
     if (!is_pem(r) && strcasecmp(r->type, "PKCS12") != 0) {
         return fail(r, "ssl.%s.type=%.60s: must be PEM or PKCS12", r->kind, r->type);

@@ -107,7 +107,7 @@ static struct audit_dedup_entry *source_of(struct audit_dedup *dedup,
             .outcome = AUDIT_UNKNOWN,
             .who = is_full ? NULL : who,
             .action = SPAN_LITERAL("events_omitted"),
-            .why = SPAN_LITERAL("There were too many different logins or refusals in a minute.")};
+            .why = SPAN_LITERAL("There were too many different logins or rejections in a minute.")};
         source = add(dedup, is_full ? OVERFLOW_SOURCE : hash_of_source(who), &omitted, now_ms);
         source->is_source = true;
         source->events_count = is_full ? AUDIT_DEDUP_EVENTS_PER_SOURCE : 0;

@@ -7,7 +7,8 @@
  * The leader takes all requests that it can read and sends the batch to both followers. It writes
  * the batch to its own file, and answers when it and one follower have it on disk. Files are filled
  * with zeros before, and written with O_DIRECT and O_DSYNC, which is the fastest way to be durable.
- * A reply has 37 bytes, like OffsetCommit's for one partition, but its list of topics is empty. */
+ * A response has 37 bytes, like OffsetCommit's for one partition, but its list of topics is empty.
+ */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -31,9 +32,9 @@ enum {
         /* clients that are read in one loop iteration, so that their requests fit into a batch */
     BATCH_BYTES / INPUT_BYTES,
     HEADER_BYTES = 12,
-    REPLY_BYTES = 37,
-    REPLIES_MAX = INPUT_BYTES / HEADER_BYTES,
-    NO_TOPICS_AT = 13, /* in the reply; 1 stands for an empty list */
+    RESPONSE_BYTES = 37,
+    RESPONSES_MAX = INPUT_BYTES / HEADER_BYTES,
+    NO_TOPICS_AT = 13, /* in the response; 1 stands for an empty list */
     FOLLOWERS = 2,
 };
 
@@ -42,7 +43,7 @@ struct client {
     size_t len;
     size_t pending;
     uint8_t input[INPUT_BYTES];
-    uint32_t correlation_ids[REPLIES_MAX];
+    uint32_t correlation_ids[RESPONSES_MAX];
 };
 
 struct disk {
@@ -238,15 +239,15 @@ static size_t read_client(struct client *client, size_t batch_len)
 
 static void answer(struct client *client)
 {
-    static uint8_t replies[REPLIES_MAX * REPLY_BYTES];
+    static uint8_t responses[RESPONSES_MAX * RESPONSE_BYTES];
     for (size_t i = 0; i < client->pending; i++) {
-        uint8_t *reply = replies + i * REPLY_BYTES;
-        memset(reply, 0, REPLY_BYTES);
-        reply[3] = REPLY_BYTES - 4;
-        memcpy(reply + 4, &client->correlation_ids[i], 4);
-        reply[NO_TOPICS_AT] = 1;
+        uint8_t *response = responses + i * RESPONSE_BYTES;
+        memset(response, 0, RESPONSE_BYTES);
+        response[3] = RESPONSE_BYTES - 4;
+        memcpy(response + 4, &client->correlation_ids[i], 4);
+        response[NO_TOPICS_AT] = 1;
     }
-    write_all(client->fd, replies, client->pending * REPLY_BYTES);
+    write_all(client->fd, responses, client->pending * RESPONSE_BYTES);
     client->pending = 0;
 }
 

@@ -2,12 +2,12 @@
  * answers, without protocol, groups or log. The costs of rosterd's heartbeats are compared with
  * this.
  *
- *     floor_echo PORT [REPLY_BYTES]
+ *     floor_echo PORT [RESPONSE_BYTES]
  *
  * Like a coordinator it hashes the request's ids, and reads one line of a table that is larger than
- * the caches. The reply repeats the correlation id. Its other bytes are zero, which makes a
- * successful Heartbeat (16 bytes, the default) or OffsetCommit (37). All replies to the requests of
- * one read are written at once. */
+ * the caches. The response repeats the correlation id. Its other bytes are zero, which makes a
+ * successful Heartbeat (16 bytes, the default) or OffsetCommit (37). All responses to the requests
+ * of one read are written at once. */
 #include <arpa/inet.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,10 +19,10 @@
 enum {
     ROWS = 131072,
     HEADER_BYTES = 12, /* length, API and version, correlation id */
-    REPLY_BYTES_MIN = 8,
-    REPLY_BYTES_MAX = 64,
+    RESPONSE_BYTES_MIN = 8,
+    RESPONSE_BYTES_MAX = 64,
     INPUT_BYTES = 65536,
-    OUTPUT_BYTES = INPUT_BYTES / HEADER_BYTES * REPLY_BYTES_MAX,
+    OUTPUT_BYTES = INPUT_BYTES / HEADER_BYTES * RESPONSE_BYTES_MAX,
 };
 
 struct row {
@@ -39,7 +39,7 @@ struct client {
 
 static struct row rows[ROWS];
 static uint8_t output[OUTPUT_BYTES];
-static size_t reply_bytes = 16;
+static size_t response_bytes = 16;
 static uv_loop_t *loop;
 
 static uint64_t hash(const uint8_t *data, size_t len)
@@ -57,16 +57,16 @@ static uint64_t hash(const uint8_t *data, size_t len)
     return h ^ (h >> 29);
 }
 
-static void answer(const uint8_t *request, size_t len, uint8_t *reply)
+static void answer(const uint8_t *request, size_t len, uint8_t *response)
 {
     uint64_t key = hash(request + HEADER_BYTES, len - HEADER_BYTES);
     struct row *row = &rows[key % ROWS];
     row->key = key;
     row->deadline_ms = uv_now(loop) + 45000;
     row->heartbeats++;
-    memset(reply, 0, reply_bytes);
-    reply[3] = (uint8_t)(reply_bytes - 4);
-    memcpy(reply + 4, request + 8, 4);
+    memset(response, 0, response_bytes);
+    response[3] = (uint8_t)(response_bytes - 4);
+    memcpy(response + 4, request + 8, 4);
 }
 
 /* Returns the length of the frame at [data], 0 if it is not complete, or -1 if it is no frame. */
@@ -137,7 +137,7 @@ static void on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
     while ((frame = frame_bytes(client->input + at, client->len - at)) > 0) {
         answer(client->input + at, (size_t)frame, output + out);
         at += (size_t)frame;
-        out += reply_bytes;
+        out += response_bytes;
     }
     memmove(client->input, client->input + at, client->len - at);
     client->len -= at;
@@ -175,17 +175,17 @@ static bool parse(int argc, char **argv, int *port)
     }
     *port = (int)strtol(argv[1], NULL, 10);
     if (argc == 3) {
-        reply_bytes = (size_t)strtoul(argv[2], NULL, 10);
+        response_bytes = (size_t)strtoul(argv[2], NULL, 10);
     }
-    return *port > 0 && *port < 65536 && reply_bytes >= REPLY_BYTES_MIN &&
-           reply_bytes <= REPLY_BYTES_MAX;
+    return *port > 0 && *port < 65536 && response_bytes >= RESPONSE_BYTES_MIN &&
+           response_bytes <= RESPONSE_BYTES_MAX;
 }
 
 int main(int argc, char **argv)
 {
     int port;
     if (!parse(argc, argv, &port)) {
-        fprintf(stderr, "usage: floor_echo PORT [REPLY_BYTES]\n");
+        fprintf(stderr, "usage: floor_echo PORT [RESPONSE_BYTES]\n");
         return 2;
     }
     loop = uv_default_loop();

@@ -71,7 +71,7 @@ static void tell_address(const struct directory_question *question,
 static void on_answer(void *ctx, const struct link_outcome *outcome)
 {
     struct directory_question *question = ctx;
-    if (outcome->end != LINK_REPLY) {
+    if (outcome->end != LINK_RESPONSE) {
         if (question->node->link == question->link) {
             question->node->link = NULL;
             link_retire(question->link);

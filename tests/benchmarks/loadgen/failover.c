@@ -86,7 +86,7 @@ static void on_verified(void *ctx, const struct verify_result *result)
 }
 
 /* Whether the checks can begin, because nothing is under way. At the end, all members must also be
- * stable, and every request on a lingering link must have got its reply, or the link must be
+ * stable, and every request on a lingering link must have got its response, or the link must be
  * closed. */
 static bool is_ready(const struct failover *run)
 {

@@ -74,7 +74,7 @@ static void on_committed(void *ctx, const struct link_outcome *outcome)
 {
     struct lane *lane = ctx;
     const struct offset_commit_response *response = outcome->response;
-    if (outcome->end != LINK_REPLY) {
+    if (outcome->end != LINK_RESPONSE) {
         retry(lane);
         return;
     }
@@ -142,7 +142,7 @@ static void on_fetched(void *ctx, const struct link_outcome *outcome)
 {
     struct lane *lane = ctx;
     const struct offset_fetch_response *response = outcome->response;
-    if (outcome->end != LINK_REPLY || response->groups_count != 1 ||
+    if (outcome->end != LINK_RESPONSE || response->groups_count != 1 ||
         response->groups[0].error_code != 0) {
         retry(lane);
         return;

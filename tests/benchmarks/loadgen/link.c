@@ -17,7 +17,7 @@ struct pending {
     int32_t correlation_id;
     uint64_t sent_ns;
     uint64_t due_ms; /* UINT64_MAX: no timeout */
-    link_done *done; /* NULL: nobody waits for the reply any more */
+    link_done *done; /* NULL: nobody waits for the response any more */
     void *ctx;
 };
 
@@ -223,7 +223,7 @@ static void arm(struct link *link)
 }
 
 /* Tells the owners of the requests whose time is over. The requests stay in the queue, because
- * their replies still come first. */
+ * their responses still come first. */
 static void on_timer(uv_timer_t *timer)
 {
     struct link *link = timer->data;
@@ -247,10 +247,10 @@ static void on_timer(uv_timer_t *timer)
     }
 }
 
-/* ---- Replies ---- */
+/* ---- Responses ---- */
 
-/* Returns false if these bytes are no reply to the first request. */
-static bool take_reply(struct link *link, struct span content)
+/* Returns false if these bytes are no response to the first request. */
+static bool take_response(struct link *link, struct span content)
 {
     struct pending *pending = link->first;
     if (pending == NULL) {
@@ -267,14 +267,14 @@ static bool take_reply(struct link *link, struct span content)
         matches && codec_decode(schema, pending->version, &reader, &arena, response) == CODEC_OK;
     if (matches) {
         take_pending(link);
-        end_pending(pending, LINK_REPLY, response);
+        end_pending(pending, LINK_RESPONSE, response);
         put_back(pending);
     }
     arena_reset(&arena, SIZE_MAX);
     return matches;
 }
 
-/* Returns the number of bytes that were used, or -1 if they are no replies. */
+/* Returns the number of bytes that were used, or -1 if they are no responses. */
 static long take_frames(struct link *link, struct span bytes)
 {
     size_t at = 0;
@@ -285,7 +285,7 @@ static long take_frames(struct link *link, struct span bytes)
         if (status == FRAME_INCOMPLETE) {
             return (long)at;
         }
-        if (status == FRAME_INVALID || !take_reply(link, frame.content)) {
+        if (status == FRAME_INVALID || !take_response(link, frame.content)) {
             return -1;
         }
         at += FRAME_PREFIX_BYTES + frame.size;

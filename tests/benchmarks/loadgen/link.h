@@ -1,9 +1,9 @@
 /* One connection to a node, and the requests on it.
  *
- * Every request ends exactly once: with its reply, with the connection, or with its timeout. After
- * a timeout the owner uses another link and lets this one linger. A server owes each request a
- * reply or a closed connection, also after it was frozen. Lingering links show whether it keeps to
- * this (link_unanswered()). */
+ * Every request ends exactly once: with its response, with the connection, or with its timeout.
+ * After a timeout the owner uses another link and lets this one linger. A server owes each request
+ * a response or a closed connection, also after it was frozen. Lingering links show whether it
+ * keeps to this (link_unanswered()). */
 #ifndef TESTS_BENCHMARKS_LOADGEN_LINK_H
 #define TESTS_BENCHMARKS_LOADGEN_LINK_H
 
@@ -14,11 +14,11 @@
 
 struct link;
 
-enum link_end { LINK_REPLY, LINK_CLOSED, LINK_TIMEOUT };
+enum link_end { LINK_RESPONSE, LINK_CLOSED, LINK_TIMEOUT };
 
 struct link_outcome {
     enum link_end end;
-    const void *response; /* LINK_REPLY: struct <api>_response, valid during the call */
+    const void *response; /* LINK_RESPONSE: struct <api>_response, valid during the call */
     uint64_t sent_ns;     /* when the request was given to the link */
 };
 
@@ -56,7 +56,7 @@ void link_close(struct link *link);
 void link_linger(struct link *link);
 void link_retire(struct link *link);
 
-/* Requests on lingering links, and those that got neither a reply nor a closed connection in
+/* Requests on lingering links, and those that got neither a response nor a closed connection in
  * time. */
 struct link_debts {
     uint64_t open;

@@ -116,11 +116,11 @@ static void find(struct member *member)
                   span_of(member->group->name, GROUP_NAME_BYTES));
 }
 
-/* Returns true if a working coordinator has replied. Otherwise the member already looks for the
+/* Returns true if a working coordinator has responded. Otherwise the member already looks for the
  * coordinator. */
-static bool has_reply(struct member *member, const struct link_outcome *outcome)
+static bool has_response(struct member *member, const struct link_outcome *outcome)
 {
-    if (outcome->end != LINK_REPLY) {
+    if (outcome->end != LINK_RESPONSE) {
         lose(member, outcome->end);
         return false;
     }
@@ -131,7 +131,7 @@ static bool is_served(struct member *member, int error)
 {
     if (error == KAFKA_NOT_COORDINATOR || error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
         error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
-        lose(member, LINK_REPLY);
+        lose(member, LINK_RESPONSE);
         return false;
     }
     member->backoff_ms = population_of(member)->options.backoff_min_ms;
@@ -160,7 +160,7 @@ static void expelled(struct member *member, int error)
         rejoin(member);
     } else {
         set_phase(member, MEMBER_JOINING);
-        lose(member, LINK_REPLY);
+        lose(member, LINK_RESPONSE);
     }
 }
 
@@ -248,7 +248,7 @@ static void on_join(void *ctx, const struct link_outcome *outcome)
 {
     struct member *member = ctx;
     const struct join_group_response *response = outcome->response;
-    if (!has_reply(member, outcome) || !is_served(member, response->error_code)) {
+    if (!has_response(member, outcome) || !is_served(member, response->error_code)) {
         return;
     }
     switch (response->error_code) {
@@ -289,7 +289,7 @@ static void on_sync(void *ctx, const struct link_outcome *outcome)
 {
     struct member *member = ctx;
     const struct sync_group_response *response = outcome->response;
-    if (!has_reply(member, outcome) || !is_served(member, response->error_code)) {
+    if (!has_response(member, outcome) || !is_served(member, response->error_code)) {
         return;
     }
     int error = response->error_code;
@@ -310,7 +310,7 @@ static void on_heartbeat(void *ctx, const struct link_outcome *outcome)
     struct member *member = ctx;
     const struct heartbeat_response *response = outcome->response;
     member->heartbeat_in_flight = false;
-    if (!has_reply(member, outcome) || !is_served(member, response->error_code)) {
+    if (!has_response(member, outcome) || !is_served(member, response->error_code)) {
         return;
     }
     int error = response->error_code;
@@ -347,7 +347,7 @@ static void on_heartbeat_due(uv_timer_t *timer)
 
 /* ---- Committing ---- */
 
-static void refused_commit(struct member *member, int error)
+static void rejected_commit(struct member *member, int error)
 {
     bool is_over = error == KAFKA_ILLEGAL_GENERATION || error == KAFKA_REBALANCE_IN_PROGRESS;
     if (is_over && !is_settled(member)) {
@@ -363,14 +363,14 @@ static void on_commit(void *ctx, const struct link_outcome *outcome)
     struct member *member = ctx;
     const struct offset_commit_response *response = outcome->response;
     member->commit.is_sent = false;
-    if (!has_reply(member, outcome)) {
+    if (!has_response(member, outcome)) {
         return;
     }
     ensure(response->topics_count == 1 && response->topics[0].partitions_count == 1);
     int error = response->topics[0].partitions[0].error_code;
     if (error == KAFKA_REQUEST_TIMED_OUT) {
         /* the outcome is unknown, so the commit is repeated, as after our own timeout */
-        lose(member, LINK_REPLY);
+        lose(member, LINK_RESPONSE);
         return;
     }
     if (!is_served(member, error)) {
@@ -378,7 +378,7 @@ static void on_commit(void *ctx, const struct link_outcome *outcome)
     }
     struct member_commit *commit = &member->commit;
     if (error != KAFKA_NONE) {
-        refused_commit(member, error);
+        rejected_commit(member, error);
         return;
     }
     struct population_offset *offset = &member->group->offsets[commit->partition];
@@ -419,10 +419,10 @@ static void on_leave(void *ctx, const struct link_outcome *outcome)
 {
     struct member *member = ctx;
     const struct leave_group_response *response = outcome->response;
-    if (!has_reply(member, outcome) || !is_served(member, response->error_code)) {
+    if (!has_response(member, outcome) || !is_served(member, response->error_code)) {
         return;
     }
-    drop_link(member, LINK_REPLY);
+    drop_link(member, LINK_RESPONSE);
     uv_timer_stop(&member->timer);
     member->commit.is_open = false;
     member->id_len = 0;

@@ -30,7 +30,7 @@ struct watch_fault {
 struct watch {
     uint64_t heartbeats;
     uint64_t commits_acked;
-    uint64_t commits_fenced;  /* refused in a churning group, because the generation had ended */
+    uint64_t commits_fenced;  /* rejected in a churning group, because the generation had ended */
     uint64_t commits_dropped; /* the outcome is unknown, and the generation is over */
     uint64_t retries;         /* lookups after a loss */
     uint64_t joins;
@@ -50,7 +50,7 @@ struct watch {
     int faults_count;
 };
 
-/* A reply had an error that the member did not cause. */
+/* A response had an error that the member did not cause. */
 void watch_uncaused(struct watch *watch, int error);
 
 /* [at_ns]: when, as uv_hrtime() tells it, which is the system's monotonic clock. */

@@ -37,7 +37,7 @@ static void finish(struct lane *lane, const struct link_outcome *outcome, int er
     struct steady *steady = lane->steady;
     uint64_t now_ns = uv_hrtime();
     steady->open--;
-    if (outcome->end != LINK_REPLY || error != 0) {
+    if (outcome->end != LINK_RESPONSE || error != 0) {
         if (steady->errors++ == 0) {
             fprintf(stderr, "steady loop: end=%d error=%d\n", (int)outcome->end, error);
         }
@@ -57,19 +57,19 @@ static void finish(struct lane *lane, const struct link_outcome *outcome, int er
 static void on_heartbeat(void *ctx, const struct link_outcome *outcome)
 {
     const struct heartbeat_response *response = outcome->response;
-    finish(ctx, outcome, outcome->end == LINK_REPLY ? response->error_code : 0);
+    finish(ctx, outcome, outcome->end == LINK_RESPONSE ? response->error_code : 0);
 }
 
 static int commit_error(const struct offset_commit_response *response)
 {
-    /* The reply of a minimal program consists of zeros, so it has no topics. */
+    /* The response of a minimal program consists of zeros, so it has no topics. */
     bool has_one = response->topics_count == 1 && response->topics[0].partitions_count == 1;
     return has_one ? response->topics[0].partitions[0].error_code : 0;
 }
 
 static void on_commit(void *ctx, const struct link_outcome *outcome)
 {
-    finish(ctx, outcome, outcome->end == LINK_REPLY ? commit_error(outcome->response) : 0);
+    finish(ctx, outcome, outcome->end == LINK_RESPONSE ? commit_error(outcome->response) : 0);
 }
 
 static void send_next(struct lane *lane)

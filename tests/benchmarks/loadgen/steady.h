@@ -19,7 +19,7 @@ struct steady_options {
 };
 
 /* The population's members must be formed and parked; with [raw] they are made up here. Returns
- * when the loop has ended, and false if a reply was an error. */
+ * when the loop has ended, and false if a response was an error. */
 bool steady_run(struct population *population, const struct steady_options *options);
 
 #endif

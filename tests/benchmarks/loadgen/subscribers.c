@@ -102,7 +102,7 @@ static void on_beaten(void *ctx, const struct link_outcome *outcome)
 {
     struct member *member = ctx;
     const struct consumer_group_heartbeat_response *response = outcome->response;
-    if (outcome->end != LINK_REPLY) {
+    if (outcome->end != LINK_RESPONSE) {
         fail(member->range, "a connection ended", (int)outcome->end);
         return;
     }
@@ -111,7 +111,7 @@ static void on_beaten(void *ctx, const struct link_outcome *outcome)
         return;
     }
     if (response->error_code != KAFKA_NONE) {
-        fail(member->range, "refused with", response->error_code);
+        fail(member->range, "rejected with", response->error_code);
         return;
     }
     if (member->stage == STAGE_LEAVING) {

@@ -21,7 +21,7 @@ struct subscribers_options {
     int partitions;
 };
 
-/* Returns false if a member was refused, or lost its connection. */
+/* Returns false if a member was rejected, or lost its connection. */
 bool subscribers_run(struct directory *directory, const struct subscribers_options *options);
 
 #endif

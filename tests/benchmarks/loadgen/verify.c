@@ -156,7 +156,7 @@ static void on_fetched(void *ctx, const struct link_outcome *outcome)
     struct verify *verify = ctx;
     const struct offset_fetch_response *response = outcome->response;
     int count = batch_len(verify);
-    if (outcome->end != LINK_REPLY || response->groups_count != count ||
+    if (outcome->end != LINK_RESPONSE || response->groups_count != count ||
         response->groups[0].error_code != 0) {
         retry(verify);
         return;
@@ -173,7 +173,7 @@ static void on_described(void *ctx, const struct link_outcome *outcome)
     struct verify *verify = ctx;
     const struct describe_groups_response *response = outcome->response;
     int count = batch_len(verify);
-    if (outcome->end != LINK_REPLY || response->groups_count != count ||
+    if (outcome->end != LINK_RESPONSE || response->groups_count != count ||
         response->groups[0].error_code != 0) {
         retry(verify);
         return;

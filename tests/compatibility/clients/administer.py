@@ -73,7 +73,7 @@ async def users_and_rules(admin, alice, cluster):
             "SCRAM credential configs for user-principal 'alice' are SCRAM-SHA-256=iterations=8192"
         ],
     )
-    await admin.run(ACLS, "--add", *consumer, expect=[rule], refuse=[".*Exception.*"])
+    await admin.run(ACLS, "--add", *consumer, expect=[rule], reject=[".*Exception.*"])
     await admin.run(
         ACLS,
         "--list",
@@ -89,10 +89,10 @@ async def users_and_rules(admin, alice, cluster):
         ],
     )
     await alice.groups(*reset, "--group", "access-hers", expect=["access-hers access-jobs 0 3"])
-    await alice.groups("--list", expect=["access-hers"], refuse=["(?!access-hers$).+"])
+    await alice.groups("--list", expect=["access-hers"], reject=["(?!access-hers$).+"])
     await alice.groups("--describe", "--group", "another", expect=[denied])
     await alice.run(ACLS, "--list", expect=[".*ClusterAuthorizationException.*"])
-    await admin.run(ACLS, "--remove", "--force", *consumer, refuse=[".*Exception.*"])
+    await admin.run(ACLS, "--remove", "--force", *consumer, reject=[".*Exception.*"])
     await alice.groups("--describe", "--group", "access-hers", expect=[denied])
     await admin.run(
         CONFIGS,
@@ -131,7 +131,7 @@ async def quotas(admin):
         "--describe",
         "--entity-type",
         "users",
-        refuse=[quota],
+        reject=[quota],
         expect=["SCRAM credential configs for user-principal 'admin' .*"],
     )
 

@@ -14,7 +14,7 @@ About a member:
     restarted    it has the instance id of an earlier member, which owned `partitions`
     cut          its coordinator is gone, and its library cannot follow to another one; until it is
                  assigned again, the partitions that it believes to own do not count
-    intruder     it has a flaw, and must be refused with an error that matches `known`
+    intruder     it has a flaw, and must be rejected with an error that matches `known`
     logged       what its library has written to standard error
 
 About the group:
@@ -52,7 +52,7 @@ FENCING_TEXTS = (
     "STALE_MEMBER_EPOCH",
 )
 
-# Texts of errors with which a library gives up by itself, because a node refused its connections.
+# Texts of errors with which a library gives up by itself, because a node rejected its connections.
 REFUSED_TEXTS = ("connection refused", "ECONNREFUSED")
 
 # Errors that say that a member may not log in, or lacks a right.
@@ -107,7 +107,7 @@ def is_fencing(error):
     return error.get("code") in FENCING_CODES or any(t in error["text"] for t in FENCING_TEXTS)
 
 
-def is_refused(error):
+def is_rejected(error):
     return error.get("code") is None and any(t in error["text"] for t in REFUSED_TEXTS)
 
 
@@ -224,9 +224,9 @@ def rule_generations(record):
 
 
 def rule_offsets(record):
-    """A fetch returns the last acknowledged commit or a later one, and never an earlier, a refused
+    """A fetch returns the last acknowledged commit or a later one, and never an earlier, a rejected
     or an invented one. The commits of a partition rise, so that the rule can compare them."""
-    acknowledged, refused, tried, floors = {}, set(), set(), {}
+    acknowledged, rejected, tried, floors = {}, set(), set(), {}
     for event in record:
         kind = event["event"]
         if kind == "asked" and event["command"] == "commit":
@@ -237,19 +237,19 @@ def rule_offsets(record):
             for name, offset in event["offsets"].items():
                 acknowledged[name] = max(offset, acknowledged.get(name, -1))
         elif kind == "committed" and is_fencing(event["error"]):
-            refused.update(event["offsets"].items())
+            rejected.update(event["offsets"].items())
         elif kind == "fetched" and "error" not in event:
             floor = floors[event["member"], event["id"]]
-            yield from _check_fetch(event, floor, tried, refused)
+            yield from _check_fetch(event, floor, tried, rejected)
 
 
-def _check_fetch(event, floor, tried, refused):
+def _check_fetch(event, floor, tried, rejected):
     for name, offset in event["offsets"].items():
         where = f"{event['member']} at {event['t']:.1f} s fetched {offset} for {name}"
         if offset < floor.get(name, -1):
             yield f"{where}, but {floor[name]} had been acknowledged"
-        elif (name, offset) in refused:
-            yield f"{where}, the commit of which was refused"
+        elif (name, offset) in rejected:
+            yield f"{where}, the commit of which was rejected"
         elif offset != -1 and (name, offset) not in tried:
             yield f"{where}, which nobody committed"
 
@@ -259,7 +259,7 @@ def rule_calm(record):
     commits that the client repeats.
 
     There is one exception. After the leader's death franz-go (sometimes) and sarama (mostly) ask
-    only the dead node, report that they were refused, and join again. No server can prevent the
+    only the dead node, report that they were rejected, and join again. No server can prevent the
     rebalance that this causes, but each member must still be the same member."""
     for window in _calm_windows(record):
         members, identities = set(window[0]["members"]), {}
@@ -271,7 +271,7 @@ def rule_calm(record):
             where = f"{member} at {event['t']:.1f} s"
             if kind in ("assigned", "revoked", "lost") and not has_given_up:
                 yield f"{where}: {kind} {event['partitions']} in calm"
-            elif kind == "left" or kind == "error" and not (has_given_up and is_refused(event)):
+            elif kind == "left" or kind == "error" and not (has_given_up and is_rejected(event)):
                 yield f"{where}: {kind} {event.get('text', '')} in calm"
             elif kind in ("committed", "fetched") and "error" in event:
                 if is_fencing(event["error"]) and not has_given_up:
@@ -294,7 +294,7 @@ def _calm_windows(record):
 def _has_given_up(window):
     deaths = [i for i, event in enumerate(window) if event["event"] == "failover"]
     return bool(deaths) and any(
-        event["event"] == "error" and is_refused(event) for event in window[deaths[0] :]
+        event["event"] == "error" and is_rejected(event) for event in window[deaths[0] :]
     )
 
 
@@ -426,7 +426,7 @@ def _errors(record):
             yield event["member"], event.get("error", event)["text"]
 
 
-def refusal(record, intruder):
+def rejection(record, intruder):
     """Returns (the text by which this member has learned of its flaw, whether this is only in its
     log), or None."""
     name = intruder["member"]
@@ -442,7 +442,7 @@ def refusal(record, intruder):
     return None
 
 
-def rule_refused(record):
+def rule_rejected(record):
     """A member with a flaw gets no partition, and sees the error that its library's users know. It
     does not run out of memory."""
     for intruder in (event for event in record if event["event"] == "intruder"):
@@ -452,18 +452,18 @@ def rule_refused(record):
             yield f"{name} has got partitions"
         if any("OutOfMemory" in event.get("text", "") for event in own):
             yield f"{name} has run out of memory"
-        if not refusal(record, intruder):
+        if not rejection(record, intruder):
             told = [text for _, text in _errors(own)]
             yield f"{name} has not seen {intruder['known']!r}, but {told[:2]}"
 
 
 def rule_admitted(record):
-    """A member without a flaw is never refused, not even once: some libraries would end for
+    """A member without a flaw is never rejected, not even once: some libraries would end for
     good."""
     intruders = {event["member"] for event in record if event["event"] == "intruder"}
     for member, text in sorted(set(_errors(record))):
         if member not in intruders and DENIAL.search(text):
-            yield f"{member} was refused: {text}"
+            yield f"{member} was rejected: {text}"
 
 
 def rule_relogin(record):
@@ -503,7 +503,7 @@ NEEDED = {
         ("scram", "mutual", "logins"), {"settled": 1, "committed": 2, "fetched something": 1}
     ),
     "relogin": {"settled": 1, "committed": 2, "fetched something": 1, "logins": 1},
-    "refused": {"intruder": 4},
+    "rejected": {"intruder": 4},
     "throttled": {"settled": 1, "committed": 8, "throttled": 3},
 }
 
@@ -565,7 +565,7 @@ RULES = (
     rule_failover,
     rule_idle,
     rule_protocol,
-    rule_refused,
+    rule_rejected,
     rule_admitted,
     rule_relogin,
     rule_lively,

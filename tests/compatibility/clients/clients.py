@@ -365,7 +365,7 @@ NEW = [
         can=[what for what in ALL if what != "static-closed"],
         notes=[
             "when a static member is closed, it leaves without its instance id, which Kafka and"
-            " Roster refuse (INVALID_REQUEST); so its place is kept until its session ends"
+            " Roster reject (INVALID_REQUEST); so its place is kept until its session ends"
         ],
     ),
     _new(

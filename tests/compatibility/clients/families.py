@@ -5,16 +5,16 @@ import dataclasses
 
 @dataclasses.dataclass(frozen=True)
 class Family:
-    # For each flaw of the scenario "refused", a regular expression. It must match an error that the
-    # application gets, or else the library's log. What it has matched goes into clients.md.
-    refusals: dict
+    # For each flaw of the scenario "rejected", a regular expression. It must match an error that
+    # the application gets, or else the library's log. What it has matched goes into clients.md.
+    rejections: dict
     # When a login ends, it "keeps" its connection, is "cut" without harm, or "rejoins" its group.
     relogin: str = "keeps"
     properties: str = ""  # "java" or "librdkafka", if its programs take that library's properties
     escapes_names: bool = True  # for SCRAM, so that a user's name may have "," and "="
 
 
-def _refusals(password, certificate, group, topic, **more):
+def _rejections(password, certificate, group, topic, **more):
     return {
         "password": password,
         "certificate": certificate,
@@ -25,18 +25,18 @@ def _refusals(password, certificate, group, topic, **more):
 
 
 JAVA = Family(
-    _refusals(
+    _rejections(
         "SaslAuthenticationException",
         "SslAuthenticationException",
         "GroupAuthorizationException",
         "TopicAuthorizationException",
-        # It would take a TLS alert for the length of a reply, and run out of memory.
+        # It would take a TLS alert for the length of a response, and run out of memory.
         plaintext="Bootstrap broker .*? disconnected",
     ),
     properties="java",
 )
 LIBRDKAFKA = Family(
-    _refusals(
+    _rejections(
         "SASL authentication error|Authentication failure",
         "alert certificate expired",
         "Group authorization failed",
@@ -45,7 +45,7 @@ LIBRDKAFKA = Family(
     properties="librdkafka",
 )
 KAFKA_PYTHON = Family(
-    _refusals(
+    _rejections(
         r"SaslAuthenticationFailed\w*",
         "SSLV3_ALERT_CERTIFICATE_EXPIRED",
         "GroupAuthorizationFailedError",
@@ -70,7 +70,7 @@ FAMILIES = {
     "kafka-python": KAFKA_PYTHON,
     "kafka-python-2.0.2": Family(
         {
-            **KAFKA_PYTHON.refusals,
+            **KAFKA_PYTHON.rejections,
             "password": "NoBrokersAvailable",
             "certificate": "SSLV3_ALERT_CERTIFICATE_EXPIRED|SSLEOFError",  # if it writes first
             "topic": "is not authorized for this client|No partition metadata for topic",
@@ -78,9 +78,9 @@ FAMILIES = {
         "cut",
         escapes_names=False,
     ),
-    "aiokafka": Family({**KAFKA_PYTHON.refusals, "certificate": "Unable to bootstrap"}, "cut"),
+    "aiokafka": Family({**KAFKA_PYTHON.rejections, "certificate": "Unable to bootstrap"}, "cut"),
     "kafkajs": Family(
-        _refusals(
+        _rejections(
             "KafkaJSSASLAuthenticationError",
             "alert certificate expired",
             "Not authorized to access group",
@@ -88,7 +88,7 @@ FAMILIES = {
         )
     ),
     "platformatic": Family(
-        _refusals(
+        _rejections(
             "SASL authentication failed",
             "Connection closed",
             "Group authorization failed",
@@ -96,7 +96,7 @@ FAMILIES = {
         )
     ),
     "franz-go": Family(
-        _refusals(
+        _rejections(
             "SASL_AUTHENTICATION_FAILED",
             "tls: expired certificate",
             "GROUP_AUTHORIZATION_FAILED",
@@ -104,7 +104,7 @@ FAMILIES = {
         )
     ),
     "sarama": Family(
-        _refusals(
+        _rejections(
             "SASL Authentication failed",
             "tls: expired certificate",
             "not authorized to access this group",
@@ -112,7 +112,7 @@ FAMILIES = {
         )
     ),
     "kafka-go": Family(
-        _refusals(
+        _rejections(
             "SASL Authentication Failed",
             "tls: expired certificate",
             "Group Authorization Failed",

@@ -10,7 +10,7 @@ import time
 from check import Owners
 
 POLL_S = 0.05
-REPLY_TIMEOUT_S = 40.0
+RESPONSE_TIMEOUT_S = 40.0
 
 
 class Record:
@@ -44,7 +44,7 @@ class Member:
         self.name, self.record = name, record
         self.command, self.environment, self.log = command, environment, log
         self.process = self.reader = None
-        self.calls, self.replies = 0, {}
+        self.calls, self.responses = 0, {}
         self.is_ready = self.is_expected_to_end = False
 
     async def start(self):
@@ -79,7 +79,7 @@ class Member:
         if event == "ready":
             self.is_ready = True
         if "id" in report:
-            self.replies[report["id"]] = entry
+            self.responses[report["id"]] = entry
 
     def is_alive(self):
         return (
@@ -97,12 +97,12 @@ class Member:
         self.process.stdin.write(" ".join([command, str(self.calls), *words, "\n"]).encode())
         return self.calls
 
-    async def reply(self, call_id):
+    async def response(self, call_id):
         """The event that answers a command, or None."""
-        return await until(lambda: self.replies.get(call_id), REPLY_TIMEOUT_S)
+        return await until(lambda: self.responses.get(call_id), RESPONSE_TIMEOUT_S)
 
     async def ask(self, command, **fields):
-        return await self.reply(self.tell(command, **fields))
+        return await self.response(self.tell(command, **fields))
 
     def signal(self, number):
         if self.process is not None and self.process.returncode is None:

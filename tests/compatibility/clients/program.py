@@ -120,10 +120,10 @@ def run(client, poll_s=POLL_S):
                 client.close()
                 emit("left")
                 return
-            reply(client, command, words, polls, records)
+            response(client, command, words, polls, records)
 
 
-def reply(client, command, words, polls, records):
+def response(client, command, words, polls, records):
     call_id, *words = words
     result = {"id": int(call_id)}
     try:

@@ -96,7 +96,7 @@ class Proxy:
         self.traffic.append(traffic)
         ways = [
             asyncio.create_task(self._requests(traffic, client_reader, writer)),
-            asyncio.create_task(self._replies(reader, client_writer)),
+            asyncio.create_task(self._responses(reader, client_writer)),
         ]
         with contextlib.suppress(asyncio.CancelledError):  # when the whole run ends
             await asyncio.wait(ways, return_when=asyncio.FIRST_COMPLETED)
@@ -116,7 +116,7 @@ class Proxy:
             writer.write(size + frame)
             await writer.drain()
 
-    async def _replies(self, reader, writer):
+    async def _responses(self, reader, writer):
         while data := await reader.read(65536):
             writer.write(data)
             await writer.drain()

@@ -116,7 +116,7 @@ class Scenario:
                     body,
                     {"Content-Type": "application/json"},
                 ),
-                timeout=timing.REPLY_S,
+                timeout=timing.RESPONSE_S,
             ).close()
 
         await asyncio.to_thread(send)
@@ -254,7 +254,7 @@ async def zombie(scenario, sleeper, witness):
     sleeper.resume()
     sleeper.is_expected_to_end = False
     if call:
-        await sleeper.reply(call)
+        await sleeper.response(call)
     if not scenario.can("return"):
         await sleeper.kill()
         await scenario.start(f"{sleeper.name}-again")

@@ -1,4 +1,4 @@
-"""Scenarios in which members log in, or are refused. They need a SecuredCluster.
+"""Scenarios in which members log in, or are rejected. They need a SecuredCluster.
 
 A member has only the rights that `kafka-acls --consumer` grants. Each scenario makes its users
 before its topic. So a node that lists the topic knows them, too.
@@ -9,7 +9,7 @@ import dataclasses
 
 import families
 import timing
-from check import refusal
+from check import rejection
 from member import until
 from scenarios import SETTLE_CUT_S, SETTLE_S, keep_committing
 from secured import NODES, Login
@@ -28,9 +28,9 @@ USUAL_LOGINS = {
     "confluent-kafka-new-churn": "mutual",
 }
 USUAL_SCENARIOS = {
-    "java": ["refused", "relogin"],
-    "kafkajs": ["refused"],
-    "confluent-kafka": ["refused", "relogin", "logins"],
+    "java": ["rejected", "relogin"],
+    "kafkajs": ["rejected"],
+    "confluent-kafka": ["rejected", "relogin", "logins"],
 }
 
 
@@ -145,7 +145,7 @@ async def end(scenario):
         await member.kill()
 
 
-async def refused(scenario):
+async def rejected(scenario):
     """Each member has one flaw. It must get no partition, and must learn why."""
     good = await admit(scenario, password_login(scenario))
     flawed = {
@@ -157,7 +157,7 @@ async def refused(scenario):
     }
     scenario.login = good
     await scenario.topic("jobs", 2)
-    for flaw, known in families.of(scenario.client).refusals.items():
+    for flaw, known in families.of(scenario.client).rejections.items():
         async with scenario.cluster.starting:
             await intrude(scenario, flaw, flawed[flaw], known)
 
@@ -176,7 +176,7 @@ async def intrude(scenario, flaw, login, known):
         lambda: (
             member.reader.done()
             or scenario.owned(member)
-            or refusal([*scenario.record.events, {"event": "logged", **logged()}], intruder)
+            or rejection([*scenario.record.events, {"event": "logged", **logged()}], intruder)
         ),
         SETTLE_S * timing.TIMEOUT_FACTOR,
     )
@@ -189,7 +189,7 @@ SCENARIOS = {
     "mutual": mutual,
     "logins": logins,
     "relogin": relogin,
-    "refused": refused,
+    "rejected": rejected,
     "throttled": throttled,
 }
 

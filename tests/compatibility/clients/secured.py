@@ -166,13 +166,13 @@ class SecuredCluster(PlainCluster):
                     ],
                 )
             ):
-                raise ClusterError(f"the rules of {login.user} were refused")
+                raise ClusterError(f"the rules of {login.user} were rejected")
 
     def throttle(self, login):
         """Gives the login's user a quota that one request exceeds."""
         with self.connect(self.wait_leader()) as leader:
             if any(quotas.alter(leader, [({"user": login.user}, {"request_percentage": 0.0001})])):
-                raise ClusterError(f"the quota of {login.user} was refused")
+                raise ClusterError(f"the quota of {login.user} was rejected")
 
     def words(self, login, client):
         given = super().words(login, client)

@@ -2,7 +2,7 @@
 
 import re
 
-from check import check, refusal
+from check import check, rejection
 from clients import EVERY, HERE
 
 PAGE = HERE.parents[2] / "docs/reference/clients.md"
@@ -34,8 +34,8 @@ MIGRATED = (
     "Old and new members share one group, which changes to the new protocol and back while"
     " they work"
 )
-REFUSED = """
-## When a client is refused
+REJECTED = """
+## When a client is rejected
 
 A member has a wrong password, an expired certificate, or lacks permission on its group or on its
 topic. The cells have a part of the error that the application gets. *log* means that these words
@@ -65,7 +65,7 @@ FLAWS = {
     "group": "no permission on the group",
     "topic": "no permission on the topic",
 }
-REFUSED_COLUMNS = ["client", *FLAWS.values(), "PLAIN, OAUTHBEARER"]
+REJECTED_COLUMNS = ["client", *FLAWS.values(), "PLAIN, OAUTHBEARER"]
 PLAIN_SCENARIOS = ("churn", "pattern", "static", "shards")
 RELOGINS = {"keeps": "keeps", "cut": "reconnects", "rejoins": "joins anew"}
 
@@ -84,7 +84,7 @@ def write(scenarios):
             rows.setdefault(client.name, {}).update(row(client, mine))
     rows = [rows[client.name] for client in EVERY if client.name in rows]
     PAGE.write_text(
-        HEAD + _table(COLUMNS, rows) + sentence + REFUSED + _table(REFUSED_COLUMNS, rows)
+        HEAD + _table(COLUMNS, rows) + sentence + REJECTED + _table(REJECTED_COLUMNS, rows)
     )
 
 
@@ -152,14 +152,14 @@ def _secure(scenario):
         expected = [event["expected"] for event in events if event["event"] == "logins"]
         return {"re-login": RELOGINS[expected[0]] if is_clean else "FAILED"}
     return {
-        FLAWS[event["member"]]: _refused(events, event) if is_clean else "FAILED"
+        FLAWS[event["member"]]: _rejected(events, event) if is_clean else "FAILED"
         for event in events
         if event["event"] == "intruder" and event["member"] in FLAWS
     }
 
 
-def _refused(events, intruder):
-    text, is_logged = refusal(events, intruder)
+def _rejected(events, intruder):
+    text, is_logged = rejection(events, intruder)
     return f"*log*: `{text}`" if is_logged else f"`{text}`"
 
 

@@ -341,10 +341,10 @@ class Offsets(RuleTest):
     def test_lost(self):
         self.bad(self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=-1)), "9 had been")
 
-    def test_refused_and_yet_there(self):
+    def test_rejected_and_yet_there(self):
         self.bad(
             self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=9), error=ILLEGAL),
-            "refused",
+            "rejected",
         )
 
     def test_invented(self):
@@ -473,7 +473,7 @@ class Zombie(RuleTest):
     def done(self, t, member_id=None):
         return {**commit(t, "a", 1, t_0=5), **({"member_id": member_id} if member_id else {})}
 
-    def test_refused(self):
+    def test_rejected(self):
         self.good(self.sleep(commit(21, "a", 1, error=ILLEGAL, t_0=5)))
 
     def test_commit_after_joining_again(self):
@@ -704,21 +704,21 @@ class Lively(RuleTest):
         )
 
 
-class Refused(RuleTest):
-    rule = staticmethod(check.rule_refused)
+class Rejected(RuleTest):
+    rule = staticmethod(check.rule_rejected)
     INTRUDER = at(0, "intruder", "x", known="Sasl[A-Za-z]+")
     KNOWN = at(1, "error", "x", code=58, text="SaslAuthenticationException: no")
 
     def test_the_known_error(self):
         self.good([self.INTRUDER, self.KNOWN, own(2, "x")])
         self.assertEqual(
-            check.refusal([self.KNOWN], self.INTRUDER), ("SaslAuthenticationException", False)
+            check.rejection([self.KNOWN], self.INTRUDER), ("SaslAuthenticationException", False)
         )
 
     def test_only_in_the_log(self):
         record = [self.INTRUDER, at(1, "logged", "x", text="one\nSaslFailed\n")]
         self.good(record)
-        self.assertEqual(check.refusal(record, self.INTRUDER), ("SaslFailed", True))
+        self.assertEqual(check.rejection(record, self.INTRUDER), ("SaslFailed", True))
 
     def test_another_error(self):
         self.bad([self.INTRUDER, at(1, "error", "x", **TIMED_OUT)], "timed out")
@@ -745,7 +745,7 @@ class Admitted(RuleTest):
     def test_an_intruder(self):
         self.good([at(0, "intruder", "x", known="."), at(1, "error", "x", **self.DENIED)])
 
-    def test_refused_once(self):
+    def test_rejected_once(self):
         self.bad(pair(at(2, "error", "a", code=None, text="SslAuthenticationException")), "a was")
         self.bad(pair(commit(3, "b", 1, self.DENIED, t_1=1)), "b was")
 

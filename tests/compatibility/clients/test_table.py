@@ -113,7 +113,7 @@ class Row(unittest.TestCase):
             unittest.mock.patch.object(table, "PAGE", pathlib.Path(folder) / "page.md"),
         ):
             table.write([scenario(client, "pattern", READY, OWN, SETTLED, IDLE, FAILOVER)])
-            table.write([scenario(client, "scram", READY), scenario(client, "refused", *flaws)])
+            table.write([scenario(client, "scram", READY), scenario(client, "rejected", *flaws)])
             page = table.PAGE.read_text()
         self.assertIn("| classic | – | yes | – | yes | follows | FAILED |  |  |", page)
         self.assertIn("| `no password` | `no certificate` | `no group` | *log*: `no topic` |", page)

@@ -34,18 +34,18 @@ class Tools:
         self.file.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
         self.bootstrap, self.options = bootstrap, ["--command-config", str(self.file)]
 
-    async def run(self, tool, *words, expect=(), refuse=()):
+    async def run(self, tool, *words, expect=(), reject=()):
         head, *rest = KAFKA_TOOLS.command
         await self.call(
             f"{tool.rpartition('.')[2]} {' '.join(words)}",
             [head, QUIET, *rest, tool, "--bootstrap-server", self.bootstrap, *self.options, *words],
             expect,
-            refuse,
+            reject,
         )
 
-    async def call(self, what, command, expect=(), refuse=(), environment=None):
+    async def call(self, what, command, expect=(), reject=(), environment=None):
         """Runs a program. Each regular expression of `expect` must match a line, and none of
-        `refuse` may."""
+        `reject` may."""
         process = await asyncio.create_subprocess_exec(
             *command,
             env={**os.environ, **(environment or {})},
@@ -63,7 +63,7 @@ class Tools:
         for pattern in expect:
             if not any(re.fullmatch(pattern, line) for line in lines):
                 self.problems.append(("tools", f"{what}: no line {pattern!r} in {lines[:12]}"))
-        for pattern in refuse:
+        for pattern in reject:
             if any(re.fullmatch(pattern, line) for line in lines):
                 self.problems.append(("tools", f"{what}: a line {pattern!r} in {lines[:12]}"))
 
@@ -88,7 +88,7 @@ async def check_tools(java, cluster, directory):
         await until(lambda: not scenario.live(), TIMEOUT_S)
         await without_member(tools)
         await tools.topics("--delete", "--topic", tools.topic)
-        await tools.topics("--list", refuse=[tools.topic])
+        await tools.topics("--list", reject=[tools.topic])
     except Unsettled as error:
         tools.problems.append(("tools", f"{error}: not settled"))
     finally:
@@ -221,7 +221,7 @@ async def without_member(tools):
         "--group",
         group,
         expect=[rf"{group} {topic} 0 3 .*"],
-        refuse=[rf"{group} {topic} 1 .*"],
+        reject=[rf"{group} {topic} 1 .*"],
     )
     await tools.groups(
         "--describe",
@@ -236,5 +236,5 @@ async def without_member(tools):
         group,
         expect=[rf"Deletion of requested consumer groups \('{group}'\) was successful\."],
     )
-    await tools.groups("--list", refuse=[group])
+    await tools.groups("--list", reject=[group])
     await tools.groups("--describe", "--group", group, expect=[r".*GroupIdNotFoundException.*"])

@@ -122,7 +122,7 @@ func isPreparing(q *sequence, _ *call) bool {
 	return q.sides[kafka].describeClassic().State == "PreparingRebalance"
 }
 
-func isRefusedOutOfLine(q *sequence, c *call) bool {
+func isRejectedOutOfLine(q *sequence, c *call) bool {
 	return c.answers[kafka]["Generation"] == "-1" && c.answers[kafka]["ErrorCode"] != "79" &&
 		(hasWaited(q, c) || q.wasAssigned)
 }

@@ -36,9 +36,9 @@ static void ask(struct harness *harness, struct request *req)
                                         .access = coordinator_access(harness->core),
                                         .leader_id = 1,
                                         .has_caught_up = true};
-        struct local_reply reply;
-        local_handle(&context, req, &reply);
-        encode(req, reply.response);
+        struct local_response response;
+        local_handle(&context, req, &response);
+        encode(req, response.response);
     } else {
         harness_request(harness, req);
         harness_commit(harness);

@@ -1,6 +1,6 @@
 /* What the gateway reads of the frames that it relays. The first byte says what the rest is:
  *
- *   f, p, i  a reply to Fetch, or to Produce with names or with ids    h  the head of a request
+ *   f, p, i  a response to Fetch, or to Produce with names or with ids    h  the head of a request
  *   w        the frames of a login, each behind one byte of length */
 #include "rpc/base/ensure.h"
 #include "rpc/base/reader.h"
@@ -38,25 +38,25 @@ static void try_tail(int key, struct span bytes)
 }
 
 /* One scanner gets the whole response. The other gets single bytes, and skips what it can. */
-static void try_reply(int key, int version, struct span reply)
+static void try_respond(int key, int version, struct span response)
 {
     struct response_tail whole;
     struct response_tail sparing;
-    response_tail_begin(&whole, key, version, (uint32_t)reply.len);
-    response_tail_begin(&sparing, key, version, (uint32_t)reply.len);
-    size_t body = response_tail_scan(&whole, reply);
+    response_tail_begin(&whole, key, version, (uint32_t)response.len);
+    response_tail_begin(&sparing, key, version, (uint32_t)response.len);
+    size_t body = response_tail_scan(&whole, response);
     while (sparing.state == RESPONSE_TAIL_SCANNING) {
         if (sparing.skippable > 0) {
             response_tail_skip(&sparing, sparing.skippable);
         } else {
-            ensure(response_tail_scan(&sparing,
-                                      span_of(reply.data + reply.len - sparing.left, 1)) == 1);
+            ensure(response_tail_scan(
+                       &sparing, span_of(response.data + response.len - sparing.left, 1)) == 1);
         }
     }
     ensure(whole.state == sparing.state && whole.left == sparing.left);
     if (whole.state == RESPONSE_TAIL_FOUND) {
-        ensure(whole.left > 0 && body + whole.left == reply.len);
-        try_tail(key, span_of(reply.data + body, whole.left));
+        ensure(whole.left > 0 && body + whole.left == response.len);
+        try_tail(key, span_of(response.data + body, whole.left));
     }
 }
 
@@ -67,18 +67,18 @@ static void try_login(struct reader reader)
     struct buf frame = BUF_EMPTY;
     struct buf response = BUF_EMPTY;
     int response_path = 0;
-    for (bool is_reply = false; reader_left(&reader) > 0;) {
+    for (bool is_response = false; reader_left(&reader) > 0;) {
         uint8_t len = reader_u8(&reader);
         const uint8_t *bytes = reader_take(&reader, len);
         frame.len = 0;
         buf_put_be32(&frame, len);
         buf_append(&frame, bytes, bytes == NULL ? 0 : len);
-        if (is_reply) {
-            sasl_observer_reply(&observer, buf_span(&frame), 0);
+        if (is_response) {
+            sasl_observer_response(&observer, buf_span(&frame), 0);
             response_path++;
         }
-        is_reply = !is_reply && sasl_observer_request(&observer, &rules, buf_span(&frame), 0,
-                                                      &response) == SASL_OBSERVER_RELAY;
+        is_response = !is_response && sasl_observer_request(&observer, &rules, buf_span(&frame), 0,
+                                                            &response) == SASL_OBSERVER_RELAY;
         ensure(observer.state != SASL_OBSERVER_ACCEPTED || response_path >= 2);
     }
     sasl_observer_close(&observer);
@@ -98,11 +98,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     } else if (data[0] == 'h') {
         ensure(request_head_read(rest, rest.len, &head) != REQUEST_HEAD_INCOMPLETE);
     } else if (data[0] == 's') {
-        try_reply(ROUTE_KEY_ShareFetch, 2, rest);
+        try_respond(ROUTE_KEY_ShareFetch, 2, rest);
     } else if (data[0] == 'f') {
-        try_reply(API_Fetch, 16, rest);
+        try_respond(API_Fetch, 16, rest);
     } else {
-        try_reply(API_Produce, data[0] == 'p' ? 10 : 13, rest);
+        try_respond(API_Produce, data[0] == 'p' ? 10 : 13, rest);
     }
     return 0;
 }

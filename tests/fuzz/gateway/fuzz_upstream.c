@@ -1,7 +1,7 @@
 /* What the gateway's own client reads of a broker. The first byte says what the rest is:
  *
  *   s          a challenge of SCRAM
- *   any other  an API's key; then come its version, and a reply with its prefix */
+ *   any other  an API's key; then come its version, and a response with its prefix */
 #include "rpc/base/ensure.h"
 #include "server/gateway/client/response_errors.h"
 #include "server/gateway/client/scram_client.h"
@@ -22,7 +22,7 @@ static void try_challenge(struct span challenge)
     buf_close(&messages);
 }
 
-static void try_reply(const struct api *api, int16_t version, struct span frame)
+static void try_respond(const struct api *api, int16_t version, struct span frame)
 {
     struct request_codec codec = {api, version, 1};
     struct response_errors errors = {0};
@@ -43,7 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size > 0 && data[0] == 's') {
         try_challenge(span_of(data + 1, size - 1));
     } else if (api != NULL && api_has_version(api, data[1])) {
-        try_reply(api, data[1], span_of(data + 2, size - 2));
+        try_respond(api, data[1], span_of(data + 2, size - 2));
     }
     return 0;
 }

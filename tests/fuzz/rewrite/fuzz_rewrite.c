@@ -40,10 +40,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     buf_put_be32(&fixture.frame, (uint32_t)len);
     buf_append(&fixture.frame, request, len);
     if (rewrite_fixture_begin_frame(&fixture, buf_span(&fixture.frame)) == REWRITE_FORWARD) {
-        buf_put_be32(&fixture.reply, 0);
-        buf_put_be32(&fixture.reply, (uint32_t)fixture.rewrite.header.correlation_id);
-        buf_append(&fixture.reply, reader.at, reader_left(&reader));
-        rewrite_fixture_end_frame(&fixture, buf_span(&fixture.reply));
+        buf_put_be32(&fixture.response, 0);
+        buf_put_be32(&fixture.response, (uint32_t)fixture.rewrite.header.correlation_id);
+        buf_append(&fixture.response, reader.at, reader_left(&reader));
+        rewrite_fixture_end_frame(&fixture, buf_span(&fixture.response));
     }
     if (fixture.step == REWRITE_RESPOND && fixture.rewrite.header.api_key == API_Metadata) {
         check_metadata(&fixture);

@@ -8,7 +8,7 @@ import confluent_kafka
 import groups
 import http_api
 import kafka
-from programs import OK, REFUSED, rosterctl
+from programs import OK, REJECTED, rosterctl
 
 WAIT_S = 60
 
@@ -104,7 +104,7 @@ class Assignors(http_api.AdminTest):
             )
             client.leave("g", [(joined.member, None)])
         self.ctl("seek", 7, "jobs", "--execute")
-        self.assertIn("custom assignor", self.ctl("pause", "--all", status=REFUSED))
+        self.assertIn("custom assignor", self.ctl("pause", "--all", status=REJECTED))
 
 
 if __name__ == "__main__":

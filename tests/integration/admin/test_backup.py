@@ -15,7 +15,7 @@ import consumers
 import groups
 import http_api
 from lifecycle import LifecycleTest
-from programs import OK, REFUSED, ROSTERCTL, ROSTERD, UNREACHABLE, USAGE, rosterctl
+from programs import OK, REJECTED, ROSTERCTL, ROSTERD, UNREACHABLE, USAGE, rosterctl
 
 UNKNOWN_MEMBER_ID = 25
 LEAP = 10_000_000
@@ -99,8 +99,8 @@ class Backup(BackupTest):
             (newer + hashlib.sha256(newer).digest(), "cannot read"),
         ):
             path.write_bytes(data)
-            self.assertIn(problem, self.ctl("backup", "verify", path, status=REFUSED))
-        self.assertIn("cannot read", self.ctl("backup", "restore", path, status=REFUSED))
+            self.assertIn(problem, self.ctl("backup", "verify", path, status=REJECTED))
+        self.assertIn("cannot read", self.ctl("backup", "restore", path, status=REJECTED))
 
     def test_a_disk_without_room_gets_no_file(self):
         def limit():
@@ -200,7 +200,7 @@ class Restore(BackupTest):
             self.wait(
                 lambda: member.send_heartbeat() == UNKNOWN_MEMBER_ID,
                 10,
-                "the member is not refused",
+                "the member is not rejected",
             )
             consumers.settle([member], 2)
             self.assertGreater(member.epoch, LEAP)
@@ -264,7 +264,7 @@ class Restore(BackupTest):
         self.run_with({"cluster.id": "roster-test", "data.dir": former}, 1)
         self.assertEqual(self.stored("g"), {JOB: 6})
         self.run_with(with_count(1), 1)
-        self.assertIn("write a higher number", self.ctl("backup", "restore", path, status=REFUSED))
+        self.assertIn("write a higher number", self.ctl("backup", "restore", path, status=REJECTED))
         self.run_with(with_count(100), 1)
         self.ctl("backup", "restore", path)
         self.assertEqual(self.stored("g"), {JOB: 5})
@@ -307,7 +307,7 @@ class Restore(BackupTest):
         self.assertNotIn("retired", self.ctl("topic", "describe", "jobs"))
         self.assertEqual(self.stored("g"), {JOB: 5})
         self.run_with({"cluster.id": re.sub(r"restore1-\d+", "restore2-20200101", today)}, 1)
-        self.assertIn("is an old id", self.ctl("backup", "restore", path, status=REFUSED))
+        self.assertIn("is an old id", self.ctl("backup", "restore", path, status=REJECTED))
         self.ctl("backup", "restore", path, "--force")
         self.wait(lambda: "retired" in self.ctl("topic", "describe", "jobs"), 10, "none retires")
         self.wait(lambda: not self.stored("g"), 10, "the offset stays for ever")

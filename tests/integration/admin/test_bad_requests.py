@@ -44,11 +44,11 @@ class Bad(http_api.AdminTest):
         return int(base.status(self.cluster, 1)["admin_" + name])
 
     def dial(self):
-        one = socket.create_connection(("127.0.0.1", self.port), timeout=timing.REPLY_S)
+        one = socket.create_connection(("127.0.0.1", self.port), timeout=timing.RESPONSE_S)
         self.addCleanup(one.close)
         return one
 
-    def refused(self, method, target, status, phrase, body=None, **options):
+    def rejected(self, method, target, status, phrase, body=None, **options):
         answer = http_api.send(self.port, method, target, body, **options)
         self.assertEqual(answer.status, status, answer)
         self.assertEqual(set(answer.json), {"error", "code", "message"})
@@ -72,16 +72,16 @@ class Bad(http_api.AdminTest):
             "/%2e%2e/etc/passwd",
             "/../../etc/passwd",
         ):
-            self.refused("GET", target, 404, "/openapi.json")
-        self.refused("PUT", "/v1/groups/g/members/m", 404, "heartbeats to workers.listen")
+            self.rejected("GET", target, 404, "/openapi.json")
+        self.rejected("PUT", "/v1/groups/g/members/m", 404, "heartbeats to workers.listen")
         for target in ("/v1/groups/%", "/v1/groups/%4", "/v1/groups/%zz", "/v1/topics/a%g0"):
-            self.refused("GET", target, 400, "hexadecimal")
+            self.rejected("GET", target, 400, "hexadecimal")
         for target in ("/v1/groups/%25", "/v1/groups/..", "/v1/groups/%2e%2e", "/v1/groups/%00"):
-            self.refused("GET", target, 404, "There is no group")
+            self.rejected("GET", target, 404, "There is no group")
 
     def test_methods(self):
         for method in ("POST", "PUT", "DELETE", "OPTIONS", "PATCH", "X" * 60):
-            answer = self.refused(method, "/v1/cluster", 405, "GET")
+            answer = self.rejected(method, "/v1/cluster", 405, "GET")
             self.assertEqual(answer.headers["Allow"], "GET")
         head = http_api.send(self.port, "HEAD", "/v1/cluster")
         self.assertEqual((head.status, head.body), (200, b""))
@@ -106,8 +106,8 @@ class Bad(http_api.AdminTest):
             ("=", "not a parameter"),
             ("&limit=1", "not a parameter"),
         ):
-            self.refused("GET", "/v1/groups?" + query, 400, phrase)
-        self.refused("GET", "/v1/cluster?limit=1", 400, "not a parameter")
+            self.rejected("GET", "/v1/groups?" + query, 400, phrase)
+        self.rejected("GET", "/v1/cluster?limit=1", 400, "not a parameter")
         for query in (
             "limit=1",
             "limit=500",
@@ -124,9 +124,9 @@ class Bad(http_api.AdminTest):
         """admin.request.max.bytes: a body at the limit and one byte beyond it, with its length and
         in pieces."""
         for size, status in ((BODY_BYTES, 405), (BODY_BYTES + 1, 405)):  # the path decides first
-            self.refused("POST", "/livez", status, "GET", b"x" * size)
-        self.refused("GET", "/livez", 400, "must not have a body", b"x" * BODY_BYTES)
-        self.refused("GET", "/livez", 413, "admin.request.max.bytes", b"x" * (BODY_BYTES + 1))
+            self.rejected("POST", "/livez", status, "GET", b"x" * size)
+        self.rejected("GET", "/livez", 400, "must not have a body", b"x" * BODY_BYTES)
+        self.rejected("GET", "/livez", 413, "admin.request.max.bytes", b"x" * (BODY_BYTES + 1))
         for size, status in ((BODY_BYTES, b"400"), (BODY_BYTES + 1, b"413")):
             one = self.dial()
             one.sendall(
@@ -155,9 +155,9 @@ class Bad(http_api.AdminTest):
             {"Sec-Fetch-Site": "same-site"},
             {"Origin": f"http://{own}", "Sec-Fetch-Site": "cross-site"},
         ):
-            self.refused("POST", "/v1/topics", 403, "rosterctl", topic, headers=headers)
-            self.refused("DELETE", "/v1/topics/jobs", 403, "rosterctl", headers=headers)
-            self.refused("PUT", "/node/backup", 403, "rosterctl", b"x", headers=headers)
+            self.rejected("POST", "/v1/topics", 403, "rosterctl", topic, headers=headers)
+            self.rejected("DELETE", "/v1/topics/jobs", 403, "rosterctl", headers=headers)
+            self.rejected("PUT", "/node/backup", 403, "rosterctl", b"x", headers=headers)
             read = http_api.send(self.port, "GET", "/v1/topics", headers=headers)
             self.assertEqual(read.status, 200)
             self.assertNotRegex(str(read.headers), "(?i)access-control|cookie")
@@ -184,7 +184,7 @@ class Bad(http_api.AdminTest):
             "application/jsonp",
             "text/plain; application/json",
         ):
-            self.refused(
+            self.rejected(
                 "POST",
                 "/v1/topics",
                 415,
@@ -236,7 +236,7 @@ class Bad(http_api.AdminTest):
                     self.assertEqual(found.status, status, (host, path))
                 probe = http_api.send(self.port, "GET", "/readyz", headers={"Host": host})
                 self.assertEqual(probe.status, 200)
-        self.refused("GET", "/node", 421, "http.allowed.hosts", headers={"Host": "evil.example"})
+        self.rejected("GET", "/node", 421, "http.allowed.hosts", headers={"Host": "evil.example"})
 
     def test_strays_do_not_fill_the_log(self):
         began = time.monotonic()
@@ -321,7 +321,7 @@ class Bad(http_api.AdminTest):
             one.sendall(b"GET /openapi.json HTTP/1.1\r\nHost: x\r\n\r\n" * 500)
         time.sleep(TIMEOUT_MS / 1000 + 0.7)
         for one in stuck:
-            one.settimeout(timing.REPLY_S)
+            one.settimeout(timing.RESPONSE_S)
             try:
                 while one.recv(65536):
                     pass

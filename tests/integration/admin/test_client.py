@@ -13,7 +13,7 @@ import unittest
 import base
 import http_api
 import timing
-from programs import OK, REFUSED, UNKNOWN, UNREACHABLE, rosterctl
+from programs import OK, REJECTED, UNKNOWN, UNREACHABLE, rosterctl
 
 
 class Port(http.server.ThreadingHTTPServer):
@@ -62,7 +62,7 @@ class Lost(unittest.TestCase):
         for change, status, phrase in (
             (None, UNKNOWN, "It may have happened"),
             ((504, b'{"message": "unconfirmed"}'), UNKNOWN, "unconfirmed"),
-            ((409, b'{"message": "is there"}'), REFUSED, "is there"),
+            ((409, b'{"message": "is there"}'), REJECTED, "is there"),
             ((201, b"<html>"), UNKNOWN, "not JSON"),
             ((201, b'{"partition_count": 1}'), OK, ""),
         ):
@@ -70,7 +70,7 @@ class Lost(unittest.TestCase):
             self.assertEqual(done.returncode, status, done)
             self.assertIn(phrase, done.stderr)
 
-    def test_it_is_sent_again_where_it_was_refused_by_who_does_not_lead(self):
+    def test_it_is_sent_again_where_it_was_rejected_by_who_does_not_lead(self):
         with Port((503, b'{"message": "nobody leads"}')) as port:
             done = rosterctl(
                 "-b",
@@ -125,9 +125,9 @@ class LostMajority(unittest.TestCase):
         self.assertIn("node 1 hears no majority", done.stderr)
         self.assertEqual((done.returncode, asked), (UNREACHABLE, 2))
 
-    def test_a_refusal_is_not_waited_out(self):
+    def test_a_rejection_is_not_waited_out(self):
         done, asked = self.cluster(403)
-        self.assertEqual((done.returncode, asked), (REFUSED, 1))
+        self.assertEqual((done.returncode, asked), (REJECTED, 1))
 
 
 class Nodes(http_api.AdminTest):

@@ -23,7 +23,7 @@ class Init(base.ClusterTest):
     def init(self, hosts):
         return rosterctl("cluster", "init", self.files, hosts)
 
-    def assert_refused(self, name, hosts, phrase):
+    def assert_rejected(self, name, hosts, phrase):
         done = rosterctl("cluster", "init", self.top / name, hosts)
         self.assertEqual((done.returncode, list(self.top.iterdir())), (USAGE, []), hosts)
         self.assertIn(phrase, done.stderr)
@@ -130,7 +130,7 @@ class Init(base.ClusterTest):
             ("x/y", "a", "cannot create"),
             ("x y", "a", "cluster.id"),
         ):
-            self.assert_refused(name, hosts, phrase)
+            self.assert_rejected(name, hosts, phrase)
 
     def test_limits(self):
         for limit, arguments, phrase in (
@@ -139,7 +139,7 @@ class Init(base.ClusterTest):
             (65532, lambda n: ("x", f"a:{n}"), "lower"),
             (9088, lambda n: ("x", f"localhost:9092,localhost:{n}"), "four ports"),
         ):
-            self.assert_refused(*arguments(limit + 1), phrase)
+            self.assert_rejected(*arguments(limit + 1), phrase)
             name, hosts = arguments(limit)
             self.files = self.top / name
             self.assertEqual(self.init(hosts).returncode, OK)

@@ -12,7 +12,7 @@ import subprocess
 import unittest
 
 import http_api
-from programs import OK, REFUSED, ROOT, ROSTERCTL, UNREACHABLE, USAGE, rosterctl
+from programs import OK, REJECTED, ROOT, ROSTERCTL, UNREACHABLE, USAGE, rosterctl
 
 COMMANDS = re.findall(r'^COMMAND\("([^"]+)"', (ROOT / "server/ctl/commands.def").read_text(), re.M)
 SHELLS = ROOT / "server/ctl/shells"
@@ -130,7 +130,7 @@ class WithCluster(http_api.AdminTest):
     def test_errors_are_json(self):
         self.begin()
         for line, status, code in (
-            ("group describe no", REFUSED, "GROUP_ID_NOT_FOUND"),
+            ("group describe no", REJECTED, "GROUP_ID_NOT_FOUND"),
             ("groups", USAGE, "USAGE"),
             ("\udcff", USAGE, "USAGE"),
             ("group list --wrong", USAGE, "USAGE"),
@@ -161,7 +161,7 @@ class WithCluster(http_api.AdminTest):
         self.cluster.kill(down)
         self.wait(
             lambda: (
-                (done := self.ctl("cluster", "health")).returncode == REFUSED
+                (done := self.ctl("cluster", "health")).returncode == REJECTED
                 and f"node {down} is down" in done.stderr
             ),
             20,

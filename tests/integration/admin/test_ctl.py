@@ -13,7 +13,7 @@ import consumers
 import groups
 import http_api
 import timing
-from programs import OK, REFUSED, UNREACHABLE, USAGE, rosterctl, rows
+from programs import OK, REJECTED, UNREACHABLE, USAGE, rosterctl, rows
 
 
 class Alone(unittest.TestCase):
@@ -191,7 +191,7 @@ class Ctl(http_api.AdminTest):
             self.ctl("topic", "create", "jobs", "--partitions", "2").stdout,
             "topic jobs created with 2 partitions\n",
         )
-        self.assertIn("already exists", self.ctl("topic", "create", "jobs", status=REFUSED).stderr)
+        self.assertIn("already exists", self.ctl("topic", "create", "jobs", status=REJECTED).stderr)
         self.assertEqual(self.json("topic", "create", "other")["partition_count"], 1)
         self.assertEqual(
             [r[:2] for r in rows(self.ctl("topic", "list").stdout)],
@@ -237,15 +237,15 @@ class Ctl(http_api.AdminTest):
         self.assertRegex(
             self.ctl("topic", "describe", "other").stdout, r"\n0 +(sealed|retired) +1 "
         )
-        self.ctl("topic", "split", "jobs", "0=10", status=REFUSED)
-        self.ctl("topic", "split", "none", "0=10", status=REFUSED)
+        self.ctl("topic", "split", "jobs", "0=10", status=REJECTED)
+        self.ctl("topic", "split", "none", "0=10", status=REJECTED)
         self.assertEqual(
             self.ctl("topic", "delete", "--execute", "jobs").stdout, "topic jobs deleted\n"
         )
         self.assertEqual(
             self.json("topic", "delete", "--execute", "other"), {"topic": "other", "deleted": True}
         )
-        self.assertIn("no topic", self.ctl("topic", "describe", "jobs", status=REFUSED).stderr)
+        self.assertIn("no topic", self.ctl("topic", "describe", "jobs", status=REJECTED).stderr)
 
     def test_a_shard_may_be_written_as_workers_write_it(self):
         self.assertIn(
@@ -285,7 +285,7 @@ class Ctl(http_api.AdminTest):
         classic = self.json("group", "list", "--prefix", "b é/", "--type", "classic")
         self.assertEqual(len(classic["groups"]), 1)
         self.assertIn(
-            "one of Empty, ", self.ctl("group", "list", "--state", "bogus", status=REFUSED).stderr
+            "one of Empty, ", self.ctl("group", "list", "--state", "bogus", status=REJECTED).stderr
         )
 
         self.ctl("topic", "end", "jobs", "0=40", "1=40")
@@ -319,19 +319,19 @@ class Ctl(http_api.AdminTest):
         done = self.ctl("group", "describe", "b é/%")
         self.assertIn("has no active members", done.stderr)
         self.assertRegex(done.stdout.splitlines()[5], r"^b é/%  jobs   4  +3(  +-){7}  +\S+s +-$")
-        self.ctl("group", "describe", "none", status=REFUSED)
+        self.ctl("group", "describe", "none", status=REJECTED)
         self.assertEqual(self.json("group", "start", "g", "latest"), {"group": "g", "at": "latest"})
         self.assertEqual(
             self.ctl("group", "start", "new one", "latest").stdout,
             "group new one starts at the latest\n",
         )
         self.assertIn(
-            "has members", self.ctl("group", "delete", "--execute", "team", status=REFUSED).stderr
+            "has members", self.ctl("group", "delete", "--execute", "team", status=REJECTED).stderr
         )
         self.assertEqual(
             self.ctl("group", "delete", "--execute", "b é/%").stdout, "group b é/% deleted\n"
         )
-        self.ctl("group", "delete", "--execute", "b é/%", status=REFUSED)
+        self.ctl("group", "delete", "--execute", "b é/%", status=REJECTED)
 
     def test_a_server_assigned_group(self):
         self.cluster.create_topic("jobs", 4)
@@ -370,7 +370,7 @@ class Ctl(http_api.AdminTest):
         )
         self.assertEqual(len(self.json("group", "describe", "team")["owners"]), 4)
         self.assertIn(
-            "has members", self.ctl("group", "delete", "--execute", "team", status=REFUSED).stderr
+            "has members", self.ctl("group", "delete", "--execute", "team", status=REJECTED).stderr
         )
 
     def test_a_fenced_member_is_leaving(self):

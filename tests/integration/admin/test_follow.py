@@ -125,7 +125,7 @@ class Follow(http_api.AdminTest):
         self.assertEqual(answer.status, 503, answer)
         self.assertEqual(answer.headers["Retry-After"], "1")
         self.assertIn(answer.json["error"], ("NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE"))
-        timing.at_most(self, "refused without a majority", time.monotonic() - began, 7)
+        timing.at_most(self, "rejected without a majority", time.monotonic() - began, 7)
         self.wait(lambda: self.probe(cluster, leader, "/readyz")[0] == 503, 10, "it is not unready")
         self.assertIn("no leader", self.probe(cluster, leader, "/readyz")[1])
         self.assertEqual(self.probe(cluster, leader, "/livez")[0], 200)

@@ -20,7 +20,9 @@ class Framing(http_api.SingleNodeTest):
         self.begin()
 
     def dial(self):
-        return socket.create_connection(("127.0.0.1", self.cluster.admin_ports[1]), timing.REPLY_S)
+        return socket.create_connection(
+            ("127.0.0.1", self.cluster.admin_ports[1]), timing.RESPONSE_S
+        )
 
     def answers(self, sent):
         with self.dial() as one, one.makefile("rb") as stream:
@@ -138,4 +140,4 @@ class Framing(http_api.SingleNodeTest):
         self.cluster.kill(1, signal.SIGCONT)
         for one in clients:
             self.assertRegex(one.recv(12), rb"HTTP/1.1 (200|503)")
-        self.assertEqual(self.cluster.processes[1].wait(timing.REPLY_S), 0)
+        self.assertEqual(self.cluster.processes[1].wait(timing.RESPONSE_S), 0)

@@ -88,7 +88,7 @@ class Alone(http_api.SingleNodeTest):
             return found
 
         self.begin()
-        self.wait(lambda: statuses(5) == [200] * 4 + [503], 10, "a fifth scrape is not refused")
+        self.wait(lambda: statuses(5) == [200] * 4 + [503], 10, "a fifth scrape is not rejected")
         self.assertEqual(statuses(4), [200] * 4)
 
     def test_lag_and_age(self):
@@ -162,7 +162,7 @@ class Alone(http_api.SingleNodeTest):
         )
         self.assertEqual(scraped("roster_group_lag", group=""), float(1 << 63))
 
-    def test_replies_limits_and_the_line_of_status(self):
+    def test_responses_limits_and_the_line_of_status(self):
         self.begin({"coordinator.max.groups": 4, "offset.metadata.max.bytes": 1})
         self.commit("g", {0: 1})
         self.client.commit("g", {("jobs", 0): 2, ("jobs", 1): (1, -1, "xx"), ("none", 0): 1})
@@ -176,7 +176,7 @@ class Alone(http_api.SingleNodeTest):
             ("ApiVersions", "NONE"),
         ):
             self.assertEqual(
-                nonzero(scraped.by("roster_api_replies_total", "error", api=api)),
+                nonzero(scraped.by("roster_api_responses_total", "error", api=api)),
                 dict.fromkeys(errors.split(), 1),
             )
         self.assertEqual(scraped("roster_api_wait_seconds_count", api="OffsetCommit"), 3)

@@ -1,5 +1,5 @@
 """The operator's mistakes of operating.md, on real nodes. Each ends without loss, or in a
-refusal that names the mistake."""
+rejection that names the mistake."""
 
 import random
 import shutil
@@ -55,7 +55,7 @@ class FormerCluster(MistakeTest):
         for _ in range(4):
             self.ctl("cluster", "transfer", self.cluster.wait_leader() % 3 + 1)
 
-    def assert_refused(self, volume):
+    def assert_rejected(self, volume):
         self.store(2)
         self.assert_equal_nodes()
         self.put_volume(3, volume)
@@ -75,7 +75,7 @@ class FormerCluster(MistakeTest):
         self.wipe_all()
         self.cluster.start()
         self.cluster.create_topic("jobs", 2)
-        self.assert_refused(volume)
+        self.assert_rejected(volume)
 
     def test_its_volume_with_a_snapshot(self):
         def fill():
@@ -106,7 +106,7 @@ class FormerCluster(MistakeTest):
         self.wait_line(2, "raftlog_peers_disagree")
         # Node 2 must keep waiting after it has lost contact with the current cluster.
         self.cluster.kill(1)
-        self.wait_line(2, r"(?s)node=1 [^\n]*refused.*raftlog_peers_disagree|raftlog_started")
+        self.wait_line(2, r"(?s)node=1 [^\n]*rejected.*raftlog_peers_disagree|raftlog_started")
         self.assertNotIn("raftlog_started", base.log_text(self.cluster, 2))
 
     def test_a_restore_under_the_same_id_is_another_cluster(self):
@@ -127,7 +127,7 @@ class FormerCluster(MistakeTest):
         volume = self.copy_volume(3)
         second = restore()
         self.assertGreater(min(second), max(first))
-        self.assert_refused(volume)
+        self.assert_rejected(volume)
 
         self.wipe_all()
         self.run_with({"cluster.id": "roster-test"}, 1, 2, 3)

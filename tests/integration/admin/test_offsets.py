@@ -7,7 +7,7 @@ import unittest
 import base
 import groups
 import http_api
-from programs import OK, REFUSED, USAGE, rosterctl, rows
+from programs import OK, REJECTED, USAGE, rosterctl, rows
 
 OFFSET_OUT_OF_RANGE, POLICY_VIOLATION = 1, 44
 UNBOUNDED = 2**63 - 2
@@ -60,10 +60,10 @@ class Offsets(http_api.AdminTest):
             base.log_text(self.cluster, 1),
         )
         self.ctl("topic", "end", "jobs", "0=900")
-        self.assertIn("jobs/1: no end was reported", self.seek("end", status=REFUSED))
+        self.assertIn("jobs/1: no end was reported", self.seek("end", status=REJECTED))
         self.assertIn(
             "no partition jobs:2; the topic's partitions are 0 to 1",
-            self.seek(5, "jobs:0", "jobs:2", status=REFUSED),
+            self.seek(5, "jobs:0", "jobs:2", status=REJECTED),
         )
         for wrong in ("5x", 2**63, "2026-02-30T00:00Z", "2026-02-03T00:00", "2999-01-01T00:00Z"):
             self.assertIn("cannot seek to", self.seek(wrong, status=USAGE))
@@ -97,9 +97,9 @@ class Offsets(http_api.AdminTest):
         self.assertEqual(rows(self.seek(6, "bots:a:b"))[1], ["g", "bots", "a:b", "5", "6"])
         self.assertIn(
             "no shard bots/1; rosterctl shard list bots lists",
-            self.seek(5, "bots/1", status=REFUSED),
+            self.seek(5, "bots/1", status=REJECTED),
         )
-        self.assertIn("bots/alice: no end was reported", self.seek("end", "bots", status=REFUSED))
+        self.assertIn("bots/alice: no end was reported", self.seek("end", "bots", status=REJECTED))
 
     def test_csv_has_numbers_and_json_goes_by_names(self):
         self.begin()
@@ -113,9 +113,9 @@ class Offsets(http_api.AdminTest):
         self.assertIn("also if the shard has a name", self.load("csv", "bots,alice,5\n", USAGE))
         full = self.ctl("group", "export", "g", "-o", "json")
         self.ctl("topic", "delete", "--execute", "bots")
-        self.assertIn('no topic "bots"', self.load("json", full, REFUSED))
+        self.assertIn('no topic "bots"', self.load("json", full, REJECTED))
         self.ctl("shard", "create", "bots", "eve", "bob")
-        self.assertIn('no shard "alice"', self.load("json", full, REFUSED))
+        self.assertIn('no shard "alice"', self.load("json", full, REJECTED))
         self.assertEqual(self.stored("json"), {})
         self.ctl("shard", "create", "bots", "alice")
         shown = json.loads(
@@ -144,7 +144,7 @@ class Offsets(http_api.AdminTest):
         )
         self.assertEqual(answer.status, 400)
         self.assertIn(
-            "Two offsets are for the shard bots/alice", self.load("g", plan(alice, first), REFUSED)
+            "Two offsets are for the shard bots/alice", self.load("g", plan(alice, first), REJECTED)
         )
         far_apart = plan(alice, *({"name": name} for name in others), first)
         self.assertIn(
@@ -164,7 +164,7 @@ class Offsets(http_api.AdminTest):
             ("delete", "g"),
             ("seek", "g", 5),
         ):
-            self.assertIn("rosterctl group list", self.ctl("group", *words, status=REFUSED), words)
+            self.assertIn("rosterctl group list", self.ctl("group", *words, status=REJECTED), words)
         self.assertIn("no group g yet", self.ctl("group", "seek", "g", 5, "jobs"))
         self.assertIs(
             json.loads(self.ctl("group", "seek", "g", 5, "jobs", "-o", "json"))["is_new"], True
@@ -174,7 +174,7 @@ class Offsets(http_api.AdminTest):
         self.worker()
         self.assertIn(
             "rosterctl group describe",
-            self.ctl("group", "delete", "--execute", "g", status=REFUSED),
+            self.ctl("group", "delete", "--execute", "g", status=REJECTED),
         )
 
     def test_seek_to_a_time_after_a_failover(self):
@@ -208,7 +208,7 @@ class Offsets(http_api.AdminTest):
                 client.receive()
         self.assertRegex(rows(self.ctl("group", "describe", "g"))[2][-2], r"^(9|1\d)\.\dm$")
         self.cluster.kill(self.cluster.wait_leader())
-        self.assertIn("no offset at that time", self.seek(minute(0), "--force", status=REFUSED))
+        self.assertIn("no offset at that time", self.seek(minute(0), "--force", status=REJECTED))
         for n, offset in ((1, 20), (3, 30), (4, 40)):  # the last one undoes the seeks
             self.seek(minute(n), "--force")
             self.assertEqual(self.stored(), {0: offset, 1: 7})
@@ -221,8 +221,8 @@ class Offsets(http_api.AdminTest):
         text = self.ctl("group", "export", "g")
         full = self.ctl("group", "export", "g", "-o", "json")
         self.assertEqual(text.splitlines()[0], f"wide,1,{1 + 2**60}")
-        self.assertIn("no partition 700", self.load("csv", text + "wide,700,1\n", REFUSED))
-        self.assertIn('no topic "none"', self.load("csv", text + "none,0,1\n", REFUSED))
+        self.assertIn("no partition 700", self.load("csv", text + "wide,700,1\n", REJECTED))
+        self.assertIn('no topic "none"', self.load("csv", text + "none,0,1\n", REJECTED))
         for line, problem in (
             ("wide,0", "export:700: write"),
             ("wide,0,-1", "export:700: the offset"),
@@ -231,7 +231,9 @@ class Offsets(http_api.AdminTest):
             ("wide,1,7", "wide/1 has two rows that differ"),
         ):
             self.assertIn(problem, self.load("csv", f"{text}{line}\n", USAGE))
-        self.assertIn("none/0 is named more than once", self.load("csv", "none,0,1\n" * 2, REFUSED))
+        self.assertIn(
+            "none/0 is named more than once", self.load("csv", "none,0,1\n" * 2, REJECTED)
+        )
         path = self.cluster.node_dir(1) / "dry"
         path.write_text(text)
         self.assertIn("Add --execute", self.ctl("group", "import", "csv", path))
@@ -275,7 +277,7 @@ class Offsets(http_api.AdminTest):
             json.loads(self.ctl("topic", "export", "copy"))["shards"], json.loads(text)["shards"]
         )
         self.assertEqual(self.stored("import.copy"), {1: 0, 2: 0, 5: 0, 600: 0})
-        self.assertIn("exists", load(text, "--execute", status=REFUSED))
+        self.assertIn("exists", load(text, "--execute", status=REJECTED))
 
     def test_a_request_is_carried_out_as_a_whole(self):
         def post(*offsets):
@@ -330,11 +332,11 @@ class Offsets(http_api.AdminTest):
             r'bots/a: this would delete.*\n.*bots/b: unknown.*\n.*"stopped"',
         )
         for force in [], ["--force"]:
-            self.assertIn("has members", self.ctl("group", "delete", "g", *force, status=REFUSED))
+            self.assertIn("has members", self.ctl("group", "delete", "g", *force, status=REJECTED))
         self.assertIn("also at Kafka", self.ctl("group", "delete", "missing", "--force"))
         self.ctl("acl", "add", "ann", "--allow", "read", "--topic", "jobs")
         self.assertEqual(self.ctl("acl", "remove", "ann", "--topic", "jobs").count("User:ann"), 1)
-        self.assertIn("no ACL of bob matches", self.ctl("acl", "remove", "bob", status=REFUSED))
+        self.assertIn("no ACL of bob matches", self.ctl("acl", "remove", "bob", status=REJECTED))
 
         def state():
             return [
@@ -365,7 +367,7 @@ class Offsets(http_api.AdminTest):
             self.ctl(*line.split(), "--execute")
             self.assertNotEqual(state(), before, line)
         for kind in "group", "topic", "user":
-            self.ctl(kind, "delete", "missing", status=REFUSED)
+            self.ctl(kind, "delete", "missing", status=REJECTED)
         self.ctl("topic", "delete", "--execute", "jobs")
 
     def test_an_offset_that_goes_back_is_told(self):
@@ -382,8 +384,8 @@ class Offsets(http_api.AdminTest):
             "to=100 client_id=worker host=/127.0.0.1 .*enable.auto.commit=false",
         )
 
-    def test_it_can_be_refused_also_right_behind_the_higher_commit(self):
-        self.begin(1, {"offsets.rewind.policy": "refuse"})
+    def test_it_can_be_rejected_also_right_behind_the_higher_commit(self):
+        self.begin(1, {"offsets.rewind.policy": "reject"})
         member = self.worker()
         for offset in (1700, 1699, 1700):
             member.client.commit_begin("g", {("jobs", 0): offset}, member.generation, member.id)
@@ -391,9 +393,9 @@ class Offsets(http_api.AdminTest):
             [member.client.commit_end()["jobs", 0] for _ in range(3)], [0, POLICY_VIOLATION, 0]
         )
         member.commit({("jobs", 1): 5, ("jobs", 0): 0})
-        self.assertEqual(int(base.status(self.cluster, 1)["core_rewinds_refused"]), 2)
+        self.assertEqual(int(base.status(self.cluster, 1)["core_rewinds_rejected"]), 2)
         self.assertIn(
-            "commit_refused group=g limit=offsets.rewind.policy client_id=worker",
+            "commit_rejected group=g limit=offsets.rewind.policy client_id=worker",
             base.log_text(self.cluster, 1),
         )
         member.leave()
@@ -401,7 +403,7 @@ class Offsets(http_api.AdminTest):
             self.seek(offset, "jobs:1")
         self.cluster.kill(1)
         config = self.cluster.config(1)
-        config.write_text(config.read_text().replace("=refuse", "=allow"))
+        config.write_text(config.read_text().replace("=reject", "=allow"))
         self.cluster.restart(1)
         self.assertEqual(self.stored(), {0: 1700, 1: 3}, "the log decides, not the configuration")
 

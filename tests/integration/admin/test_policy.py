@@ -46,7 +46,7 @@ class Policy(worker_api.Case):
             },
         )
 
-    def test_a_refused_request_changes_nothing(self):
+    def test_a_rejected_request_changes_nothing(self):
         self.begin()
         self.join()
         before = self.ask("GET", "policy")

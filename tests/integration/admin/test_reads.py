@@ -181,9 +181,9 @@ class Reads(http_api.AdminTest):
         self.wait(
             lambda: self.get("/v1/groups/team")["members"][-1]["target"] != [], 5, "no target"
         )
-        # the reply says what to give up, and the member keeps it
+        # the response says what to give up, and the member keeps it
         one.client().send_heartbeat("team", one.id, one.epoch)
-        one.reported = None  # its next heartbeat has all fields, as after a lost reply
+        one.reported = None  # its next heartbeat has all fields, as after a lost response
         found = self.get("/v1/groups/team")
         self.assertEqual(found["state"], "Reconciling")
         old, new = found["members"]

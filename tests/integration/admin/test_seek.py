@@ -6,7 +6,7 @@ import unittest
 
 import http_api
 import kafka
-from programs import OK, REFUSED, USAGE, rosterctl
+from programs import OK, REJECTED, USAGE, rosterctl
 
 WAIT_S = 60
 
@@ -125,7 +125,7 @@ class Seek(http_api.AdminTest):
             done = rosterctl(
                 "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g", *words
             )
-            return done.returncode == REFUSED and "must be stopped" in done.stderr
+            return done.returncode == REJECTED and "must be stopped" in done.stderr
 
         self.cluster.create_topic("jobs", 1)
         consumer = kafka.KafkaConsumer(
@@ -145,7 +145,7 @@ class Seek(http_api.AdminTest):
         self.consume(partitions=1, consumers=1)
         self.assertIn("--all", self.ctl("pause", status=USAGE))
         self.ctl("pause", "jobs", "--all", status=USAGE)
-        self.ctl("pause", "jobs/0", "jobs/1", status=REFUSED)
+        self.ctl("pause", "jobs/0", "jobs/1", status=REJECTED)
         self.assertEqual(self.reasons(), [])
 
 

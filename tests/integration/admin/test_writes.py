@@ -1,4 +1,4 @@
-"""Changes through the admin port: topics, shards and groups. Also what it refuses, and the lines
+"""Changes through the admin port: topics, shards and groups. Also what it rejects, and the lines
 that it logs.
 """
 
@@ -28,7 +28,7 @@ class Writes(http_api.AdminTest):
         self.assertEqual(answer.status, status, answer)
         return answer.json
 
-    def refused(self, method, target, status, error, phrase, body=None):
+    def rejected(self, method, target, status, error, phrase, body=None):
         found = self.send(method, target, status, body)
         self.assertEqual(found["error"], error, found)
         self.assertIn(phrase, found["message"])
@@ -46,13 +46,13 @@ class Writes(http_api.AdminTest):
         self.assertEqual((shown["id"], len(shown["partitions"])), (made["id"], 3))
         made = self.send("POST", "/v1/topics", 201, {"topic": "one"})
         self.assertEqual(made["partition_count"], 1)
-        self.refused(
+        self.rejected(
             "POST", "/v1/topics", 409, "TOPIC_ALREADY_EXISTS", "already exists", {"topic": "jobs"}
         )
-        self.refused(
+        self.rejected(
             "POST", "/v1/topics", 400, "INVALID_TOPIC_EXCEPTION", "name has", {"topic": "a b"}
         )
-        self.refused(
+        self.rejected(
             "POST",
             "/v1/topics",
             400,
@@ -65,7 +65,7 @@ class Writes(http_api.AdminTest):
         self.assertIsNone(self.send("DELETE", "/v1/topics/jobs", 204))
         self.send("GET", "/v1/topics/jobs", 404)
         self.assertEqual(self.send("GET", "/v1/groups/g/offsets", 200)["offsets"], [])
-        self.refused("DELETE", "/v1/topics/jobs", 404, "UNKNOWN_TOPIC_OR_PARTITION", "no topic")
+        self.rejected("DELETE", "/v1/topics/jobs", 404, "UNKNOWN_TOPIC_OR_PARTITION", "no topic")
         log = base.log_text(self.cluster, self.leader)
         for pattern in (
             r'admin_request method=POST target=/v1/topics body="{\\x22topic\\x22:\\x20'
@@ -99,7 +99,7 @@ class Writes(http_api.AdminTest):
             ({"topic": "a", "partitions": 0}, "from 1"),
             ({"topic": "a", "partitions": 2**31}, "to 2147483647"),
         ):
-            self.refused("POST", "/v1/topics", 400, "INVALID_REQUEST", phrase, body)
+            self.rejected("POST", "/v1/topics", 400, "INVALID_REQUEST", phrase, body)
         self.send("POST", "/v1/topics", 201, {"topic": "jobs", "partitions": 2})
         split = "/v1/topics/jobs/shards/split"
         for body, phrase in (
@@ -112,8 +112,8 @@ class Writes(http_api.AdminTest):
             ({"shards": [{"partition": 0, "end": -1}]}, "from 0"),
             ({"shards": [{"partition": 0, "ends": 1}]}, '"ends"'),
         ):
-            self.refused("POST", split, 400, "INVALID_REQUEST", phrase, body)
-        self.refused(
+            self.rejected("POST", split, 400, "INVALID_REQUEST", phrase, body)
+        self.rejected(
             "POST",
             "/v1/topics/jobs/shards/end",
             400,
@@ -121,7 +121,7 @@ class Writes(http_api.AdminTest):
             '"end"',
             {"shards": [{"partition": 0}]},
         )
-        self.refused(
+        self.rejected(
             "DELETE", "/v1/topics/jobs", 400, "INVALID_REQUEST", "must not have a body", {"x": 1}
         )
         self.assertEqual(self.send("GET", "/v1/topics", 200)["topics"][0]["partition_count"], 2)
@@ -199,8 +199,8 @@ class Writes(http_api.AdminTest):
         self.send("POST", "/v1/topics", 201, {"topic": "jobs"})
         member = self.member(self.cluster, "live/one", "m")
         groups.rebalance([member], [("jobs", 0)])
-        self.refused("DELETE", "/v1/groups/live%2Fone", 409, "NON_EMPTY_GROUP", "has members")
-        self.refused("DELETE", "/v1/groups/none", 404, "GROUP_ID_NOT_FOUND", "no group")
+        self.rejected("DELETE", "/v1/groups/live%2Fone", 409, "NON_EMPTY_GROUP", "has members")
+        self.rejected("DELETE", "/v1/groups/none", 404, "GROUP_ID_NOT_FOUND", "no group")
         member.leave()
         self.send("DELETE", "/v1/groups/live%2Fone", 204)
         self.send("GET", "/v1/groups/live%2Fone", 404)
@@ -217,7 +217,7 @@ class Writes(http_api.AdminTest):
             ({"at": "latest", "x": 1}, 'no field "x"'),
             (b"", "must be a text"),
         ):
-            self.refused("PUT", start, 400, "INVALID_REQUEST", phrase, body)
+            self.rejected("PUT", start, 400, "INVALID_REQUEST", phrase, body)
         self.send("PUT", "/v1/groups/" + "g" * 250 + "/start", 400, {"at": "latest"})
         self.send("GET", "/v1/groups/to%20come", 404)
         for at in ("latest", "earliest"):

@@ -82,18 +82,18 @@ class ConfigEpochs(base.ClusterTest):
         self.wait(lambda: not self.cluster.is_alive(i), 10, "the node runs")
         self.assertIn(words, base.log_text(self.cluster, i).splitlines()[-1])
 
-    def assert_refused(self, words, *command):
+    def assert_rejected(self, words, *command):
         self.assertIn(words, self.cluster.ctl(*command, status=1)[1])
 
     def test_one_node_grows_to_three_and_loses_its_disk(self):
         cluster = self.form(1, count=170)
-        self.assert_refused("has no port for peers", "add", 2, 3)
+        self.assert_rejected("has no port for peers", "add", 2, 3)
         self.wait(lambda: "snapshot_taken" in base.log_text(cluster, 1), 10, "no snapshot")
         cluster.kill(1)
         self.assert_no_start(1, "rosterctl cluster add", named=[1, 2, 3])
         self.launch(1, named=[1, 2, 3], strict=False)
         self.launch(2, 3, named=[1, 2, 3])
-        self.assert_refused("two nodes", "add", 2)
+        self.assert_rejected("two nodes", "add", 2)
         self.assertIn(
             "cluster.nodes=" + cluster.settings["cluster.nodes"], cluster.ctl("add", 2, 3)[0]
         )
@@ -130,13 +130,13 @@ class ConfigEpochs(base.ClusterTest):
         with self.assertRaises(urllib.error.HTTPError) as probe:
             membership.OPENER.open(f"http://127.0.0.1:{cluster.admin_ports[5]}/readyz")
         self.assertIn(b"does not belong", probe.exception.read())
-        self.assert_refused("does not belong", "transfer", 5)
+        self.assert_rejected("does not belong", "transfer", 5)
         self.lose(4)
         self.commit()
         cluster.spawn(4)
         cluster.ctl("add", 4, 5)
-        self.assert_refused("No node would be left", "remove", 1, 2, 3, 4, 5)
-        self.assert_refused("at most 9 nodes", "add", 6, 7, 8, 9, 10)
+        self.assert_rejected("No node would be left", "remove", 1, 2, 3, 4, 5)
+        self.assert_rejected("at most 9 nodes", "add", 6, 7, 8, 9, 10)
         self.assertIn("Node 4 is the only node", cluster.ctl("remove", 1, 2, 3, 5)[0])
         for i in cluster.ids:
             cluster.kill(i)
@@ -180,9 +180,9 @@ class ConfigEpochs(base.ClusterTest):
         cluster.ctl("replace", 3, 3)
         self.assert_nodes([1, 2, 3])
         cluster.kill(2)
-        self.assert_refused("are down: 2", "remove", 1, 3)
+        self.assert_rejected("are down: 2", "remove", 1, 3)
         self.launch(70, named=[1, 3, 70], place=7)
-        self.assert_refused("Node 22 does not belong", "replace", 22, 70)
+        self.assert_rejected("Node 22 does not belong", "replace", 22, 70)
         cluster.ctl("replace", 2, 70)
         cluster.spawn(2)
         self.wait(lambda: "nodes=1,3,70" in base.log_text(cluster, 2), 10, "it does not learn")
@@ -238,7 +238,7 @@ class ConfigEpochs(base.ClusterTest):
         self.wait(lambda: (cluster.view(3) or {}).get("leader"), 10, "it forms no cluster")
         cluster.kill(3)
         self.launch(3, named=[1, 2, 3], strict=False)
-        self.wait(lambda: "other-cluster" in base.log_text(cluster, 3), 10, "it is not refused")
+        self.wait(lambda: "other-cluster" in base.log_text(cluster, 3), 10, "it is not rejected")
         self.assertEqual(self.wait(lambda: cluster.view(3), 10, "no view")["config_epoch"], 0)
 
 

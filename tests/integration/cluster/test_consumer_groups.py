@@ -238,7 +238,7 @@ class ConsumerGroups(ConsumerGroupsTest):
             self.cluster.kill(node)
         self.cluster.start()
         for member in members:
-            member.reported = None  # sends a full request, and so gets a full reply
+            member.reported = None  # sends a full request, and so gets a full response
         consumers.settle(members, PARTITIONS)
         self.assertEqual([set(member.owned) for member in members], owned)
         self.assertEqual(self.numbers(members), numbers)
@@ -314,7 +314,7 @@ class Worker(consumers.Member):
     def __init__(self, *args, dice, **kwargs):
         super().__init__(*args, asks_owner_epochs=True, **kwargs)
         self.dice, self.past = dice, {}
-        self.committed, self.refused = 0, 0
+        self.committed, self.rejected = 0, 0
 
     def send_heartbeat(self):
         error = super().send_heartbeat()
@@ -338,7 +338,7 @@ class Worker(consumers.Member):
         if list(errors.values()) == [0]:
             self.committed += 1
         else:
-            self.refused += 1
+            self.rejected += 1
 
 
 class Churn(ConsumerGroupsTest):
@@ -400,8 +400,8 @@ class Churn(ConsumerGroupsTest):
         self.look(latest)
         self.end_runners()
         self.speak_after_leaving(*members)
-        total = sum(m.committed for m in self.members), sum(m.refused for m in self.members)
-        print(f"\n{len(self.members)} members, {total[0]} commits taken, {total[1]} refused")
+        total = sum(m.committed for m in self.members), sum(m.rejected for m in self.members)
+        print(f"\n{len(self.members)} members, {total[0]} commits taken, {total[1]} rejected")
         self.assertGreater(total[0], 0)
         self.finish()
 
@@ -414,10 +414,10 @@ class Churn(ConsumerGroupsTest):
         self.assertTrue(held)
         self.assertEqual(gone.leave(), 0)
         consumers.settle(others, PARTITIONS)
-        taken, refused, gone.past = gone.committed, gone.refused, held
+        taken, rejected, gone.past = gone.committed, gone.rejected, held
         for partition in held:
             gone.commit_again(partition)
-        self.assertEqual((gone.committed, gone.refused), (taken, refused + len(held)))
+        self.assertEqual((gone.committed, gone.rejected), (taken, rejected + len(held)))
         gone.close()
 
     def look(self, latest):

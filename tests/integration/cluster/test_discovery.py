@@ -31,15 +31,15 @@ def fetch(client, topic, partition, wait_ms):
         + b"\0"
         + array([string(topic) + array([row])]),
     )
-    reply = client.receive()
-    reply.int32()
+    response = client.receive()
+    response.int32()
 
     def part():
-        _, error, high, _ = reply.int32(), reply.int16(), reply.int64(), reply.int64()
-        reply.array(lambda: (reply.int64(), reply.int64()))
-        return error, high, reply.bytes()
+        _, error, high, _ = response.int32(), response.int16(), response.int64(), response.int64()
+        response.array(lambda: (response.int64(), response.int64()))
+        return error, high, response.bytes()
 
-    return reply.array(lambda: (reply.string(), reply.array(part))[1])[0][0]
+    return response.array(lambda: (response.string(), response.array(part))[1])[0][0]
 
 
 def group_calls(client):
@@ -284,17 +284,17 @@ class Stopped(base.ClusterTest):
                 with groups.connect(cluster, following) as other:
                     self.assertEqual(other.commit("g", {("jobs", 0): 2 * turn + 1})["jobs", 0], 0)
                 cluster.kill(old, signal.SIGCONT)
-                reply = client.receive()
-                reply.int32()
-                offsets = reply.array(
-                    lambda r=reply: (
+                response = client.receive()
+                response.int32()
+                offsets = response.array(
+                    lambda r=response: (
                         r.string(),
                         r.array(lambda: (r.int32(), r.int64(), r.int32(), r.string(), r.int16()))[
                             0
                         ][1],
                     )[1]
                 )
-                error = reply.int16()
+                error = response.int16()
                 self.assertTrue(
                     error in groups.RETRIABLE or offsets == [2 * turn + 1],
                     f"answered {error} {offsets} after {2 * turn + 1} was committed",

@@ -64,7 +64,7 @@ class SingleNode(base.ClusterTest):
             f"--{k.replace('_', '.')}={v}" for k, v in values.items()
         ]
 
-    def refused(self, *phrases, user=None, status=EXIT_CANNOT_START, **settings):
+    def rejected(self, *phrases, user=None, status=EXIT_CANNOT_START, **settings):
         done = subprocess.run(
             self.command(**settings), capture_output=True, text=True, timeout=20, user=user
         )
@@ -91,7 +91,7 @@ class SingleNode(base.ClusterTest):
             return False
 
 
-class Refusals(SingleNode):
+class Rejections(SingleNode):
     """A single node starts on a directory with some fault. It ends with status 1 and one line,
     which says what is wrong and what to do."""
 
@@ -99,10 +99,12 @@ class Refusals(SingleNode):
         if os.geteuid() != 0:
             self.skipTest("needs root, to run a node as somebody else")
         self.data.mkdir(mode=0o700)
-        self.refused(str(self.data), "Permission denied", "the user that runs rosterd", user=NOBODY)
+        self.rejected(
+            str(self.data), "Permission denied", "the user that runs rosterd", user=NOBODY
+        )
 
     def test_parent_is_missing(self):
-        self.refused("its parent must exist", data_dir=self.home / "a" / "b")
+        self.rejected("its parent must exist", data_dir=self.home / "a" / "b")
 
     def test_read_only(self):
         self.data.mkdir()
@@ -110,13 +112,13 @@ class Refusals(SingleNode):
         if problem:
             self.skipTest(problem)
         self.addCleanup(unmount, self.data)
-        self.refused(str(self.data), "read-only")
+        self.rejected(str(self.data), "read-only")
 
     def test_a_second_process(self):
         process = subprocess.Popen(self.command(), stderr=subprocess.DEVNULL)
         try:
             self.wait(self.commits, 15, "the node does not serve")
-            self.refused(
+            self.rejected(
                 "another rosterd uses this directory",
                 "data.dir of its own",
                 listeners=f"PLAINTEXT://127.0.0.1:{self.port + 1}",
@@ -129,30 +131,30 @@ class Refusals(SingleNode):
         self.make_data()
         written = self.data / "format"
         written.write_text("roster-data 99\n" + written.read_text().split("\n", 1)[1])
-        self.refused("a newer rosterd has written this directory (format 99", "start that version")
+        self.rejected("a newer rosterd has written this directory (format 99", "start that version")
 
     def test_another_nodes_directory(self):
         self.make_data()
-        self.refused("belongs to another node", "correct node.id", cluster_id="other")
+        self.rejected("belongs to another node", "correct node.id", cluster_id="other")
 
     def test_a_directory_that_is_not_ours(self):
         self.data.mkdir()
         (self.data / "notes").write_text("somebody's")
-        self.refused("not the file 'format' that a node writes", "empty directory")
+        self.rejected("not the file 'format' that a node writes", "empty directory")
 
     def test_a_lone_node_does_not_start_without_what_it_acknowledged(self):
         """In a cluster this node would get the data from the others (tests below). Here there are
         none."""
         self.make_data()
         self.flip_in_last_segment()
-        self.refused("lost entries", "restore a backup")
+        self.rejected("lost entries", "restore a backup")
 
     def test_a_truncated_segment_is_damage(self):
         self.make_data()
         segment = [f for f in raft_files(self.data) if f.name.startswith("000")][-1]
         for size in (segment.stat().st_size - 8, 4, 0):
             os.truncate(segment, size)
-            self.refused(segment.name, "restore a backup")
+            self.rejected(segment.name, "restore a backup")
 
     def flip_in_last_segment(self):
         # Segments are open while a node runs, and an orderly end closes them. So the test damages
@@ -261,20 +263,20 @@ class Environment(SingleNode):
             (call, next(errors))
             for call in ("fallocate", "fsync", "ftruncate", "/^rename", "/^unlink")
         ]
-        refusals = 0
+        rejections = 0
         for fault in faults:
             with self.subTest(fault=fault):
                 shutil.rmtree(self.data)
                 shutil.copytree(intact, self.data)
                 with self.process(*self.failing(*fault)) as process:
                     self.wait(lambda: process.poll() is not None or self.commits(), 15, "it hangs")
-                refusals += "cannot_start" in self.log()
+                rejections += "cannot_start" in self.log()
                 self.assertNotRegex(self.log(), f"restore a backup|damaged|{REMEDY}")
                 self.assertIn(
                     process.returncode, (EXIT_CANNOT_START, EXIT_LOG_FAILED, -9), self.log()
                 )
                 self.assert_stored(rows)
-        self.assertGreater(refusals, len(faults) // 2)
+        self.assertGreater(rejections, len(faults) // 2)
 
     def hang(self, folder):
         """Mounts a FUSE file system that nobody serves. Returns a function that tells whether a

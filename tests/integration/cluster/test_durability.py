@@ -161,7 +161,7 @@ class OrderlyEnd(base.ClusterTest):
 
     @staticmethod
     def read_commits(client, count):
-        """Returns (offset, error) for each reply that came before the connection ended."""
+        """Returns (offset, error) for each response that came before the connection ended."""
         answered = []
         try:
             for offset in range(1, count + 1):

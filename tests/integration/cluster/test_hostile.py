@@ -28,7 +28,7 @@ SEED = int(os.environ.get("ROSTER_SEED", "1"))
 GOLDEN, API_DEF = ROOT / "tests/compatibility/golden", ROOT / "rpc/kafka/api.def"
 CONNECTIONS = 100
 BATCH = 50  # frames between two checks that others are served
-HEARTBEAT_S_MAX = 3.0  # a reply that takes longer counts as none
+HEARTBEAT_S_MAX = 3.0  # a response that takes longer counts as none
 GROWTH_KIB = 48 << 10
 
 # AddressSanitizer keeps freed memory, by default 256 MiB of it. That would look like growth.
@@ -161,8 +161,8 @@ class Mutator:
 
 
 class Heartbeats(threading.Thread):
-    """A member that must not notice the attack. [slowest_s] is its slowest reply, and [errors] its
-    errors."""
+    """A member that must not notice the attack. [slowest_s] is its slowest response, and [errors]
+    its errors."""
 
     def __init__(self, cluster, member):
         super().__init__(daemon=True)
@@ -187,7 +187,9 @@ class Pool:
 
     def take(self, rng, count):
         while len(self.sockets) < CONNECTIONS:
-            self.sockets.append(socket.create_connection(("127.0.0.1", self.port), timing.REPLY_S))
+            self.sockets.append(
+                socket.create_connection(("127.0.0.1", self.port), timing.RESPONSE_S)
+            )
         return rng.sample(self.sockets, count)
 
     def drop(self, which):
@@ -294,7 +296,8 @@ class Hostile(base.ClusterTest):
 
     def test_a_broken_commit_behind_good_ones(self):
         """R12 (order on a connection): commits of a connection do not wait for each other. But if a
-        broken request ends the connection, the replies to the requests before it are sent first."""
+        broken request ends the connection, the responses to the requests before it are sent
+        first."""
         cluster = self.start(1)
         cluster.create_topic("jobs", 1)
         broken = b"\0\x08\0\x07\0\0\0\x09\0\0"  # OffsetCommit v7 without a body
@@ -309,12 +312,12 @@ class Hostile(base.ClusterTest):
                     pass
                 for n in range(good):
                     self.assertEqual(client.commit_end(), {("jobs", 0): 0})
-                self.assertTrue(client.is_closed_by_node(timing.REPLY_S), f"{good} good ones")
+                self.assertTrue(client.is_closed_by_node(timing.RESPONSE_S), f"{good} good ones")
         with groups.connect(cluster, 1) as client:
             self.assertEqual(client.fetch("g"), (0, {("jobs", 0): 4}))
 
     def test_outsiders_on_the_peer_port(self):
-        """N1: an unauthenticated client who does not know the secret is refused before the raft
+        """N1: an unauthenticated client who does not know the secret is rejected before the raft
         library gets a byte from him. He sends random bytes, the library's own messages, half a
         hello or nothing, or opens many connections."""
         cluster = self.start(3)
@@ -335,7 +338,7 @@ class Hostile(base.ClusterTest):
         silent = []
         for _ in range(60):
             for port in cluster.peer_ports.values():
-                outsider = socket.create_connection(("127.0.0.1", port), timing.REPLY_S)
+                outsider = socket.create_connection(("127.0.0.1", port), timing.RESPONSE_S)
                 try:
                     outsider.sendall(rng.choice(kinds)())
                 except OSError:
@@ -343,15 +346,15 @@ class Hostile(base.ClusterTest):
                 silent.append(outsider)
         # The node also closes connections that have sent nothing or too little.
         self.wait(lambda: self.are_closed(silent), 20, "strangers are still connected")
-        refused = sum(int(base.status(cluster, i)["peers_refused"]) for i in cluster.ids)
-        self.assertGreater(refused, 60)
+        rejected = sum(int(base.status(cluster, i)["peers_rejected"]) for i in cluster.ids)
+        self.assertGreater(rejected, 60)
         for outsider in silent:
             outsider.close()
         self.evaluate(heartbeats)
         self.assertEqual(len(set(base.settled(cluster).values())), 1)
         self.assertEqual(len(cluster.alive()), 3)
         for i in cluster.ids:
-            self.assertIn("refused", base.log_text(cluster, i))
+            self.assertIn("rejected", base.log_text(cluster, i))
 
     @staticmethod
     def are_closed(sockets):

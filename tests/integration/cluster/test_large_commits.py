@@ -52,14 +52,14 @@ class LargeCommits(base.ClusterTest):
     def test_each_partition_has_its_answer(self):
         commit = offsets("a", 3001, 10) | offsets("absent", 999, 0) | offsets("b", 2500, 20)
         commit["b", 2000] = (1, -1, "x" * 5000)
-        refused = dict.fromkeys(
+        rejected = dict.fromkeys(
             [("a", 3000), *offsets("absent", 999, 0)], UNKNOWN_TOPIC_OR_PARTITION
         )
-        errors = {key: refused.get(key, 0) for key in commit}
+        errors = {key: rejected.get(key, 0) for key in commit}
         self.assertEqual(
             self.client.commit("g", commit), errors | {("b", 2000): OFFSET_METADATA_TOO_LARGE}
         )
-        stored = {key: commit[key] for key in commit.keys() - refused.keys() - {("b", 2000)}}
+        stored = {key: commit[key] for key in commit.keys() - rejected.keys() - {("b", 2000)}}
         self.assertEqual(self.client.fetch("g"), (0, stored))
 
         self.client.delete_offsets_begin("nobody", commit)

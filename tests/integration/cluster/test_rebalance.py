@@ -183,7 +183,7 @@ class Rebalance(base.ClusterTest):
 
     def test_an_operator_removes_members(self):
         """Behaviour 44: LeaveGroup removes a static member by its instance id or its member id, and
-        a dynamic one by its member id. The reply has a result for each."""
+        a dynamic one by its member id. The response has a result for each."""
         static = [self.member(self.cluster, "g", f"s{n}", instance=f"i{n}") for n in range(2)]
         dynamic = self.many_members(2, session_ms=30_000)
         groups.rebalance(static + dynamic, [("jobs", 0)])

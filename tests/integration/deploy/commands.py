@@ -38,7 +38,7 @@ def run(command, stdin=""):
     return done.stdout.strip()
 
 
-def refused(command, reason, stdin=""):
+def rejected(command, reason, stdin=""):
     """Runs a line of the shell, which must fail for this reason."""
     done = attempt(command, stdin)
     assert done.returncode != 0 and reason in done.stdout + done.stderr, done

@@ -1,4 +1,4 @@
-"""Writes any request and reads any reply, by the definitions in Kafka's own jar.
+"""Writes any request and reads any response, by the definitions in Kafka's own jar.
 
     ask("127.0.0.1:9092", "Metadata", 12, {"Topics": [{"Name": "jobs"}]})["Brokers"]
 

@@ -87,7 +87,7 @@ class Group:
             self.words["metadata_ms"] = 10_000
         self.members, self.owners, self.events, self.lock = {}, Owners(), [], threading.Lock()
         self.reads, self.ends = collections.Counter(), {}
-        self.calls, self.replies = itertools.count(1), collections.defaultdict(threading.Event)
+        self.calls, self.responses = itertools.count(1), collections.defaultdict(threading.Event)
 
     def join(self, member):
         words = {**self.words, "client": member}
@@ -116,8 +116,8 @@ class Group:
             partition = event["partition"]
             self.ends[partition] = max(self.ends.get(partition, 0), event["offset"] + 1)
         if "id" in event:
-            self.replies[event["id"]].answer = event
-            self.replies[event["id"]].set()
+            self.responses[event["id"]].answer = event
+            self.responses[event["id"]].set()
 
     def _tell(self, member, *words):
         print(*words, file=self.members[member].stdin, flush=True)
@@ -157,7 +157,7 @@ class Group:
         """The member commits what the group has read of its partitions. Returns if this worked."""
         with self.lock:
             call = next(self.calls)
-            reply = self.replies[call]
+            response = self.responses[call]
             offsets = [
                 f"{partition}={self.ends[partition]}"
                 for partition in self.owners.owned.get(member, ())
@@ -166,7 +166,7 @@ class Group:
         if not offsets:
             return False
         self._tell(member, "commit", call, *offsets)
-        return reply.wait(120) and "error" not in reply.answer
+        return response.wait(120) and "error" not in response.answer
 
     def stored(self):
         """The group's offsets, as its coordinator tells them."""

@@ -24,7 +24,7 @@ def alter(connection, groups, api=INCREMENTAL, validates=False):
     def entry(key, value):
         return string(key) + bytes([value is None] * (api == INCREMENTAL)) + string(value)
 
-    reply = connection.call(
+    response = connection.call(
         api,
         0,
         array(
@@ -35,8 +35,10 @@ def alter(connection, groups, api=INCREMENTAL, validates=False):
         )
         + bytes([validates]),
     )
-    reply.int32()
-    return reply.array(lambda: (reply.int16(), reply.string(), reply.int8(), reply.string())[:2])
+    response.int32()
+    return response.array(
+        lambda: (response.int16(), response.string(), response.int8(), response.string())[:2]
+    )
 
 
 def results(connection, *names):
@@ -203,10 +205,10 @@ class GroupConfigs(unittest.TestCase):
         self.assertEqual(self.kafka.configs, {"own-g": {}, **kafkas})
         self.assertEqual({name: describe(client, name) for name in groups}, groups)
         client.send(LIST, 1, bytes([2, GROUP, 0]), True)
-        reply = client.receive(True)
-        reply.take(6)
+        response = client.receive(True)
+        response.take(6)
         self.assertCountEqual(
-            reply.compact_array(lambda: (reply.compact_string(), reply.take(2))[0]), groups
+            response.compact_array(lambda: (response.compact_string(), response.take(2))[0]), groups
         )
 
     def test_kafka_authorizes_its_users(self):

@@ -270,7 +270,7 @@ class Upstream(unittest.TestCase):
             kafka.hooks["ApiVersions"] = lambda call: HANG_UP
             node.wait_logged(1, "broker_unreachable id=1")
 
-    def test_the_largest_reply_in_pieces_and_one_byte_more(self):
+    def test_the_largest_response_in_pieces_and_one_byte_more(self):
         """gateway.response.max.bytes. Bytes behind a response do not count for its fields."""
 
         def padded(call):

@@ -161,7 +161,7 @@ class Listener(unittest.TestCase):
             self.assert_groups_go_on(node)
             wait(lambda: list(addresses(node, 1)) == [BASE + 1], "dead brokers are listed")
 
-    def test_any_cluster_id_matches_until_kafkas_is_known(self):
+    def test_any_cluster_id_matches_until_upstream_is_known(self):
         self.kafka.hooks["Metadata"] = lambda call: SILENCE
         with nodes_before(self.kafka, {}) as node, node.connect(1) as client:
             for node_id, is_accepted in (1000001, True), (1000002, False):
@@ -194,7 +194,7 @@ class Listener(unittest.TestCase):
             def answer_with(api, answer):
                 self.kafka.hooks = {api: lambda c: answer(c) if c.client_id == "test" else None}
 
-            with self.subTest("a reply counts as memory before it is whole"):
+            with self.subTest("a response counts as memory before it is whole"):
 
                 def begin(call):
                     call.socket.sendall(wire.int32(8 << 20) + bytes(2 << 20))
@@ -254,8 +254,9 @@ class Listener(unittest.TestCase):
         with nodes_before(self.kafka, {"gateway.metadata.timeout.ms": 100}) as node:
             wait(has_leader, node.tails)
 
-    def test_limits_of_replies(self):
-        """A reply with 2,000 partitions is reckoned at 168 kB, so half a megabyte takes three."""
+    def test_limits_of_responses(self):
+        """A response with 2,000 partitions is reckoned at 168 kB, so half a megabyte takes
+        three."""
         limit, release = 100_000, threading.Event()
         self.kafka.create_topic("wide", 2000)
         settings = {
@@ -293,7 +294,7 @@ class Listener(unittest.TestCase):
                 clients[0].call(ELECT_LEADERS, 0, wire.int32(limit - 3))
 
     def test_the_queue_for_memory(self):
-        """One reply with 7,000 partitions takes all that Metadata may have."""
+        """One response with 7,000 partitions takes all that Metadata may have."""
         self.kafka.create_topic("wide", 7000)
         settings = {
             "queued.max.bytes": 1 << 20,

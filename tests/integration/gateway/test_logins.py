@@ -13,7 +13,7 @@ from apis import call, send
 from certificates import Authority, write
 from fake_kafka import HANG_UP, FakeKafka, GatewayCluster, wait
 from fake_kafka_sasl import token
-from logins import OAUTHBEARER, PLAIN, SHA_256, SHA_512, Refused, Scram
+from logins import OAUTHBEARER, PLAIN, SHA_256, SHA_512, Rejected, Scram
 from programs import ROSTERD
 
 KAFKA_PORT, NODE_PORT = 31470, 31480
@@ -100,9 +100,9 @@ class Logins(unittest.TestCase):
             )
         }
 
-    def assert_refused(self, act, error=FAILED):
+    def assert_rejected(self, act, error=FAILED):
         connection = self.connect()
-        with self.assertRaises(Refused) as caught:
+        with self.assertRaises(Rejected) as caught:
             act(connection)
         self.assertEqual(caught.exception.error, error)
         self.assertRaises(OSError, group_error, connection)
@@ -125,9 +125,9 @@ class Logins(unittest.TestCase):
                     self.assertEqual(group_error(connection), error)
                     self.assertEqual(self.asks_kafka_as(connection), [name])
 
-    def test_only_kafkas_password_counts(self):
+    def test_only_upstream_password_counts(self):
         for mechanism in MECHANISMS:
-            self.assert_refused(lambda c, m=mechanism: log_in(c, "ann", m, "of-roster"))
+            self.assert_rejected(lambda c, m=mechanism: log_in(c, "ann", m, "of-roster"))
 
         def is_audited():
             lines = map(json.loads, (self.directory / "audit").read_text().split("\n")[:-1])
@@ -135,7 +135,7 @@ class Logins(unittest.TestCase):
 
         wait(is_audited, self.node.tails)
 
-    def test_a_login_that_does_not_show_its_user_is_refused_even_if_kafka_accepts_it(self):
+    def test_a_login_that_does_not_show_its_user_is_rejected_even_if_kafka_accepts_it(self):
         def saying(mechanism, message):
             def act(connection):
                 logins.handshake(connection, mechanism)
@@ -166,7 +166,7 @@ class Logins(unittest.TestCase):
             bearer('{"sub":"ann"}', more=".y.z"),
             bearer('{"sub":"ann"}', more="\x01auth=Bearer other"),
         ):
-            self.assert_refused(act)
+            self.assert_rejected(act)
 
     def test_a_delegation_token_stands_for_a_user_whom_the_login_does_not_name(self):
         def act(connection):
@@ -174,7 +174,7 @@ class Logins(unittest.TestCase):
             logins.handshake(connection, SHA_256)
             logins.step(connection, scram.final(logins.step(connection, scram.first())[0]))
 
-        self.assert_refused(act)
+        self.assert_rejected(act)
 
     def test_half_a_login_is_none(self):
         logins.handshake(connection := self.connect(), SHA_256)
@@ -184,7 +184,7 @@ class Logins(unittest.TestCase):
         self.assertIn("invalid_token", logins.step(connection, logins.bearer(token("ann", "x")))[0])
         self.assertEqual(group_error(connection), 34)
 
-    def test_what_is_no_verdict_of_kafkas_gets_no_answer(self):
+    def test_what_is_no_verdict_of_upstream_gets_no_answer(self):
         for api, response, mechanism in (
             ("SaslHandshake", {"error_code": 34}, PLAIN),  # a listener without SASL
             ("SaslHandshake", HANG_UP, PLAIN),
@@ -203,9 +203,9 @@ class Logins(unittest.TestCase):
 
     def test_a_mechanism_that_kafka_lacks(self):
         self.kafka.mechanisms = [SHA_512]
-        self.assert_refused(lambda c: log_in(c, "ann"), UNSUPPORTED_MECHANISM)
+        self.assert_rejected(lambda c: log_in(c, "ann"), UNSUPPORTED_MECHANISM)
 
-    def test_the_session_ends_with_kafkas_even_if_the_client_cannot_be_told(self):
+    def test_the_session_ends_with_upstream_even_if_the_client_cannot_be_told(self):
         self.kafka.lifetime_ms = 200
         connection = self.logged_in(version=0)
         with self.assertRaises(OSError):
@@ -218,14 +218,14 @@ class Logins(unittest.TestCase):
             broker.hang_up()
         self.assertAlmostEqual(log_in(connection, "ann"), 3_600_000, delta=60_000)
         self.assertEqual(self.asks_kafka_as(connection), ["ann"])
-        self.assert_refused(lambda c: (log_in(c, "eve"), log_in(c, "ann")))
+        self.assert_rejected(lambda c: (log_in(c, "eve"), log_in(c, "ann")))
 
     def test_no_request_rides_behind_a_renewal_by_another_user(self):
         self.kafka.lifetime_ms = 3_600_000
         logins.handshake(connection := self.logged_in("eve"), PLAIN)
         logins.step_begin(connection, "\0ann\0a")
         send(connection, "Metadata", 12, topics=[{"name": "behind"}])
-        self.assertRaises(Refused, logins.step_end, connection)
+        self.assertRaises(Rejected, logins.step_end, connection)
         self.assertRaises(OSError, connection.receive)
         self.assertFalse(any(b"behind" in each.body for each in self.kafka.calls("Metadata")))
 
@@ -252,7 +252,7 @@ class SetUps(unittest.TestCase):
         self.addCleanup(node.stop)
         return node
 
-    def test_logins_on_one_side_only_are_refused(self):
+    def test_logins_on_one_side_only_are_rejected(self):
         for protocol, settings in (("PLAINTEXT", LOGIN), ("SASL_PLAINTEXT", {})):
             done = subprocess.run(
                 [*self.node(protocol, settings).command(1), "--check-config"],

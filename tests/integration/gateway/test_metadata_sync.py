@@ -121,7 +121,7 @@ class MetadataSync(unittest.TestCase):
         self.kafka.topics = {}
         self.until(inquiries)
         self.kafka.cluster_id = "another"
-        self.cluster.wait_logged(1, "kafka_refused", "other_cluster")
+        self.cluster.wait_logged(1, "kafka_rejected", "other_cluster")
         before = inquiries()
         self.until(lambda: inquiries() > before + 2 * len(self.kafka.brokers))
 
@@ -193,12 +193,12 @@ class MetadataSync(unittest.TestCase):
         self.until(lambda: self.hidden() == {})
         self.assertTrue(self.get("/v1/topics/own", "/v1/topics/{topic}")["is_kafkas"])
 
-    def test_another_kafka_is_refused_until_the_old_one_is_forgotten(self):
+    def test_another_kafka_is_rejected_until_the_old_one_is_forgotten(self):
         self.begin()
         old, self.kafka.cluster_id = self.kafka.cluster_id, "another"
         self.kafka.topics = {}
         self.kafka.create_topic("other", 1)
-        self.cluster.wait_logged(1, "kafka_refused", "other_cluster")
+        self.cluster.wait_logged(1, "kafka_rejected", "other_cluster")
         self.assertIn("rosterctl gateway forget", self.ctl("gateway", "status", status=1))
         self.assertEqual(Metrics(self.cluster, 1)("roster_kafka_refresh_ok"), 0)
         self.ctl("gateway", "forget", "another", "--execute", status=1)
@@ -332,7 +332,7 @@ class MetadataSync(unittest.TestCase):
         self.ctl("--timeout", "100", "gateway", "move", "g", "--to", "kafka", "--execute")
         self.until(lambda: not findings())
 
-    def test_few_requests_wait_for_kafkas_offsets(self):
+    def test_few_requests_wait_for_upstream_offsets(self):
         def seek():
             with contextlib.suppress(OSError):
                 statuses.append(http_api.get(self.cluster, 1, "/v1/topics/jobs/offsets").status)

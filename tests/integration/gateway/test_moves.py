@@ -34,15 +34,15 @@ class Moves(Case):
     def move(self, to, **more):
         wait(lambda: self.step(to, **more).status == 200, self.cluster.tails)
 
-    def assert_refused(self, to, why, **more):
-        def is_refused():
+    def assert_rejected(self, to, why, **more):
+        def is_rejected():
             answer = self.step(to, **more)
             self.assertNotEqual(answer.status, 200)
             return answer.status == 409 and why in answer.json["message"]
 
-        wait(is_refused, self.cluster.tails)
+        wait(is_rejected, self.cluster.tails)
 
-    def assert_kafkas(self, group=None):
+    def assert_upstream(self, group=None):
         client = self.client(group)
         wait(lambda: client.fetch() == -NOT_COORDINATOR, self.cluster.tails)
         errors = {
@@ -78,14 +78,14 @@ class Moves(Case):
 
 class OneNode(Moves):
     def test_the_list_decides(self):
-        self.assert_kafkas("exactly")
-        reply = self.client().call(
+        self.assert_upstream("exactly")
+        response = self.client().call(
             "OffsetFetch",
             8,
             groups=[{"group_id": name, "topics": None} for name in ("liste", "exact", "exac")],
         )
         self.assertEqual(
-            [g["error_code"] for g in reply["groups"]], [NOT_COORDINATOR, 0, NOT_COORDINATOR]
+            [g["error_code"] for g in response["groups"]], [NOT_COORDINATOR, 0, NOT_COORDINATOR]
         )
         self.assertIn(
             "Kafka coordinates this group",
@@ -102,7 +102,7 @@ class OneNode(Moves):
     def test_in_and_back(self):
         move = "gateway", "move", self.group, "--to"
         self.assertIn("can move to Roster", self.ctl(*move, "roster"))
-        self.assert_kafkas()
+        self.assert_upstream()
         self.assertIn("coordinated by Roster", self.ctl(*move, "roster", "--execute"))
         self.assertRegex(self.ctl("gateway", "groups"), self.group + " +roster +moved-in +taken")
         client = self.client()
@@ -113,41 +113,41 @@ class OneNode(Moves):
         self.move("kafka", dry_run=True)
         self.assertEqual(client.fetched(), 9)
         self.move("kafka")
-        self.assert_kafkas()
+        self.assert_upstream()
         self.assertEqual(self.kafka.offset(self.group), 9)
         self.cluster.wait_logged(1, f"group_routed group={self.group} route=moved-out")
 
     def test_listed_group_stays_until_its_transaction_ends(self):
         self.assertEqual(self.client().transact({0: 8}), 0)
-        self.assert_refused("kafka", "open-transaction")
+        self.assert_rejected("kafka", "open-transaction")
         self.kafka.end(self.group, True)
         self.move("kafka")
         self.assertEqual(self.kafka.offset(self.group), 8)
         self.assertRegex(self.ctl("gateway", "groups"), self.group + " +kafka +moved-out")
         self.kafka.pending[self.group] = {("t", 0): (9, -1, "")}
-        self.assert_refused("roster", "open-transaction", dry_run=True)
+        self.assert_rejected("roster", "open-transaction", dry_run=True)
 
     def begin_first_transaction(self, _call=None):
         self.kafka.pending[self.group] = {("t", 1): (7, -1, "")}
 
     def test_listed_group_waits_for_the_first_transaction_of_a_partition(self):
         self.begin_first_transaction()
-        self.assert_refused("roster", "open-transaction", dry_run=True)
-        self.assert_refused("roster", "open-transaction")
+        self.assert_rejected("roster", "open-transaction", dry_run=True)
+        self.assert_rejected("roster", "open-transaction")
         self.kafka.end(self.group, True)
         self.move("roster")
 
     def test_a_first_transaction_undoes_the_move(self):
         self.on_call("OffsetFetch", self.begin_first_transaction, skip=2)
-        self.assert_refused("roster", "open-transaction")
-        self.assert_kafkas()
+        self.assert_rejected("roster", "open-transaction")
+        self.assert_upstream()
 
     def test_a_join_at_kafka_undoes_the_move(self):
         self.on_call(
             "OffsetFetch", lambda _: self.kafka.members.update({self.group: DIRECT_MEMBER})
         )
-        self.assert_refused("roster", "old-billing")
-        self.assert_kafkas()
+        self.assert_rejected("roster", "old-billing")
+        self.assert_upstream()
 
     def test_listed_group_waits_for_an_unanswered_write(self):
         client, sent = self.client(), []
@@ -163,8 +163,8 @@ class OneNode(Moves):
         self.kafka.hooks["ListGroups"] = lambda _: {
             "groups": [{"group_id": self.group, "group_type": "streams"}]
         }
-        self.assert_kafkas()
-        self.assert_refused("roster", "share-or-streams")
+        self.assert_upstream()
+        self.assert_rejected("roster", "share-or-streams")
         del self.kafka.hooks["ListGroups"], self.kafka.offsets[self.group]
         self.assertEqual(self.client().fetched(), -1)
 
@@ -196,7 +196,7 @@ class SlowKafka(Moves):
     def test_rosterctl_waits_for_each_response(self):
         """Otherwise the result could go to a closed connection. A stall only adds to the time."""
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-        silent.settimeout(timing.REPLY_S)
+        silent.settimeout(timing.RESPONSE_S)
         began = time.monotonic()
         ctl = self.enterContext(
             subprocess.Popen(
@@ -220,7 +220,7 @@ class SlowKafka(Moves):
             request = self.enterContext(silent.accept()[0]).makefile("rb").read()
         self.assertGreater(time.monotonic() - began, 3)
 
-    def test_a_refusal_between_two_requests_is_reported_once(self):
+    def test_a_rejection_between_two_requests_is_reported_once(self):
         self.kafka.members[self.group] = DIRECT_MEMBER
 
         def ask_slowly():
@@ -258,7 +258,7 @@ class Restored(Moves):
 
 
 class InvalidList(Moves):
-    def test_it_is_refused(self):
+    def test_it_is_rejected(self):
         for groups, status in (
             ("a*b", 78),
             ("**", 78),
@@ -302,9 +302,9 @@ class ThreeNodes(Moves):
 
         self.on_call("OffsetFetch", stop)
         self.addCleanup(self.cluster.kill, stale, signal.SIGCONT)
-        self.assert_refused("roster", f"node-behind node={stale}")
+        self.assert_rejected("roster", f"node-behind node={stale}")
         self.cluster.kill(stale, signal.SIGCONT)
-        self.assert_kafkas()
+        self.assert_upstream()
 
     def test_a_failover_at_each_request_to_kafka(self):
         for offset, (to, api, skip) in enumerate(
@@ -348,5 +348,5 @@ class EditedList(Moves):
         self.cluster.reconfigure({"gateway.groups": ""})
         self.cluster.kill(1)
         self.cluster.restart(1)
-        self.assert_kafkas("listed")
+        self.assert_upstream("listed")
         self.assertEqual(self.client("exact").fetched(), 1)

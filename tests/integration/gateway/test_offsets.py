@@ -162,8 +162,8 @@ class Client:
 
     def end_fetch(self):
         """The offset, or minus the error."""
-        reply = apis.receive(self.connection, "OffsetFetch", 7)
-        part = reply["topics"][0]["partitions"][0] if reply["topics"] else reply
+        response = apis.receive(self.connection, "OffsetFetch", 7)
+        part = response["topics"][0]["partitions"][0] if response["topics"] else response
         return -part["error_code"] or part["committed_offset"]
 
     def fetch(self, partition=0, stable=True):
@@ -177,7 +177,7 @@ class Client:
         )[0]
 
     def _write(self, name, version, offsets, topic="t", **more):
-        reply = self.call(
+        response = self.call(
             name,
             version,
             group_id=self.group,
@@ -192,7 +192,7 @@ class Client:
                 }
             ],
         )
-        return reply["topics"][0]["partitions"][0]["error_code"]
+        return response["topics"][0]["partitions"][0]["error_code"]
 
     def commit(self, offset, partition=0, topic="t", **more):
         wait(
@@ -248,11 +248,11 @@ class Client:
     def joined(self, metadata=b"", **more):
         return wait(
             lambda: (
-                (reply := self.join(protocols=[{"name": "p", "metadata": metadata}], **more))[
+                (response := self.join(protocols=[{"name": "p", "metadata": metadata}], **more))[
                     "error_code"
                 ]
                 == 0
-                and reply
+                and response
             ),
             "no join",
         )
@@ -295,7 +295,7 @@ class Case(unittest.TestCase):
         wait(lambda: self.kafka.offset(self.group, partition) == offset, self.cluster.tails)
 
     @contextlib.contextmanager
-    def mirror_refused(self):
+    def mirror_rejected(self):
         for name in "OffsetCommit", "OffsetDelete":
             self.kafka.hooks[name] = lambda _: {"topics": [{"partitions": [{"error_code": -1}]}]}
         yield
@@ -438,8 +438,10 @@ class IndependentGroups(Case):
                 left.leave()
 
         self.kafka.hooks["DeleteGroups"] = meanwhile
-        reply = self.client().call("DeleteGroups", 2, groups_names=[c.group for c in clients])
-        self.assertEqual([result["error_code"] for result in reply["results"]][:2], [0, NON_EMPTY])
+        response = self.client().call("DeleteGroups", 2, groups_names=[c.group for c in clients])
+        self.assertEqual(
+            [result["error_code"] for result in response["results"]][:2], [0, NON_EMPTY]
+        )
         self.assertEqual([joined.fetched(), left.fetched()], [-1, 5])
 
     def test_the_deletion_of_a_group_fails_no_fetch_of_another(self):
@@ -461,7 +463,7 @@ class OneNode(Case):
         self.kafka.offsets[self.group] = {**stored, ("t", 0): (5, 1, "")}
         client = self.client()
         client.commit(6)
-        reply = client.call("OffsetFetch", 7, group_id=self.group, topics=None)
+        response = client.call("OffsetFetch", 7, group_id=self.group, topics=None)
         self.assertEqual(
             {
                 (t["name"], p["partition_index"]): (
@@ -469,7 +471,7 @@ class OneNode(Case):
                     p["committed_leader_epoch"],
                     p["metadata"],
                 )
-                for t in reply["topics"]
+                for t in response["topics"]
                 for p in t["partitions"]
             },
             {**stored, ("t", 0): (6, -1, "")},
@@ -505,19 +507,19 @@ class OneNode(Case):
 
     def test_the_admin_port_says_why_it_waits(self):
         self.kafka.members[self.group] = DIRECT_MEMBER
-        with self.assertRaises(urllib.error.HTTPError) as refusal:
+        with self.assertRaises(urllib.error.HTTPError) as rejection:
             urllib.request.urlopen(
                 f"http://127.0.0.1:{self.cluster.admin_ports[1]}/v1/groups/{self.group}/offsets"
             )
-        self.assertIn(b"members at Kafka", refusal.exception.read())
+        self.assertIn(b"members at Kafka", rejection.exception.read())
 
     def test_invented_names_leave_nothing(self):
         client = self.client()
         client.fetched()
-        reply = client.call("DescribeGroups", 5, groups=[f"invented-{i}" for i in range(10)])
-        self.assertEqual({group["group_state"] for group in reply["groups"]}, {"Dead"})
-        reply = client.call("OffsetFetch", 7, group_id="invented", topics=None)
-        self.assertEqual((reply["error_code"], reply["topics"]), (0, []))
+        response = client.call("DescribeGroups", 5, groups=[f"invented-{i}" for i in range(10)])
+        self.assertEqual({group["group_state"] for group in response["groups"]}, {"Dead"})
+        response = client.call("OffsetFetch", 7, group_id="invented", topics=None)
+        self.assertEqual((response["error_code"], response["topics"]), (0, []))
         self.assertNotIn("invented", str(client.call("ListGroups", 0)))
 
     def test_deletions_reach_kafka(self):
@@ -527,8 +529,8 @@ class OneNode(Case):
         self.wait_mirrored(2, partition=1)
         client.delete(partition=1)
         self.wait_mirrored(None, partition=1)
-        reply = client.call("DeleteGroups", 2, groups_names=[self.group])
-        self.assertEqual(reply["results"][0]["error_code"], 0)
+        response = client.call("DeleteGroups", 2, groups_names=[self.group])
+        self.assertEqual(response["results"][0]["error_code"], 0)
         self.assertEqual(client.fetched(), -1)
 
     def test_an_operator_deletes_at_kafka_only_by_force(self):
@@ -539,8 +541,8 @@ class OneNode(Case):
             )
             try:
                 return urllib.request.urlopen(request).status
-            except urllib.error.HTTPError as refusal:
-                return refusal.code
+            except urllib.error.HTTPError as rejection:
+                return rejection.code
 
         at_home = self.group + "-at-home"
         self.kafka.offsets[at_home] = {("t", 0): (1, -1, "")}
@@ -557,8 +559,8 @@ class OneNode(Case):
         client = self.client()
         self.assertEqual(client.fetched(), 5)
         self.kafka.members[self.group] = DIRECT_MEMBER
-        reply = client.call("DescribeGroups", 5, groups=[self.group])
-        self.assertEqual(reply["groups"][0]["error_code"], 0)
+        response = client.call("DescribeGroups", 5, groups=[self.group])
+        self.assertEqual(response["groups"][0]["error_code"], 0)
 
     def hold_write(self, name):
         """The next such request for the group loses its connection. The list gets it."""
@@ -582,7 +584,7 @@ class OneNode(Case):
             self.assertEqual(client.transact({0: offset + 5}), 0)
             if is_open:
                 self.kafka.answer(held[0])
-            with self.mirror_refused():
+            with self.mirror_rejected():
                 self.kafka.end(self.group, commits=True)
                 self.kafka.answer(held[0])
                 self.assertEqual(client.fetched(), offset + 5)
@@ -626,8 +628,8 @@ class OneNode(Case):
         )
         self.kafka.end(self.group, commits=True)
         self.assertEqual(self.kafka.offsets[self.group]["t", 0], (4, 3, "mine"))
-        reply = client.call("OffsetFetch", 7, group_id=self.group, topics=None)
-        got = reply["topics"][0]["partitions"][0]
+        response = client.call("OffsetFetch", 7, group_id=self.group, topics=None)
+        got = response["topics"][0]["partitions"][0]
         self.assertEqual((got["committed_leader_epoch"], got["metadata"]), (3, "mine"))
 
     def test_a_ledger_has_the_hash_of_its_group_and_is_nobodys_group(self):
@@ -666,7 +668,7 @@ class OneNode(Case):
         client = self.client()
         self.assertEqual(client.transact({0: 1}), 0)
         self.kafka.end(self.group, commits=True)
-        with self.mirror_refused():
+        with self.mirror_rejected():
             self.kafka.offsets[self.group] = {("t", 0): (9, -1, "")}
             self.assertEqual(client.fetched(), 9)
 
@@ -675,7 +677,7 @@ class OneNode(Case):
         client.commit(1)
         self.wait_mirrored(1)
         self.kafka.offsets[self.group]["t", 0] = (9, -1, "")
-        with self.mirror_refused():
+        with self.mirror_rejected():
             wait(lambda: client.fetched() == 9, self.cluster.tails)
 
     def test_a_transaction_is_pending_and_then_ends(self):
@@ -703,7 +705,7 @@ class OneNode(Case):
         self.kafka.end(self.group, commits=False)
         self.assertEqual(client.fetched(), 7)
 
-    def test_a_member_that_loses_its_generation_during_the_relay_is_refused(self):
+    def test_a_member_that_loses_its_generation_during_the_relay_is_rejected(self):
         client, other = self.client(), self.client()
         member = client.joined()["member_id"]
         self.kafka.hooks["TxnOffsetCommit"] = lambda call: (
@@ -726,14 +728,14 @@ class OneNode(Case):
         client = self.client()
         self.assertEqual(client.transact({0: 1}), 0)
         for length, error in (32755, 0), (32756, LONG_METADATA):
-            reply = client.call(
+            response = client.call(
                 "TxnOffsetCommit",
                 4,
                 group_id=self.group,
                 transactional_id="ann",
                 topics=[{"name": "t", "partitions": [{"committed_metadata": "x" * length}]}],
             )
-            self.assertEqual(reply["topics"][0]["partitions"][0]["error_code"], error)
+            self.assertEqual(response["topics"][0]["partitions"][0]["error_code"], error)
         self.kafka.end(self.group, commits=False)
 
 
@@ -811,7 +813,7 @@ class RosterDowntime(Case):
         for client in clients:
             client.commit_as_member(3)
             wait(lambda: self.kafka.offset(client.group) == 3, self.cluster.tails)
-        with self.mirror_refused():
+        with self.mirror_rejected():
             for client, offset in zip(clients, (5, 5, 5, 2)):
                 client.commit(offset, **client.member)
             left.leave()
@@ -833,7 +835,7 @@ class RosterDowntime(Case):
 
 
 class DeniedTopic(Case):
-    def test_its_offsets_are_refused_and_imported_later(self):
+    def test_its_offsets_are_rejected_and_imported_later(self):
         self.kafka.denied.add("t")
         self.kafka.offsets[self.group] = {("t", 0): (5, -1, ""), ("wide", 0): (1, -1, "")}
         client = self.client()
@@ -849,7 +851,7 @@ class DeniedTopic(Case):
         client = self.client()
         client.commit(1)
         self.wait_mirrored(1)
-        with self.mirror_refused():
+        with self.mirror_rejected():
             client.delete()
             self.assertEqual(client.fetched(), -1)
 
@@ -858,7 +860,7 @@ class DeniedTopic(Case):
         self.kafka.offsets[self.group] = {("t", 0): (5, -1, ""), ("wide", 0): (1, -1, "")}
         self.kafka.denied.add("t")
         self.addCleanup(self.kafka.denied.clear)
-        with self.mirror_refused():
+        with self.mirror_rejected():
             client.commit(2, topic="wide")
             self.assertEqual(client.try_delete(), LOADING)
             self.kafka.denied.clear()
@@ -873,7 +875,7 @@ class Restore(Case):
         for name in names:
             self.client(name).commit(3)
             wait(lambda: self.kafka.offset(name) == 3, self.cluster.tails)
-        with self.mirror_refused():
+        with self.mirror_rejected():
             self.client("dirty").commit(4)
             self.client("unmirrored").commit(4)
             path = self.cluster.back_up()
@@ -903,8 +905,8 @@ class TopicDeletion(Case):
             return Metrics(self.cluster, i)("roster_log_applied_index")
 
         def topics():
-            reply = client.call("OffsetFetch", 7, group_id=self.group, topics=None)
-            return [topic["name"] for topic in reply["topics"]]
+            response = client.call("OffsetFetch", 7, group_id=self.group, topics=None)
+            return [topic["name"] for topic in response["topics"]]
 
         client = self.client()
         client.commit(1)
@@ -933,7 +935,7 @@ class Failover(Case):
         self.assertEqual(self.client("open").transact({0: 8}), 0)
         (erased := self.client("erased")).commit(1)
         wait(lambda: self.kafka.offset("erased"), self.cluster.tails)
-        with self.mirror_refused():
+        with self.mirror_rejected():
             erased.delete()
             self.client().commit(5)
             self.cluster.wait_logged(old, "mirror_failed", self.group)
@@ -976,7 +978,7 @@ class Logins(Case):
         )
         self.assertEqual(client.transact({0: 1}), NO_GROUP_RIGHT)
         self.assertNotIn(self.group, self.kafka.pending)
-        self.cluster.wait_logged(1, "transaction_refused", self.group, "ledger")
+        self.cluster.wait_logged(1, "transaction_rejected", self.group, "ledger")
 
 
 if __name__ == "__main__":

@@ -62,8 +62,8 @@ class Case(unittest.TestCase):
                 json.dumps(body).encode() if body else None,
                 {"Content-Type": "application/json"},
             )
-        ) as reply:
-            return reply.read().decode()
+        ) as response:
+            return response.read().decode()
 
     def setUp(self):
         self.group = self._testMethodName
@@ -103,22 +103,22 @@ class Case(unittest.TestCase):
 
     def commit(self, *topics, version=8, group=None, client=None):
         def attempt():
-            reply = call(
+            response = call(
                 client or self.client,
                 "OffsetCommit",
                 version,
                 group_id=group or self.group,
                 topics=self.offsets(*topics),
             )
-            errors = [topic["partitions"][0]["error_code"] for topic in reply["topics"]]
+            errors = [topic["partitions"][0]["error_code"] for topic in response["topics"]]
             return LOADING not in errors and errors
 
         return wait(attempt, self.node.tails)
 
     def fetch(self):
         def attempt():
-            reply = call(self.client, "OffsetFetch", 7, group_id=self.group, topics=None)
-            return reply["error_code"] != LOADING and reply
+            response = call(self.client, "OffsetFetch", 7, group_id=self.group, topics=None)
+            return response["error_code"] != LOADING and response
 
         return {
             topic["name"]: topic["partitions"][0]["committed_offset"]
@@ -151,8 +151,8 @@ class Decisions(Case):
             return {each["group_id"] for each in call(self.log_in(), "ListGroups", 4)["groups"]}
 
         def delete():
-            reply = call(self.log_in(), "DeleteGroups", 2, groups_names=[self.group])
-            return reply["results"][0]["error_code"]
+            response = call(self.log_in(), "DeleteGroups", 2, groups_names=[self.group])
+            return response["results"][0]["error_code"]
 
         for group in (self.group, "secret"):
             self.commit("open", group=group, client=self.log_in("root"))
@@ -170,7 +170,7 @@ class Decisions(Case):
         self.http("acls", user="kafka:admin", deny=["read"], groups=[self.group])
         self.assertEqual(self.heartbeat(), GROUP_DENIED)
 
-    def test_a_share_member_needs_kafkas_permission_and_no_deny_rule(self):
+    def test_a_share_member_needs_upstream_permission_and_no_deny_rule(self):
         self.http("acls", user="kafka:root", deny=["all"], groups=[self.group])
         for client, group in ((self.client, "other"), (self.log_in("root"), self.group)):
             self.assertEqual(heartbeat(client, SHARE_HEARTBEAT, group), GROUP_DENIED)
@@ -238,7 +238,7 @@ class Expiry(Case):
 
         def owns(*topics):
             first = {"subscribed_topic_regex": ".*", "rebalance_timeout_ms": 300_000}
-            reply = call(
+            response = call(
                 self.client,
                 "ConsumerGroupHeartbeat",
                 1,
@@ -247,8 +247,8 @@ class Expiry(Case):
                 **member,
                 **({} if member["member_epoch"] else first),
             )
-            self.assertIn(reply["error_code"], (0, LOADING))
-            member.update(reply["assignment"] or {}, member_epoch=reply["member_epoch"])
+            self.assertIn(response["error_code"], (0, LOADING))
+            member.update(response["assignment"] or {}, member_epoch=response["member_epoch"])
             return {topic["topic_id"] for topic in member["topic_partitions"]} == {
                 self.ids[name] for name in topics
             }
@@ -257,8 +257,8 @@ class Expiry(Case):
         self.rights ^= {(READ, TOPIC, "open"), *((DESCRIBE, TOPIC, name) for name in self.ids)}
         wait(lambda: owns("closed"), lambda: member)
         for error in (0, TOPIC_DENIED):
-            reply = call(self.log_in(), "ConsumerGroupDescribe", 1, group_ids=[self.group])
-            self.assertEqual(reply["groups"][0]["error_code"], error)
+            response = call(self.log_in(), "ConsumerGroupDescribe", 1, group_ids=[self.group])
+            self.assertEqual(response["groups"][0]["error_code"], error)
             self.rights.discard((DESCRIBE, TOPIC, "closed"))
 
     def test_without_kafka_the_last_decisions_stay(self):

@@ -124,8 +124,8 @@ class Case(unittest.TestCase):
         }
 
     def records(self, client, version=16, offset=0):
-        reply = apis.call(client, "Fetch", version, **self.fetch(offset))
-        return reply["responses"][0]["partitions"][0]["records"]
+        response = apis.call(client, "Fetch", version, **self.fetch(offset))
+        return response["responses"][0]["partitions"][0]["records"]
 
     def assert_carries(self, client, sizes=(0, 1000, 20_000, 70_000, len(NOISE))):
         for size in sizes:
@@ -245,10 +245,10 @@ class Plain(Case):
         (call,), _ = self.hold([client])
         call.socket.settimeout(client.socket.gettimeout())
         request = wire.int32(32 << 20) + client.frame(0, 7, b"\xff\xff\0\1")[4:]
-        reply = wire.int32(32 << 20) + wire.int32(call.correlation_id)
+        response = wire.int32(32 << 20) + wire.int32(call.correlation_id)
         for head, sender, reader in (
             (request, client.socket, call.socket),
-            (reply, call.socket, client.socket),
+            (response, call.socket, client.socket),
         ):
             sender.sendall(head)
             take(reader, len(head))
@@ -289,9 +289,9 @@ class Plain(Case):
         self.assert_closed(client, "endpoint_connection_closed", "socket.request.max.bytes")
 
     def moved(self, name, version, size=0, is_torn=False):
-        """Returns the NodeEndpoints that the client gets of a reply that has [size] bytes."""
+        """Returns the NodeEndpoints that the client gets of a response that has [size] bytes."""
 
-        def reply(call, padding):
+        def response(call, padding):
             brokers = [{"node_id": i, "host": HOST, "port": 7, "rack": "a"} for i in (2, 99)]
             topic = (
                 {
@@ -314,7 +314,7 @@ class Plain(Case):
             return call.frame({"responses": [topic], "node_endpoints": brokers})
 
         def answer(call):
-            frame = reply(call, 2 * size + 4 - len(reply(call, size)) if size else 0)
+            frame = response(call, 2 * size + 4 - len(response(call, size)) if size else 0)
             self.assertTrue(size in (0, len(frame) - 4))
             for part in [frame[i : i + 1] for i in range(len(frame))] if is_torn else [frame]:
                 call.socket.sendall(part)
@@ -339,7 +339,7 @@ class Plain(Case):
                 self.assertEqual(self.moved(name, version, held + 1), [])
                 self.assertEqual(self.moved(name, version, 3 << 20), [])
 
-    def test_replies_keep_their_order(self):
+    def test_responses_keep_their_order(self):
         client = self.connect()
         calls = [
             ("Produce", 9, self.produce(b"a", acks=0)),
@@ -360,19 +360,19 @@ class Plain(Case):
             if request.get("acks") == 0:
                 client.awaited.pop()
         client.socket.sendall(b"".join(frames))
-        client.socket.shutdown(socket.SHUT_WR)  # the replies come all the same
-        replies = [
+        client.socket.shutdown(socket.SHUT_WR)  # the responses come all the same
+        responses = [
             apis.receive(client, name, version)
             for name, version, request in calls
             if request.get("acks") != 0
         ]
         self.assertTrue(is_closed(client))
         self.assertEqual(b"".join(self.topic.log(0)), b"abc" * 10)
-        self.assertEqual({broker["host"] for broker in replies[1]["brokers"]}, {"127.0.0.1"})
-        self.assertEqual(replies[2]["error_code"], NOT_COORDINATOR)
+        self.assertEqual({broker["host"] for broker in responses[1]["brokers"]}, {"127.0.0.1"})
+        self.assertEqual(responses[2]["error_code"], NOT_COORDINATOR)
         self.assertEqual(self.kafka.calls("Heartbeat"), [])
 
-    def test_only_so_many_requests_wait_for_replies(self):
+    def test_only_so_many_requests_wait_for_responses(self):
         client, seen = self.connect(), []
         self.kafka.hooks["Fetch"] = lambda call: seen.append(call) or SILENCE
         for _ in range(AWAITED + 2):
@@ -391,8 +391,8 @@ class Plain(Case):
             self.assert_closed(client, f"does not support API {key} version {version}")
             self.assertNotIn(version, [call.version for call in self.kafka.calls(key)])
 
-    def test_a_wrong_reply_closes_the_connection(self):
-        def long_reply(call, tail):
+    def test_a_wrong_response_closes_the_connection(self):
+        def long_response(call, tail):
             body = apis.APIS[1].encode_response(
                 16, {"responses": [{"partitions": [{"records": NOISE[:FETCH_HELD]}]}]}
             )
@@ -403,8 +403,8 @@ class Plain(Case):
             (False, lambda call: call.frame(b"\xff" * 100)),
             (False, lambda call: call.frame(b"\xff" * 100_000)),
             (False, lambda call: call.frame({})[:-1]),
-            (True, lambda call: long_reply(call, TAIL_MAX)),
-            (False, lambda call: long_reply(call, TAIL_MAX + 1)),
+            (True, lambda call: long_response(call, TAIL_MAX)),
+            (False, lambda call: long_response(call, TAIL_MAX + 1)),
         ):
 
             def answer(call, frame=frame):
@@ -478,7 +478,7 @@ class Limited(Case):
 
     @classmethod
     def tearDownClass(cls):
-        """A node that stops lets the replies come that are due, and passes nothing more."""
+        """A node that stops lets the responses come that are due, and passes nothing more."""
         port, seen = Case.port(cls, 2), []
         cls.kafka.hooks["Fetch"] = lambda call: seen.append(call) or SILENCE
         with wire.Connection("127.0.0.1", port) as client:
@@ -500,7 +500,7 @@ class Limited(Case):
     def test_connections(self):
         served = [self.is_served_from(f"127.0.0.{i}") for i in (5, 5, 5, 5, 6, 6, 7)]
         self.assertEqual(served, [True, True, True, False, True, True, False])
-        self.node.wait_logged(1, "endpoint_connection_refused client=/127.0.0.5", '.per.ip"')
+        self.node.wait_logged(1, "endpoint_connection_rejected client=/127.0.0.5", '.per.ip"')
         self.node.wait_logged(1, "client=/127.0.0.7", 'limit="gateway.max.connections"')
         self.doCleanups()
         wait(lambda: self.is_served_from("127.0.0.5"), "closed connections still count")
@@ -524,7 +524,7 @@ class IdleTimeout(Case):
     def setUpClass(cls):
         cls.open({"connections.max.idle.ms": 300, "log.level": "debug"})
 
-    def test_an_idle_connection_is_closed_unless_it_awaits_a_reply(self):
+    def test_an_idle_connection_is_closed_unless_it_awaits_a_response(self):
         def ask():  # a stall may let the connection idle before its request
             client = self.connect()
             apis.send(client, "Fetch", 11)
@@ -550,7 +550,7 @@ class ShortIdleTimeout(Case):
         def stays_open():  # a stall may let the connection idle
             with contextlib.suppress(ConnectionError):
                 client = self.connect()
-                head = client.frame(0, 7, b"\xff\xff\0\0")[4:]  # with acks=0 it awaits no reply
+                head = client.frame(0, 7, b"\xff\xff\0\0")[4:]  # with acks=0 it awaits no response
                 client.socket.sendall(wire.int32(32 << 20) + head)
                 began = time.monotonic()
                 while time.monotonic() - began < 2 * GATHER_S:
@@ -600,7 +600,7 @@ class FewFiles(Case):
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (free[more] if more else 3, most))
 
     def test_without_open_files_newcomers_wait_and_records_are_copied(self):
-        def is_refused():  # the node may just have closed a connection of its own
+        def is_rejected():  # the node may just have closed a connection of its own
             self.allow_files(1)
             try:
                 client = self.connect()
@@ -616,8 +616,8 @@ class FewFiles(Case):
 
         member, waiting = self.connect(), []
         apis.call(member, "ListOffsets", 1)
-        wait(is_refused, self.node.tails)
-        self.node.wait_logged(1, "endpoint_connection_refused", "the limit on open files")
+        wait(is_rejected, self.node.tails)
+        self.node.wait_logged(1, "endpoint_connection_rejected", "the limit on open files")
         wait(is_kept_waiting, self.node.tails)
         self.assert_carries(member, [1 << 20])
         self.allow_files(1000)
@@ -695,9 +695,9 @@ class Secured(Case):
             }
 
         logins.login(self.connect(), "bob", "b", logins.PLAIN)
-        with self.assertRaises(logins.Refused):
+        with self.assertRaises(logins.Rejected):
             logins.login(self.connect(), "bob", "wrong", logins.SHA_256)
-        with self.assertRaises((logins.Refused, OSError)):  # the broker refuses by closing
+        with self.assertRaises((logins.Rejected, OSError)):  # the broker rejects by closing
             logins.login(self.connect(), "eve", "wrong", logins.PLAIN, 0)
         Case.connect(self).socket.sendall(b"\x16\x03\x01\x00\x04\x01\x00\x00\x00")
         wanted = {
@@ -711,16 +711,16 @@ class Secured(Case):
         }
         wait(lambda: wanted <= told(), told)
 
-    def test_a_login_that_shows_no_user_is_refused(self):
+    def test_a_login_that_shows_no_user_is_rejected(self):
         self.kafka.hooks["SaslAuthenticate"] = lambda call: (
             {} if b"opaque" in call.request["auth_bytes"] else None
         )
         with self.assertRaises(OSError):
             logins.login(self.connect(), "ann", "opaque", logins.OAUTHBEARER)
-        self.node.wait_logged(1, "endpoint_login_refused", "why=user-name-unknown")
+        self.node.wait_logged(1, "endpoint_login_rejected", "why=user-name-unknown")
 
     def test_the_node_answers_nothing_after_the_end_of_a_session(self):
-        def is_refused():
+        def is_rejected():
             try:
                 return not apis.call(client, "Heartbeat", 4)
             except OSError:
@@ -732,20 +732,20 @@ class Secured(Case):
             else None
         )
         client = self.logged_in(logins.PLAIN)
-        wait(is_refused, "the session has no end")
+        wait(is_rejected, "the session has no end")
 
     def test_nothing_but_api_versions_is_answered_without_a_login(self):
         client = self.connect()
         self.assertEqual(apis.call(client, "ApiVersions", 3)["error_code"], 0)
         apis.send(client, "Heartbeat", 4)
-        self.assert_closed(client, "endpoint_login_refused", "why=no-login")
+        self.assert_closed(client, "endpoint_login_rejected", "why=no-login")
 
         # This broker leaves the connection open, where a real one closes it soon.
         self.kafka.hooks["SaslAuthenticate"] = lambda call: (
             {"error_code": 58} if b"ann" in call.request["auth_bytes"] else None
         )
         client = self.connect()
-        with self.assertRaises(logins.Refused):
+        with self.assertRaises(logins.Rejected):
             logins.login(client, "ann", "a", logins.PLAIN)
         client.send(DELETE_RECORDS, 0, b"")
         self.assert_closed(client, 'user="ann" why=broker')

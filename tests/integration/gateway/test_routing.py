@@ -28,29 +28,29 @@ GROUPS_MAX = 10000  # SHARE_STREAMS_GROUPS_MAX
 
 def heartbeat(connection, key, group):
     connection.send(key, 1, compact_string(group), True)
-    reply = connection.receive(True)
-    reply.int32()
-    return reply.int16()
+    response = connection.receive(True)
+    response.int32()
+    return response.int16()
 
 
 def describe(connection, groups):
     """Returns the first group's error."""
     connection.send(SHARE_DESCRIBE, 1, compact_array(map(compact_string, groups)) + bytes(2), True)
-    reply = connection.receive(True)
-    reply.int32()
-    assert reply.uvarint() == len(groups) + 1
-    return reply.int16()
+    response = connection.receive(True)
+    response.int32()
+    assert response.uvarint() == len(groups) + 1
+    return response.int16()
 
 
 def commit(connection, group, offset):
-    reply = apis.call(
+    response = apis.call(
         connection,
         "OffsetCommit",
         8,
         group_id=group,
         topics=[{"name": "t", "partitions": [{"committed_offset": offset}]}],
     )
-    return reply["topics"][0]["partitions"][0]["error_code"]
+    return response["topics"][0]["partitions"][0]["error_code"]
 
 
 class Routing(unittest.TestCase):
@@ -94,8 +94,8 @@ class Routing(unittest.TestCase):
                 ("DescribeGroups", 5, names),
                 ("OffsetFetch", 8, [{"group_id": n} for n in names]),
             ):
-                reply = apis.call(self.endpoint, api, version, groups=groups)
-                self.assertEqual({group["error_code"] for group in reply["groups"]}, {error})
+                response = apis.call(self.endpoint, api, version, groups=groups)
+                self.assertEqual({group["error_code"] for group in response["groups"]}, {error})
 
     def test_lists_have_no_mirrors_or_ledgers(self):
         self.open()
@@ -196,9 +196,9 @@ class Routing(unittest.TestCase):
             body = bytes(head) + compact_array([bytes(16) + compact_array([partition] * 2) + b"\0"])
             self.kafka.canned[key, version] = body + endpoints(HOST, KAFKA_PORT + 1)
             self.endpoint.send(key, version, b"", True)
-            reply = self.endpoint.receive()
-            self.assertTrue(reply.take(len(body)) == body)
-            self.assertEqual(reply.take(len(tail)), tail)
+            response = self.endpoint.receive()
+            self.assertTrue(response.take(len(body)) == body)
+            self.assertEqual(response.take(len(tail)), tail)
 
 
 if __name__ == "__main__":

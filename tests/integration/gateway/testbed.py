@@ -191,10 +191,10 @@ class Testbed(contextlib.ExitStack):
         ):
             yield
             expect(not (count := barrier.count()), f"Clients have sent {count} packets to Kafka.")
-        expect(not scan.found, f"A reply names Kafka's host: {scan.found[:1]}")
-        expect(scan.bytes, "The scan has seen no reply.")
+        expect(not scan.found, f"A response names Kafka's host: {scan.found[:1]}")
+        expect(scan.bytes, "The scan has seen no response.")
         self.say(
-            f"no packet went to Kafka, and {scan.bytes:,} bytes of replies do not name it"
+            f"no packet went to Kafka, and {scan.bytes:,} bytes of responses do not name it"
             + (f"; the scan has missed {scan.missed} packets" if scan.missed else "")
         )
 
@@ -265,7 +265,7 @@ class Testbed(contextlib.ExitStack):
     # Topics and records
 
     def ask(self, api, version, fields, address=None):
-        """Sends a request to one of these addresses, and returns the reply."""
+        """Sends a request to one of these addresses, and returns the response."""
         return self.until(
             lambda: messages.ask(address or self.bootstrap, api, version, fields),
             f"{api} is answered",

@@ -72,7 +72,7 @@ class CommandLine(NodeTest):
         self.assertIn('listeners: "PLAINTEXT": write NAME://host:port', text)
 
     def test_check_config_looks_at_the_machine(self):
-        """What a start would refuse here, the check refuses, and it changes nothing."""
+        """What a start would reject here, the check rejects, and it changes nothing."""
         data = pathlib.Path(self.directory) / "data"
         cases = (
             (
@@ -336,7 +336,8 @@ class Signals(NodeTest):
         node.wait_for("INFO status role=")
 
     def test_lines_that_leave_together(self):
-        """Many lines of one input share their writes. Each is whole, and there before the reply."""
+        """Many lines of one input share their writes. Each is whole, and there before the
+        response."""
         node = self.start()
         names = [f"topic{i}" for i in range(300)]
         with node.client() as client:

@@ -92,7 +92,7 @@ class Limits(NodeTest):
         self.assertEqual(len(raws[4].frame()), 10)
         self.assertTrue(node.dial().is_closed())
         self.assertEqual(node.metric("conn_limit_connections"), 1)
-        self.assertIn("limit key=max.connections effect=refused", node.text())
+        self.assertIn("limit key=max.connections effect=rejected", node.text())
         raws[0].socket.close()
         node.wait(lambda: node.metric("connections") == 4, "the place is free again")
         self.heartbeats(node)
@@ -107,7 +107,7 @@ class Limits(NodeTest):
         self.assertTrue(node.dial().is_closed())
         self.assertEqual(node.metric("conn_limit_per_ip"), 1)
         self.assertIn(
-            "limit key=max.connections.per.ip effect=refused client=/127.0.0.1", node.text()
+            "limit key=max.connections.per.ip effect=rejected client=/127.0.0.1", node.text()
         )
         other = socket.create_connection(("127.0.0.1", port), source_address=("127.0.0.2", 0))
         other.sendall(heartbeat_v1(1))
@@ -203,7 +203,7 @@ class Limits(NodeTest):
             raw.put(heartbeat_v1(1))
         for raw in raws[::100]:
             self.assertEqual(len(raw.frame()), 10)
-        self.assertTrue(node.dial().is_closed(), "one more is refused")
+        self.assertTrue(node.dial().is_closed(), "one more is rejected")
         before_s = node.cpu_seconds()
         time.sleep(1)
         self.assertLess(node.cpu_seconds() - before_s, 0.5, "nothing spins while they are idle")

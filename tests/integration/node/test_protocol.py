@@ -17,7 +17,7 @@ def api_versions_v3(correlation_id, name, version, api_version=3):
 
 
 def ranges_v0(content):
-    """Reads a reply in version 0 with its header. Returns (error, {key: (min, max)})."""
+    """Reads a response in version 0 with its header. Returns (error, {key: (min, max)})."""
     _, error, count = struct.unpack(">ihi", content[:10])
     rows = [struct.unpack(">hhh", content[10 + 6 * i : 16 + 6 * i]) for i in range(count)]
     assert len(content) == 10 + 6 * count
@@ -134,7 +134,7 @@ class Protocol(NodeTest):
             )
             self.assertEqual(len(raw.frame()), 10)
 
-    def test_row_5_earlier_replies_leave_first(self):
+    def test_row_5_earlier_responses_leave_first(self):
         node = self.start()
         with node.dial() as raw:
             raw.put(heartbeat_v1(1) + heartbeat_v1(2) + request(999, 0, 3) + heartbeat_v1(4))
@@ -160,12 +160,12 @@ class Protocol(NodeTest):
         with node.client() as client:
             client.join_begin("g", version=0, protocols=(("range", subscription(["jobs"])),))
             client.send(HEARTBEAT, 1, b"\0\1g\0\0\0\1\0\1m")
-            joined = client.join_end()  # raises unless the replies come in order
+            joined = client.join_end()  # raises unless the responses come in order
             self.assertEqual((joined.error, joined.generation), (0, 1))
             client.receive()
 
     def test_row_6_pipelined_commits(self):
-        """R12 (order on a connection): several commits are in flight together, and their replies
+        """R12 (order on a connection): several commits are in flight together, and their responses
         leave in order. A later request sees the effects of an earlier one."""
         node = self.start()
         with node.client() as client:
@@ -173,7 +173,7 @@ class Protocol(NodeTest):
             pipelined = []
             client.send = lambda *asked: pipelined.append(client.frame(*asked))
             client.commit_begin("g", {("jobs", 0): 5})
-            # is refused at once, while the first commit needs a disk write
+            # is rejected at once, while the first commit needs a disk write
             client.commit_begin("g", {("none", 0): 6})
             client.create_topic_begin("later", 1)
             client.commit_begin("g", {("later", 0): 7})

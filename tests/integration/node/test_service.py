@@ -80,7 +80,7 @@ class Reload(ServiceTest):
             preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (200, 200))
         )
         self.reload(node, "max.connections=10\nlog.levl=warn", "did you mean log.level?")
-        self.reload(node, "max.connections=73", 'reload_refused reason="max.connections=73 needs')
+        self.reload(node, "max.connections=73", 'reload_rejected reason="max.connections=73 needs')
         self.assertEqual(node.metric("state_bytes_max"), 70000)
         self.reload(node, "max.connections=72")
 

@@ -254,11 +254,11 @@ static void status(struct node *node)
     raftlog_stats(node->log, &stats);
     say("status term=%" PRIu64 " leader=%" PRIu64 " index=%" PRIu64 " count=%zu hash=%" PRIx64
         " own=%" PRIu64 " batches=%" PRIu64 " taken=%" PRIu64 " installed=%" PRIu64
-        " rejoining=%d log_bytes=%" PRIu64 " refused=%" PRIu64
+        " rejoining=%d log_bytes=%" PRIu64 " rejected=%" PRIu64
         " elected=%d applying_iterations=%" PRIu64 " reading_iterations=%" PRIu64,
         stats.term, stats.leader_id, stats.applied_index, node->state.count, node->state.hash,
         node->own_applied, stats.batches_submitted, stats.snapshots_taken,
-        stats.snapshots_installed, stats.rejoining, stats.log_bytes, stats.peers_refused,
+        stats.snapshots_installed, stats.rejoining, stats.log_bytes, stats.peers_rejected,
         node->is_elected, node->applying.count, node->reading.count);
 }
 

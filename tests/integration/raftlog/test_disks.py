@@ -160,7 +160,7 @@ class DisksTest(Case):
                 lambda: all("raftlog_disk_low" in nodes[n].log() for n in (2, 3)), "the warnings"
             )
             nodes[1].kill()
-            # The other nodes refuse leadership, which does not go to and fro.
+            # The other nodes reject leadership, which does not go to and fro.
             leader = nodes.wait_leader(other_than=1)
             term = leader.status()["term"]
             leader.ask("propose 2", "proposed -2")

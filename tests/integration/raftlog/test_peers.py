@@ -11,7 +11,7 @@ import timing  # found by way of cases
 
 
 class PeersTest(Case):
-    def test_outsider_is_refused(self):
+    def test_outsider_is_rejected(self):
         """N1 (trusted messages): an unauthenticated client sends the 40 bytes that kill a node
         without the guard, and other nonsense."""
         append = struct.pack("<5Q", 1, 24, 1, 1, 1)
@@ -31,7 +31,7 @@ class PeersTest(Case):
                 ]
             ):
                 with socket.create_connection(("127.0.0.1", port)) as outsider:
-                    outsider.settimeout(timing.REPLY_S)
+                    outsider.settimeout(timing.RESPONSE_S)
                     outsider.sendall(text)
                     try:
                         self.assertLessEqual(len(outsider.recv(100)), 40)
@@ -39,16 +39,16 @@ class PeersTest(Case):
                             pass
                     except ConnectionResetError:
                         pass
-                wait_until(lambda n=number: leader.status()["refused"] > n, "the refusal")
+                wait_until(lambda n=number: leader.status()["rejected"] > n, "the rejection")
             # Connections that send nothing are closed when their time is over, or when newer ones
             # need their place.
             silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(200)]
-            wait_until(lambda: leader.status()["refused"] >= 200, "the time limit")
+            wait_until(lambda: leader.status()["rejected"] >= 200, "the time limit")
             for outsider in silent:
                 outsider.close()
             self.assertTrue(leader.is_alive())
             self.assertTrue(leader.status()["elected"])
-            self.assertIn("raftlog_peer_refused", leader.log())
+            self.assertIn("raftlog_peer_rejected", leader.log())
             self.check_all_there(nodes)
             self.check_logs(nodes, 3)
 
@@ -73,8 +73,8 @@ class PeersTest(Case):
             )
 
     def test_broken_peer_is_cut_off(self):
-        """Messages that the library's decoder would believe are refused, even if the peer knows the
-        secret."""
+        """Messages that the library's decoder would believe are rejected, even if the peer knows
+        the secret."""
 
         def numbers(kind, *values):
             return struct.pack(f"<{2 + len(values)}Q", kind, 8 * len(values), *values)
@@ -113,7 +113,7 @@ class PeersTest(Case):
             self.check_all_there(nodes)
             self.check_logs(nodes, 3)
 
-    def test_unfit_peers_are_refused(self):
+    def test_unfit_peers_are_rejected(self):
         for arguments in (["secret=another secret of the test"], ["cluster=other"]):
             with self.nodes(3, EAGER) as nodes:
                 nodes[1].start()
@@ -121,17 +121,17 @@ class PeersTest(Case):
                 nodes[3].start(*arguments)
                 wait_until(
                     lambda: (
-                        "peer_refused" in nodes[1].log()
+                        "peer_rejected" in nodes[1].log()
                         and "peer_incompatible" in nodes[3].log() + nodes[1].log()
                         or "peer_unreachable" in nodes[3].log()
                     ),
-                    "the refusals",
+                    "the rejections",
                 )
                 reason = "bad-proof" if "secret" in arguments[0] else "wrong-cluster"
                 wait_until(lambda: reason in nodes[1].log(), "the reason")
                 time.sleep(0.5)
                 self.assertFalse(any(node.status()["elected"] for node in nodes.alive()))
-                lines = nodes[1].log().count("peer_refused")
+                lines = nodes[1].log().count("peer_rejected")
                 self.assertLess(lines, 4, "log lines must be limited")
 
     def test_two_nodes_with_one_id(self):

@@ -52,7 +52,7 @@ class SaslTest(http_api.AdminTest):
 
     def connect(self, node=1, listener="LOGIN"):
         return self.enterContext(
-            groups.Client(HOSTS[listener], self.cluster.ports[node], timing.REPLY_S)
+            groups.Client(HOSTS[listener], self.cluster.ports[node], timing.RESPONSE_S)
         )
 
     def logged_in(self, *claim, node=1, listener="LOGIN", **options):
@@ -62,21 +62,21 @@ class SaslTest(http_api.AdminTest):
 
     def outcome(self, *claim, node=1, **options):
         """0, the error, or "closed"."""
-        with groups.Client(HOSTS["LOGIN"], self.cluster.ports[node], timing.REPLY_S) as client:
+        with groups.Client(HOSTS["LOGIN"], self.cluster.ports[node], timing.RESPONSE_S) as client:
             return self.outcome_of(lambda: logins.login(client, *claim, **options))
 
     @staticmethod
     def outcome_of(act):
         try:
             act()
-        except logins.Refused as refusal:
-            return refusal.error
+        except logins.Rejected as rejection:
+            return rejection.error
         except (WireError, ConnectionError):
             return "closed"
         return 0
 
     def assert_closed(self, client):
-        self.assertTrue(client.is_closed_by_node(timing.REPLY_S))
+        self.assertTrue(client.is_closed_by_node(timing.RESPONSE_S))
 
     def metric(self, name, node=1):
         return Metrics(self.cluster, node)(name)

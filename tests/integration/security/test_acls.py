@@ -44,18 +44,18 @@ def guest_may(operation, resource, name=None):
     return acls.allow("ANONYMOUS", operation, resource, name or NAMES[resource], GUEST)
 
 
-def partition_error(reply, skipped=0):
+def partition_error(response, skipped=0):
     """The error of the first partition of the first topic, after [skipped] numbers."""
     for _ in range(skipped):
-        reply.int32()
-    reply.int32(), reply.string(), reply.int32(), reply.int32()
-    return reply.int16()
+        response.int32()
+    response.int32(), response.string(), response.int32(), response.int32()
+    return response.int16()
 
 
-def item_error(reply):
+def item_error(response):
     """The same of a first item that begins with its error."""
-    reply.int32(), reply.int32()
-    return reply.int16()
+    response.int32(), response.int32()
+    return response.int16()
 
 
 def of_t(partition):
@@ -77,15 +77,15 @@ def delete_offsets(client):
 
 
 def end_of_epoch(client):
-    reply = client.call(23, 2, of_t(int32(0) + int32(-1) + int32(0)))
-    reply.int32(), reply.int32(), reply.string(), reply.int32()
-    return reply.int16()
+    response = client.call(23, 2, of_t(int32(0) + int32(-1) + int32(0)))
+    response.int32(), response.int32(), response.string(), response.int32()
+    return response.int16()
 
 
 def grow(client):
-    reply = client.call(37, 1, array([string("t") + int32(9) + int32(-1)]) + int32(9000) + b"\1")
-    reply.int32(), reply.int32(), reply.string()
-    return reply.int16()
+    response = client.call(37, 1, array([string("t") + int32(9) + int32(-1)]) + int32(9000) + b"\1")
+    response.int32(), response.int32(), response.string()
+    return response.int16()
 
 
 def configs(kind, name):
@@ -94,21 +94,21 @@ def configs(kind, name):
 
 
 def describe_quotas(client):
-    reply = client.call(48, 0, array([]) + b"\0")
-    return (reply.int32(), reply.int16())[1]
+    response = client.call(48, 0, array([]) + b"\0")
+    return (response.int32(), response.int16())[1]
 
 
 def describe_users(client):
     client.send(50, 0, wire.compact_array([]) + wire.tags(), True)
-    reply = client.receive(True)
-    return (reply.int32(), reply.int16())[1]
+    response = client.receive(True)
+    return (response.int32(), response.int16())[1]
 
 
 def delete_user(client):
     deletion = wire.compact_string("nobody") + b"\1" + wire.tags()
     client.send(51, 0, wire.compact_array([deletion]) + wire.compact_array([]) + wire.tags(), True)
-    reply = client.receive(True)
-    return (reply.int32(), reply.uvarint(), reply.compact_string(), reply.int16())[3]
+    response = client.receive(True)
+    return (response.int32(), response.uvarint(), response.compact_string(), response.int16())[3]
 
 
 # (key, what it needs, a call that returns its error), in an order in which g and t last.
@@ -189,7 +189,7 @@ class RulesTest(http_api.AdminTest):
         client = groups.connect(self.cluster, node or self.leader, kind=consumers.Client)
         address = client.socket.getpeername()
         client.socket.close()
-        client.socket = socket.create_connection(address, timing.REPLY_S, (GUEST, 0))
+        client.socket = socket.create_connection(address, timing.RESPONSE_S, (GUEST, 0))
         return self.enterContext(client)
 
     def only(self, rules):

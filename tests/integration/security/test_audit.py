@@ -238,7 +238,7 @@ class Secured(https_api.Case):
             20,
             "there are no first users",
         )
-        self.assertRaises(logins.Refused, log_in, "bob", "a wrong password")
+        self.assertRaises(logins.Rejected, log_in, "bob", "a wrong password")
         bob, root = (log_in(name, https_api.PASSWORDS[name]) for name in ("bob", "root"))
         self.send("GET", "/v1/topics", who=https_api.basic("eve", "a guessed password"))
         acls.create(

@@ -13,7 +13,7 @@ COORDINATOR_NOT_AVAILABLE, POLICY_VIOLATION, MEMBER_ID_REQUIRED = 15, 44, 79
 
 
 def is_throttled(client):
-    """Asks for many topics, and then for a coordinator, whose reply has a throttle time."""
+    """Asks for many topics, and then for a coordinator, whose response has a throttle time."""
     client.metadata([f"t{i}" for i in range(500)])
     return client.call(FIND_COORDINATOR, 1, b"\0\1g\0").int32() > 0
 
@@ -34,7 +34,7 @@ class Caps(TlsTest):
         client = self.plain()
         client.socket.close()
         client.socket = self.enterContext(
-            socket.create_connection(("127.0.0.1", self.port + 2), timing.REPLY_S, (address, 0))
+            socket.create_connection(("127.0.0.1", self.port + 2), timing.RESPONSE_S, (address, 0))
         )
         return client
 

@@ -76,10 +76,10 @@ class Limits(sasl.SaslTest):
         return consumer
 
     def assert_works(self, consumer):
-        consumer.join(timing.REPLY_S)
+        consumer.join(timing.RESPONSE_S)
         self.assertEqual(consumer.outcome, 7, consumer.lines[-9:])
         self.assertNotRegex("\n".join(consumer.lines), "AuthenticationFailed")
-        self.assertNotIn("login_refused", self.log())
+        self.assertNotIn("login_rejected", self.log())
 
     def recovers(self, key, limit):
         self.open({key: 6, "coordinator.max.percent.per.ip": 100})

@@ -13,7 +13,7 @@ class Caps(https_api.Case):
         self.begin(settings={key: 2, "allow.everyone.if.no.acl.found": "true"}, tokens=["ann"])
         self.cluster.create_topic("jobs", 1)
 
-    def assert_refused(self, link, user, key):
+    def assert_rejected(self, link, user, key):
         answer = link.put("GET", "/v1/groups", who=bearer(user)).answer()
         self.assertEqual(answer.status, 429, answer)
         self.assertIn(f"{key} allows", answer.json["message"])
@@ -46,13 +46,13 @@ class Caps(https_api.Case):
             self.assertEqual(
                 (self.status(admin, "ann"), self.send_heartbeat(worker, "ann")), (200, 200)
             )
-        self.assert_refused(self.link(), "ann", key)
+        self.assert_rejected(self.link(), "ann", key)
         self.assertEqual(self.send_heartbeat(self.link("workers"), "ann"), 429)
         once = self.link()
         self.assertEqual((self.status(once, "ann", "/v1/quotas"), once.sock), (200, None))
         self.assertEqual(self.status(admin, "root"), 200)  # it counts for its last user
         self.assertEqual(self.status(self.link(), "ann"), 200)
-        self.assert_refused(admin, "ann", key)
+        self.assert_rejected(admin, "ann", key)
         worker.close()
         self.wait(lambda: self.status(self.link(), "ann") == 200, 20, "a closed one counts")
         self.assertEqual(self.cluster.kill(1, signal.SIGTERM), 0)  # with connections that count

@@ -18,7 +18,7 @@ from unittest import mock
 import certificates
 import https_api
 from https_api import PASSWORDS, token
-from programs import REFUSED, ROOT, ROSTERCTL, UNREACHABLE, USAGE
+from programs import REJECTED, ROOT, ROSTERCTL, UNREACHABLE, USAGE
 
 PYTHON = ROOT / "rpc/clients/python"
 LIBRARY = shlex.split(
@@ -216,11 +216,11 @@ class Rosterctl(Case):
         bob = *ca, "--user", "bob", "--password-file", self.file("password", PASSWORDS["bob"])
         at = f"127.0.0.1:{self.port()}"
         for words, nodes, status, phrase in (
-            (ca, at, REFUSED, "--password-file"),
-            ((*ca, "--token-file", self.files / "password"), at, REFUSED, "login has failed"),
-            (bob, at, REFUSED, '"bob" lacks the permission "describe" on the topic "t". A super'),
+            (ca, at, REJECTED, "--password-file"),
+            ((*ca, "--token-file", self.files / "password"), at, REJECTED, "login has failed"),
+            (bob, at, REJECTED, '"bob" lacks the permission "describe" on the topic "t". A super'),
             ((), at, UNREACHABLE, "--ca-file"),
-            (bob, f"http://{at}", REFUSED, "write https://"),
+            (bob, f"http://{at}", REJECTED, "write https://"),
             (bob, self.cluster.workers(1), UNREACHABLE, "write http://"),
             (("--user", "bob"), at, USAGE, "needs a password"),
             (("--ca-file", "/no/file"), at, USAGE, "/no/file: No such file"),
@@ -254,7 +254,7 @@ class Rosterctl(Case):
             key.write_bytes(pem.replace(b"\n", b"\r\n"))
             said = self.ctl(*topics, "--cert-file", root.cert, "--key-file", key, status=status)
         self.assertIn("without a passphrase", said)
-        for size, status in (32768, REFUSED), (32769, USAGE):
+        for size, status in (32768, REJECTED), (32769, USAGE):
             self.ctl(*topics, "--token-file", self.file("large", "x" * size), status=status)
 
     def listens(self):

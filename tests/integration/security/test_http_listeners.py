@@ -135,7 +135,7 @@ class Logins(https_api.Case):
         self.wait_log(
             self.cluster,
             1,
-            'reload_refused reason="TLS of admin: ssl.client.auth='
+            'reload_rejected reason="TLS of admin: ssl.client.auth='
             "require: must be none, requested or required",
         )
         config.write_text(
@@ -143,7 +143,7 @@ class Logins(https_api.Case):
             + "listener.name.admin.ssl.keystore.location=/nowhere\n"
         )
         os.kill(self.cluster.pid(1), signal.SIGHUP)
-        self.wait_log(self.cluster, 1, "certificate_refused listener=admin")
+        self.wait_log(self.cluster, 1, "certificate_rejected listener=admin")
         self.assertEqual(self.send("GET", "/node").status, 401, "a mistake has opened the port")
 
     def test_both_a_certificate_and_a_login_and_public_metrics(self):
@@ -199,7 +199,7 @@ class Logins(https_api.Case):
 class Connections(https_api.Case):
     def dial(self, source="127.0.0.1"):
         return self.enterContext(
-            socket.create_connection(("127.0.0.1", self.port()), timing.REPLY_S, (source, 0))
+            socket.create_connection(("127.0.0.1", self.port()), timing.RESPONSE_S, (source, 0))
         )
 
     def descriptors(self):
@@ -406,12 +406,12 @@ class Connections(https_api.Case):
         self.assertEqual(self.send("GET", "/livez").status, 200)
 
     def test_the_body_of_a_probe_holds_no_memory(self):
-        """A body that was kept would be refused for the memory, with 429 or 503."""
+        """A body that was kept would be rejected for the memory, with 429 or 503."""
         self.begin(settings={"workers.queued.max.bytes": 65536})
         head = b"GET /readyz HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n"
         flood = [
             self.enterContext(
-                socket.create_connection(("127.0.0.1", self.port("workers")), timing.REPLY_S)
+                socket.create_connection(("127.0.0.1", self.port("workers")), timing.RESPONSE_S)
             )
             for _ in range(3)
         ]

@@ -246,9 +246,9 @@ class Visibility(https_api.Case):
             ),
         ):
             self.as_root(method, path, body, listener=listener)
-            refused = self.send(method, path, body, ann, listener=listener)
-            self.assertEqual(refused.status, 403, path)
-        self.assertIn('"read" on the topic "hidden-topic"', refused.json["message"])
+            rejected = self.send(method, path, body, ann, listener=listener)
+            self.assertEqual(rejected.status, 403, path)
+        self.assertIn('"read" on the topic "hidden-topic"', rejected.json["message"])
         guesses = {
             f"{topic}/a": {"owner_epoch": 1, "offset": 1}
             for topic in ("hidden-topic", "no-topic", many[0])

@@ -43,7 +43,7 @@ class Members(https_api.Case):
     def remove(self, user):
         return self.send("POST", f"{GROUP}/remove-member", {"member": "n"}, bearer(user))
 
-    def assert_others_are_refused(self):
+    def assert_others_are_rejected(self):
         self.wait_owner()
         for user in "eve", "root":
             for status, *request in (
@@ -62,13 +62,13 @@ class Members(https_api.Case):
                 self.assertEqual(client.leave("members", [named])[0], GROUP_AUTHORIZATION_FAILED)
         self.assertIn("t/a", self.call("ann", "PUT", self.path, HEARTBEAT).json["shards"])
 
-    def test_other_users_are_refused_across_a_failover(self):
+    def test_other_users_are_rejected_across_a_failover(self):
         self.join(3, {})
-        self.assert_others_are_refused()
+        self.assert_others_are_rejected()
         self.grant(("ANONYMOUS", "describe", "group", "probe"))  # for wait_leader()
         self.cluster.kill(self.node)
         self.node = self.cluster.wait_leader(other_than=self.node)
-        self.assert_others_are_refused()
+        self.assert_others_are_rejected()
         self.grant(("eve", "delete", "group", "members"))
         self.assertEqual(self.remove("eve").status, 202)
         self.assertEqual(
@@ -86,7 +86,7 @@ class Members(https_api.Case):
         self.wait_log(self.cluster, 1, "raftlog_snapshot_taken")
         self.cluster.kill(1)
         self.cluster.restart(1)
-        self.assert_others_are_refused()
+        self.assert_others_are_rejected()
         self.assertEqual(self.remove("ann").status, 202)
 
     def test_nothing_shows_the_secret(self):

@@ -42,7 +42,7 @@ class Outside(unittest.TestCase):
 class Inside(https_api.Case):
     def dial(self, port, source):
         sock = self.enterContext(socket.socket(socket.AF_INET6))
-        sock.settimeout(timing.REPLY_S)
+        sock.settimeout(timing.RESPONSE_S)
         sock.setsockopt(socket.IPPROTO_IP, FREEBIND, 1)
         sock.bind((source, 0))
         sock.connect(("::1", port))
@@ -69,7 +69,7 @@ class Inside(https_api.Case):
     def assert_flood_is_evicted(self, port, slots):
         early = self.dial(port, "fd00:0:0:2::1")
         flood = [self.dial(port, f"fd00:0:0:1:{i:x}::1") for i in range(slots)]
-        self.assertEqual(select.select([early, *flood], [], [], timing.REPLY_S)[0], flood[:1])
+        self.assertEqual(select.select([early, *flood], [], [], timing.RESPONSE_S)[0], flood[:1])
 
     def test_a_listener(self):
         self.open(**{"max.connections.unauthenticated": 6})
@@ -78,7 +78,7 @@ class Inside(https_api.Case):
     def test_an_address_at_its_limit_loses_its_own_connection(self):
         self.open(**{"max.connections.per.ip": 1})
         socks = [self.dial(self.cluster.ports[1], f"fd00::{i}") for i in (1, 2, 2)]
-        self.assertEqual(select.select(socks, [], [], timing.REPLY_S)[0], socks[1:2])
+        self.assertEqual(select.select(socks, [], [], timing.RESPONSE_S)[0], socks[1:2])
 
     def test_the_port_for_peers(self):
         self.open(2)
@@ -87,7 +87,7 @@ class Inside(https_api.Case):
             self.dial(port, "fd00:0:0:2::1"),
             *(self.dial(port, f"fd00:0:0:1:{i:x}::1") for i in range(PEERS_PENDING_MAX)),
         ]
-        self.wait_log(self.cluster, 1, "raftlog_peer_refused")
+        self.wait_log(self.cluster, 1, "raftlog_peer_rejected")
         self.assertIn(socks[1].getsockname()[0], self.cluster.log(1).read_text())
 
     def test_logins_at_an_http_port(self):

@@ -178,7 +178,7 @@ class Running(PeersTest):
             self.assertEqual(
                 tap.server_hello(said), {PRE_SHARED_KEY, SUPPORTED_VERSIONS, KEY_SHARE}
             )
-            with self.logs(1, "peer_secrets_refused"):
+            with self.logs(1, "peer_secrets_rejected"):
                 self.give_secrets(1, THIRD, "short")
             self.replicate()
         self.assertNotIn("bad-", self.text(1) + self.text(2) + self.text(3))
@@ -243,7 +243,7 @@ class Certificates(PeersTest):
             {**own[3].settings("peer."), key: foreign.pem},
             "reason='bad-tls: ",
             "raftlog_peer_incompatible",
-            "raftlog_peer_refused",
+            "raftlog_peer_rejected",
             "signed by a CA",
         )
         self.set(3, {key: ca.issue("/CN=x", ["127.0.0.1"], usage="serverAuth").pem})
@@ -283,7 +283,7 @@ class Certificates(PeersTest):
 
 
 class Attackers(PeersTest):
-    def check_refused(self):
+    def check_rejected(self):
         for i in self.cluster.ids:
             self.cluster.spawn(i)
         for i in self.cluster.ids:
@@ -297,7 +297,7 @@ class Attackers(PeersTest):
     def test_offers_cannot_be_taken_out(self):
         self.make(2)
         self.put_taps(tap.strip_offers)
-        self.check_refused()
+        self.check_rejected()
 
     def test_hellos_cannot_be_passed_between_two_sessions(self):
         ca = certificates.Authority(self.make(2).directory)
@@ -305,10 +305,10 @@ class Attackers(PeersTest):
         taps = self.put_taps(tap.between_sessions(ca, node))
         for i in 1, 2:
             self.set(i, node.settings("peer."))
-        self.check_refused()
+        self.check_rejected()
         self.assertTrue(any(one.has_heard(b"roster-test") for one in taps), "TLS was not broken")
 
-    def test_a_dropped_secret_ends_its_connections_and_require_refuses_plain_ones(self):
+    def test_a_dropped_secret_ends_its_connections_and_require_rejects_plain_ones(self):
         def dial(secret):
             epoch = fake_peer.first_epoch([1, 2, 3], self.text(1))
             return self.enterContext(
@@ -376,7 +376,7 @@ class Attackers(PeersTest):
         flood("127.0.0.1")
         peer.setblocking(False)
         self.assertRaises(ssl.SSLWantReadError, peer.recv, 1)
-        self.assertRegex(self.text(1), r"raftlog_peer_refused from=\S*127.0.0.9:")
+        self.assertRegex(self.text(1), r"raftlog_peer_rejected from=\S*127.0.0.9:")
 
 
 class Exposure(PeersTest):

@@ -28,7 +28,7 @@ HUGE = 1e9
 
 
 def throttle_of(client):
-    """Asks for a coordinator, and returns the reply's throttle time."""
+    """Asks for a coordinator, and returns the response's throttle time."""
     return client.call(wire.FIND_COORDINATOR, 1, string("g") + b"\0").int32()
 
 
@@ -231,10 +231,11 @@ class Effects(http_api.AdminTest):
         ):
             answer = http_api.send(self.cluster.admin_ports[1], method, target, change)
             self.assertEqual(answer.json["code"], THROTTLED)
-        reply = self.connect("old").call(wire.CREATE_TOPICS, 2, body + int32(5000) + b"\0")
-        self.assertGreater(reply.int32(), 30_000)
+        response = self.connect("old").call(wire.CREATE_TOPICS, 2, body + int32(5000) + b"\0")
+        self.assertGreater(response.int32(), 30_000)
         self.assertEqual(
-            reply.array(lambda: (reply.string(), reply.int16(), reply.string())[1]), [0, 0, 0]
+            response.array(lambda: (response.string(), response.int16(), response.string())[1]),
+            [0, 0, 0],
         )
         self.assertEqual(self.hits("core_limit_mutation_rate"), 6)
 

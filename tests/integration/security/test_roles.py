@@ -5,7 +5,7 @@ import subprocess
 import unittest
 
 import https_api
-from programs import OK, REFUSED, ROSTERCTL
+from programs import OK, REJECTED, ROSTERCTL
 
 
 class Roles(https_api.Case):
@@ -18,7 +18,7 @@ class Roles(https_api.Case):
         )
 
     def is_denied(self, user, line):
-        self.assertRegex(self.run_as(user, line, status=REFUSED), "right|may not|AUTHORIZATION")
+        self.assertRegex(self.run_as(user, line, status=REJECTED), "right|may not|AUTHORIZATION")
 
     def work(self, options):
         """Runs a worker until it has a shard."""

@@ -212,7 +212,7 @@ class Mechanisms(sasl.SaslTest):
         self.assertGreaterEqual(len(base64.b64decode(first["r"][16:])), 16)
         texts = set()
         for claim in (("nobody", "secret"), ("alice", "wrong"), ("nobody", "secret", PLAIN)):
-            with self.assertRaises(logins.Refused) as caught:
+            with self.assertRaises(logins.Rejected) as caught:
                 self.logged_in(*claim)
             texts.add((caught.exception.error, caught.exception.message))
         self.assertEqual(texts, {(FAILED, "Authentication failed: wrong user name or password.")})
@@ -284,7 +284,7 @@ class Mechanisms(sasl.SaslTest):
             for mechanism in (SHA_256, SHA_512, PLAIN):
                 self.assertEqual(self.outcome(name, password, mechanism), 0, name)
 
-    def test_a_refusal_is_delayed_logged_and_audited(self):
+    def test_a_rejection_is_delayed_logged_and_audited(self):
         self.make(1, {"connection.failed.authentication.delay.ms": 100})
         audit = self.cluster.directory / "audit.log"
         self.configure({"audit.log.file": audit})
@@ -294,9 +294,9 @@ class Mechanisms(sasl.SaslTest):
             began = time.monotonic()
             self.assertEqual(self.outcome("alice", "wrong-one", mechanism), FAILED)
             self.assertGreater(time.monotonic() - began, 0.09)
-            timing.at_most(self, "a refusal", time.monotonic() - began, 0.3)
+            timing.at_most(self, "a rejection", time.monotonic() - began, 0.3)
             self.assertIn(
-                f'login_refused client=/127.0.0.1 listener=LOGIN user="alice" '
+                f'login_rejected client=/127.0.0.1 listener=LOGIN user="alice" '
                 f"mechanism={mechanism} why=wrong-password",
                 self.log(),
             )
@@ -318,7 +318,7 @@ class Mechanisms(sasl.SaslTest):
         honest = self.connect()
         honest.socket.close()
         honest.socket = socket.create_connection(
-            (sasl.HOSTS["LOGIN"], self.cluster.ports[1]), timing.REPLY_S, ("127.0.0.9", 0)
+            (sasl.HOSTS["LOGIN"], self.cluster.ports[1]), timing.RESPONSE_S, ("127.0.0.9", 0)
         )
         for client in (*guessers, honest):
             handshake(client, PLAIN)
@@ -352,7 +352,7 @@ class Mechanisms(sasl.SaslTest):
             longest_s = max(longest_s, time.monotonic() - began)
         outcomes += [self.outcome_of(lambda: logins.step_end(guesser)) for guesser in guessers]
         self.assertLessEqual(set(outcomes), {FAILED, "closed"})
-        self.assertEqual(outcomes.count(FAILED), self.metric("roster_login_refused_total"))
+        self.assertEqual(outcomes.count(FAILED), self.metric("roster_login_rejected_total"))
         self.assertEqual(outcomes.count("closed"), self.metric("roster_login_undecided_total"))
         timing.at_most(self, "the longest heartbeat among guessers", longest_s, 0.05)
 

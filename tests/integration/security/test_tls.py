@@ -1,4 +1,4 @@
-"""Requests and replies over TLS, who a client is, and bytes that are no TLS."""
+"""Requests and responses over TLS, who a client is, and bytes that are no TLS."""
 
 import json
 import os
@@ -50,16 +50,16 @@ class Traffic(TlsTest):
         drip(manual.hello())
         manual.shake().tls.write(API_VERSIONS)
         drip(manual.take())
-        self.assertTrue(manual.reply())
+        self.assertTrue(manual.response())
 
     def test_requests_that_wait_behind_a_limit_need_no_further_byte(self):
         self.start(connection_max_pipelined_requests=1)
         manual = self.manual().shake()
         manual.tls.write(API_VERSIONS * 3000)  # three records, right behind the handshake
         for _ in range(3000):
-            self.assertTrue(manual.reply())
+            self.assertTrue(manual.response())
 
-    def test_large_requests_and_replies_and_a_slow_reader(self):
+    def test_large_requests_and_responses_and_a_slow_reader(self):
         self.start(connection_max_unsent_bytes=4096)
         client = self.client()
         client.create_topic("jobs", 1000)
@@ -74,7 +74,7 @@ class Traffic(TlsTest):
             client.fetch_begin("g")
         self.node.wait(
             lambda: self.metric("roster_limit_hits_total", limit="conn_limit_unsent"),
-            "the replies do not wait",
+            "the responses do not wait",
         )
         self.assertEqual([client.fetch_end() for _ in range(3)], [expected] * 3)
         self.wait_metric("roster_queued_bytes", 0)
@@ -105,7 +105,7 @@ class Traffic(TlsTest):
             if shuts:
                 manual.socket.shutdown(socket.SHUT_WR)
             self.node.process.send_signal(signal.SIGCONT)
-            self.assertEqual(manual.reply()[-2:], b"\0\0")
+            self.assertEqual(manual.response()[-2:], b"\0\0")
             self.assertTrue(manual.is_closed())
             self.assertEqual(self.plain().fetch("g"), (0, {("jobs", 0): offset}))
 
@@ -123,7 +123,7 @@ class Traffic(TlsTest):
         manual.tls.write(API_VERSIONS)
         record = manual.take()
         manual.socket.sendall(record[:-1] + bytes([record[-1] ^ 1]))
-        self.assertRaisesRegex(ssl.SSLError, "BAD_RECORD_MAC", manual.reply)
+        self.assertRaisesRegex(ssl.SSLError, "BAD_RECORD_MAC", manual.response)
         self.node.wait_for("tls_broken listener=SSL client=/127.0.0.1 effect=closed")
 
     def test_no_renegotiation(self):
@@ -196,7 +196,7 @@ class Principals(TlsTest):
         self.node.wait(lines, "the audit log lacks the change")
         return json.loads(lines()[0])["actor"]["user"]["name"].removeprefix("User:")
 
-    def assert_refused(self, certificate, alert):
+    def assert_rejected(self, certificate, alert):
         with self.assertRaisesRegex(ssl.SSLError, alert):
             self.manual(self.ca.context(certificate)).shake().is_served()
 
@@ -209,10 +209,10 @@ class Principals(TlsTest):
         )
         below = certificates.Authority(self.keys, "Below", issuer=self.ca).client("carol")
         self.assertEqual(self.user_of(self.client(self.ca.context(below))), "CN=carol")
-        self.assert_refused(None, "CERTIFICATE_REQUIRED")
-        self.assert_refused(self.ca.client("old", days=-1), "CERTIFICATE_EXPIRED")
-        self.assert_refused(certificates.Authority(self.keys, "Other").client("eve"), "UNKNOWN_CA")
-        self.assert_refused(self.ca.issue("/CN=server", usage="serverAuth"), "UNSUPPORTED_CERT")
+        self.assert_rejected(None, "CERTIFICATE_REQUIRED")
+        self.assert_rejected(self.ca.client("old", days=-1), "CERTIFICATE_EXPIRED")
+        self.assert_rejected(certificates.Authority(self.keys, "Other").client("eve"), "UNKNOWN_CA")
+        self.assert_rejected(self.ca.issue("/CN=server", usage="serverAuth"), "UNSUPPORTED_CERT")
         self.node.wait_for('reason="certificate verify failed: certificate has expired"')
         self.assertEqual(self.node.end(), 0)
         lines = [json.loads(line) for line in certificates.read(self.audit).splitlines()]
@@ -228,7 +228,7 @@ class Principals(TlsTest):
         alice = self.ca.context(self.ca.client("/OU=workers/CN=Alice"))
         self.assertEqual(self.user_of(self.client(alice)), "alice")
         self.assertEqual(self.user_of(self.client()), "ANONYMOUS")
-        self.assert_refused(self.ca.client("old", days=-1), "CERTIFICATE_EXPIRED")
+        self.assert_rejected(self.ca.client("old", days=-1), "CERTIFICATE_EXPIRED")
         self.assertFalse(self.manual(self.ca.context(self.ca.client("Alice"))).shake().is_served())
         self.node.wait_for('rules give no name to this subject: CN=Alice"')
         reserved = self.ca.context(self.ca.client("/OU=workers/CN=kafka:ann"))
@@ -260,7 +260,7 @@ class Principals(TlsTest):
                 session = client.socket.session
             return context, session
 
-        def is_refused(context, session):
+        def is_rejected(context, session):
             try:
                 with self.client(context, session=session) as client:
                     client.socket.sendall(API_VERSIONS)
@@ -279,4 +279,4 @@ class Principals(TlsTest):
         ]
         time.sleep(4)  # until both have expired
         for one in visits:
-            self.node.wait(lambda: is_refused(*one), "the session outlives a certificate")
+            self.node.wait(lambda: is_rejected(*one), "the session outlives a certificate")

@@ -126,7 +126,7 @@ class Nodes(sasl.SaslTest):
         self.assertEqual(len(set(base.settled(cluster).values())), 1)
         salted = hashlib.pbkdf2_hmac("sha256", b"the-password", salt, 4096)
         backup = http_api.get(cluster, leader, "/v1/backup").body
-        self.without_a_leader_nobody_is_refused(cluster.wait_leader())
+        self.without_a_leader_nobody_is_rejected(cluster.wait_leader())
         cluster.kill(leader)  # A node that runs may rename or remove a file that is listed.
         files = [
             each.read_bytes() for each in cluster.node_dir(leader).rglob("*") if each.is_file()
@@ -158,7 +158,7 @@ class Nodes(sasl.SaslTest):
         self.cluster.spawn(node)
         logins.login(self.wait(connected, 20, "it does not listen"), "carol", "the-password")
 
-    def without_a_leader_nobody_is_refused(self, leader):
+    def without_a_leader_nobody_is_rejected(self, leader):
         last, other = (i for i in self.cluster.ids if i != leader)
         self.cluster.kill(other)
         self.cluster.kill(leader)

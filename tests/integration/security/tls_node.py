@@ -20,7 +20,7 @@ class ManualTls:
     """A client's side of TLS. Nothing leaves until the test sends what take() returns."""
 
     def __init__(self, port, context, source="127.0.0.1"):
-        self.socket = socket.create_connection(("127.0.0.1", port), timing.REPLY_S, (source, 0))
+        self.socket = socket.create_connection(("127.0.0.1", port), timing.RESPONSE_S, (source, 0))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.incoming, self.outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self.tls = context.wrap_bio(self.incoming, self.outgoing, server_hostname="localhost")
@@ -61,13 +61,13 @@ class ManualTls:
             data += part
         return data
 
-    def reply(self):
-        """The next reply, or b"" after close_notify."""
+    def response(self):
+        """The next response, or b"" after close_notify."""
         return self.get(int.from_bytes(self.get(4), "big"))
 
     def is_served(self):
         self.tls.write(API_VERSIONS)
-        return self.reply()[:6] == b"\0\0\0\7\0\0"
+        return self.response()[:6] == b"\0\0\0\7\0\0"
 
     def is_closed(self):
         """Waits for the end of the connection."""

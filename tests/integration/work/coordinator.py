@@ -48,7 +48,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
         self.mute = self.closed = False  # requests get no answer; their connections end
         self.deny, self.message, self.leader = 0, "no", None
         self.error = None  # Kafka's name for what is denied
-        self.refusal = None  # why progress is refused
+        self.rejection = None  # why progress is rejected
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
 
     def handle_error(self, *_):
@@ -87,19 +87,19 @@ class Coordinator(http.server.ThreadingHTTPServer):
                 return 201, {"partition": 0}
             if kind == "leave":
                 return 204, None
-            refused = self.store(body)
+            rejected = self.store(body)
         while body["version"] == self.version and time.monotonic() - came < min(
             self.hold_s, body["wait_ms"] / 1000
         ):
             time.sleep(0.01)
         with self.lock:
-            return 200, {**self.news(body["version"]), "refused": refused}
+            return 200, {**self.news(body["version"]), "refused": rejected}
 
     def store(self, body):
-        refused = {}
+        rejected = {}
         for shard, at in body.get("offsets", {}).items():
-            if self.refusal:
-                refused[shard] = self.refusal
+            if self.rejection:
+                rejected[shard] = self.rejection
             elif at["offset"] >= self.offsets.get(shard, 0):
                 self.offsets[shard], self.texts[shard] = at["offset"], at.get("text", "")
         for shard, epoch in body.get("released", {}).items():
@@ -107,7 +107,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
                 del self.held[shard]
             if self.assignment.get(shard) == epoch:
                 self.assign({**self.assignment, shard: epoch + 1})
-        return refused
+        return rejected
 
     def news(self, version):
         self.held.update(self.assignment)

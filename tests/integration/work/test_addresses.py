@@ -20,7 +20,7 @@ WITH_HOSTS = (
     "-c",
     'mount --bind "$0" /etc/hosts && exec "$@"',
 )
-BAD, REFUSING, GOOD = "127.0.0.4", "127.0.0.5", "127.0.0.6"
+BAD, REJECTING, GOOD = "127.0.0.4", "127.0.0.5", "127.0.0.6"
 
 
 class Node(http.server.BaseHTTPRequestHandler):
@@ -55,7 +55,7 @@ class Addresses(fixtures.WorkTest):
 
     def check(self):
         hosts = pathlib.Path(self.directory) / "hosts"
-        hosts.write_text("".join(f"{ip} node\n" for ip in ("::1", BAD, REFUSING, GOOD)))
+        hosts.write_text("".join(f"{ip} node\n" for ip in ("::1", BAD, REJECTING, GOOD)))
         if subprocess.run([*WITH_HOSTS, hosts, "true"], check=False).returncode != 0:
             self.skipTest("no namespace may be made here")
         self.serve(GOOD, 200, b'{"version": 1, "valid_ms": 9000, "topics": []}')

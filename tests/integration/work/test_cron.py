@@ -188,11 +188,11 @@ class Cron(fixtures.WorkTest):
         self.assertEqual(self.coordinator.offsets["jobs/0"], PAST[-1] * 1000 + BEGUN)
 
     def test_a_run_starts_only_when_its_beginning_is_stored(self):
-        self.coordinator.refusal = "the state is full"
+        self.coordinator.rejection = "the state is full"
         worker = self.job(PAST[-2] * 1000 + OVER)
         worker.wait_log("offset_rejected", 2)
         self.assertNotIn("started", worker.log())
-        self.coordinator.refusal = None
+        self.coordinator.rejection = None
         self.assertEqual(self.runs(worker), PAST[-1:])
 
 

@@ -370,7 +370,7 @@ class Lifecycle(fixtures.WorkTest):
         return before is not None and worker.trace("n") == before
 
     def test_exit_statuses(self):
-        """The status is 2 for a wrong command line, 1 if the cluster refuses, and 4 if progress is
+        """The status is 2 for a wrong command line, 1 if the cluster rejects, and 4 if progress is
         lost."""
         worker = self.work("true", "--start", "somewhere", name="usage")
         self.assertEqual(worker.wait(), 2)
@@ -379,7 +379,7 @@ class Lifecycle(fixtures.WorkTest):
         worker = self.work("true", name="refused")
         self.assertEqual(worker.wait(), 1)
         self.assertIn(f'status=400 reason="{self.coordinator.message}"', worker.log())
-        self.coordinator.deny, self.coordinator.refusal = 0, "the state is full"
+        self.coordinator.deny, self.coordinator.rejection = 0, "the state is full"
         self.coordinator.assign({"jobs/0": 1})
         worker = self.work(FAREWELL, "--instance-id", "i", name="lost")
         worker.wait_trace("started0")
@@ -416,7 +416,7 @@ class Lifecycle(fixtures.WorkTest):
         """The topic was deleted, so nobody needs the progress, and nothing is lost. The status is
         0."""
         self.coordinator.assign({"jobs/0": 1})
-        self.coordinator.refusal = "no such shard"
+        self.coordinator.rejection = "no such shard"
         worker = self.work("echo offset 5; " + FOREVER)
         worker.wait_log("offset_rejected shard=jobs/0")
         self.coordinator.assign({})

@@ -6,7 +6,7 @@ import json
 import groups
 import http_api
 import worker_api
-from programs import OK, REFUSED, UNKNOWN, USAGE, rosterctl, rows
+from programs import OK, REJECTED, UNKNOWN, USAGE, rosterctl, rows
 
 
 class Commands(worker_api.Case):
@@ -35,10 +35,10 @@ class Commands(worker_api.Case):
         )
         owner = json.loads(self.ctl(f"shard owner g {min(self.other.shards)} -o json"))
         self.assertEqual(owner["member_id"], self.other.id)
-        self.assertIn("has no shard", self.ctl("shard owner g jobs/2", REFUSED))
+        self.assertIn("has no shard", self.ctl("shard owner g jobs/2", REJECTED))
         self.assertIn("web:42", self.ctl("group plan g --without web:42"))
         worker_api.Member(self.cluster, process="web:42").send_heartbeat()
-        self.assertIn("2 members are called", self.ctl("group drain g web:42", REFUSED))
+        self.assertIn("2 members are called", self.ctl("group drain g web:42", REJECTED))
 
     def test_kafka_members_are_named_by_client_id_and_address(self):
         members = [groups.Member(self.cluster, "k", name, session_ms=600_000) for name in "abb"]
@@ -93,7 +93,7 @@ class Commands(worker_api.Case):
 
     def test_an_undrain_ends_the_wait(self):
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            drain = pool.submit(self.ctl, "group drain g big", REFUSED)
+            drain = pool.submit(self.ctl, "group drain g big", REJECTED)
             self.wait(lambda: "draining" in self.ctl("group members g"), 10, "it does not drain")
             self.ctl("group undrain g big")
         self.assertIn("was cancelled", drain.result())
@@ -110,7 +110,7 @@ class Commands(worker_api.Case):
         http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/pause", {"all": True})
         self.settle(self.members, [0, 0])
         self.assertRegex(self.ctl("group describe g"), r"\ng +jobs +0 .*\ng +jobs +1 ")
-        self.assertIn("has no owner", self.ctl("shard owner g jobs/0", REFUSED))
+        self.assertIn("has no owner", self.ctl("shard owner g jobs/0", REJECTED))
 
     def test_mistakes(self):
         for line in (
@@ -124,4 +124,4 @@ class Commands(worker_api.Case):
         ):
             self.ctl("group " + line, USAGE)
         for line in "set g --rebalance-delay 2h", "drain g x", "drain x big", "pin g jobs/2 big":
-            self.ctl("group " + line, REFUSED)
+            self.ctl("group " + line, REJECTED)

@@ -42,9 +42,9 @@ class FailureReports(worker_api.Case):
         )
         one.send_heartbeat(failures=failures(one, 0))
         self.assertIsNone(self.last_error())
-        self.assert_refused(one.send(failures=failures(one, -1)), 400, "failures")
+        self.assert_rejected(one.send(failures=failures(one, -1)), 400, "failures")
         other = worker_api.Member(self.cluster)
-        self.assert_refused(other.send(process="x" * 256), 400, "process")
+        self.assert_rejected(other.send(process="x" * 256), 400, "process")
         other.send_heartbeat(process="x" * 255)
 
     def test_failing_work_moves_after_its_release(self):

@@ -137,7 +137,7 @@ class Forwarding(Case):
         self.wait_held(1, self.leader)
         cluster.kill(self.leader, signal.SIGSTOP)
         unsent = worker_api.Held(cluster.admin_ports[self.other], "DELETE", "/v1/topics/jobs")
-        self.assert_refused(
+        self.assert_rejected(
             http_api.delete(cluster, self.follower, "/v1/topics/jobs"), 504, "may have happened"
         )
         self.assertEqual((unsent.answer().status, held.answer().status), (503, 503))

@@ -75,15 +75,15 @@ class Alone(worker_api.Case):
             ("version topics", 1),
             ("", 1),
         ):
-            self.assert_refused(self.one.send(**{name: value}), 400, f'"{name}"')
+            self.assert_rejected(self.one.send(**{name: value}), 400, f'"{name}"')
         for method, body in ("PUT", {}), ("DELETE", None):
             for wrong in "host-1", self.one.secret + "0", self.one.secret[:-1] + "g":
-                self.assert_refused(
+                self.assert_rejected(
                     http_api.send(self.port, method, f"/v1/groups/g/members/{wrong}", body),
                     400,
                     "UUID",
                 )
-        self.assert_refused(
+        self.assert_rejected(
             worker_api.call(self.cluster, "POST", f"/v1/expire/{self.one.id}"), 403, "--throwaway"
         )
 
@@ -141,7 +141,7 @@ class Alone(worker_api.Case):
         answers = self.listed(members[:100]).answer().json["responses"]
         self.assertEqual([answer["status"] for answer in answers], [200] * 100)
         for wrong in members, []:
-            self.assert_refused(self.listed(wrong).answer(), 400, "1 to 100")
+            self.assert_rejected(self.listed(wrong).answer(), 400, "1 to 100")
 
     def test_no_client_can_spin(self):
         began = time.monotonic()

@@ -3,7 +3,7 @@
 import unittest
 
 import worker_api
-from programs import OK, REFUSED, USAGE, rosterctl
+from programs import OK, REJECTED, USAGE, rosterctl
 
 
 class OwnerEpochs(worker_api.Case):
@@ -27,7 +27,7 @@ class OwnerEpochs(worker_api.Case):
         shards, last = bystander.shards, self.grant(newer)
         self.assertLess(self.grant(older), last)
 
-        self.assertIn("ahead of the cluster's clock", self.mark(older, 2**53, status=REFUSED))
+        self.assertIn("ahead of the cluster's clock", self.mark(older, 2**53, status=REJECTED))
         self.mark(older, "", status=USAGE)
         self.assertEqual(self.mark(older, self.mark(newer)), last)
         self.assertEqual(self.mark(older, 1), last)

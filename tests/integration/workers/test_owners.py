@@ -85,11 +85,11 @@ class Alone(worker_api.Case):
         held = router.hold(self.port)
         self.wait_held(1)
         self.cluster.kill(1, signal.SIGTERM)
-        self.assert_refused(held.answer(), 503, "Ask another")
+        self.assert_rejected(held.answer(), 503, "Ask another")
         self.cluster.start()
         self.assertGreaterEqual(Router().look(self.port)["version"], router.version)
         router.version += 1000
-        self.assert_refused(router.hold(self.port, 1).answer(), 503, "not reached your version")
+        self.assert_rejected(router.hold(self.port, 1).answer(), 503, "not reached your version")
 
     def test_names_and_topics_that_are_gone(self):
         self.begin()
@@ -193,7 +193,7 @@ class Alone(worker_api.Case):
         lists = [
             worker_api.Held(self.port, "GET", f"{OWNERS}?version={first + n}") for n in range(200)
         ]
-        # A task reads a long heartbeat. This one is refused, so no disk can delay its answer.
+        # A task reads a long heartbeat. This one is rejected, so no disk can delay its answer.
         others = [
             other.hold(unknown="x" * 2000),
             worker_api.Held(self.port, "GET", "/v1/groups/other/owners"),
@@ -305,7 +305,7 @@ class Three(worker_api.Case):
             10,
             "a node that is cut off does not say so",
         )
-        self.assert_refused(held.answer(), 503, "out of touch")
-        self.assert_refused(http_api.send(self.port, "GET", OWNERS + "/jobs/0"), 503, "stale")
+        self.assert_rejected(held.answer(), 503, "out of touch")
+        self.assert_rejected(http_api.send(self.port, "GET", OWNERS + "/jobs/0"), 503, "stale")
         cluster.restart(2)
         self.wait(lambda: router.look(self.port), 10, "the node does not recover")

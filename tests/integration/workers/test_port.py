@@ -30,7 +30,7 @@ class Port(worker_api.Case):
     def connect(self, sent=b""):
         """From another address than that of members."""
         client = self.enterContext(
-            socket.create_connection(("127.0.0.1", self.port), timing.REPLY_S, ("127.0.0.2", 0))
+            socket.create_connection(("127.0.0.1", self.port), timing.RESPONSE_S, ("127.0.0.2", 0))
         )
         client.sendall(sent)
         return client
@@ -46,35 +46,35 @@ class Port(worker_api.Case):
             return http_api.send(self.port, "PUT", one.path, text, headers)
 
         self.assertEqual(put(body.ljust(MIB)).status, 200)
-        self.assert_refused(
+        self.assert_rejected(
             put(b"", **{"Content-Length": MIB + 1}), 413, "workers.request.max.bytes"
         )
         for depth, phrase in (16, '"topics"'), (17, "depth"), (100_000, "depth"):
             nested = b"[" * (depth - 1) + b'"[\\"["' + b"]" * (depth - 1)
-            self.assert_refused(put(b'{"topics": %s}' % nested), 400, phrase)
+            self.assert_rejected(put(b'{"topics": %s}' % nested), 400, phrase)
         for more, items, text in (0, '"x" here', '"x" here'), (1, "16000 items", "262144 bytes"):
-            self.assert_refused(put({"x": [[1, 2]] * (16_000 + more)}), 400, items)
-            self.assert_refused(put({"x": dict.fromkeys(range(16_000 + more))}), 400, items)
-            self.assert_refused(put({"x": ',"'.ljust((256 << 10) - 1 + more)}), 400, text)
-        self.assert_refused(put(b'{"x": 0.%s}' % (b"1" * 300_000)), 400, "262144 bytes")
-        self.assert_refused(put(body.ljust(5000) + b"x"), 400, "not a JSON object")
+            self.assert_rejected(put({"x": [[1, 2]] * (16_000 + more)}), 400, items)
+            self.assert_rejected(put({"x": dict.fromkeys(range(16_000 + more))}), 400, items)
+            self.assert_rejected(put({"x": ',"'.ljust((256 << 10) - 1 + more)}), 400, text)
+        self.assert_rejected(put(b'{"x": 0.%s}' % (b"1" * 300_000)), 400, "262144 bytes")
+        self.assert_rejected(put(body.ljust(5000) + b"x"), 400, "not a JSON object")
         self.assertEqual(put(body, X="x" * 6000).status, 200)
         self.assertEqual(put(None, X="x" * 40960).status, 431)
 
-        self.assert_refused(put(body, **{"Content-Type": "text/plain"}), 415, "Content-Type")
+        self.assert_rejected(put(body, **{"Content-Type": "text/plain"}), 415, "Content-Type")
         for headers in {"Origin": "http://site.example"}, {"Sec-Fetch-Site": "cross-site"}:
-            self.assert_refused(put(body, **headers), 403, "browser")
+            self.assert_rejected(put(body, **headers), 403, "browser")
             self.assertEqual(
                 http_api.send(self.port, "DELETE", one.path, None, headers).status, 403
             )
-        self.assert_refused(put(body, Host="site.example:9095"), 421, "http.allowed.hosts")
+        self.assert_rejected(put(body, Host="site.example:9095"), 421, "http.allowed.hosts")
         self.assertNotIn("workers_request", base.log_text(self.cluster, 1))
 
     def test_connections(self):
         self.begin(settings={"workers.max.connections": 80})
         held = [self.watch() for _ in range(40)]
         self.wait_held(40)
-        self.assert_refused(self.watch().answer(), 429, "workers.max.connections.per.ip")
+        self.assert_rejected(self.watch().answer(), 429, "workers.max.connections.per.ip")
         held += [self.watch(source="127.0.0.2") for _ in range(39)]
         self.wait_held(79)
         self.cluster.kill(1, signal.SIGSTOP)  # so that none of these seems silent
@@ -126,10 +126,10 @@ class Port(worker_api.Case):
         held = self.watch()
         self.cluster.kill(1, signal.SIGCONT)
         self.wait_held(1)
-        with socket.create_connection(("127.0.0.1", self.port), timing.REPLY_S) as silent:
+        with socket.create_connection(("127.0.0.1", self.port), timing.RESPONSE_S) as silent:
             self.assertEqual(silent.recv(1), b"")
         self.cluster.kill(1, signal.SIGTERM)
-        self.assert_refused(held.answer(), 503, "Ask another")
+        self.assert_rejected(held.answer(), 503, "Ask another")
 
     def test_memory(self):
         one = worker_api.Member(
@@ -145,13 +145,13 @@ class Port(worker_api.Case):
                 one.send(version=0),
                 http_api.send(self.port, "GET", "/v1/groups/g/owners"),
             ):
-                self.assert_refused(answer, 429, "workers.queued.max.bytes")
+                self.assert_rejected(answer, 429, "workers.queued.max.bytes")
             one.send_heartbeat()
         self.wait(lambda: self.queued() == 0, 5, "the memory stays in use")
         one.send_heartbeat(offsets=one.shards)
         self.wait(lambda: self.queued() == 0, 5, "the memory stays in use")
         heartbeats = [{"group": "g", "member": one.secret}] * 5
-        self.assert_refused(
+        self.assert_rejected(
             http_api.send(self.port, "PUT", "/v1/heartbeats", {"heartbeats": heartbeats}),
             429,
             "workers.queued.max.bytes",
@@ -185,7 +185,7 @@ class Port(worker_api.Case):
         )
         self.assertLess(self.wake_and_count(crowd, [other]), 120)
         for held in *crowd, other:
-            self.assert_refused(held.answer(), 400, "unknown")
+            self.assert_rejected(held.answer(), 400, "unknown")
 
     def test_one_silent_address_does_not_fill_the_port(self):
         self.begin(settings={"workers.max.connections": 16, "workers.request.timeout.ms": 3600_000})
@@ -209,7 +209,7 @@ class Port(worker_api.Case):
 
     def test_very_many_parameters(self):
         self.begin()
-        self.assert_refused(http_api.send(self.port, "GET", "/leaderz?" + "a&" * 1000), 400, '"a"')
+        self.assert_rejected(http_api.send(self.port, "GET", "/leaderz?" + "a&" * 1000), 400, '"a"')
 
     def test_few_open_files(self):
         with worker_api.Throwaway(

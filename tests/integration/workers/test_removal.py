@@ -7,7 +7,7 @@ import consumers
 import groups
 import http_api
 import worker_api
-from programs import OK, REFUSED, UNKNOWN, rosterctl
+from programs import OK, REJECTED, UNKNOWN, rosterctl
 
 UNKNOWN_MEMBER_ID = 25
 
@@ -44,7 +44,7 @@ class Removal(worker_api.Case):
             ("PUT", f"/v1/groups/g/members/{listed}", {"leaving": True}),
             ("PUT", "/v1/heartbeats", {"heartbeats": [{"group": "g", "member": listed}]}),
         ):
-            self.assert_refused(worker_api.call(self.cluster, *request), 400, "remove-member")
+            self.assert_rejected(worker_api.call(self.cluster, *request), 400, "remove-member")
         epoch = http_api.get(self.cluster, 1, "/v1/groups/g").json["members"][0]["epoch"]
         join = {"rebalance_ms": 1000, "names": ["jobs"], "owned": []}
         with groups.connect(self.cluster, 1, kind=consumers.Client) as client:
@@ -67,7 +67,7 @@ class Removal(worker_api.Case):
         owner = self.start_owner()
         other = worker_api.Member(self.cluster)
         self.assertRegex(
-            self.remove("nobody", status=REFUSED),
+            self.remove("nobody", status=REJECTED),
             "no member with this id or name.*not a worker's secret",
         )
         table = rosterctl(

@@ -10,7 +10,7 @@ import unittest
 
 import http_api
 import worker_api
-from programs import OK, REFUSED, ROSTERCTL, UNKNOWN, rosterctl
+from programs import OK, REJECTED, ROSTERCTL, UNKNOWN, rosterctl
 
 LIBRARY = pathlib.Path(__file__).resolve().parents[3] / "rpc/clients/python"
 WORKER = """
@@ -79,7 +79,7 @@ class HungOwner(worker_api.Case):
         self.assertEqual(len(self.pauses()), 1)
         self.seek("--cancel")
         self.assertEqual(self.pauses(), [])
-        self.assertIn("was cancelled", self.seek("--status", status=REFUSED))
+        self.assertIn("was cancelled", self.seek("--status", status=REJECTED))
 
         self.interrupt_seek("--remove-owner", "--timeout", "600")
         self.cluster.kill(self.cluster.wait_leader())

@@ -37,7 +37,7 @@ class Throwaway(worker_api.Case):
             self.wait(
                 lambda: worker_api.Member(node, "short", session_ms=200).send().status == 200,
                 5,
-                "a session of 200 ms is refused",
+                "a session of 200 ms is rejected",
             )
             one, two = worker_api.Member(node), worker_api.Member(node)
             self.settle([one, two], [1, 1])
@@ -60,7 +60,7 @@ class Throwaway(worker_api.Case):
                 told = json.loads(test.stdout.readline())
                 kill(test.pid, signal.SIGKILL)
                 # The standard error ends with the last process that has inherited it.
-                test.communicate(timeout=timing.REPLY_S)
+                test.communicate(timeout=timing.RESPONSE_S)
             self.assertFalse(os.path.exists(told["data_dir"]))
 
     def test_it_never_takes_a_real_directory(self):

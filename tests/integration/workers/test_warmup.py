@@ -18,8 +18,8 @@ class Warmup(worker_api.Case):
 
     def test_shards_move_as_they_become_ready_in_one_rebalance(self):
         old, new = self.pair(202)
-        self.assert_refused(new.send(prepare_ms=HOUR_MS + 1), 400, "prepare_ms")
-        self.assert_refused(new.send(ready=[1]), 400, "ready")
+        self.assert_rejected(new.send(prepare_ms=HOUR_MS + 1), 400, "prepare_ms")
+        self.assert_rejected(new.send(ready=[1]), 400, "ready")
         for listed, moved in (100, 100), (1, 101):
             prepare = self.prepare(new)
             self.assertEqual(

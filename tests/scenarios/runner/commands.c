@@ -350,10 +350,10 @@ static void run_compute(struct command *cmd)
     }
 }
 
-static void run_refuse(struct command *cmd)
+static void run_reject(struct command *cmd)
 {
     struct span why = parse_word(&cmd->p);
-    cmd->w->refuse = span_equal(why, SPAN_LITERAL("full")) ? 1 : 2;
+    cmd->w->reject = span_equal(why, SPAN_LITERAL("full")) ? 1 : 2;
 }
 
 static void run_depose(struct command *cmd)
@@ -644,7 +644,7 @@ static const struct {
     {"batch", run_batch},
     {"flow", run_flow},
     {"compute", run_compute},
-    {"refuse", run_refuse},
+    {"reject", run_reject},
     {"depose", run_depose},
     {"win", run_win},
     {"elected", run_elected},

@@ -244,7 +244,7 @@ static bool is_shown(const struct kafka_field *f, int version, const uint8_t *va
                                        "text",
                                        "prepare",
                                        "release",
-                                       "refused",
+                                       "rejected",
                                        "drained"};
     for (size_t i = 0; i < sizeof rare / sizeof rare[0]; i++) {
         if (strcmp(f->name, rare[i]) == 0 && value_is_default(f, value)) {

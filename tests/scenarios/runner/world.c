@@ -77,7 +77,7 @@ void world_close(struct world *w)
 
 /* ---- Effects ---- */
 
-static void print_reply(struct world *w, const struct world_request *req, const void *response)
+static void print_response(struct world *w, const struct world_request *req, const void *response)
 {
     const struct api *api = world_api(req->req.api_key);
     struct buf bytes = BUF_EMPTY;
@@ -89,7 +89,8 @@ static void print_reply(struct world *w, const struct world_request *req, const 
     enum codec_error error =
         codec_decode(api->response(), req->req.api_version, &reader, &arena, decoded);
     if (error != CODEC_OK || reader_left(&reader) != 0) {
-        world_fail(w, "the reply to %s does not decode: %s", req->label, codec_error_name(error));
+        world_fail(w, "the response to %s does not decode: %s", req->label,
+                   codec_error_name(error));
     } else if (!w->is_quiet) {
         print_format(&w->out, "%" PRId64 " %s < %s", w->now_ms, req->label, api->name);
         print_struct(&w->out, w->names, api->response(), req->req.api_version, decoded);
@@ -99,7 +100,7 @@ static void print_reply(struct world *w, const struct world_request *req, const 
     buf_close(&bytes);
 }
 
-static void handle_reply(struct world *w, const struct effect *effect)
+static void handle_response(struct world *w, const struct effect *effect)
 {
     for (size_t i = w->requests_count; i > 0; i--) {
         struct world_request *req = w->requests[i - 1];
@@ -110,7 +111,7 @@ static void handle_reply(struct world *w, const struct effect *effect)
             world_fail(w, "%s was answered twice", req->label);
         }
         req->is_answered = true;
-        print_reply(w, req, effect->response);
+        print_response(w, req, effect->response);
         return;
     }
     world_fail(w, "response to an unknown request");
@@ -177,16 +178,16 @@ static void drain(struct world *w, int node)
     struct effects *effects = coordinator_effects(w->nodes[node].coordinator);
     struct effect *effect;
     while ((effect = effects_next(effects)) != NULL) {
-        if (effect->kind == EFFECT_PROPOSE && w->refuse != 0) {
-            bool is_full = w->refuse == 1;
+        if (effect->kind == EFFECT_PROPOSE && w->reject != 0) {
+            bool is_full = w->reject == 1;
             uint64_t number = effect->number;
-            w->refuse = 0;
+            w->reject = 0;
             coordinator_proposal_rejected(w->nodes[node].coordinator, number, is_full, w->now_ms);
             continue;
         }
         switch (effect->kind) {
-            case EFFECT_REPLY:
-                handle_reply(w, effect);
+            case EFFECT_RESPONSE:
+                handle_response(w, effect);
                 break;
             case EFFECT_PROPOSE:
                 handle_propose(w, node, effect);
@@ -251,7 +252,7 @@ static void apply_entry(struct world *w, struct world_entry entry)
         struct applied applied = entry.applied;
         applied.own = entry.proposer == i && entry.incarnation == w->nodes[i].incarnation;
         coordinator_apply(w->nodes[i].coordinator, &applied, w->now_ms);
-        learn_topics(w, i); /* before replies name them */
+        learn_topics(w, i); /* before responses name them */
         drain(w, i);
     }
     check_nodes(w);

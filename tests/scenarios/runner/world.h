@@ -70,7 +70,7 @@ struct world {
     bool is_holding_jobs;
     /* what happens to the next proposal: 0 it is taken, 1 there is no room, 2 the node does not
      * lead */
-    int refuse;
+    int reject;
 
     struct world_request **requests;
     size_t requests_count;

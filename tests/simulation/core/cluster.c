@@ -42,8 +42,8 @@ static void propose(struct sim *sim, struct machine *machine, const struct effec
         coordinator_proposal_rejected(machine->core, effect->number, false, sim->now_ms);
         return;
     }
-    if (rng_per_mille(&sim->rng, cluster->refusing)) {
-        coordinator_proposal_rejected(machine->core, effect->number, !cluster->refuses_as_follower,
+    if (rng_per_mille(&sim->rng, cluster->rejecting)) {
+        coordinator_proposal_rejected(machine->core, effect->number, !cluster->rejects_as_follower,
                                       sim->now_ms);
         return;
     }
@@ -76,7 +76,7 @@ static void drain(struct sim *sim, struct machine *machine)
     struct effects *effects = coordinator_effects(machine->core);
     for (struct effect *effect; (effect = effects_next(effects)) != NULL;) {
         switch (effect->kind) {
-            case EFFECT_REPLY:
+            case EFFECT_RESPONSE:
                 wire_answered(sim, machine->at, effect->req, effect->response);
                 break;
             case EFFECT_PROPOSE:
@@ -106,7 +106,7 @@ void cluster_begin_input(struct sim *sim, struct machine *machine)
 
 void cluster_end_input(struct sim *sim, struct machine *machine)
 {
-    machine_update_role(machine); /* before the cluster looks at its replies */
+    machine_update_role(machine); /* before the cluster looks at its responses */
     drain(sim, machine);
     machine_update_role(machine);
     if (!sim->options.has_large_metadata || rng_per_mille(&sim->rng, 30)) {

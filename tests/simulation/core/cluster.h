@@ -17,11 +17,11 @@ enum { MACHINES = 3 };
 /* The enabled faults. Each kind is disabled in half of the seeds. */
 struct faults {
     bool takes_over, cuts, crashes, pauses, stops;
-    bool refuses, is_slow, jumps_wall, loses_wall;
+    bool rejects, is_slow, jumps_wall, loses_wall;
     bool snapshots, installs;
     bool breaks_channels;
     /* Faults of runs that have subscribers. */
-    bool loses_replies, delays, reorders, computes_late;
+    bool loses_responses, delays, reorders, computes_late;
 };
 
 struct item {
@@ -59,9 +59,9 @@ struct cluster {
     struct batch **log;
     uint64_t *hashes; /* the hash of the state after each batch */
     size_t log_count, log_cap;
-    int leader;   /* the machine that can commit; -1: none */
-    int refusing; /* in this many of 1000 cases the log has no room for a proposal */
-    bool refuses_as_follower;
+    int leader;    /* the machine that can commit; -1: none */
+    int rejecting; /* in this many of 1000 cases the log has no room for a proposal */
+    bool rejects_as_follower;
     int64_t commit_ms_max; /* how long a batch takes */
     int64_t commit_due_ms; /* when the latest batch commits */
     int64_t lag_ms_max;    /* maximum lag of the followers */

@@ -85,7 +85,7 @@ static void heal_log(struct sim *sim, void *who, uint64_t what)
 {
     (void)who;
     (void)what;
-    sim->cluster->refusing = 0;
+    sim->cluster->rejecting = 0;
     sim->cluster->commit_ms_max = 5;
     sim->cluster->lag_ms_max = 20;
     sim->cluster->is_wall_off = false;
@@ -118,9 +118,9 @@ static void break_some_channel(struct sim *sim)
 static void degrade_log(struct sim *sim, const struct faults *faults)
 {
     struct cluster *cluster = sim->cluster;
-    if (faults->refuses && rng_per_mille(&sim->rng, 500)) {
-        cluster->refusing = (int)rng_between(&sim->rng, 100, 1000);
-        cluster->refuses_as_follower = rng_per_mille(&sim->rng, 300);
+    if (faults->rejects && rng_per_mille(&sim->rng, 500)) {
+        cluster->rejecting = (int)rng_between(&sim->rng, 100, 1000);
+        cluster->rejects_as_follower = rng_per_mille(&sim->rng, 300);
     }
     if (faults->is_slow) {
         cluster->commit_ms_max = rng_between(&sim->rng, 50, 4000);

@@ -41,7 +41,7 @@ static void draw_faults(struct faults *faults, struct rng *rng)
     faults->crashes = coin(rng);
     faults->pauses = coin(rng);
     faults->stops = coin(rng);
-    faults->refuses = coin(rng);
+    faults->rejects = coin(rng);
     faults->is_slow = coin(rng);
     faults->jumps_wall = coin(rng);
     faults->loses_wall = coin(rng);
@@ -90,7 +90,7 @@ void options_draw_subscribers(struct sim *sim)
     struct options *options = &sim->options;
     struct faults *faults = sim->faults;
     struct rng *rng = &sim->rng;
-    faults->loses_replies = coin(rng);
+    faults->loses_responses = coin(rng);
     faults->delays = coin(rng);
     faults->reorders = coin(rng);
     faults->computes_late = coin(rng);

@@ -83,7 +83,7 @@ void channel_break(struct sim *sim, struct channel *channel)
     channel->first = NULL;
     channel->last = &channel->first;
     channel->arrival_ms = 0;
-    channel->reply_ms = 0;
+    channel->response_ms = 0;
     for (struct message *next; message != NULL; message = next) {
         next = message->next;
         message->channel = NULL;
@@ -296,7 +296,7 @@ static void deliver(struct sim *sim, void *who, uint64_t what)
         events_add(sim, channel->paused_until_ms, deliver, message, 0);
         return;
     }
-    bool is_lost = channel != NULL && sim->faults->loses_replies && sim->stage == STAGE_CHAOS &&
+    bool is_lost = channel != NULL && sim->faults->loses_responses && sim->stage == STAGE_CHAOS &&
                    rng_per_mille(&sim->rng, 20);
     if (is_lost) {
         channel_break(sim, channel);
@@ -313,7 +313,7 @@ static void deliver(struct sim *sim, void *who, uint64_t what)
     message_unref(message);
 }
 
-/* Replies leave in order. */
+/* Responses leave in order. */
 static void flush(struct sim *sim, struct channel *channel)
 {
     for (struct message *at = channel->first; at != NULL && at->state == MESSAGE_ANSWERED;
@@ -323,9 +323,9 @@ static void flush(struct sim *sim, struct channel *channel)
         }
         at->is_leaving = true;
         int64_t at_ms = sim->now_ms + latency(sim);
-        channel->reply_ms = at_ms > channel->reply_ms ? at_ms : channel->reply_ms;
+        channel->response_ms = at_ms > channel->response_ms ? at_ms : channel->response_ms;
         at->refs++;
-        events_add(sim, channel->reply_ms, deliver, at, 0);
+        events_add(sim, channel->response_ms, deliver, at, 0);
     }
 }
 
@@ -337,7 +337,7 @@ void wire_answered(struct sim *sim, int machine, struct request *req, const void
     }
     message->state = MESSAGE_ANSWERED;
     message_unlink(message);
-    message->response = message_round_trip(sim, message, response, &message->reply);
+    message->response = message_round_trip(sim, message, response, &message->encoded_response);
     oracle_answered(sim, &sim->machines[machine], message, message->response);
     if (message->channel != NULL) {
         flush(sim, message->channel);

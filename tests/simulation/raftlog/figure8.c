@@ -127,7 +127,7 @@ static void elect(unsigned i)
         for (unsigned k = 0; k < NODES; k++) {
             if (k != i && node(k)->state == RAFT_FOLLOWER) {
                 node(k)->election_timer_start = raft_fixture_time(&fixture);
-                node(k)->follower_state.current_leader.id = 0; /* else it refuses its vote */
+                node(k)->follower_state.current_leader.id = 0; /* else it rejects its vote */
             }
         }
         if (node(i)->state == RAFT_FOLLOWER) {

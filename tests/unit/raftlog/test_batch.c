@@ -92,7 +92,7 @@ Test(batch, round_trip)
     buf_close(&scratch);
 }
 
-Test(batch, every_flipped_bit_is_refused)
+Test(batch, every_flipped_bit_is_rejected)
 {
     struct buf entry = sealed();
     struct buf scratch = BUF_EMPTY;
@@ -107,7 +107,7 @@ Test(batch, every_flipped_bit_is_refused)
     buf_close(&scratch);
 }
 
-Test(batch, every_other_length_is_refused)
+Test(batch, every_other_length_is_rejected)
 {
     struct buf entry = sealed();
     struct buf scratch = BUF_EMPTY;
@@ -206,7 +206,7 @@ static enum batch_error check_claim(uint32_t raw_len)
     return error;
 }
 
-Test(batch, larger_claims_are_refused)
+Test(batch, larger_claims_are_rejected)
 {
     cr_assert_eq(check_claim(BATCH_RAW_BYTES_MAX), BATCH_OK);
     cr_assert_eq(check_claim(BATCH_RAW_BYTES_MAX + 1), BATCH_MALFORMED);

@@ -25,7 +25,7 @@ Test(data_dir, remembers_whose_it_is)
     directory_remove();
 }
 
-Test(data_dir, newer_format_is_refused)
+Test(data_dir, newer_format_is_rejected)
 {
     struct data_dir data;
     directory_new();
@@ -36,7 +36,7 @@ Test(data_dir, newer_format_is_refused)
     directory_remove();
 }
 
-Test(data_dir, marker_survives_and_nonsense_is_refused)
+Test(data_dir, marker_survives_and_nonsense_is_rejected)
 {
     struct data_dir data;
     directory_new();

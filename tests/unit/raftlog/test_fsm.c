@@ -1,4 +1,5 @@
-/* Committed entries, and snapshots: how much of the log stays behind one, and which are refused. */
+/* Committed entries, and snapshots: how much of the log stays behind one, and which are rejected.
+ */
 #include <criterion/criterion.h>
 
 #include "directory.h"
@@ -179,7 +180,7 @@ static int restore(uint64_t state_hash)
     return rv;
 }
 
-Test(fsm, a_state_with_another_hash_is_refused)
+Test(fsm, a_state_with_another_hash_is_rejected)
 {
     static const struct raftlog_events events = {
         .restore = on_restore, .state_hash = on_state_hash, .log = on_log};

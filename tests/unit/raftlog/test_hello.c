@@ -137,7 +137,7 @@ Test(hello, answer_binds_the_dialers_message)
     buf_close(&answer);
 }
 
-Test(hello, refusal_is_told_and_proven)
+Test(hello, rejection_is_told_and_proven)
 {
     struct hello_transcript passed = transcript();
     struct buf out = BUF_EMPTY;
@@ -219,7 +219,7 @@ Test(hello, params)
         {RAFTLOG_TLS_NEVER, false},   {RAFTLOG_TLS_ACCEPT, false}, {RAFTLOG_TLS_PREFER, false},
         {RAFTLOG_TLS_REQUIRE, false}, {RAFTLOG_TLS_ACCEPT, true},  {RAFTLOG_TLS_PREFER, true},
         {RAFTLOG_TLS_REQUIRE, true}};
-    /* Plain, by secret, by certificates; T and C: refused for lack of TLS, or of a certificate. */
+    /* Plain, by secret, by certificates; T and C: rejected for lack of TLS, or of a certificate. */
     static const char *const wanted[] = {"pppTppT", "ppsspsC", "psssssC", "TsssssC",
                                          "ppsspcc", "psssccc", "TCCCccc"};
     for (size_t i = 0; i < 7; i++) {

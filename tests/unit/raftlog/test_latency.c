@@ -51,10 +51,10 @@ static bool may_send_after(raft_index rejected, unsigned short state, raft_term 
     return progress[1].last_send == 0;
 }
 
-Test(lz4_speed, a_new_leader_answers_a_refusal_at_once)
+Test(lz4_speed, a_new_leader_answers_a_rejection_at_once)
 {
     cr_assert(may_send_after(7, 0, 0));
-    cr_assert_not(may_send_after(0, 0, 0), "no refusal");
+    cr_assert_not(may_send_after(0, 0, 0), "no rejection");
     cr_assert_not(may_send_after(7, 2, 0), "a snapshot is on its way");
     cr_assert_not(may_send_after(7, 0, 5), "it serves already");
 }

@@ -141,7 +141,7 @@ Test(leader_transfer, of_the_whole_cluster_waits_for_a_running_node_with_the_who
     config_epoch_add(&log_.epoch, &(struct config_epoch_node){.id = 2});
     peer.disk = 5;
     peer.is_disk_low = true;
-    cr_assert_eq(raftlog_change(&log_, &change, message, sizeof message), RAFTLOG_REFUSED);
+    cr_assert_eq(raftlog_change(&log_, &change, message, sizeof message), RAFTLOG_REJECTED);
     peer.is_disk_low = peer.is_known = false;
     raftlog_change(&log_, &change, message, sizeof message);
     cr_assert_not(log_.epoch_close.is_active, "the next epoch could not list its disk");

@@ -196,26 +196,26 @@ Test(messages, a_follower_is_current_once_it_has_applied_what_it_was_told)
 Test(messages, no_vote_while_votes_are_held)
 {
     struct raft_request_vote request = {.term = TERM, .candidate_id = PEER};
-    cr_assert_not(guard_votes_refuse(&guard, &request));
+    cr_assert_not(guard_votes_reject(&guard, &request));
     guard.hold_votes = true;
-    cr_assert(guard_votes_refuse(&guard, &request));
+    cr_assert(guard_votes_reject(&guard, &request));
 }
 
-static bool refuses(raft_term term, raft_id candidate, bool is_pre_vote)
+static bool rejects(raft_term term, raft_id candidate, bool is_pre_vote)
 {
     struct raft_request_vote request = {
         .term = term, .candidate_id = candidate, .pre_vote = is_pre_vote};
-    return guard_votes_refuse(&guard, &request);
+    return guard_votes_reject(&guard, &request);
 }
 
 /* G5 (one vote). */
 Test(messages, one_candidate_gets_the_vote_of_a_term)
 {
     raft.voted_for = PEER;
-    cr_assert(refuses(TERM, PEER + 1, false));
-    cr_assert_not(refuses(TERM, PEER, false), "the answer may have been lost");
-    cr_assert_not(refuses(TERM + 1, PEER + 1, false));
-    cr_assert_not(refuses(TERM, PEER + 1, true), "a pre-vote binds nobody");
+    cr_assert(rejects(TERM, PEER + 1, false));
+    cr_assert_not(rejects(TERM, PEER, false), "the answer may have been lost");
+    cr_assert_not(rejects(TERM + 1, PEER + 1, false));
+    cr_assert_not(rejects(TERM, PEER + 1, true), "a pre-vote binds nobody");
 }
 
 /* The term in the response, in which libraft has repeated that of the request. */

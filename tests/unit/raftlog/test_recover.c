@@ -22,7 +22,7 @@ static void on_log(void *ctx, enum raftlog_level level, const char *line)
     (void)line;
 }
 
-/* libraft would refuse this file: its first sector is missing, and whole batches are after it. It
+/* libraft would reject this file: its first sector is missing, and whole batches are after it. It
  * is unknown whether these were acknowledged. */
 static void write_torn(void)
 {

@@ -127,7 +127,7 @@ Test(rejoin, stands_for_no_election)
 }
 
 /* "Campaign": that is how leadership is handed over. */
-Test(rejoin, refuses_leadership)
+Test(rejoin, rejects_leadership)
 {
     struct raft_message message = {.type = RAFT_IO_TIMEOUT_NOW};
     guard.rejoin_target = TARGET + 1;

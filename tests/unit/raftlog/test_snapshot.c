@@ -82,7 +82,7 @@ Test(snapshot, passes_byte_by_byte)
     buf_close(&out);
 }
 
-Test(snapshot, every_flipped_bit_is_refused)
+Test(snapshot, every_flipped_bit_is_rejected)
 {
     struct buf state = state_of(700);
     struct buf out = encoded(&state);
@@ -100,7 +100,7 @@ Test(snapshot, every_flipped_bit_is_refused)
     buf_close(&back);
 }
 
-Test(snapshot, every_other_length_is_refused)
+Test(snapshot, every_other_length_is_rejected)
 {
     struct buf state = state_of(700);
     struct buf out = encoded(&state);

@@ -81,7 +81,7 @@ Test(submission, a_proposal_has_a_limit)
 /* ---- When it is submitted ---- */
 
 /* L1 (starved commits): one submission is in flight. While libraft transfers leadership it would
- * refuse one, which exits the process. */
+ * reject one, which exits the process. */
 Test(submission, one_is_in_flight_and_none_during_a_leader_transfer)
 {
     struct raft_transfer transfer;

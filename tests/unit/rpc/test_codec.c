@@ -1,4 +1,4 @@
-/* What the codec accepts and refuses, with the messages of rows.def. */
+/* What the codec accepts and rejects, with the messages of rows.def. */
 #include <criterion/criterion.h>
 #include <signal.h>
 
@@ -300,7 +300,7 @@ Test(codec, lengths_below_null_and_beyond_the_rest)
     MUST(CODEC_MALFORMED, 1, TEXT, "\x81\x00");              /* overlong */
 }
 
-/* The codec refuses this because of the count alone, before it takes memory for it. */
+/* The codec rejects this because of the count alone, before it takes memory for it. */
 Test(codec, a_count_beyond_the_rest_takes_no_memory)
 {
     struct arena fresh;
@@ -382,7 +382,7 @@ Test(codec, unknown_tagged_fields_are_skipped)
     MUST(CODEC_OK, 1, INSIDE, "\x00\x05\x01\x01\xff\xff\xff\xff\x0f\x01!");
 }
 
-Test(codec, tagged_sections_that_are_refused)
+Test(codec, tagged_sections_that_are_rejected)
 {
     MUST(CODEC_MALFORMED, 1, TAGS, "\x02\x05\x00\x05\x00"); /* twice */
     MUST(CODEC_MALFORMED, 1, TAGS, "\x02\x06\x00\x05\x00"); /* descending */

@@ -10,7 +10,7 @@
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/import_result.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/ranges/range_set.h"
 
 /* Kafka's values of MemberType. */
@@ -164,7 +164,7 @@ static void fill_group(struct group_reader *reader,
         reader, span_is_null(group->consumer->assignor) ? SPAN_EMPTY : group->consumer->assignor);
     out->members = codec_new_yielding(
         reader->req->arena, consumer_group_describe_response_member_schema(), count, reader->yield);
-    for (int32_t i = 0; i < count && reader->bytes <= LIMIT_REPLY_BYTES &&
+    for (int32_t i = 0; i < count && reader->bytes <= LIMIT_RESPONSE_BYTES &&
                         (slot = group_reader_step(reader, DESCRIBED_BYTES)) != NULL;
          i++) {
         fill_member(reader, slot->committed, i, &out->members[out->members_count++]);
@@ -186,12 +186,12 @@ static void fill_requested(struct group_reader *reader, const struct group_slot 
     clear(out);
     reader->bytes += GROUP_BYTES + (int64_t)out->group_id.len;
     if (slot == NULL) {
-        set_error(out, reply_format_error(req, KAFKA_GROUP_ID_NOT_FOUND, "Group %.*s not found.",
-                                          REPLY_SPAN(out->group_id)));
+        set_error(out, response_format_error(req, KAFKA_GROUP_ID_NOT_FOUND, "Group %.*s not found.",
+                                             RESPONSE_SPAN(out->group_id)));
     } else if (slot->committed->consumer == NULL) {
-        set_error(out, reply_format_error(req, KAFKA_GROUP_ID_NOT_FOUND,
-                                          "Group %.*s is not a consumer group.",
-                                          REPLY_SPAN(out->group_id)));
+        set_error(out, response_format_error(req, KAFKA_GROUP_ID_NOT_FOUND,
+                                             "Group %.*s is not a consumer group.",
+                                             RESPONSE_SPAN(out->group_id)));
     } else {
         fill_group(reader, slot, out);
     }
@@ -249,9 +249,9 @@ static void describe_one(struct coordinator *c,
         if (!may_describe(c, req, &out->members[i].assignment) ||
             !may_describe(c, req, &out->members[i].target_assignment)) {
             clear(out);
-            set_error(out,
-                      reply_format_error(req, KAFKA_TOPIC_AUTHORIZATION_FAILED,
-                                         "The group has topics that this user may not describe."));
+            set_error(out, response_format_error(
+                               req, KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                               "The group has topics that this user may not describe."));
         }
     }
 }
@@ -264,19 +264,19 @@ static const void *describe(struct coordinator *c, struct request *req)
     for (int32_t i = 0; i < response->groups_count; i++) {
         struct consumer_group_describe_response_group *out = &response->groups[i];
         yield_steps(req->yield, 1);
-        bool fits = bytes <= LIMIT_REPLY_BYTES && i < LIMIT_DESCRIBED_GROUPS;
+        bool fits = bytes <= LIMIT_RESPONSE_BYTES && i < LIMIT_DESCRIBED_GROUPS;
         if (import_result_error(req, i) != KAFKA_NONE) {
             out->error_code = import_result_error(req, i);
         } else if (fits) {
             describe_one(c, req, &bytes, out);
         }
-        if (!fits || bytes > LIMIT_REPLY_BYTES) {
+        if (!fits || bytes > LIMIT_RESPONSE_BYTES) {
             clear(out);
             set_error(out, group_state_too_large_error());
         }
     }
-    if (bytes > LIMIT_REPLY_BYTES || response->groups_count > LIMIT_DESCRIBED_GROUPS) {
-        reply_log_too_large(c, req, "ConsumerGroupDescribe");
+    if (bytes > LIMIT_RESPONSE_BYTES || response->groups_count > LIMIT_DESCRIBED_GROUPS) {
+        response_log_too_large(c, req, "ConsumerGroupDescribe");
     }
     return response;
 }
@@ -290,10 +290,10 @@ void *consumer_group_describe_error(struct request *req, int16_t error)
 {
     const struct consumer_group_describe_request *request = req->body;
     struct consumer_group_describe_response *response =
-        reply_new(req, consumer_group_describe_response_schema());
+        response_new(req, consumer_group_describe_response_schema());
     response->groups_count = request->group_ids_count;
-    response->groups = reply_elements(req, consumer_group_describe_response_group_schema(),
-                                      request->group_ids_count);
+    response->groups = response_elements(req, consumer_group_describe_response_group_schema(),
+                                         request->group_ids_count);
     for (int32_t i = 0; i < request->group_ids_count; i++) {
         response->groups[i].group_id = request->group_ids[i];
         response->groups[i].error_code = error;

@@ -16,7 +16,7 @@
 #include "server/core/request/authorize.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/import_result.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 _Static_assert(LIMIT_CHANGES == 1000, "the text below says so");
 
@@ -81,7 +81,7 @@ static void withdraw_ids(struct coordinator *c, struct audit *audit, const struc
               effect_text(&c->effects, group->name), group->pending_count);
 }
 
-static void refuse_item(struct request *req, void *response, int32_t item, int16_t error)
+static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
 {
     struct delete_groups_response *deletion = response;
     bool is_new =
@@ -89,7 +89,7 @@ static void refuse_item(struct request *req, void *response, int32_t item, int16
     set_error(&deletion->results[item], is_new ? KAFKA_NONE : error);
 }
 
-static void log_refused(struct coordinator *c, const struct request *req, int32_t item)
+static void log_rejected(struct coordinator *c, const struct request *req, int32_t item)
 {
     const struct delete_groups_response *response = req->response;
     const struct group_slot *slot = state_group(c->state, response->results[item].group_id);
@@ -107,7 +107,7 @@ void delete_groups_handle(struct coordinator *c, struct request *req)
     struct delete_groups_response *response = delete_groups_error(req, KAFKA_NONE);
     struct audit *audit = audit_new(c, req, response);
     audit->counter = &c->counters.groups_deleted;
-    audit->log_refused = log_refused;
+    audit->log_rejected = log_rejected;
     req->response = response;
     for (int32_t i = 0; i < response->results_count; i++) {
         struct delete_groups_response_result *result = &response->results[i];
@@ -121,8 +121,8 @@ void delete_groups_handle(struct coordinator *c, struct request *req)
         const struct group_slot *slot = state_group(c->state, result->group_id);
         int16_t error = import_result_error(req, i) != KAFKA_NONE ? import_result_error(req, i)
                                                                   : check_group(slot, audit);
-        refuse_item(req, response, i, error);
-        log_refused(c, req, i);
+        reject_item(req, response, i, error);
+        log_rejected(c, req, i);
         if (error == KAFKA_NONE) {
             if (slot->committed->pending_count > 0) {
                 withdraw_ids(c, audit, slot->committed);
@@ -134,16 +134,16 @@ void delete_groups_handle(struct coordinator *c, struct request *req)
                       slot->committed->offsets.count);
         }
     }
-    audit_propose_items(c, audit, req, refuse_item);
+    audit_propose_items(c, audit, req, reject_item);
 }
 
 void *delete_groups_error(struct request *req, int16_t error)
 {
     const struct delete_groups_request *request = req->body;
-    struct delete_groups_response *response = reply_new(req, delete_groups_response_schema());
+    struct delete_groups_response *response = response_new(req, delete_groups_response_schema());
     response->results_count = request->groups_names_count;
     response->results =
-        reply_elements(req, delete_groups_response_result_schema(), request->groups_names_count);
+        response_elements(req, delete_groups_response_result_schema(), request->groups_names_count);
     for (int32_t i = 0; i < request->groups_names_count; i++) {
         response->results[i].group_id = request->groups_names[i];
         set_error(&response->results[i], error);

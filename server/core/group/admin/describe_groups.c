@@ -21,7 +21,7 @@
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/import_result.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_assignment.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 
@@ -122,14 +122,14 @@ static struct request_error explain_dead(struct request *req,
                                          struct span group_id)
 {
     if (slot == NULL) {
-        return reply_format_error(req, KAFKA_GROUP_ID_NOT_FOUND, "Group %.*s not found.",
-                                  REPLY_SPAN(group_id));
+        return response_format_error(req, KAFKA_GROUP_ID_NOT_FOUND, "Group %.*s not found.",
+                                     RESPONSE_SPAN(group_id));
     }
-    return reply_format_error(
+    return response_format_error(
         req, KAFKA_GROUP_ID_NOT_FOUND,
         "Group %.*s is not a classic group: the server assigns its partitions. "
         "ConsumerGroupDescribe describes it.",
-        REPLY_SPAN(group_id));
+        RESPONSE_SPAN(group_id));
 }
 
 /* A fenced member has no protocols, and no longer counts as classic. */
@@ -176,7 +176,7 @@ static const void *describe(struct coordinator *c, struct request *req)
     bool is_full = false;
     for (int32_t i = 0; i < response->groups_count; i++) {
         struct describe_groups_response_group *out = &response->groups[i];
-        if (bytes > LIMIT_REPLY_BYTES || i >= LIMIT_DESCRIBED_GROUPS) {
+        if (bytes > LIMIT_RESPONSE_BYTES || i >= LIMIT_DESCRIBED_GROUPS) {
             set_error(out, group_state_too_large_error());
             is_full = true;
             yield_steps(req->yield, 1);
@@ -191,7 +191,7 @@ static const void *describe(struct coordinator *c, struct request *req)
         }
     }
     if (is_full) {
-        reply_log_too_large(c, req, "DescribeGroups");
+        response_log_too_large(c, req, "DescribeGroups");
     }
     return response;
 }
@@ -204,10 +204,11 @@ void describe_groups_handle(struct coordinator *c, struct request *req)
 void *describe_groups_error(struct request *req, int16_t error)
 {
     const struct describe_groups_request *request = req->body;
-    struct describe_groups_response *response = reply_new(req, describe_groups_response_schema());
+    struct describe_groups_response *response =
+        response_new(req, describe_groups_response_schema());
     response->groups_count = request->groups_count;
     response->groups =
-        reply_elements(req, describe_groups_response_group_schema(), request->groups_count);
+        response_elements(req, describe_groups_response_group_schema(), request->groups_count);
     for (int32_t i = 0; i < request->groups_count; i++) {
         response->groups[i].group_id = request->groups[i];
         response->groups[i].error_code = error;

@@ -31,5 +31,5 @@ struct span group_state_name(const struct group_slot *slot)
 struct request_error group_state_too_large_error(void)
 {
     return (struct request_error){KAFKA_INVALID_REQUEST,
-                                  SPAN_LITERAL("The reply is too large; ask for fewer groups.")};
+                                  SPAN_LITERAL("The response is too large; ask for fewer groups.")};
 }

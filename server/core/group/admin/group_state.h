@@ -2,7 +2,7 @@
 #ifndef SERVER_CORE_GROUP_ADMIN_GROUP_STATE_H
 #define SERVER_CORE_GROUP_ADMIN_GROUP_STATE_H
 
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/state.h"
 
 enum { GROUP_STATES = 8 };

@@ -11,7 +11,7 @@
 #include "server/core/request/authorize.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/group_routes.h"
 
 static uint8_t lower(uint8_t ch)
@@ -77,16 +77,16 @@ static bool passes(struct filter *filter, struct span value, struct yield *yield
 static const void *list(struct coordinator *c, struct request *req)
 {
     const struct list_groups_request *request = req->body;
-    struct list_groups_response *response = reply_new(req, list_groups_response_schema());
+    struct list_groups_response *response = response_new(req, list_groups_response_schema());
     int32_t max = (int32_t)state_totals(c->state)->groups;
     struct filter states = {.words = request->states_filter, .count = request->states_filter_count};
     struct filter types = {.words = request->types_filter, .count = request->types_filter_count};
     bool sees_all = authorize_allows(c, req, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
     uint64_t at = 0;
-    response->groups = reply_elements(req, list_groups_response_group_schema(), max);
+    response->groups = response_elements(req, list_groups_response_group_schema(), max);
     for (const struct group_slot *slot;
          response->groups_count < max && (slot = state_next_group(c->state, &at)) != NULL;) {
-        if (group_routes_is_kafkas(c->state, slot->committed->name) ||
+        if (group_routes_is_upstream(c->state, slot->committed->name) ||
             (!sees_all &&
              !authorize_allows(c, req, ACL_DESCRIBE, ACL_GROUP, slot->committed->name))) {
             yield_steps(req->yield, ACCESS_STEPS);
@@ -112,7 +112,7 @@ void list_groups_handle(struct coordinator *c, struct request *req)
 
 void *list_groups_error(struct request *req, int16_t error)
 {
-    struct list_groups_response *response = reply_new(req, list_groups_response_schema());
+    struct list_groups_response *response = response_new(req, list_groups_response_schema());
     response->error_code = error;
     return response;
 }

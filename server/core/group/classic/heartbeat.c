@@ -1,13 +1,13 @@
 /* Heartbeat (12), v0-4, for a classic group (docs/reference/protocol.md, Heartbeat).
  *
- * Renews the member's session and replies immediately. It is delayed only while the member is being
- * removed, R6 (removal in flight), or before a fencing error (request/read_barrier.h). */
+ * Renews the member's session and responds immediately. It is delayed only while the member is
+ * being removed, R6 (removal in flight), or before a fencing error (request/read_barrier.h). */
 #include "rpc/kafka/errors.h"
 #include "server/core/group/classic/classic_requests.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 static int32_t session_timeout_ms(const struct group *group, const struct member_session *session)
 {
@@ -35,7 +35,7 @@ void heartbeat(struct coordinator *c, struct group_slot *slot, struct request *r
         if (runtime_phase(slot) == GROUP_PREPARING) {
             request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
         } else {
-            reply_ok(c, req);
+            respond_ok(c, req);
         }
     }
 }

@@ -28,7 +28,7 @@ void join_replace(struct coordinator *c,
 /* The same if it names the instance id of a candidate. */
 void join_replace_candidate(struct coordinator *c, struct member_session *old, struct request *req);
 
-/* ---- join_reply.c ---- */
+/* ---- join_response.c ---- */
 
 struct join_result {
     int32_t generation;
@@ -40,16 +40,16 @@ struct join_result {
     const struct session_view *members; /* for the leader, else NULL */
     int32_t members_count;
 };
-void join_reply(struct coordinator *c, struct request *req, const struct join_result *result);
-/* Replies with the current generation. */
-void join_reply_current(struct coordinator *c,
-                        const struct group_slot *slot,
-                        const struct member *member,
-                        struct request *req);
-/* Replies with an error and [member_id], which may be SPAN_EMPTY. */
-void join_reply_error(struct coordinator *c,
-                      struct request *req,
-                      int16_t error,
-                      struct span member_id);
+void join_response(struct coordinator *c, struct request *req, const struct join_result *result);
+/* Responses with the current generation. */
+void join_respond_current(struct coordinator *c,
+                          const struct group_slot *slot,
+                          const struct member *member,
+                          struct request *req);
+/* Responses with an error and [member_id], which may be SPAN_EMPTY. */
+void join_respond_error(struct coordinator *c,
+                        struct request *req,
+                        int16_t error,
+                        struct span member_id);
 
 #endif

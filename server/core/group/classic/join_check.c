@@ -46,7 +46,7 @@ static int16_t check_request(struct coordinator *c, const struct request *req)
         c->counters.limit_member_metadata++;
         effects_log(
             &c->effects, EFFECT_WARN,
-            "join_refused group=%s limit=group.max.member.metadata.bytes bytes=%lld client_id=%s "
+            "join_rejected group=%s limit=group.max.member.metadata.bytes bytes=%lld client_id=%s "
             "host=%s",
             effect_text(&c->effects, request->group_id), (long long)join_request_bytes(request),
             effect_text(&c->effects, req->client_id), effect_text(&c->effects, req->client_host));
@@ -60,8 +60,8 @@ bool join_check_rejects(struct coordinator *c, struct request *req)
     const struct join_group_request *request = req->body;
     int16_t error = check_request(c, req);
     if (error != KAFKA_NONE) {
-        join_reply_error(c, req, error,
-                         error == KAFKA_GROUP_MAX_SIZE_REACHED ? SPAN_EMPTY : request->member_id);
+        join_respond_error(c, req, error,
+                           error == KAFKA_GROUP_MAX_SIZE_REACHED ? SPAN_EMPTY : request->member_id);
         return true;
     }
     if (req->gone && request->member_id.len == 0) {
@@ -164,10 +164,10 @@ bool join_check_group_rejects(struct coordinator *c, struct group_slot *slot, st
     struct member_session *own = own_session(slot, request);
     bool is_over = is_full(c, slot, own);
     if (is_over || exceeds_metadata_limit(c, slot, own, request)) {
-        join_request_log_refused(
+        join_request_log_rejected(
             c, is_over ? &c->counters.limit_group_size : &c->counters.limit_group_metadata,
             is_over ? "group.max.size" : "group.max.metadata.bytes", request->group_id, req);
-        join_reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
+        join_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
         if (is_over && own != NULL && own->kind != SESSION_CANDIDATE) {
             session_schedule_removal(c, own, CAUSE_SIZE);
         }
@@ -179,7 +179,7 @@ bool join_check_group_rejects(struct coordinator *c, struct group_slot *slot, st
         return true;
     }
     if (!reserve_state(c, own, req)) {
-        join_reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
+        join_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
         return true;
     }
     return false;

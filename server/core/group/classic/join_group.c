@@ -73,14 +73,14 @@ static void rejoin(struct coordinator *c,
         case GROUP_COMPLETING: /* the client may have missed the response */
             if (is_unchanged) {
                 session_touch(c, session, member->session_timeout_ms);
-                join_reply_current(c, slot, member, req);
+                join_respond_current(c, slot, member, req);
                 return;
             }
             break;
         case GROUP_STABLE: /* the leader rejoins to compute a new assignment */
             if (is_unchanged && member->id != group_ext(group)->leader) {
                 session_touch(c, session, member->session_timeout_ms);
-                join_reply_current(c, slot, member, req);
+                join_respond_current(c, slot, member, req);
                 return;
             }
             break;

@@ -10,7 +10,7 @@
 #include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/member_id.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/request/state_quota.h"
 
 /* An id whose record is in flight. It is on the heap, since the request may time out first. */
@@ -77,7 +77,7 @@ static void issue_done(struct coordinator *c,
     free(issued_id);
     struct request *req = proposal->req;
     if (req != NULL && apply_result->error == KAFKA_NONE) {
-        join_reply_error(c, req, KAFKA_MEMBER_ID_REQUIRED, member_id_make(req, req->client_id));
+        join_respond_error(c, req, KAFKA_MEMBER_ID_REQUIRED, member_id_make(req, req->client_id));
     } else if (req != NULL) {
         request_dispatch(c, req); /* the group was deleted in the meantime */
     }
@@ -124,7 +124,7 @@ void join_issue_member_id(struct coordinator *c, struct group_slot *slot, struct
     struct group_runtime *runtime = runtime_of(c, slot);
     if (slot->committed->pending_count + runtime->pending_proposed >= LIMIT_PENDING_MEMBERS) {
         c->counters.limit_group_size++;
-        join_reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
+        join_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
         return;
     }
     struct buf records = BUF_EMPTY;
@@ -157,8 +157,8 @@ void join_missing_group(struct coordinator *c, struct request *req)
         return;
     }
     if (state_totals(c->state)->groups >= (uint64_t)c->limits.groups_max) {
-        join_request_log_refused(c, &c->counters.limit_groups, "coordinator.max.groups",
-                                 request->group_id, req);
+        join_request_log_rejected(c, &c->counters.limit_groups, "coordinator.max.groups",
+                                  request->group_id, req);
         request_reject(c, req, KAFKA_POLICY_VIOLATION);
         return;
     }

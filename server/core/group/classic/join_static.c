@@ -16,7 +16,7 @@
 #include "server/core/group/runtime/protocol_vote.h"
 #include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/group/runtime/session_view.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* A replacement whose record is in flight. It is on the heap, since the request may time out
  * first. */
@@ -57,11 +57,11 @@ static struct member_session *replace_session(struct coordinator *c,
 
 /* The group leader must not compute a new assignment. From v9 on the response sets SkipAssignment
  * (KIP-814). An older client gets its old member id as the leader, so it acts as a follower. */
-static void reply_in_stable(struct coordinator *c,
-                            struct group_slot *slot,
-                            const struct member *member,
-                            struct span old_id,
-                            struct request *req)
+static void respond_in_stable(struct coordinator *c,
+                              struct group_slot *slot,
+                              const struct member *member,
+                              struct span old_id,
+                              struct request *req)
 {
     const struct group *group = slot->committed;
     const struct member *leader = group_member_by_id(group, group_ext(group)->leader);
@@ -78,7 +78,7 @@ static void reply_in_stable(struct coordinator *c,
     } else if (member == leader) {
         result.leader = old_id;
     }
-    join_reply(c, req, &result);
+    join_response(c, req, &result);
 }
 
 /* Whether the members would still select the group's protocol. The vote is cached, since many
@@ -129,7 +129,7 @@ static void complete_replacement(struct coordinator *c,
     }
     member_principal_set(c, session, req->principal);
     if (is_protocol_kept(c, runtime)) {
-        reply_in_stable(c, slot, member, old_id, req);
+        respond_in_stable(c, slot, member, old_id, req);
     } else {
         rebalance_join(c, session, req, CAUSE_CHANGE);
     }
@@ -142,7 +142,7 @@ static void replace_done(struct coordinator *c,
     if (outcome->error == KAFKA_NONE) {
         complete_replacement(c, runtime->slot, outcome->data, outcome->req);
     } else if (outcome->req != NULL) {
-        reply_error(c, outcome->req, KAFKA_UNKNOWN_MEMBER_ID);
+        response_send_error(c, outcome->req, KAFKA_UNKNOWN_MEMBER_ID);
     }
 }
 

@@ -13,7 +13,7 @@
 #include "server/core/request/audit.h"
 #include "server/core/request/authorize.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* How many removed and unknown members are logged per request. */
 enum { LOGGED_MEMBERS = 100, LOGGED_UNKNOWN = 10 };
@@ -200,7 +200,7 @@ static bool remove_member(struct coordinator *c,
 
 static struct leave_result new_result(struct request *req)
 {
-    struct leave_group_response *response = reply_new(req, leave_group_response_schema());
+    struct leave_group_response *response = response_new(req, leave_group_response_schema());
     if (req->api_version >= 3) {
         response->members_count = departures_count(req);
         response->members = arena_alloc_raw(
@@ -265,6 +265,6 @@ void leave_group(struct coordinator *c, struct group_slot *slot, struct request 
     if (result.is_deferred && runtime->removals != NULL) {
         pending_leaves_add(runtime, req, result.response);
     } else {
-        reply_items(c, req, result.response);
+        response_items(c, req, result.response);
     }
 }

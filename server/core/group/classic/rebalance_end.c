@@ -44,7 +44,7 @@ static void complete_joins(struct coordinator *c,
         }
         result.member_id = session_id(view->session);
         result.members = i == first ? views : NULL;
-        join_reply(c, join, &result);
+        join_response(c, join, &result);
         if (is_id_lost(view->session, join)) {
             session_schedule_removal(c, view->session, CAUSE_LEAVE);
         }
@@ -244,10 +244,10 @@ static void reject_excess(struct coordinator *c, struct group_runtime *runtime)
         }
         kept--;
 
-        join_request_log_refused(c, &c->counters.limit_group_size, "group.max.size",
-                                 runtime->slot->committed->name, views[i].session->join);
-        join_reply_error(c, session_take_join(views[i].session), KAFKA_GROUP_MAX_SIZE_REACHED,
-                         SPAN_EMPTY);
+        join_request_log_rejected(c, &c->counters.limit_group_size, "group.max.size",
+                                  runtime->slot->committed->name, views[i].session->join);
+        join_respond_error(c, session_take_join(views[i].session), KAFKA_GROUP_MAX_SIZE_REACHED,
+                           SPAN_EMPTY);
         session_reject(c, views[i].session, KAFKA_GROUP_MAX_SIZE_REACHED, CAUSE_SIZE);
     }
 }

@@ -4,22 +4,22 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/group/classic/rebalance.h"
 #include "server/core/group/runtime/pending_write.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/request/state_quota.h"
 
 /* ---- After apply ---- */
 
-void sync_assignment_reply(struct coordinator *c,
-                           const struct group_slot *slot,
-                           const struct member *member,
-                           struct request *req)
+void sync_assignment_respond(struct coordinator *c,
+                             const struct group_slot *slot,
+                             const struct member *member,
+                             struct request *req)
 {
     const struct group *group = slot->committed;
-    struct sync_group_response *response = reply_new(req, sync_group_response_schema());
+    struct sync_group_response *response = response_new(req, sync_group_response_schema());
     response->protocol_type = arena_copy(req->arena, group_protocol_type(group));
     response->protocol_name = arena_copy(req->arena, group_protocol_name(group));
     response->assignment = arena_copy(req->arena, member_assignment(member));
-    ready_reply(c, req, response);
+    ready_response(c, req, response);
 }
 
 static void complete_syncs(struct coordinator *c, struct group_runtime *runtime)
@@ -34,7 +34,7 @@ static void complete_syncs(struct coordinator *c, struct group_runtime *runtime)
             continue;
         }
         session_touch(c, session, member->session_timeout_ms);
-        sync_assignment_reply(c, runtime->slot, member, req);
+        sync_assignment_respond(c, runtime->slot, member, req);
     }
 }
 
@@ -116,14 +116,14 @@ void sync_assignment_propose(struct coordinator *c, struct member_session *leade
     if (bytes < 0) {
         c->counters.limit_group_metadata++;
         effects_log(&c->effects, EFFECT_WARN,
-                    "assignment_refused group=%s limit=group.max.metadata.bytes member=%s",
+                    "assignment_rejected group=%s limit=group.max.metadata.bytes member=%s",
                     effect_text(&c->effects, group->name),
                     effect_text(&c->effects, session_id(leader)));
     }
     if (bytes < 0 ||
         state_quota_reserve(c, leader->sync, STATE_QUOTA_ASSIGNMENTS, group->name, bytes).error !=
             KAFKA_NONE) {
-        reply_error(c, session_take_sync(leader), KAFKA_UNKNOWN_SERVER_ERROR);
+        response_send_error(c, session_take_sync(leader), KAFKA_UNKNOWN_SERVER_ERROR);
         rebalance_begin(c, runtime, CAUSE_SYNC, session_id(leader), SPAN_EMPTY);
         return;
     }

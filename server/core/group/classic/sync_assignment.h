@@ -6,10 +6,10 @@
 
 /* Proposes the assignment in leader->sync. All delayed SyncGroups complete when it is applied. */
 void sync_assignment_propose(struct coordinator *c, struct member_session *leader);
-/* Replies to a SyncGroup with the member's committed assignment. */
-void sync_assignment_reply(struct coordinator *c,
-                           const struct group_slot *slot,
-                           const struct member *member,
-                           struct request *req);
+/* Responses to a SyncGroup with the member's committed assignment. */
+void sync_assignment_respond(struct coordinator *c,
+                             const struct group_slot *slot,
+                             const struct member *member,
+                             struct request *req);
 
 #endif

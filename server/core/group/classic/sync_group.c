@@ -49,7 +49,7 @@ static void sync_member(struct coordinator *c,
             break;
         case GROUP_STABLE:
             session->has_synced = true;
-            sync_assignment_reply(c, slot, member, req);
+            sync_assignment_respond(c, slot, member, req);
             break;
     }
 }

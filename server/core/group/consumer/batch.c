@@ -8,7 +8,7 @@
 #include "server/core/containers/key_hash.h"
 #include "server/core/containers/names.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/consumer/member/long_poll.h"
 #include "server/core/group/consumer/wait.h"
@@ -19,7 +19,7 @@
 #include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/audit.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/group/group_policy.h"
 
@@ -80,9 +80,9 @@ static void reject_full(struct coordinator *c,
                         struct span text)
 {
     if (record->is_classic) {
-        reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED);
+        response_send_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED);
     } else {
-        consumer_reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, text);
+        consumer_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, text);
     }
 }
 
@@ -99,7 +99,7 @@ static int64_t count_partitions(struct coordinator *c, struct span *names, int32
 
 /* Checks the named topics against group.consumer.max.partitions. A member whose topics have grown
  * beyond it may keep or reduce its subscription. A group with offsets admits new members, or a
- * restart of its application would empty it. False: the request is refused. */
+ * restart of its application would empty it. False: the request is rejected. */
 static bool check_partition_limit(struct coordinator *c,
                                   const struct group *group,
                                   struct request *req,
@@ -114,13 +114,13 @@ static bool check_partition_limit(struct coordinator *c,
         (had != NULL && partitions <= count_partitions(c, had->topics, had->topics_count))) {
         return true;
     }
-    join_request_log_refused(c, &c->counters.limit_group_partitions,
-                             "group.consumer.max.partitions", group->name, req);
+    join_request_log_rejected(c, &c->counters.limit_group_partitions,
+                              "group.consumer.max.partitions", group->name, req);
     reject_full(c, req, record,
-                reply_text(req,
-                           "The topics have %lld partitions, and group.consumer.max.partitions "
-                           "allows %d. Divide them among several groups.",
-                           (long long)partitions, max));
+                response_text(req,
+                              "The topics have %lld partitions, and group.consumer.max.partitions "
+                              "allows %d. Divide them among several groups.",
+                              (long long)partitions, max));
     return false;
 }
 
@@ -175,13 +175,14 @@ static bool admit(struct coordinator *c,
     int32_t count = group->consumer->mixed_subscriptions.count;
     bool is_new = has_new_combination(group, record);
     if (is_new && count >= LIMIT_COMBINATIONS) {
-        join_request_log_refused(c, &c->counters.limit_patterns, "combinations", group->name, req);
-        consumer_reply_error(c, req, KAFKA_INVALID_REQUEST,
-                             reply_text(req,
-                                        "The group has %d different subscriptions with both a "
-                                        "regular expression and topic names. Use one of them, or "
-                                        "only names, or only an expression.",
-                                        count));
+        join_request_log_rejected(c, &c->counters.limit_patterns, "combinations", group->name, req);
+        consumer_respond_error(
+            c, req, KAFKA_INVALID_REQUEST,
+            response_text(req,
+                          "The group has %d different subscriptions with both a "
+                          "regular expression and topic names. Use one of them, or "
+                          "only names, or only an expression.",
+                          count));
         return false;
     }
     if (is_new && count + batch->combinations >= LIMIT_COMBINATIONS) {
@@ -206,11 +207,11 @@ bool batch_add(struct coordinator *c,
     struct consumer_runtime *cg = runtime->consumer;
     ensure(batch_is_open(runtime));
     if (req->attempts >= ATTEMPTS_MAX) {
-        reply_error(c, req, KAFKA_UNKNOWN_SERVER_ERROR);
+        response_send_error(c, req, KAFKA_UNKNOWN_SERVER_ERROR);
         return false;
     }
     if (!wait_is_allowed(c, req, LIMIT_PROPOSAL_TIMEOUT_MS)) {
-        reply_timed_out(c, req);
+        respond_timed_out(c, req);
         return false;
     }
     if (type == RECORD_CONSUMER_MEMBER && !admit(c, runtime, req, session, record)) {
@@ -415,7 +416,7 @@ static void on_failed(struct coordinator *c,
 {
     struct consumer_runtime *cg = runtime->consumer;
     for (struct request *req; (req = request_list_pop(&cg->in_batch)) != NULL;) {
-        reply_error(c, req, outcome->error);
+        response_send_error(c, req, outcome->error);
     }
     pending_leaves_complete(c, &runtime->proposed_leaves, outcome->error);
     if (outcome->is_rejected) {

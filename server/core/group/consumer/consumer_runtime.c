@@ -11,7 +11,7 @@
 #include "server/core/group/consumer/target/job.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/runtime/runtime.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/group/group_seek.h"
 

@@ -5,7 +5,7 @@
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/group/group_policy.h"
 
 bool wait_is_allowed(struct coordinator *c, struct request *req, int32_t timeout_ms)
@@ -48,7 +48,7 @@ void wait_for_epoch(struct coordinator *c, struct group_runtime *runtime, struct
         pending_write_wait(c, runtime, req);
     } else if (cg->for_epoch.count >= LIMIT_WAITING_REQUESTS) {
         c->counters.limit_waiting_requests++;
-        reply_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        response_send_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
     } else {
         delay_with_timeout(c, cg, &cg->for_epoch, req);
     }
@@ -69,7 +69,7 @@ void wait_for_target(struct coordinator *c, struct group_runtime *runtime, struc
     struct consumer_runtime *cg = runtime->consumer;
     if (cg->for_target.count >= LIMIT_WAITING_REQUESTS) {
         c->counters.limit_waiting_requests++;
-        reply_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        response_send_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
     if (!wait_is_allowed(c, req, first_target_ms(c, runtime->slot->committed))) {

@@ -13,7 +13,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/authorize.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/group_policy.h"
 
@@ -84,9 +84,9 @@ static bool check_topic_limit(const struct classic_joiner *joiner,
     if (joiner->subscription.topics_count <= c->limits.member_topics_max) {
         return true;
     }
-    join_request_log_refused(c, &c->counters.limit_member_topics,
-                             "group.consumer.max.member.topics", request->group_id, req);
-    join_reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
+    join_request_log_rejected(c, &c->counters.limit_member_topics,
+                              "group.consumer.max.member.topics", request->group_id, req);
+    join_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
     return false;
 }
 
@@ -190,13 +190,13 @@ static bool is_full(struct coordinator *c,
     int64_t bytes =
         join_request_bytes(req->body) - (old == NULL ? 0 : join_request_member_bytes(old));
     if (old == NULL && members_count >= c->limits.consumer_group_size_max) {
-        join_request_log_refused(c, &c->counters.limit_group_size, "group.consumer.max.size",
-                                 group->name, req);
+        join_request_log_rejected(c, &c->counters.limit_group_size, "group.consumer.max.size",
+                                  group->name, req);
         return true;
     }
     if (bytes > 0 && (int64_t)group->bytes + bytes > c->limits.consumer_metadata_bytes_max) {
-        join_request_log_refused(c, &c->counters.limit_group_metadata,
-                                 "group.consumer.max.metadata.bytes", group->name, req);
+        join_request_log_rejected(c, &c->counters.limit_group_metadata,
+                                  "group.consumer.max.metadata.bytes", group->name, req);
         return true;
     }
     return false;
@@ -210,7 +210,7 @@ bool classic_joiner_may_join(const struct classic_joiner *joiner,
     const struct group *group = runtime->slot->committed;
     int32_t members_count = group->members_count + runtime->consumer->batch.joins;
     if (is_full(c, group, members_count, req, joiner->old)) {
-        join_reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
+        join_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
         return false;
     }
     if (!is_compatible(c, runtime, req, joiner->old)) {

@@ -13,14 +13,14 @@
 #include "server/core/group/classic/join_check.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/consumer_heartbeat.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/migration/migration.h"
 #include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/rejection_log.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/handlers.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/group_policy.h"
 
@@ -102,7 +102,7 @@ void join_group_handle(struct coordinator *c, struct request *req)
 void *join_group_error(struct request *req, int16_t error)
 {
     const struct join_group_request *request = req->body;
-    struct join_group_response *response = reply_new(req, join_group_response_schema());
+    struct join_group_response *response = response_new(req, join_group_response_schema());
     response->error_code = error;
     response->member_id = request->member_id;
     return response;
@@ -144,7 +144,7 @@ void sync_group_handle(struct coordinator *c, struct request *req)
 
 void *sync_group_error(struct request *req, int16_t error)
 {
-    struct sync_group_response *response = reply_new(req, sync_group_response_schema());
+    struct sync_group_response *response = response_new(req, sync_group_response_schema());
     response->error_code = error;
     return response;
 }
@@ -162,7 +162,7 @@ void heartbeat_handle(struct coordinator *c, struct request *req)
 
 void *heartbeat_error(struct request *req, int16_t error)
 {
-    struct heartbeat_response *response = reply_new(req, heartbeat_response_schema());
+    struct heartbeat_response *response = response_new(req, heartbeat_response_schema());
     response->error_code = error;
     return response;
 }
@@ -187,7 +187,7 @@ void leave_group_handle(struct coordinator *c, struct request *req)
             return;
         }
         log_missing_group(c, req);
-        reply_error(c, req, KAFKA_UNKNOWN_MEMBER_ID);
+        response_send_error(c, req, KAFKA_UNKNOWN_MEMBER_ID);
         return;
     }
     struct group_slot *slot = find_group(c, req, request->group_id);
@@ -201,14 +201,14 @@ void leave_group_handle(struct coordinator *c, struct request *req)
 void *leave_group_error(struct request *req, int16_t error)
 {
     const struct leave_group_request *request = req->body;
-    struct leave_group_response *response = reply_new(req, leave_group_response_schema());
+    struct leave_group_response *response = response_new(req, leave_group_response_schema());
     if (req->api_version < 3 || error != KAFKA_UNKNOWN_MEMBER_ID) {
         response->error_code = error;
         return response;
     }
     response->members_count = request->members_count;
     response->members =
-        reply_elements(req, leave_group_response_member_schema(), request->members_count);
+        response_elements(req, leave_group_response_member_schema(), request->members_count);
     for (int32_t i = 0; i < request->members_count; i++) {
         response->members[i].member_id = request->members[i].member_id;
         response->members[i].group_instance_id = request->members[i].group_instance_id;
@@ -227,13 +227,13 @@ void consumer_group_heartbeat_handle(struct coordinator *c, struct request *req)
     }
     struct group_slot *slot = state_group(c->state, request->group_id);
     if ((req->done & STEP_LEFT) != 0) {
-        consumer_reply_left(c, req);
+        consumer_respond_left(c, req);
     } else if (slot != NULL && slot->committed->consumer != NULL) {
         consumer_heartbeat(c, slot, req);
     } else if (request->member_epoch != 0) {
         /* GROUP_ID_NOT_FOUND is fatal for Java and librdkafka consumers. UNKNOWN_MEMBER_ID makes
          * them rejoin. */
-        consumer_reply_error(c, req, KAFKA_UNKNOWN_MEMBER_ID, SPAN_NULL);
+        consumer_respond_error(c, req, KAFKA_UNKNOWN_MEMBER_ID, SPAN_NULL);
     } else {
         upgrade_for(c, slot, req);
     }
@@ -242,7 +242,7 @@ void consumer_group_heartbeat_handle(struct coordinator *c, struct request *req)
 void *consumer_group_heartbeat_error(struct request *req, int16_t error)
 {
     struct consumer_group_heartbeat_response *response =
-        reply_new(req, consumer_group_heartbeat_response_schema());
+        response_new(req, consumer_group_heartbeat_response_schema());
     response->error_code = error;
     return response;
 }

@@ -15,7 +15,7 @@
 #define SERVER_CORE_GROUP_MIGRATION_MIGRATION_H
 
 #include "server/core/group/runtime/runtime.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* ---- upgrade.c ---- */
 

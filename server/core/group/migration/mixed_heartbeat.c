@@ -7,7 +7,7 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_owners.h"
 
 /* Whether no other member holds any partition of the target. */
@@ -67,6 +67,6 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct requ
         mixed_join_start_timeout(c, session, member);
         request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
     } else {
-        reply_ok(c, req);
+        respond_ok(c, req);
     }
 }

@@ -42,7 +42,7 @@ static void answer(struct coordinator *c,
     consumer_session_touch(c, session, member);
     mixed_join_stop_timeout(c, session);
     mixed_join_start_timeout(c, session, member); /* for its SyncGroup */
-    join_reply(c, req, &answer);
+    join_response(c, req, &answer);
 }
 
 /* Reconciles the member, then responds. */
@@ -208,7 +208,7 @@ void mixed_join(struct coordinator *c, struct group_slot *slot, struct request *
                    req->api_version >= 4;
     struct member_session *session = joiner.old == NULL ? NULL : session_of(runtime, joiner.old);
     if (gets_id) {
-        join_reply_error(c, req, KAFKA_MEMBER_ID_REQUIRED, joiner.member_id);
+        join_respond_error(c, req, KAFKA_MEMBER_ID_REQUIRED, joiner.member_id);
     } else if (session != NULL && session->removal != CAUSE_NONE) {
         pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
     } else if (session != NULL && span_equal(joiner.old->member_id, joiner.member_id)) {

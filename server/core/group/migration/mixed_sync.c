@@ -7,7 +7,7 @@
 #include "server/core/group/runtime/rejection_log.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_assignment.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 
@@ -60,7 +60,7 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct request *
         return;
     }
     mixed_join_stop_timeout(c, session);
-    struct sync_group_response *response = reply_new(req, sync_group_response_schema());
+    struct sync_group_response *response = response_new(req, sync_group_response_schema());
     response->protocol_type = SPAN_LITERAL("consumer");
     response->protocol_name = span_is_null(request->protocol_name)
                                   ? arena_copy(req->arena, member->protocols->at[0].name)
@@ -68,5 +68,5 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct request *
     int16_t version = consumer_protocol_version(member->protocols->at[0].metadata);
     response->assignment =
         consumer_assignment_write(c->state, consumer_owned(member), version, req->arena);
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }

@@ -1,7 +1,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/consumer_join.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/consumer/member/requester.h"
 #include "server/core/group/migration/migration.h"
 #include "server/core/group/runtime/pending_leaves.h"
@@ -11,7 +11,7 @@
 #include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/ready_queue.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/group_policy.h"
@@ -104,7 +104,7 @@ static const char *check_members(const struct coordinator *c,
 
 static void reject_upgrade(struct coordinator *c, struct request *req, const char *why)
 {
-    consumer_reply_error(c, req, KAFKA_GROUP_ID_NOT_FOUND, span_from_cstr(why));
+    consumer_respond_error(c, req, KAFKA_GROUP_ID_NOT_FOUND, span_from_cstr(why));
 }
 
 static const char *check_upgrade(struct coordinator *c,
@@ -138,7 +138,7 @@ static bool may_convert(struct coordinator *c,
     struct request_error failure =
         state_quota_reserve(c, req, STATE_QUOTA_MEMBERS, group->name, growth);
     if (failure.error != KAFKA_NONE) {
-        consumer_reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, failure.text);
+        consumer_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, failure.text);
     }
     return failure.error == KAFKA_NONE;
 }
@@ -289,8 +289,8 @@ void upgrade_for(struct coordinator *c, struct group_slot *slot, struct request 
 
 static struct request_error conflict(struct request *req, const char *why)
 {
-    return reply_format_error(req, KAFKA_INCONSISTENT_GROUP_PROTOCOL,
-                              "This needs the server to assign the group's partitions. %s", why);
+    return response_format_error(req, KAFKA_INCONSISTENT_GROUP_PROTOCOL,
+                                 "This needs the server to assign the group's partitions. %s", why);
 }
 
 struct request_error upgrade_check_policy(struct coordinator *c,
@@ -329,7 +329,7 @@ static void upgraded_for_policy(struct coordinator *c,
     if (outcome->error == KAFKA_NONE) {
         upgraded(c, runtime, outcome);
     } else if (outcome->req != NULL) {
-        reply_error(c, outcome->req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+        response_send_error(c, outcome->req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
     }
 }
 

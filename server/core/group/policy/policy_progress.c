@@ -75,11 +75,11 @@ struct group_policy_response *policy_progress(struct coordinator *c,
                                               struct policy_rules selected)
 {
     const struct group_policy_request *request = req->body;
-    struct progress p = {c, req, group, reply_new(req, group_policy_response_schema())};
+    struct progress p = {c, req, group, response_new(req, group_policy_response_schema())};
     p.response->is_done = true;
     p.response->members =
-        reply_elements(req, group_policy_response_member_schema(),
-                       request->kind == POLICY_PAUSE ? LISTED_SHARDS_MAX : selected.count);
+        response_elements(req, group_policy_response_member_schema(),
+                          request->kind == POLICY_PAUSE ? LISTED_SHARDS_MAX : selected.count);
     for (int32_t i = 0; i < selected.count && !request->removes; i++) {
         if (request->kind == POLICY_DRAIN) {
             add_drain(&p, group_member_by_id(group, selected.at[i].subject));

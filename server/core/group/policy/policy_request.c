@@ -170,10 +170,11 @@ static struct request_error check_limits(struct coordinator *c,
     int64_t growth = group_ext(group)->policy == NULL ? 0 : -group_ext(group)->policy->size;
     ready_charge(c, merged.count, 0);
     if (!group_policy_fits(merged)) {
-        return reply_format_error(req, KAFKA_POLICY_VIOLATION,
-                                  "A group may have %d pauses, %d pins and %d draining members. A "
-                                  "paused topic counts as one pause.",
-                                  LIMIT_PAUSES, LIMIT_PINS, LIMIT_DRAINS);
+        return response_format_error(
+            req, KAFKA_POLICY_VIOLATION,
+            "A group may have %d pauses, %d pins and %d draining members. A "
+            "paused topic counts as one pause.",
+            LIMIT_PAUSES, LIMIT_PINS, LIMIT_DRAINS);
     }
     for (int32_t i = 0; i < merged.count; i++) {
         growth += state_size_of_rule(&merged.at[i]);
@@ -237,7 +238,7 @@ static void answer(struct coordinator *c,
                    const struct group *group,
                    struct policy_rules selected)
 {
-    reply_send(c, req, policy_progress(c, req, group, selected));
+    response_send(c, req, policy_progress(c, req, group, selected));
 }
 
 static void end_backoffs(struct coordinator *c,
@@ -292,7 +293,7 @@ void group_policy_handle(struct coordinator *c, struct request *req)
         failure = decide(c, req, slot, selected);
     }
     if (failure.error != KAFKA_NONE) {
-        reply_send(c, req, shard_requests_error(req, failure));
+        response_send(c, req, shard_requests_error(req, failure));
     }
 }
 

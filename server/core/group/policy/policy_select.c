@@ -69,10 +69,10 @@ static struct request_error out_of_bounds(struct selection *s,
                                           int32_t min,
                                           int32_t max)
 {
-    return reply_format_error(s->req, KAFKA_INVALID_CONFIG,
-                              "consumer.%s must be from %d to %d; group.consumer.min.%s and "
-                              "group.consumer.max.%s on Roster's nodes set this range.",
-                              key, min, max, key, key);
+    return response_format_error(s->req, KAFKA_INVALID_CONFIG,
+                                 "consumer.%s must be from %d to %d; group.consumer.min.%s and "
+                                 "group.consumer.max.%s on Roster's nodes set this range.",
+                                 key, min, max, key, key);
 }
 
 static struct request_error check_timing(struct selection *s,
@@ -94,10 +94,11 @@ static struct request_error check_timing(struct selection *s,
     int32_t heartbeat_ms =
         value_after(s, GROUP_SETTING_HEARTBEAT_INTERVAL_MS, limits->consumer_heartbeat_interval_ms);
     if (session_ms <= heartbeat_ms || session_ms < 4 * limits->election_timeout_ms) {
-        return reply_format_error(s->req, KAFKA_INVALID_CONFIG,
-                                  "The session timeout (%d ms) must exceed the heartbeat interval "
-                                  "(%d ms), and be at least four times raft.election.timeout.ms.",
-                                  session_ms, heartbeat_ms);
+        return response_format_error(
+            s->req, KAFKA_INVALID_CONFIG,
+            "The session timeout (%d ms) must exceed the heartbeat interval "
+            "(%d ms), and be at least four times raft.election.timeout.ms.",
+            session_ms, heartbeat_ms);
     }
     return REQUEST_ERROR_NONE;
 }
@@ -132,10 +133,10 @@ static struct request_error add_named(struct selection *s, struct span name, boo
     struct shard_id id = is_shard ? shard_id_read(s->c->state, name)
                                   : (struct shard_id){state_topic(s->c->state, name), -1};
     if (id.topic == NULL || (is_shard && shard_names_phase(id.topic, id.partition) != SHARD_LIVE)) {
-        return reply_format_error(s->req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                                  "There is no %s \"%.*s\". Nothing was changed.%s",
-                                  is_shard ? "shard" : "topic", REPLY_SPAN(name),
-                                  is_shard && slash == NULL ? " Write a shard as topic/name." : "");
+        return response_format_error(
+            s->req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+            "There is no %s \"%.*s\". Nothing was changed.%s", is_shard ? "shard" : "topic",
+            RESPONSE_SPAN(name), is_shard && slash == NULL ? " Write a shard as topic/name." : "");
     }
     add(s, id.topic->id, id.partition);
     return REQUEST_ERROR_NONE;
@@ -176,9 +177,10 @@ static struct request_error extend_resume(struct selection *s)
         const struct policy_rule *wider =
             group_policy_pause(s->slot->committed, s->rules[i].subject, -1);
         if (wider != NULL && !has_topic(s, named, wider->subject)) {
-            return reply_format_error(s->req, KAFKA_OPERATION_NOT_ATTEMPTED,
-                                      "The whole %s is paused, and can only be resumed as a whole.",
-                                      wider->subject == 0 ? "group" : "topic");
+            return response_format_error(
+                s->req, KAFKA_OPERATION_NOT_ATTEMPTED,
+                "The whole %s is paused, and can only be resumed as a whole.",
+                wider->subject == 0 ? "group" : "topic");
         }
     }
     struct policy_rules pauses = group_policy_rules(s->slot->committed, POLICY_PAUSE);
@@ -215,7 +217,7 @@ struct request_error policy_check_standalone(struct coordinator *c,
     if (left_s == 0) {
         return REQUEST_ERROR_NONE;
     }
-    return reply_format_error(
+    return response_format_error(
         req, KAFKA_NON_EMPTY_GROUP,
         "The group gets commits without a member, the last one %lld s ago. Consumers that use "
         "assign(), as Flink does, ignore a pause or a seek, and must be stopped. If they are, wait "
@@ -227,8 +229,8 @@ struct request_error policy_check_standalone(struct coordinator *c,
 static struct request_error select_pauses(struct selection *s)
 {
     if (s->request->reason.len > LIMIT_PAUSE_REASON_BYTES) {
-        return reply_format_error(s->req, KAFKA_INVALID_REQUEST, "A reason has at most %d bytes.",
-                                  LIMIT_PAUSE_REASON_BYTES);
+        return response_format_error(s->req, KAFKA_INVALID_REQUEST,
+                                     "A reason has at most %d bytes.", LIMIT_PAUSE_REASON_BYTES);
     }
     s->common.text = s->request->reason;
     if (!s->request->removes) {
@@ -314,7 +316,7 @@ static bool is_for_kafka(const struct selection *s)
 {
     const struct state *state = s->c->state;
     const struct group *group = s->slot == NULL ? NULL : s->slot->committed;
-    if (s->request->removes || !group_routes_is_kafkas(state, s->request->group_id)) {
+    if (s->request->removes || !group_routes_is_upstream(state, s->request->group_id)) {
         return false;
     }
     return group_routes_kind(state, s->request->group_id) != GROUP_ROUTE_NONE ||
@@ -347,14 +349,15 @@ struct request_error policy_select(struct coordinator *c,
         return denial;
     }
     if (is_for_kafka(&s)) {
-        return reply_format_error(req, KAFKA_INVALID_GROUP_ID,
-                                  "Kafka coordinates this group. Use Kafka's tools, or rosterctl "
-                                  "gateway move %.*s --to roster.",
-                                  REPLY_SPAN(request->group_id));
+        return response_format_error(
+            req, KAFKA_INVALID_GROUP_ID,
+            "Kafka coordinates this group. Use Kafka's tools, or rosterctl "
+            "gateway move %.*s --to roster.",
+            RESPONSE_SPAN(request->group_id));
     }
     if (slot == NULL && request->kind != POLICY_SETTING) {
-        return reply_format_error(req, KAFKA_GROUP_ID_NOT_FOUND, "There is no group \"%.*s\".",
-                                  REPLY_SPAN(request->group_id));
+        return response_format_error(req, KAFKA_GROUP_ID_NOT_FOUND, "There is no group \"%.*s\".",
+                                     RESPONSE_SPAN(request->group_id));
     }
     struct request_error failure = request->kind == POLICY_SETTING ? select_settings(&s)
                                    : request->kind == POLICY_PAUSE ? select_pauses(&s)

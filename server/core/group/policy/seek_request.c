@@ -45,11 +45,12 @@ static struct request_error check_waiting(struct coordinator *c,
     for (int32_t i = 0; group_seek_is_waiting(group) && i < other->shards_count; i++) {
         if (group_seek_topic(c->state, &other->shards[i]) != NULL &&
             !group_seek_has_shard(seek, &other->shards[i])) {
-            return reply_format_error(req, KAFKA_REASSIGNMENT_IN_PROGRESS,
-                                      "A seek of other shards is in progress. Nothing was changed. "
-                                      "Wait for it with rosterctl group seek %.*s --status, or end "
-                                      "it with --cancel.",
-                                      REPLY_SPAN(group->name));
+            return response_format_error(
+                req, KAFKA_REASSIGNMENT_IN_PROGRESS,
+                "A seek of other shards is in progress. Nothing was changed. "
+                "Wait for it with rosterctl group seek %.*s --status, or end "
+                "it with --cancel.",
+                RESPONSE_SPAN(group->name));
         }
     }
     return REQUEST_ERROR_NONE;
@@ -211,7 +212,7 @@ static struct request_error begin(struct coordinator *c,
     if (request->validate_only) {
         seek_respond(c, req, group, seek);
     } else if (!waits && !wait_is_allowed(c, req, LIMIT_PROPOSAL_TIMEOUT_MS)) {
-        reply_timed_out(c, req);
+        respond_timed_out(c, req);
     } else if (!waits) {
         audit_propose(c, audit_of(c, req, &record), req, set_at_once);
     } else if (group->consumer == NULL) {
@@ -294,7 +295,7 @@ void seek_request_handle(struct coordinator *c, struct request *req)
     }
     struct request_error failure = decide(c, req);
     if (failure.error != KAFKA_NONE) {
-        shard_requests_refuse(c, req, failure);
+        shard_requests_reject(c, req, failure);
     }
 }
 

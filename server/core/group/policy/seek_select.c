@@ -11,23 +11,23 @@ static struct request_error unknown_shard(struct request *req,
 {
     int16_t error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     if (topic == NULL) {
-        return reply_format_error(req, error,
-                                  "There is no topic \"%.*s\". Create or import it first.",
-                                  REPLY_SPAN(item->topic));
+        return response_format_error(req, error,
+                                     "There is no topic \"%.*s\". Create or import it first.",
+                                     RESPONSE_SPAN(item->topic));
     }
     if (!span_is_null(item->name)) {
-        return reply_format_error(req, error,
-                                  "The topic \"%.*s\" has no shard \"%.*s\", or it was deleted.",
-                                  REPLY_SPAN(item->topic), REPLY_SPAN(item->name));
+        return response_format_error(req, error,
+                                     "The topic \"%.*s\" has no shard \"%.*s\", or it was deleted.",
+                                     RESPONSE_SPAN(item->topic), RESPONSE_SPAN(item->name));
     }
     if (topic->labels != NULL) {
-        return reply_format_error(
+        return response_format_error(
             req, error, "The topic \"%.*s\" has no shard with the number %d, or it was deleted.",
-            REPLY_SPAN(item->topic), item->partition);
+            RESPONSE_SPAN(item->topic), item->partition);
     }
-    return reply_format_error(
+    return response_format_error(
         req, error, "The topic \"%.*s\" has no partition %d; its partitions are 0 to %d.",
-        REPLY_SPAN(item->topic), item->partition, topic->partitions_count - 1);
+        RESPONSE_SPAN(item->topic), item->partition, topic->partitions_count - 1);
 }
 
 /* A consumer applies auto.offset.reset to an offset outside the log. */
@@ -36,21 +36,22 @@ static struct request_error check_range(struct request *req,
                                         int32_t partition)
 {
     if (item->log_end < 0) {
-        return reply_format_error(req, KAFKA_OPERATION_NOT_ATTEMPTED,
-                                  "Kafka did not return the offset range of %.*s/%d; rosterctl "
-                                  "gateway status shows its brokers. Nothing was changed. "
-                                  "--allow-out-of-range skips this check.",
-                                  REPLY_SPAN(item->topic), partition);
+        return response_format_error(req, KAFKA_OPERATION_NOT_ATTEMPTED,
+                                     "Kafka did not return the offset range of %.*s/%d; rosterctl "
+                                     "gateway status shows its brokers. Nothing was changed. "
+                                     "--allow-out-of-range skips this check.",
+                                     RESPONSE_SPAN(item->topic), partition);
     }
     if (item->offset >= item->log_start && item->offset <= item->log_end) {
         return REQUEST_ERROR_NONE;
     }
-    return reply_format_error(req, KAFKA_OFFSET_OUT_OF_RANGE,
-                              "Offset %lld is outside the log of %.*s/%d, which ranges from %lld "
-                              "to %lld. A consumer would skip or repeat the whole log. Nothing was "
-                              "changed. --allow-out-of-range overrides this.",
-                              (long long)item->offset, REPLY_SPAN(item->topic), partition,
-                              (long long)item->log_start, (long long)item->log_end);
+    return response_format_error(
+        req, KAFKA_OFFSET_OUT_OF_RANGE,
+        "Offset %lld is outside the log of %.*s/%d, which ranges from %lld "
+        "to %lld. A consumer would skip or repeat the whole log. Nothing was "
+        "changed. --allow-out-of-range overrides this.",
+        (long long)item->offset, RESPONSE_SPAN(item->topic), partition, (long long)item->log_start,
+        (long long)item->log_end);
 }
 
 int32_t seek_partition(const struct group_seek_request_offset *item, const struct topic *topic)
@@ -75,20 +76,20 @@ static struct request_error add_shard(struct coordinator *c,
         return unknown_shard(req, item, topic);
     }
     if (item->metadata.len > (size_t)c->limits.offset_metadata_bytes_max) {
-        return reply_format_error(req, KAFKA_OFFSET_METADATA_TOO_LARGE,
-                                  "Metadata may have %d bytes (offset.metadata.max.bytes).",
-                                  c->limits.offset_metadata_bytes_max);
+        return response_format_error(req, KAFKA_OFFSET_METADATA_TOO_LARGE,
+                                     "Metadata may have %d bytes (offset.metadata.max.bytes).",
+                                     c->limits.offset_metadata_bytes_max);
     }
     if (group_seek_has_shard(seek, &shard)) {
         struct span name = shard_id_write(req->arena, (struct shard_id){topic, partition});
-        return reply_format_error(
+        return response_format_error(
             req, KAFKA_INVALID_REQUEST,
             "Two offsets are for the shard %.*s. Remove one. Nothing was changed.",
-            REPLY_SPAN(name));
+            RESPONSE_SPAN(name));
     }
     seek->shards[seek->shards_count++] = shard;
-    return topic->is_kafkas && !request->allow_out_of_range ? check_range(req, item, partition)
-                                                            : REQUEST_ERROR_NONE;
+    return topic->is_upstream && !request->allow_out_of_range ? check_range(req, item, partition)
+                                                              : REQUEST_ERROR_NONE;
 }
 
 struct request_error seek_select(struct coordinator *c,
@@ -98,16 +99,16 @@ struct request_error seek_select(struct coordinator *c,
     const struct group_seek_request *request = req->body;
     struct request_error failure = REQUEST_ERROR_NONE;
     *seek = (struct seek_state){.id = request->id, .timeout_ms = request->timeout_ms};
-    seek->shards = reply_elements(req, seek_shard_schema(), request->offsets_count);
+    seek->shards = response_elements(req, seek_shard_schema(), request->offsets_count);
     ready_charge(c, request->offsets_count, 0);
     for (int32_t i = 0; i < request->offsets_count && failure.error == KAFKA_NONE; i++) {
         failure = add_shard(c, req, &request->offsets[i], seek);
     }
     if (failure.error == KAFKA_NONE && (seek->id.len == 0 || !group_seek_is_valid(seek))) {
-        return reply_format_error(req, KAFKA_INVALID_REQUEST,
-                                  "A seek needs an id of 1 to %d bytes, 1 to %d offsets, and a "
-                                  "timeout of at most %d ms.",
-                                  LIMIT_SEEK_ID_BYTES, LIMIT_SEEK_SHARDS, LIMIT_SEEK_MS);
+        return response_format_error(req, KAFKA_INVALID_REQUEST,
+                                     "A seek needs an id of 1 to %d bytes, 1 to %d offsets, and a "
+                                     "timeout of at most %d ms.",
+                                     LIMIT_SEEK_ID_BYTES, LIMIT_SEEK_SHARDS, LIMIT_SEEK_MS);
     }
     return failure;
 }

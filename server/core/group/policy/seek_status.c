@@ -19,7 +19,7 @@ void seek_respond(struct coordinator *c,
                   const struct group *group,
                   const struct seek_state *seek)
 {
-    struct group_seek_response *response = reply_new(req, group_seek_response_schema());
+    struct group_seek_response *response = response_new(req, group_seek_response_schema());
     response->id = arena_copy(req->arena, seek->id);
     response->status = seek->status;
     response->began_ms = seek->began_ms;
@@ -27,7 +27,7 @@ void seek_respond(struct coordinator *c,
     response->is_new = group->id == 0;
     response->has_members = group->members_count > 0;
     response->offsets =
-        reply_elements(req, group_seek_response_offset_schema(), seek->shards_count);
+        response_elements(req, group_seek_response_offset_schema(), seek->shards_count);
     for (int32_t i = 0; i < seek->shards_count; i++) {
         struct seek_shard shard = seek->shards[i];
         const struct topic *topic = group_seek_topic(c->state, &shard);
@@ -56,7 +56,7 @@ void seek_respond(struct coordinator *c,
             .stays_paused = pause != NULL && !pause->is_for_seek,
         };
     }
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }
 
 static void cancel(struct coordinator *c, struct group_runtime *runtime, struct request *req)
@@ -81,10 +81,11 @@ void seek_status_handle(struct coordinator *c, struct request *req)
         return;
     }
     if (slot == NULL || group_seek_of(slot->committed) == NULL) {
-        shard_requests_refuse(c, req,
-                              reply_format_error(req, KAFKA_RESOURCE_NOT_FOUND,
-                                                 "There is no group \"%.*s\" that has had a seek.",
-                                                 REPLY_SPAN(request->group_id)));
+        shard_requests_reject(
+            c, req,
+            response_format_error(req, KAFKA_RESOURCE_NOT_FOUND,
+                                  "There is no group \"%.*s\" that has had a seek.",
+                                  RESPONSE_SPAN(request->group_id)));
     } else if (request->cancels && group_seek_is_waiting(slot->committed)) {
         cancel(c, runtime_of(c, slot), req);
     } else {

@@ -119,14 +119,14 @@ bool join_request_keeps_member(const struct request *req, const struct member *m
            span_compare(req->client_host, member->client_host) == 0;
 }
 
-void join_request_log_refused(struct coordinator *c,
-                              uint64_t *counter,
-                              const char *limit,
-                              struct span group,
-                              const struct request *req)
+void join_request_log_rejected(struct coordinator *c,
+                               uint64_t *counter,
+                               const char *limit,
+                               struct span group,
+                               const struct request *req)
 {
     (*counter)++;
-    effects_log(&c->effects, EFFECT_WARN, "join_refused group=%s limit=%s client_id=%s host=%s",
+    effects_log(&c->effects, EFFECT_WARN, "join_rejected group=%s limit=%s client_id=%s host=%s",
                 effect_text(&c->effects, group), limit, effect_text(&c->effects, req->client_id),
                 effect_text(&c->effects, req->client_host));
 }
@@ -138,7 +138,7 @@ void join_request_log_invalid(struct coordinator *c,
 {
     const struct join_group_request *request = req->body;
     effects_log(
-        &c->effects, EFFECT_WARN, "join_refused group=%s client_id=%s host=%s reason=\"%s\"%s%s",
+        &c->effects, EFFECT_WARN, "join_rejected group=%s client_id=%s host=%s reason=\"%s\"%s%s",
         effect_text(&c->effects, request->group_id), effect_text(&c->effects, req->client_id),
         effect_text(&c->effects, req->client_host), reason,
         blockers[0] == '\0' ? "" : " blocked_by=", blockers);

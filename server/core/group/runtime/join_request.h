@@ -33,11 +33,11 @@ struct record_member join_request_record(struct request *req, struct span member
 bool join_request_keeps_member(const struct request *req, const struct member *member);
 
 /* Counts and logs a join that exceeds a limit. [limit] is the configuration key. */
-void join_request_log_refused(struct coordinator *c,
-                              uint64_t *counter,
-                              const char *limit,
-                              struct span group,
-                              const struct request *req);
+void join_request_log_rejected(struct coordinator *c,
+                               uint64_t *counter,
+                               const char *limit,
+                               struct span group,
+                               const struct request *req);
 
 /* Logs an invalid or incompatible join. [reason] is a sentence. [blockers] comes from
  * join_request_add_blocker(), and may be empty. */

@@ -47,7 +47,7 @@ void pending_leaves_complete(struct coordinator *c,
     for (struct pending_leave *next; leave != NULL; leave = next) {
         next = leave->next; /* it is in the request's arena */
         if (error == KAFKA_NONE) {
-            ready_reply(c, leave->req, leave->response);
+            ready_response(c, leave->req, leave->response);
         } else {
             ready_error(c, leave->req, error);
         }

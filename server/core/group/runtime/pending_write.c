@@ -2,7 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* ---- The wait queue ---- */
 
@@ -34,7 +34,7 @@ void pending_write_wait(struct coordinator *c, struct group_runtime *runtime, st
 {
     if (runtime->waiting.count >= LIMIT_WAITING_REQUESTS) {
         c->counters.limit_waiting_requests++;
-        reply_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        response_send_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
     if (req->deadline_ms == INT64_MAX) {

@@ -11,7 +11,7 @@
 
 /* The argument of a write's callbacks. */
 struct write_result {
-    struct request *req; /* if not NULL, the callback must reply to it or delay it */
+    struct request *req; /* if not NULL, the callback must respond to it or delay it */
     void *data;          /* proposal->data */
     int16_t error;       /* applied: the result of the last record; failed: the error for clients */
     /* failed: it will never be applied; otherwise it timed out, and the outcome is unknown */
@@ -24,7 +24,7 @@ struct write_result {
  * static member, and NULL otherwise. */
 bool pending_write_blocks(const struct group_slot *slot, const struct request *replacement);
 
-/* Delays a request until the pending writes complete. Replies COORDINATOR_NOT_AVAILABLE if
+/* Delays a request until the pending writes complete. Responses COORDINATOR_NOT_AVAILABLE if
  * LIMIT_WAITING_REQUESTS are already queued. */
 void pending_write_wait(struct coordinator *c, struct group_runtime *runtime, struct request *req);
 

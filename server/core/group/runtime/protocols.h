@@ -10,7 +10,7 @@
 struct span protocols_type(const struct group_runtime *runtime);
 /* Whether a JoinGroup has the group's protocol type, and a protocol that everybody supports. */
 bool protocols_accept(const struct group_slot *slot, struct request *req);
-/* Logs why protocols_accept() has refused the JoinGroup, and which members block it. */
+/* Logs why protocols_accept() has rejected the JoinGroup, and which members block it. */
 void protocols_log_mismatch(struct coordinator *c,
                             const struct group_slot *slot,
                             struct request *req);

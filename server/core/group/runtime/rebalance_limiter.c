@@ -6,7 +6,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/runtime/pending_write.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 enum { MINUTE_S = 60, MINUTE_MS = MINUTE_S * 1000 };
 
@@ -246,7 +246,7 @@ static void delay_request(struct coordinator *c,
     int64_t last_ms = req->arrived_ms + LIMIT_BACKOFF_WAIT_MS;
     if (req->gone || c->now_ms + COALESCE_MS > last_ms ||
         limiter->delayed.count >= LIMIT_BACKOFF_REQUESTS) {
-        reply_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        response_send_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
     int64_t due_ms = backoff_end_ms < last_ms ? backoff_end_ms : last_ms;

@@ -10,7 +10,7 @@ void rejection_log_sync(struct coordinator *c, const struct request *req, int16_
         return;
     }
     effects_log(effects, EFFECT_WARN,
-                "sync_refused group=%s member=%s client_id=%s host=%s type=%s protocol=%s "
+                "sync_rejected group=%s member=%s client_id=%s host=%s type=%s protocol=%s "
                 "reason=\"It must name the type and the protocol that JoinGroup has answered.\"",
                 effect_text(effects, request->group_id), effect_text(effects, request->member_id),
                 effect_text(effects, req->client_id), effect_text(effects, req->client_host),
@@ -41,7 +41,7 @@ void rejection_log_leave(struct coordinator *c,
     const struct leave_group_request *request = req->body;
     struct effects *effects = &c->effects;
     effects_log(effects, EFFECT_WARN,
-                "leave_refused group=%s member=%s instance=%s by=%s host=%s error=%s hint=\"%s\"",
+                "leave_rejected group=%s member=%s instance=%s by=%s host=%s error=%s hint=\"%s\"",
                 effect_text(effects, request->group_id), effect_text(effects, member_id),
                 effect_text(effects, instance_id), effect_text(effects, req->client_id),
                 effect_text(effects, req->client_host), kafka_error_name(error),

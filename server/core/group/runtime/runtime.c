@@ -8,7 +8,7 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/group/runtime/runtime_kind.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/restore_fence.h"
 
 static const struct runtime_kind *kind_of(const struct coordinator *c,
@@ -233,7 +233,7 @@ void runtime_log_in_use(struct coordinator *c,
                                                   : SPAN_EMPTY;
     effects_log(
         &c->effects, EFFECT_WARN,
-        "delete_refused group=%s members=%d used_by=%s used_at=%s by=%s host=%s "
+        "delete_rejected group=%s members=%d used_by=%s used_at=%s by=%s host=%s "
         "hint=\"stop the members, or wait until their sessions have ended\"",
         effect_text(&c->effects, group->name), group->members_count, effect_text(&c->effects, user),
         effect_text(&c->effects, member == NULL ? SPAN_EMPTY : member->client_host),

@@ -20,12 +20,12 @@
  *          first join               delay is over              applied
  *   IDLE --------------> DELAYED -----------------> GENERATING --------> IDLE
  *     |                                               ^    |
- *     | a member joined, changed, left or expired     |    | refused by the log
+ *     | a member joined, changed, left or expired     |    | rejected by the log
  *     '----------------> JOINING ---------------------'    '-----------> JOINING
  *                                all have joined, or
  *                                the timeout is over
  *
- * If the log refuses the generation of a group without members, DELAYED is next instead of JOINING.
+ * If the log rejects the generation of a group without members, DELAYED is next instead of JOINING.
  * Clients see the committed phase in IDLE, and PreparingRebalance in all other stages. */
 enum rebalance_stage { REBALANCE_IDLE, REBALANCE_DELAYED, REBALANCE_JOINING, REBALANCE_GENERATING };
 

@@ -10,7 +10,7 @@
 #include "server/core/group/runtime/protocols.h"
 #include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/group/runtime/runtime.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 static struct span instance_of(const struct member_session *session)
 {
@@ -222,7 +222,7 @@ void session_delay_join(struct coordinator *c, struct member_session *session, s
     const struct join_group_request *request = req->body;
     struct request *old = session_take_join(session);
     if (old != NULL) {
-        reply_error(c, old, KAFKA_REBALANCE_IN_PROGRESS);
+        response_send_error(c, old, KAFKA_REBALANCE_IN_PROGRESS);
     }
     const struct member *member = session_member(session);
     ensure(req->link == NULL && req->session == NULL);
@@ -264,7 +264,7 @@ void session_delay_sync(struct coordinator *c, struct member_session *session, s
 {
     struct request *old = session_take_sync(session);
     if (old != NULL) {
-        reply_error(c, old, KAFKA_REBALANCE_IN_PROGRESS);
+        response_send_error(c, old, KAFKA_REBALANCE_IN_PROGRESS);
     }
     ensure(req->link == NULL && req->session == NULL);
     req->session = session;

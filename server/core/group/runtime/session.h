@@ -131,7 +131,7 @@ void session_become_member(struct coordinator *c,
 /* Delay a request. An earlier one that it supersedes gets REBALANCE_IN_PROGRESS. */
 void session_delay_join(struct coordinator *c, struct member_session *session, struct request *req);
 void session_delay_sync(struct coordinator *c, struct member_session *session, struct request *req);
-/* Detach the delayed request, to which the caller must reply; NULL: none. */
+/* Detach the delayed request, to which the caller must respond; NULL: none. */
 struct request *session_take_join(struct member_session *session);
 struct request *session_take_sync(struct member_session *session);
 /* Fail the delayed SyncGroup, or both delayed requests, and restart the session timeout. */

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "rpc/kafka/errors.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/request/authorize.h"
 
@@ -17,10 +17,10 @@ static struct request_error check_bounds(const struct worker_heartbeat *hb,
 {
     for (const struct bound *b = bounds; b < bounds + count; b++) {
         if (b->value < b->min || b->value > b->max) {
-            return reply_format_error(hb->req, KAFKA_INVALID_REQUEST,
-                                      "%s is %" PRId64 ", and must be from %" PRId64 " to %" PRId64
-                                      ".",
-                                      b->what, b->value, b->min, b->max);
+            return response_format_error(hb->req, KAFKA_INVALID_REQUEST,
+                                         "%s is %" PRId64 ", and must be from %" PRId64
+                                         " to %" PRId64 ".",
+                                         b->what, b->value, b->min, b->max);
         }
     }
     return REQUEST_ERROR_NONE;
@@ -51,18 +51,18 @@ static struct request_error check_topics(const struct worker_heartbeat *hb)
     bool has_one = false;
     for (int32_t i = 0; i < request->topics_count; i++) {
         if (!topic_name_is_legal(request->topics[i])) {
-            return reply_format_error(hb->req, KAFKA_INVALID_REQUEST,
-                                      "Item %d of topics is not a topic name, which has 1 to %d "
-                                      "letters, digits, '.', '_' and '-'.",
-                                      i + 1, LIMIT_TOPIC_NAME_BYTES);
+            return response_format_error(hb->req, KAFKA_INVALID_REQUEST,
+                                         "Item %d of topics is not a topic name, which has 1 to %d "
+                                         "letters, digits, '.', '_' and '-'.",
+                                         i + 1, LIMIT_TOPIC_NAME_BYTES);
         }
         const struct topic *topic = state_topic(hb->c->state, request->topics[i]);
-        if (topic != NULL && topic->is_kafkas && request->starts_latest) {
-            return reply_format_error(
+        if (topic != NULL && topic->is_upstream && request->starts_latest) {
+            return response_format_error(
                 hb->req, KAFKA_INVALID_REQUEST,
                 "The topic %.*s is Kafka's, so start cannot be \"latest\". Leave "
                 "it out, and run first: rosterctl group seek GROUP end TOPIC",
-                REPLY_SPAN(topic->name));
+                RESPONSE_SPAN(topic->name));
         }
         has_one = has_one || topic != NULL;
     }
@@ -70,10 +70,10 @@ static struct request_error check_topics(const struct worker_heartbeat *hb)
         return REQUEST_ERROR_NONE;
     }
     hb->c->counters.topics_missed++;
-    return reply_format_error(
+    return response_format_error(
         hb->req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
         "There is no topic %.*s. PUT /v1/topics/%.*s/shards/NAME makes it, with a first shard.",
-        REPLY_SPAN(request->topics[0]), REPLY_SPAN(request->topics[0]));
+        RESPONSE_SPAN(request->topics[0]), RESPONSE_SPAN(request->topics[0]));
 }
 
 struct request_error worker_check_join(const struct worker_heartbeat *hb)
@@ -82,10 +82,10 @@ struct request_error worker_check_join(const struct worker_heartbeat *hb)
     const struct coordinator_limits *limits = &hb->c->limits;
     if (request->session_ms < limits->worker_session_min_ms ||
         request->session_ms > limits->session_timeout_max_ms) {
-        return reply_format_error(hb->req, KAFKA_INVALID_SESSION_TIMEOUT,
-                                  "session_ms must be from %d (workers.min.session.ms) to %d "
-                                  "(group.max.session.timeout.ms).",
-                                  limits->worker_session_min_ms, limits->session_timeout_max_ms);
+        return response_format_error(hb->req, KAFKA_INVALID_SESSION_TIMEOUT,
+                                     "session_ms must be from %d (workers.min.session.ms) to %d "
+                                     "(group.max.session.timeout.ms).",
+                                     limits->worker_session_min_ms, limits->session_timeout_max_ms);
     }
     const struct bound bounds[] = {
         {"The number of topics", request->topics_count, 1, LIMIT_WORKER_TOPICS},
@@ -138,17 +138,17 @@ bool worker_check_denies(struct worker_heartbeat *hb, const struct member *membe
     return false;
 }
 
-void worker_reply_error(const struct worker_heartbeat *hb, struct request_error failure)
+void worker_respond_error(const struct worker_heartbeat *hb, struct request_error failure)
 {
-    consumer_reply_error(hb->c, hb->req, failure.error, failure.text);
+    consumer_respond_error(hb->c, hb->req, failure.error, failure.text);
 }
 
-void worker_reply_replaced(const struct worker_heartbeat *hb)
+void worker_respond_replaced(const struct worker_heartbeat *hb)
 {
-    worker_reply_error(
-        hb, reply_format_error(hb->req, KAFKA_FENCED_INSTANCE_ID,
-                               "Another worker has joined with this name. Stop, and do "
-                               "not rejoin. If both should run, give each its own name."));
+    worker_respond_error(
+        hb, response_format_error(hb->req, KAFKA_FENCED_INSTANCE_ID,
+                                  "Another worker has joined with this name. Stop, and do "
+                                  "not rejoin. If both should run, give each its own name."));
 }
 
 bool worker_is_same_process(const struct worker_heartbeat *hb, const struct member *member)
@@ -172,13 +172,13 @@ static bool is_replaced(const struct worker_heartbeat *hb)
             !worker_is_same_process(hb, holder));
 }
 
-void worker_reply_unknown_member(const struct worker_heartbeat *hb, const char *why)
+void worker_respond_unknown_member(const struct worker_heartbeat *hb, const char *why)
 {
     if (is_replaced(hb)) {
-        worker_reply_replaced(hb);
+        worker_respond_replaced(hb);
         return;
     }
-    worker_reply_error(
-        hb, reply_format_error(hb->req, KAFKA_UNKNOWN_MEMBER_ID,
-                               "%s Stop its work, DELETE it, and join with a new id.", why));
+    worker_respond_error(
+        hb, response_format_error(hb->req, KAFKA_UNKNOWN_MEMBER_ID,
+                                  "%s Stop its work, DELETE it, and join with a new id.", why));
 }

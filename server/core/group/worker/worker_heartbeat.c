@@ -15,7 +15,8 @@
 
 static void *failure(struct request *req, int16_t error, struct span text)
 {
-    struct worker_heartbeat_response *response = reply_new(req, worker_heartbeat_response_schema());
+    struct worker_heartbeat_response *response =
+        response_new(req, worker_heartbeat_response_schema());
     response->error_code = error;
     response->error_message = text;
     return response;
@@ -199,7 +200,7 @@ static void decide(struct worker_heartbeat *hb)
     } else if (propose_changes(hb)) {
         return;
     } else if (consumer_is_fenced(hb->member)) {
-        worker_reply_unknown_member(hb, "The member was fenced, and the leader's log says why.");
+        worker_respond_unknown_member(hb, "The member was fenced, and the leader's log says why.");
     } else {
         worker_poll(hb);
     }
@@ -225,7 +226,7 @@ void worker_heartbeat_handle(struct coordinator *c, struct request *req)
     struct worker_heartbeat *hb = context_of(c, req);
     struct request_error invalid = worker_check_heartbeat(hb);
     if (invalid.error != KAFKA_NONE) {
-        worker_reply_error(hb, invalid);
+        worker_respond_error(hb, invalid);
         return;
     }
     struct group_slot *slot = state_group(c->state, hb->request->group_id);
@@ -240,7 +241,7 @@ void worker_heartbeat_handle(struct coordinator *c, struct request *req)
     }
     if (!consumer_is_worker(member) || member->consumer->is_away ||
         departed_by_restore(c, member) || (hb->renewed != 0 && hb->renewed != member->id)) {
-        worker_reply_unknown_member(hb, "No running worker has this id.");
+        worker_respond_unknown_member(hb, "No running worker has this id.");
         return;
     }
     consumer_runtime_charge(c, member);

@@ -7,7 +7,7 @@
  * 2. worker_join.c adds the member if it is new.
  * 3. worker_offsets.c and worker_reconcile.c fill in at most one record.
  * 4. worker_poll.c long-polls while the assignment is unchanged, then returns to 3.
- * 5. worker_reply.c builds the response.
+ * 5. worker_response.c builds the response.
  *
  * HTTP heartbeats may be delayed, duplicated or reordered. So omitting a shard never releases it: a
  * heartbeat must name it with its owner epoch. */
@@ -17,7 +17,7 @@
 #include "server/core/group/consumer/member/long_poll.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_requests.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/request/state_quota.h"
 
 /* The request context. Lives in the request's arena. */
@@ -61,11 +61,11 @@ bool worker_check_denies(struct worker_heartbeat *hb, const struct member *membe
 /* Whether the request has a `process`, and [member] joined with the same one. */
 bool worker_is_same_process(const struct worker_heartbeat *hb, const struct member *member);
 /* Send an error response. */
-void worker_reply_error(const struct worker_heartbeat *hb, struct request_error failure);
+void worker_respond_error(const struct worker_heartbeat *hb, struct request_error failure);
 /* FENCED_INSTANCE_ID. */
-void worker_reply_replaced(const struct worker_heartbeat *hb);
+void worker_respond_replaced(const struct worker_heartbeat *hb);
 /* UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if another worker has taken the name. */
-void worker_reply_unknown_member(const struct worker_heartbeat *hb, const char *why);
+void worker_respond_unknown_member(const struct worker_heartbeat *hb, const char *why);
 
 /* Adds the worker to the group; [slot] may be NULL. Delays or rejects the request. */
 void worker_join(struct worker_heartbeat *hb, struct group_slot *slot);
@@ -99,7 +99,7 @@ struct assignment_update {
     uint64_t version;
     int32_t shards;
 };
-struct assignment_update worker_reply_update(const struct worker_heartbeat *hb);
-void worker_reply(struct worker_heartbeat *hb, struct assignment_update update);
+struct assignment_update worker_respond_update(const struct worker_heartbeat *hb);
+void worker_response(struct worker_heartbeat *hb, struct assignment_update update);
 
 #endif

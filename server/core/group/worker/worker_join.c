@@ -59,9 +59,10 @@ static void fence_holder(const struct worker_heartbeat *hb,
 
 static void reject_name(const struct worker_heartbeat *hb)
 {
-    worker_reply_error(hb, reply_format_error(hb->req, KAFKA_UNRELEASED_INSTANCE_ID,
-                                              "A Kafka consumer of the group has this name as its "
-                                              "instance id. Stop it, or choose another name."));
+    worker_respond_error(hb,
+                         response_format_error(hb->req, KAFKA_UNRELEASED_INSTANCE_ID,
+                                               "A Kafka consumer of the group has this name as its "
+                                               "instance id. Stop it, or choose another name."));
 }
 
 /* A holder with the same process may be the worker's former member, restored by a delayed
@@ -70,12 +71,13 @@ static void reject_name(const struct worker_heartbeat *hb)
 static void reject_rejoin(const struct worker_heartbeat *hb, const struct member *holder)
 {
     if (!worker_is_same_process(hb, holder)) {
-        worker_reply_replaced(hb);
+        worker_respond_replaced(hb);
         return;
     }
-    worker_reply_error(hb, reply_format_error(hb->req, KAFKA_UNRELEASED_INSTANCE_ID,
-                                              "A member with the same host and process id has this "
-                                              "name. Retry until its session has ended."));
+    worker_respond_error(
+        hb, response_format_error(hb->req, KAFKA_UNRELEASED_INSTANCE_ID,
+                                  "A member with the same host and process id has this "
+                                  "name. Retry until its session has ended."));
 }
 
 static void take_name(const struct worker_heartbeat *hb,
@@ -90,9 +92,10 @@ static void take_name(const struct worker_heartbeat *hb,
     } else if (!consumer_is_worker(holder) && !holder->consumer->is_away) {
         reject_name(hb);
     } else if (member_principal_is_other(req, hb->runtime->slot, holder)) {
-        worker_reply_error(hb, reply_format_error(req, KAFKA_UNRELEASED_INSTANCE_ID,
-                                                  "A member of another user has or reserves this "
-                                                  "name. Remove it, or choose another name."));
+        worker_respond_error(hb,
+                             response_format_error(req, KAFKA_UNRELEASED_INSTANCE_ID,
+                                                   "A member of another user has or reserves this "
+                                                   "name. Remove it, or choose another name."));
     } else if (!holder->consumer->is_away && hb->request->rejoin) {
         reject_rejoin(hb, holder);
     } else if (!holder->consumer->is_away) {
@@ -128,12 +131,13 @@ void worker_join(struct worker_heartbeat *hb, struct group_slot *slot)
     if (request->version != 0 || request->leaving || hb->renewed != 0 ||
         (hb->req->done & STEP_JOINED) != 0 ||
         departed_has(hb->c, request->group_id, request->member_id)) {
-        worker_reply_unknown_member(hb, "Unknown member: it has left, or its session has expired.");
+        worker_respond_unknown_member(hb,
+                                      "Unknown member: it has left, or its session has expired.");
         return;
     }
     struct request_error failure = worker_check_join(hb);
     if (failure.error != KAFKA_NONE) {
-        worker_reply_error(hb, failure);
+        worker_respond_error(hb, failure);
         return;
     }
     struct span name = hb->long_poll.requester.instance_id;

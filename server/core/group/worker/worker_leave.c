@@ -10,11 +10,11 @@
 #include "server/core/handlers.h"
 #include "server/core/request/authorize.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 void *worker_leave_error(struct request *req, int16_t error)
 {
-    struct worker_leave_response *response = reply_new(req, worker_leave_response_schema());
+    struct worker_leave_response *response = response_new(req, worker_leave_response_schema());
     response->error_code = error;
     return response;
 }
@@ -89,9 +89,9 @@ void worker_leave_handle(struct coordinator *c, struct request *req)
     if (request->back_ms < 0 || request->back_ms > c->limits.session_timeout_max_ms) {
         struct worker_leave_response *response = worker_leave_error(req, KAFKA_INVALID_REQUEST);
         response->error_message =
-            reply_text(req, "back_ms must be from 0 to %d (group.max.session.timeout.ms).",
-                       c->limits.session_timeout_max_ms);
-        reply_send(c, req, response);
+            response_text(req, "back_ms must be from 0 to %d (group.max.session.timeout.ms).",
+                          c->limits.session_timeout_max_ms);
+        response_send(c, req, response);
         return;
     }
     struct group_slot *slot = state_group(c->state, request->group_id);
@@ -105,7 +105,7 @@ void worker_leave_handle(struct coordinator *c, struct request *req)
                    departed_by_restore(c, member) ||
                    (member->consumer->is_away && request->back_ms > 0);
     if (is_done && !read_barrier_delays(c, req)) {
-        reply_ok(c, req);
+        respond_ok(c, req);
     } else if (!is_done && !runtime_waits_for_removal(c, slot, member, req)) {
         leave(c, session_of(slot->runtime, member), member, req);
     }

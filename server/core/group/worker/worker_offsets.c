@@ -120,7 +120,7 @@ void worker_offsets_collect(struct worker_heartbeat *hb, struct record_worker_he
     struct collector collector = {.hb = hb, .record = record};
     int32_t count = request->offsets_count + request->finished_count;
     record->offsets = arena_alloc_raw(hb->scratch, (size_t)count * sizeof *record->offsets);
-    response->refused_count = 0;
+    response->rejected_count = 0;
     hb->writable_count = 0;
     for (int32_t i = 0; i < count; i++) {
         const struct worker_offset *entry =
@@ -130,11 +130,11 @@ void worker_offsets_collect(struct worker_heartbeat *hb, struct record_worker_he
         if (why == NULL) {
             continue;
         }
-        if (response->refused == NULL) {
-            response->refused =
-                arena_alloc_raw(hb->req->arena, (size_t)count * sizeof *response->refused);
+        if (response->rejected == NULL) {
+            response->rejected =
+                arena_alloc_raw(hb->req->arena, (size_t)count * sizeof *response->rejected);
         }
-        response->refused[response->refused_count++] = (struct worker_rejected_offset){
+        response->rejected[response->rejected_count++] = (struct worker_rejected_offset){
             arena_copy(hb->req->arena, shard.shard), span_from_cstr(why)};
     }
 }
@@ -177,7 +177,7 @@ bool worker_offsets_propose(struct worker_heartbeat *hb,
                             const struct record_worker_heartbeat *record)
 {
     if (!wait_is_allowed(hb->c, hb->req, LIMIT_PROPOSAL_TIMEOUT_MS)) {
-        reply_timed_out(hb->c, hb->req);
+        respond_timed_out(hb->c, hb->req);
         return true;
     }
     struct record_worker_heartbeat offsets = {.group = record->group,

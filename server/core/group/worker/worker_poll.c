@@ -70,10 +70,10 @@ void worker_poll(struct worker_heartbeat *hb)
     struct coordinator *c = hb->c;
     struct worker_session *worker = hb->session->consumer->worker;
     if (hb->req->gone) {
-        reply_error(c, hb->req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        response_send_error(c, hb->req, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
-    struct assignment_update update = worker_reply_update(hb);
+    struct assignment_update update = worker_respond_update(hb);
     uint64_t version = update.version;
     bool is_changed = version != (uint64_t)hb->request->version;
     int64_t due_ms = due_of(hb, version);
@@ -102,5 +102,5 @@ void worker_poll(struct worker_heartbeat *hb)
                                  : (int32_t)min(2 * worker->revoke_poll_ms, LIMIT_ASK_LONGEST_MS);
     worker->sent_version = version;
     worker->sent_drained = hb->response->drained = placement_is_drained(hb->group, hb->member);
-    worker_reply(hb, update);
+    worker_response(hb, update);
 }

@@ -94,7 +94,7 @@ void apply_shard_offset_change(struct state *state,
                                const struct offset_row *before,
                                int64_t offset);
 
-enum new_topic { NEW_TOPIC_NUMBERED, NEW_TOPIC_NAMED, NEW_TOPIC_KAFKAS };
+enum new_topic { NEW_TOPIC_NUMBERED, NEW_TOPIC_NAMED, NEW_TOPIC_UPSTREAM };
 /* Creates a topic as record topic_created does. On failure, sets the error and returns NULL. */
 struct topic *apply_new_topic(struct apply *apply,
                               const struct record_topic_created *record,

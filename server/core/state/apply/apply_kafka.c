@@ -23,10 +23,10 @@ void apply_kafka_topic(struct apply *apply, const void *body)
     const struct topic *topic = state_topic_by_uuid(apply->state, &record->uuid);
     if (apply->state->kafka == NULL) {
         apply->result.error = KAFKA_INCONSISTENT_CLUSTER_ID;
-    } else if (topic == NULL || !topic->is_kafkas || !span_equal(topic->name, record->name)) {
+    } else if (topic == NULL || !topic->is_upstream || !span_equal(topic->name, record->name)) {
         struct record_topic_created created = {
             .name = record->name, .uuid = record->uuid, .partitions = record->partitions};
-        apply_new_topic(apply, &created, NEW_TOPIC_KAFKAS);
+        apply_new_topic(apply, &created, NEW_TOPIC_UPSTREAM);
     } else if (record->partitions > topic->partitions_count) {
         apply_topic_grown(apply, &(struct record_topic_grown){topic->id, record->partitions});
     }
@@ -43,7 +43,7 @@ void apply_kafka_forgotten(struct apply *apply, const void *body)
     uint64_t at = 0;
     for (int left = LIMIT_KAFKA_BATCH; left > 0 && apply->state->totals.kafka_topics > 0;) {
         const struct topic *topic = state_next_topic(apply->state, &at);
-        if (topic->is_kafkas) {
+        if (topic->is_upstream) {
             apply_topic_deleted(apply, &(struct record_topic_deleted){topic->id});
             left--;
         }

@@ -65,7 +65,8 @@ static bool each_item(struct item item,
     for (int32_t i = 0; i < count; i++) {
         const struct topic *topic = state_topic_by_id(item.state, topics[i].topic);
         item.topic = topics[i].topic;
-        for (int32_t k = 0; topic != NULL && topic->is_kafkas && k < topics[i].offsets_count; k++) {
+        for (int32_t k = 0; topic != NULL && topic->is_upstream && k < topics[i].offsets_count;
+             k++) {
             item.from = &topics[i].offsets[k];
             if (item.from->partition >= (uint64_t)topic->partitions_count) {
                 continue;
@@ -165,7 +166,7 @@ static int16_t route_import(struct state *state, struct span name, bool takes)
 {
     enum group_route_kind old = group_routes_kind(state, name);
     enum group_route_kind kind = stored_kind(state, name, GROUP_ROUTE_ROSTER);
-    if (group_routes_is_kafkas(state, name)) {
+    if (group_routes_is_upstream(state, name)) {
         return KAFKA_NOT_COORDINATOR;
     }
     if (!group_routes_has_room(state, name, kind)) {

@@ -46,7 +46,7 @@ static void complete(struct apply *apply, struct group_slot *slot, const struct 
         }
         /* Before the group's first member, offsets in Roster's own topics may be meant for workers,
          * and so do not expire. A Kafka client's commit restores the normal retention. */
-        if (!topic->is_kafkas && span_is_empty(group_protocol_type(group))) {
+        if (!topic->is_upstream && span_is_empty(group_protocol_type(group))) {
             commit.retention_ms = OFFSET_RETENTION_MAX_MS;
         }
         offsets[i] = (struct record_offset){(uint64_t)shard->partition, shard->offset,

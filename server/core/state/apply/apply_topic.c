@@ -28,7 +28,7 @@ struct topic *apply_new_topic(struct apply *apply,
                                         record->partitions);
         topic->creator = record->creator;
         topic->version = state->totals.index;
-        topic->is_kafkas = kind == NEW_TOPIC_KAFKAS;
+        topic->is_upstream = kind == NEW_TOPIC_UPSTREAM;
         if (kind == NEW_TOPIC_NAMED) {
             shard_labels_grow(&state->cow, topic);
         }

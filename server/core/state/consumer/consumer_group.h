@@ -9,8 +9,8 @@
  *   member.protocols         empty unless the member uses the classic protocol
  *
  * Member epoch <= assignment epoch <= group epoch. None of them decreases, except that a rejoining
- * member restarts at 0: R13 (lost replies). A new group has an empty target assignment at its group
- * epoch, so a member gets a nonzero epoch even before the assignor has run.
+ * member restarts at 0: R13 (lost responses). A new group has an empty target assignment at its
+ * group epoch, so a member gets a nonzero epoch even before the assignor has run.
  *
  * A member *holds* a partition while it owns or is revoking it. At most one member holds a
  * partition (guarantee 3); see consumer_owner(). */
@@ -92,7 +92,7 @@ struct consumer_member {
     /* The reconciliation state: set by the record consumer_current. */
     bool is_away;  /* a static member that left temporarily (epoch -2); it keeps its partitions */
     int32_t epoch; /* 0: it has rejoined and has no assignment yet */
-    int32_t previous_epoch; /* its epoch before that one, R13 (lost replies); 0: none */
+    int32_t previous_epoch; /* its epoch before that one, R13 (lost responses); 0: none */
     enum consumer_state state;
 
     /* Use the functions below to read these. */

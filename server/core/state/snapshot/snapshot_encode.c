@@ -115,7 +115,7 @@ static void put_topic(struct encoding *e, const struct topic *topic)
         .id = topic->id,
         .name = topic->name,
         .creator = topic->creator,
-        .is_kafkas = topic->is_kafkas,
+        .is_kafkas = topic->is_upstream,
         .uuid = topic->uuid,
         .version = topic->version,
         .high_offsets = highs,

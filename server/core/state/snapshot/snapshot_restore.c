@@ -149,7 +149,7 @@ static bool restore_topic(struct snapshot_reader *r, const void *body)
     }
     struct topic *topic = topic_new(&state->cow, row->id, row->name, &row->uuid, count);
     topic->creator = row->creator;
-    topic->is_kafkas = row->is_kafkas;
+    topic->is_upstream = row->is_kafkas;
     topic->version = row->version;
     restore_highs(&state->cow, row, topic);
     bool is_valid =

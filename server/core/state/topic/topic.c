@@ -45,7 +45,7 @@ struct topic *topic_copy(struct cow *cow, const struct topic *topic)
     struct topic *copy =
         topic_new(cow, topic->id, topic->name, &topic->uuid, topic->partitions_count);
     copy->creator = topic->creator;
-    copy->is_kafkas = topic->is_kafkas;
+    copy->is_upstream = topic->is_upstream;
     copy->version = topic->version;
     copy->hash = topic->hash;
     copy->high_offsets = paged_copy(&topic->high_offsets);
@@ -84,7 +84,7 @@ void topic_grow(const struct cow *cow, struct topic *topic, int32_t partitions_c
 
 uint64_t topic_head_hash(const struct topic *topic)
 {
-    uint64_t hash = hash_begin(topic->is_kafkas ? 121 : 6);
+    uint64_t hash = hash_begin(topic->is_upstream ? 121 : 6);
     hash = hash_word(hash, topic->id);
     hash = hash_span(hash, topic->name);
     hash = hash_span(hash, span_of(topic->uuid.bytes, sizeof topic->uuid.bytes));

@@ -31,7 +31,7 @@ struct topic {
     struct lineage *lineage;
     struct shard_labels *labels; /* topic/shard_names.h; NULL: it is a numbered topic */
     /* The topic is stored in Kafka, which determines its uuid and partitions (kafka_cluster.h). */
-    bool is_kafkas;
+    bool is_upstream;
 
     /* Derived and node-local data. */
     uint64_t hash;

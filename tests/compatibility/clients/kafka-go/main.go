@@ -139,8 +139,8 @@ func (m *member) live(generation *kafka.Generation) {
 	})
 }
 
-// isRefusal tells the errors that an application must look at from those that pass.
-func isRefusal(err error) bool {
+// isRejection tells the errors that an application must look at from those that pass.
+func isRejection(err error) bool {
 	return errors.Is(err, kafka.SASLAuthenticationFailed) || errors.Is(err, kafka.GroupAuthorizationFailed) ||
 		strings.Contains(err.Error(), "tls:")
 }
@@ -154,7 +154,7 @@ func (m *member) join() {
 		}
 		if err != nil {
 			log.Print(err)
-			if isRefusal(err) {
+			if isRejection(err) {
 				program.ReportError(err)
 			}
 			continue

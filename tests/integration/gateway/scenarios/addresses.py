@@ -1,4 +1,4 @@
-"""No reply names an address of Kafka's, in any version of any API that a port advertises.
+"""No response names an address of Kafka's, in any version of any API that a port advertises.
 
 Each request is made from Kafka's definition, with values that lead to addresses: all brokers, their
 settings, the controllers, and partitions that another broker leads. With --direct the scenario
@@ -45,7 +45,7 @@ def variants(api, brokers):
             for kind in (BROKER, BROKER_LOGGER)
             for name in ["", *brokers]
         ],
-        "IncrementalAlterConfigs": [  # the reason for a refusal may quote a setting
+        "IncrementalAlterConfigs": [  # the reason for a rejection may quote a setting
             {
                 "ValidateOnly": True,
                 "Resources": [
@@ -112,7 +112,7 @@ def filler(testbed, topic, topic_id):
 
 
 def texts(value):
-    """All strings and numbers of a reply."""
+    """All strings and numbers of a response."""
     if isinstance(value, (dict, list)):
         for part in value.values() if isinstance(value, dict) else value:
             yield from texts(part)
@@ -121,7 +121,8 @@ def texts(value):
 
 
 def probe(address, brokers, fill):
-    """Yields the API and the reply of each request. The reply is None if the port has closed."""
+    """Yields the API and the response of each request. The response is None if the port has
+    closed."""
     for row in messages.ask(address, "ApiVersions", 0, {})["ApiKeys"]:
         api = messages.name_of(row["ApiKey"])
         known = messages.definitions()[f"{api}Request"]["validVersions"]
@@ -141,20 +142,20 @@ def play(testbed):
     fill = filler(testbed, topic, real["Topics"][0]["TopicId"])
     telling, closing, count, moved = collections.defaultdict(set), set(), 0, set()
     for port in testbed.ask("Metadata", 12, {"Topics": []})["Brokers"]:
-        for api, reply in probe(f"{port['Host']}:{port['Port']}", brokers, fill):
+        for api, response in probe(f"{port['Host']}:{port['Port']}", brokers, fill):
             count += 1
-            if reply is None:
+            if response is None:
                 closing.add(api)
-            elif reply.get("NodeEndpoints"):
+            elif response.get("NodeEndpoints"):
                 moved.add(api)
             if found := {
-                text for text in texts(reply) if testbed.kafka_host in text or text in secrets
+                text for text in texts(response) if testbed.kafka_host in text or text in secrets
             }:
                 telling[api] |= found
     testbed.say(f"{count} requests; a connection was closed after {sorted(closing)}")
-    expect(moved == {"Produce", "Fetch"}, f"Only replies to {moved} have named another leader.")
+    expect(moved == {"Produce", "Fetch"}, f"Only responses to {moved} have named another leader.")
     if testbed.roster:
-        expect(not telling, f"These replies name Kafka's addresses: {dict(telling)}")
+        expect(not telling, f"These responses name Kafka's addresses: {dict(telling)}")
     else:
-        testbed.say(f"Kafka tells its addresses in replies to {sorted(telling)}")
+        testbed.say(f"Kafka tells its addresses in responses to {sorted(telling)}")
         expect(KNOWN <= set(telling), f"The scenario does not see those of {KNOWN - set(telling)}.")

@@ -35,7 +35,7 @@ def play(testbed):
     expect(re.search(r"session_timeout_ms +50000", shown) and "max_shards" not in shown, shown)
 
     testbed.spawn(
-        "refused",
+        "rejected",
         brokers.java(
             brokers.TOOLS["configs"],
             "--bootstrap-server",
@@ -43,5 +43,5 @@ def play(testbed):
             *alter(group, "--add-config", KAFKAS),
         ),
     ).wait(WAIT_S)
-    output = (testbed.directory / "refused.log").read_text()
+    output = (testbed.directory / "rejected.log").read_text()
     expect('has no setting "share.auto.offset.reset"' in output, output)

@@ -76,7 +76,7 @@ def install(_):
 
 
 def kcat(testbed, mechanism, *words, password=None):
-    """Kafka 4 refuses the SCRAM of Debian's librdkafka, so Java's consumer tries that."""
+    """Kafka 4 rejects the SCRAM of Debian's librdkafka, so Java's consumer tries that."""
     user = MECHANISMS[mechanism]
     settings = {
         "security.protocol": "SASL_SSL",
@@ -167,7 +167,7 @@ def give_rights(testbed):
                     ],
                 )
             ),
-            "Kafka refuses the ACLs.",
+            "Kafka rejects the ACLs.",
         )
     testbed.until(
         lambda: "open" in testbed.rosterctl("topic", "list"), "the gateway sees the topic"
@@ -213,7 +213,7 @@ def each_mechanism(testbed, topic):
     testbed.say("read in groups with PLAIN, OAUTHBEARER and SCRAM-SHA-256")
 
 
-def refusals(testbed, topic):
+def rejections(testbed, topic):
     expect_error(
         testbed,
         "wrong-password",
@@ -244,7 +244,7 @@ def connect(testbed, node=1):
 
 
 def bare_logins(testbed):
-    """SaslHandshake v0, and refusals that take two steps."""
+    """SaslHandshake v0, and rejections that take two steps."""
     logins.login(connection := connect(testbed), "sam", "sam-secret", version=0)
     topics = connection.metadata()["topics"]
     expect(list(topics) == ["open"], f"After a bare login the user sees {topics}.")
@@ -252,7 +252,7 @@ def bare_logins(testbed):
     for secret, mechanism in ((expired, logins.OAUTHBEARER), ("wrong", logins.SHA_512)):
         try:
             logins.login(connect(testbed), "sue", secret, mechanism)
-        except logins.Refused:
+        except logins.Rejected:
             continue
         expect(False, f"A wrong secret is accepted with {mechanism}.")
 
@@ -270,7 +270,7 @@ def transactional_ids(testbed, topic):
                     ],
                 )
             ),
-            "Kafka refuses the ACLs.",
+            "Kafka rejects the ACLs.",
         )
     logins.login(connection := connect(testbed, testbed.roster.wait_leader()), "sam", "sam-secret")
 
@@ -334,7 +334,7 @@ def renewals(testbed, topic):
 def play(testbed):
     topic = give_rights(testbed)
     each_mechanism(testbed, topic)
-    refusals(testbed, topic)
+    rejections(testbed, topic)
     bare_logins(testbed)
     transactional_ids(testbed, topic)
     renewals(testbed, topic)

@@ -111,9 +111,9 @@ class MetadataSync:
     def brokers(self):
         """rosterctl would fail after a refresh at the stopped broker."""
         port = self.testbed.roster.admin_ports[self.testbed.roster.wait_leader()]
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/v1/gateway") as reply:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/v1/gateway") as response:
             return {
-                row["id"]: (row["slot"], row["is_listed"]) for row in json.load(reply)["brokers"]
+                row["id"]: (row["slot"], row["is_listed"]) for row in json.load(response)["brokers"]
             }
 
     def broker_added_and_removed(self):

@@ -46,7 +46,7 @@ def commit(testbed, address, topic, offset, partition=0):
 
 def fetch(testbed, address, topic):
     """The offsets of both partitions; none after an error."""
-    reply = testbed.ask(
+    response = testbed.ask(
         "OffsetFetch",
         7,
         {"GroupId": GROUP, "Topics": [{"Name": topic, "PartitionIndexes": [0, 1]}]},
@@ -54,7 +54,7 @@ def fetch(testbed, address, topic):
     )
     return [
         part["CommittedOffset"]
-        for row in reply["Topics"]
+        for row in response["Topics"]
         for part in row["Partitions"]
         if not part["ErrorCode"]
     ]
@@ -70,14 +70,14 @@ def denied_topic(testbed, topic, other):
     commit(testbed, testbed.upstream, topic, 5)
     rule = acls.deny("ANONYMOUS", acls.DESCRIBE, acls.TOPIC, topic)
     with wire.Connection(testbed.kafka_host, testbed.kafka.port(1)) as kafka:
-        expect(not any(acls.create(kafka, [rule])), "Kafka refuses the ACL.")
+        expect(not any(acls.create(kafka, [rule])), "Kafka rejects the ACL.")
         testbed.until(lambda: not fetch(testbed, testbed.upstream, topic), "the ACL holds")
         commit(testbed, leader(testbed), other, 1)
         expect(not (got := fetch(testbed, leader(testbed), topic)), f"Roster answers {got}.")
         testbed.roster.wait_logged(testbed.roster.wait_leader(), "topic-denied", topic)
         acls.delete(kafka, [rule])
     expect_offsets(testbed, topic, [5, -1])
-    testbed.say("a denied topic's offsets were refused, and imported once it was allowed")
+    testbed.say("a denied topic's offsets were rejected, and imported once it was allowed")
 
 
 def restore(testbed, topic):

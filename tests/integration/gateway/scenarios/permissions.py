@@ -1,4 +1,4 @@
-"""The same calls are allowed and refused by a Kafka with ACLs, directly and through Roster.
+"""The same calls are allowed and rejected by a Kafka with ACLs, directly and through Roster.
 
 Kafka has two brokers, so that many logins are at one that does not coordinate the group.
 """
@@ -118,14 +118,14 @@ def errors_of(part, topic=""):
             yield from errors_of(row, topic)
 
 
-def outcome(api, reply, group):
-    """What was refused, and what the response reveals."""
+def outcome(api, response, group):
+    """What was rejected, and what the response reveals."""
     if api == "ListGroups":
-        return group in [each["group_id"] for each in reply["groups"]]
-    denials = {each for each in errors_of(reply) if each[1] in DENIALS}
+        return group in [each["group_id"] for each in response["groups"]]
+    denials = {each for each in errors_of(response) if each[1] in DENIALS}
     if api == "DescribeGroups":
-        return denials, reply["groups"][0]["authorized_operations"] & GROUP_OPERATIONS
-    return denials, api == "OffsetFetch" and {topic for topic, _ in errors_of(reply)}
+        return denials, response["groups"][0]["authorized_operations"] & GROUP_OPERATIONS
+    return denials, api == "OffsetFetch" and {topic for topic, _ in errors_of(response)}
 
 
 def outcomes(testbed, address_of, user, group, ids):
@@ -135,8 +135,8 @@ def outcomes(testbed, address_of, user, group, ids):
         def attempt():
             with wire.Connection(*address_of(group)) as connection:
                 logins.login(connection, who, "secret", logins.SHA_512)
-                reply = call(connection, api, version, **request)
-            return not any(error in RETRIABLE for _, error in errors_of(reply)) and reply
+                response = call(connection, api, version, **request)
+            return not any(error in RETRIABLE for _, error in errors_of(response)) and response
 
         return testbed.until(attempt, f"{who} gets an answer to {api}")
 
@@ -157,7 +157,7 @@ def play(testbed):
         topics=[{"name": name, "num_partitions": 1, "replication_factor": 1} for name in TOPICS],
     )
     ids = {topic["name"]: topic["topic_id"] for topic in made["topics"]}
-    expect(not any(acls.create(brokers[0], RULES)), "Kafka refuses the ACLs.")
+    expect(not any(acls.create(brokers[0], RULES)), "Kafka rejects the ACLs.")
     testbed.until(
         lambda: all(len(acls.describe(each)[1]) == len(RULES) for each in brokers),
         "both brokers have the ACLs",

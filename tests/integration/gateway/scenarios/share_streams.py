@@ -36,7 +36,7 @@ LOGIN = [
 DENIED = 30
 
 
-def refuse_stranger(testbed):
+def reject_stranger(testbed):
     """Also checks Roster's error responses against Kafka's definitions."""
     fields = {
         "GroupId": "g",
@@ -60,9 +60,9 @@ def refuse_stranger(testbed):
             (92, 0),
             (93, 0),
         ):
-            reply = messages.call(connection, messages.name_of(key), version, fields)
-            errors = {group["ErrorCode"] for group in reply.get("Groups", [reply])}
-            expect(errors == {DENIED}, f"API {key} has answered a user without rights: {reply}")
+            response = messages.call(connection, messages.name_of(key), version, fields)
+            errors = {group["ErrorCode"] for group in response.get("Groups", [response])}
+            expect(errors == {DENIED}, f"API {key} has answered a user without rights: {response}")
 
 
 def play(testbed):
@@ -86,4 +86,4 @@ def play(testbed):
         )
         testbed.until(lambda process=client: process.poll() is not None, f"the {way} run ends")
         expect(client.returncode == 0, f"See {way}.log.")
-    refuse_stranger(testbed)
+    reject_stranger(testbed)

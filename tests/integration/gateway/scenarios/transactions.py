@@ -34,9 +34,11 @@ class Producer:
             at = self.testbed.ask("FindCoordinator", 3, {"Key": key, "KeyType": kind})
             if at["ErrorCode"]:
                 return None
-            reply = messages.ask(f"{at['Host']}:{at['Port']}", api, version, fields)
-            reply = reply["Topics"][0]["Partitions"][0] if reply.get("Topics") else reply
-            return reply["ErrorCode"] in errors and reply
+            response = messages.ask(f"{at['Host']}:{at['Port']}", api, version, fields)
+            response = (
+                response["Topics"][0]["Partitions"][0] if response.get("Topics") else response
+            )
+            return response["ErrorCode"] in errors and response
 
         return self.testbed.until(attempt, f"{api} succeeds")
 
@@ -67,10 +69,12 @@ class Producer:
     def write_late(self, offset):
         """Does at Kafka itself what a write of the mirror does that has been held up."""
         at = self.testbed.ask("FindCoordinator", 3, {"Key": self.group}, self.testbed.upstream)
-        reply = self.testbed.ask(
+        response = self.testbed.ask(
             "OffsetCommit", 8, self.offsets(offset), f"{at['Host']}:{at['Port']}"
         )
-        expect(reply["Topics"][0]["Partitions"][0]["ErrorCode"] == 0, f"Kafka answers {reply}.")
+        expect(
+            response["Topics"][0]["Partitions"][0]["ErrorCode"] == 0, f"Kafka answers {response}."
+        )
 
     def transact(self, offset, commits, reset=None, late=None):
         self.ask(1, "AddOffsetsToTxn", 3, {**self.who, "GroupId": self.group})

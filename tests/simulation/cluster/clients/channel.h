@@ -24,7 +24,7 @@ struct channel {
     uint64_t epoch;       /* rises whenever the channel breaks */
     struct message *first;
     struct message **last;
-    int64_t arrival_ms, reply_ms; /* latest delivery times, to preserve the order */
+    int64_t arrival_ms, response_ms; /* latest delivery times, to preserve the order */
     int64_t timeout_ms;
     int64_t paused_until_ms; /* the client reads nothing until then */
     struct tcp_client *tcp_client;
@@ -37,7 +37,7 @@ struct message {
     struct request req;
     struct arena arena;
     struct buf bytes;
-    struct channel *channel; /* NULL: nobody waits for the reply any more */
+    struct channel *channel; /* NULL: nobody waits for the response any more */
     uint64_t epoch;
     message_fn *done;
     void *owner;
@@ -45,7 +45,7 @@ struct message {
     int machine;
     uint64_t incarnation;
     enum message_state state;
-    bool is_leaving; /* its reply is on its way */
+    bool is_leaving; /* its response is on its way */
     int refs;
     int64_t sent_ms, started_ms;
     int64_t timeout_ms;    /* the channel's, if the message has none */
@@ -62,7 +62,7 @@ struct message {
     uint64_t seen_version;  /* ... the partitions that the sender had then, named or not */
     void *response;
     int32_t correlation_id;
-    struct buf reply;                     /* the encoded response */
+    struct buf encoded_response;
     struct message *next;                 /* in its channel */
     struct message *next_all, **link_all; /* in sim->started */
 };

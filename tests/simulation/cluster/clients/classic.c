@@ -112,7 +112,7 @@ static void join_again(struct subscriber *subscriber, int64_t after_ms)
     subscriber_schedule(subscriber, after_ms);
 }
 
-static void refused(struct subscriber *subscriber, const struct message *message, int16_t error)
+static void rejected(struct subscriber *subscriber, const struct message *message, int16_t error)
 {
     int64_t after_ms = rng_below(&subscriber->sim->rng, 50);
     switch (error) {
@@ -172,7 +172,7 @@ static void joined(struct sim *sim, struct message *message, const void *answer)
         return;
     }
     if (response->error_code != KAFKA_NONE) {
-        refused(subscriber, message, response->error_code);
+        rejected(subscriber, message, response->error_code);
         return;
     }
     oracle_text(subscriber->member_id, response->member_id);
@@ -241,7 +241,7 @@ static void synced(struct sim *sim, struct message *message, const void *answer)
         return;
     }
     if (response->error_code != KAFKA_NONE) {
-        refused(subscriber, message, response->error_code);
+        rejected(subscriber, message, response->error_code);
         return;
     }
     subscriber->accepted_ms = message->sent_ms;
@@ -295,7 +295,7 @@ static void on_heartbeat(struct sim *sim, struct message *message, const void *a
         subscriber->accepted_ms = message->sent_ms;
     }
     if (response->error_code != KAFKA_NONE) {
-        refused(subscriber, message, response->error_code);
+        rejected(subscriber, message, response->error_code);
         return;
     }
     int64_t heartbeat_ms = sim->options.heartbeat_ms;

@@ -199,7 +199,7 @@ static void lost(struct classic_client *self)
     }
 }
 
-static void refused(struct classic_client *self, const char *api, int16_t error)
+static void rejected(struct classic_client *self, const char *api, int16_t error)
 {
     if (!handle_error(self, api, error)) {
         sim_fail(self->sim, "%s of c%d got %d", api, self->number, error);
@@ -227,7 +227,7 @@ static void joined(struct sim *sim, struct message *message, const void *answer)
         return;
     }
     if (response->error_code != KAFKA_NONE) {
-        refused(self, "JoinGroup", response->error_code);
+        rejected(self, "JoinGroup", response->error_code);
         return;
     }
     oracle_text(self->member_id, response->member_id);
@@ -275,7 +275,7 @@ static void synced(struct sim *sim, struct message *message, const void *answer)
     if (response == NULL) {
         lost(self);
     } else if (response->error_code != KAFKA_NONE) {
-        refused(self, "SyncGroup", response->error_code);
+        rejected(self, "SyncGroup", response->error_code);
     } else {
         set_state(self, CLASSIC_CLIENT_STABLE,
                   rng_below(&sim->rng, self->sim->options.heartbeat_ms));
@@ -328,7 +328,7 @@ static void on_heartbeat(struct sim *sim, struct message *message, const void *a
     if (response == NULL) {
         lost(self);
     } else if (response->error_code != KAFKA_NONE) {
-        refused(self, "Heartbeat", response->error_code);
+        rejected(self, "Heartbeat", response->error_code);
     }
 }
 
@@ -441,7 +441,7 @@ static void committed(struct sim *sim, struct message *message, const void *answ
             check_error(self, "OffsetCommit", error);
             return;
         default:
-            refused(self, "OffsetCommit", error);
+            rejected(self, "OffsetCommit", error);
     }
 }
 

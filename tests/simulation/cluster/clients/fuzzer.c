@@ -58,7 +58,8 @@ static void bad_frame(struct sim *sim, struct buf *out)
             break;
         case 1: { /* changes some other byte, but not the API key */
             size_t at = 6 + (size_t)rng_below(&sim->rng, (int64_t)(out->len - start - 6));
-            /* with another client's correlation id, the reply would be taken for that client's */
+            /* with another client's correlation id, the response would be taken for that client's
+             */
             bool is_id = at >= 8 && at < 12;
             out->data[start + at] = is_id ? out->data[start + at] : (uint8_t)rng_next(&sim->rng);
             break;

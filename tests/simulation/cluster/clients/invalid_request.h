@@ -7,9 +7,9 @@
 
 /* An operator's request. The channel must be open. */
 void invalid_request_admin(struct sim *sim, struct channel *channel, message_fn *done, void *owner);
-/* A JoinGroup or SyncGroup that must be refused. */
+/* A JoinGroup or SyncGroup that must be rejected. */
 void invalid_request_join(struct sim *sim, struct channel *channel, message_fn *done, void *owner);
-/* A ConsumerGroupHeartbeat that must be refused. The run must have subscribers. */
+/* A ConsumerGroupHeartbeat that must be rejected. The run must have subscribers. */
 void invalid_request_heartbeat(struct sim *sim,
                                struct channel *channel,
                                message_fn *done,

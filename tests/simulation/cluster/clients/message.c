@@ -30,7 +30,7 @@ __attribute__((noinline)) void message_unref(struct message *message)
     }
     arena_close(&message->arena);
     buf_close(&message->bytes);
-    buf_close(&message->reply);
+    buf_close(&message->encoded_response);
     free(message);
 }
 
@@ -76,7 +76,7 @@ void *message_round_trip(struct sim *sim,
 {
     const struct kafka_schema *schema = api_of(message)->response();
     codec_encode(schema, message->req.api_version, response, bytes);
-    return decode(sim, message, schema, span_of_buf(bytes), "reply");
+    return decode(sim, message, schema, span_of_buf(bytes), "response");
 }
 
 void message_start(struct sim *sim, struct message *message, const struct machine *machine)

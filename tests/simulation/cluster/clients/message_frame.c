@@ -26,18 +26,19 @@ void message_frame(const struct message *message, struct buf *frame)
     buf_set_be32(frame, start, (uint32_t)(frame->len - start - FRAME_PREFIX_BYTES));
 }
 
-void *message_read_reply(struct sim *sim, struct message *message, struct reader *reader)
+void *message_read_response(struct sim *sim, struct message *message, struct reader *reader)
 {
     const struct request *req = &message->req;
     const struct api *api = api_find(req->api_key);
     if (api_is_flexible(api, req->api_version) && reader_u8(reader) != 0) {
-        sim_fail(sim, "a reply's header has tagged fields");
+        sim_fail(sim, "a response's header has tagged fields");
     }
     struct span body = span_of(reader->at, reader_left(reader));
     bool is_made = message->state == MESSAGE_ANSWERED;
-    if (is_made && (body.len != message->reply.len ||
-                    (body.len > 0 && memcmp(body.data, message->reply.data, body.len) != 0))) {
-        sim_fail(sim, "the reply to API %d (%d) is not the one that its coordinator made",
+    if (is_made &&
+        (body.len != message->encoded_response.len ||
+         (body.len > 0 && memcmp(body.data, message->encoded_response.data, body.len) != 0))) {
+        sim_fail(sim, "the response to API %d (%d) is not the one that its coordinator made",
                  req->api_key, message->correlation_id);
     }
     if (is_made) {
@@ -53,8 +54,8 @@ void *message_read_reply(struct sim *sim, struct message *message, struct reader
     enum codec_error error =
         codec_decode(api->response(), req->api_version, &rest, &message->arena, decoded);
     if (error != CODEC_OK || reader_left(&rest) != 0) {
-        sim_fail(sim, "a reply of API %d v%d does not decode: %s", req->api_key, req->api_version,
-                 codec_error_name(error));
+        sim_fail(sim, "a response of API %d v%d does not decode: %s", req->api_key,
+                 req->api_version, codec_error_name(error));
     }
     return decoded;
 }

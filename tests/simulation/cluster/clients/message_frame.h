@@ -9,6 +9,6 @@
 void message_frame(const struct message *message, struct buf *frame);
 /* [reader] is positioned after the correlation id. If the coordinator produced the response, fails
  * the run unless the bytes match it exactly. */
-void *message_read_reply(struct sim *sim, struct message *message, struct reader *reader);
+void *message_read_response(struct sim *sim, struct message *message, struct reader *reader);
 
 #endif

@@ -112,7 +112,7 @@ void subscriber_group_name(const struct subscriber *subscriber, char text[TEXT])
 /* The instance id; null for a dynamic member. */
 struct span subscriber_instance(const struct subscriber *subscriber, char text[TEXT]);
 
-/* Handles a reply that never comes, or has an error. */
+/* Handles a response that never comes, or has an error. */
 void subscriber_lost(struct subscriber *subscriber);
 void subscriber_on_error(struct subscriber *subscriber,
                          const struct message *message,

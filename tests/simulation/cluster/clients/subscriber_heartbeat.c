@@ -1,4 +1,4 @@
-/* Sends ConsumerGroupHeartbeat and handles its reply. */
+/* Sends ConsumerGroupHeartbeat and handles its response. */
 #include <stdio.h>
 
 #include "rpc/base/ensure.h"
@@ -11,7 +11,7 @@
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/oracle/oracle_owners.h"
 
-enum { REFUSED_MS = 1000, SENT_TOPICS = 8 };
+enum { REJECTED_MS = 1000, SENT_TOPICS = 8 };
 
 static const char *const assignors[] = {NULL, "uniform", "range"};
 
@@ -149,7 +149,7 @@ void subscriber_heartbeat(struct subscriber *subscriber, int32_t epoch)
     message_send(sim, message, &request, on_response, subscriber, ++subscriber->sent);
 }
 
-/* ---- Replies ---- */
+/* ---- Responses ---- */
 
 void subscriber_check_error(struct subscriber *subscriber, int16_t error)
 {
@@ -204,7 +204,7 @@ void subscriber_on_error(struct subscriber *subscriber,
         case KAFKA_FENCED_INSTANCE_ID:
             subscriber_check_error(subscriber, error);
             rejoin(subscriber);
-            subscriber_schedule(subscriber, REFUSED_MS);
+            subscriber_schedule(subscriber, REJECTED_MS);
             return;
         case KAFKA_GROUP_ID_NOT_FOUND: /* a full classic group cannot be upgraded */
         case KAFKA_GROUP_MAX_SIZE_REACHED:

@@ -15,7 +15,7 @@
 #include "tests/simulation/cluster/world/network.h"
 #include "tests/simulation/cluster/world/node.h"
 
-enum { CONNECT_MS = 3000, REPLY_BYTES_MAX = 64 << 20 };
+enum { CONNECT_MS = 3000, RESPONSE_BYTES_MAX = 64 << 20 };
 
 enum tcp_client_state { TCP_CLIENT_OPENS, TCP_CLIENT_GREETS, TCP_CLIENT_READY };
 
@@ -117,7 +117,7 @@ void channel_close(struct channel *channel)
     channel->tcp_client = NULL;
 }
 
-/* The connection has ended or must be closed. All clients that wait for a reply are told. */
+/* The connection has ended or must be closed. All clients that wait for a response are told. */
 static void end(struct channel *channel, bool is_open)
 {
     struct tcp_client *tcp_client = channel->tcp_client;
@@ -214,7 +214,7 @@ static void closed(void *ctx, struct network_conn *conn, enum network_closing cl
     end(channel, false);
 }
 
-/* ---- Replies ---- */
+/* ---- Responses ---- */
 
 static void on_api_versions(struct channel *channel, struct span content)
 {
@@ -247,7 +247,7 @@ static void on_api_versions(struct channel *channel, struct span content)
     }
 }
 
-static void take_reply(struct channel *channel, struct span content)
+static void take_response(struct channel *channel, struct span content)
 {
     struct sim *sim = channel->tcp_client->sim;
     struct message *message = channel->first;
@@ -257,8 +257,8 @@ static void take_reply(struct channel *channel, struct span content)
         sim_fail(sim, "n%d answers %d where %d is the next", channel->machine + 1, correlation_id,
                  message == NULL ? -1 : message->correlation_id);
     }
-    void *response = message_read_reply(sim, message, &reader);
-    sim->wire->replies++;
+    void *response = message_read_response(sim, message, &reader);
+    sim->wire->responses++;
     channel->first = message->next;
     if (channel->first == NULL) {
         channel->last = &channel->first;
@@ -287,7 +287,7 @@ static void take_frames(struct channel *channel)
         struct frame frame;
         struct span rest = span_of(tcp_client->in.data + used, tcp_client->in.len - used);
         enum frame_status status =
-            rest.len == 0 ? FRAME_INCOMPLETE : frame_parse(rest, REPLY_BYTES_MAX, &frame);
+            rest.len == 0 ? FRAME_INCOMPLETE : frame_parse(rest, RESPONSE_BYTES_MAX, &frame);
         if (status == FRAME_INVALID) {
             sim_fail(tcp_client->sim, "n%d sent no frame", channel->machine + 1);
         }
@@ -298,7 +298,7 @@ static void take_frames(struct channel *channel)
         if (tcp_client->state == TCP_CLIENT_GREETS) {
             on_api_versions(channel, frame.content);
         } else {
-            take_reply(channel, frame.content);
+            take_response(channel, frame.content);
         }
     }
     if (channel->epoch == epoch && used > 0) {
@@ -363,8 +363,9 @@ static void time_out(struct sim *sim, void *who, uint64_t what)
         at = at->next;
     }
     if (at != NULL && channel->paused_until_ms > sim->now_ms) {
-        events_add(sim, channel->paused_until_ms + 1000, time_out, channel, what); /* the reply may
-                                                                                    * be unread */
+        events_add(sim, channel->paused_until_ms + 1000, time_out, channel,
+                   what); /* the response may
+                           * be unread */
     } else if (at != NULL) {
         sim->wire->timeouts++;
         sim_trace(sim, "host %d: API %d (%d) has no answer from n%d", channel->host,

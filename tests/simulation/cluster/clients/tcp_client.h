@@ -11,7 +11,7 @@ struct wire {
     struct channel *channels;
     struct message **messages; /* by correlation id; NULL: answered, or given up */
     int32_t messages_count, messages_cap;
-    uint64_t handshakes, broken, timeouts, replies;
+    uint64_t handshakes, broken, timeouts, responses;
 };
 
 void wire_open(struct sim *sim);

@@ -16,7 +16,7 @@ struct op {
     char instance_id[TEXT];
     bool is_seek; /* part of a GroupSeek, not of a commit */
     bool is_acknowledged;
-    bool is_refused;
+    bool is_rejected;
     bool may_be_ignored; /* owners_may_ignore(), where it stands in the log */
     /* the position in the log at which the commit took effect; 0: it has not so far */
     uint64_t position;
@@ -45,7 +45,7 @@ struct oracle {
     size_t ops_count, ops_cap;
     struct cell *cells;
     struct owners *owners;  /* allocated on first use */
-    uint64_t seen_position; /* the newest state that any reply has shown */
+    uint64_t seen_position; /* the newest state that any response has shown */
     uint64_t acknowledged, fenced, reads, generations, evictions, stale, taken, members_fenced,
         granted;
 };
@@ -53,7 +53,7 @@ struct oracle {
 void oracle_init(struct sim *sim);
 void oracle_close(struct sim *sim);
 
-/* ---- oracle_requests.c: each request and its reply ---- */
+/* ---- oracle_requests.c: each request and its response ---- */
 
 void oracle_sent(struct sim *sim, struct message *message);
 void oracle_received(struct sim *sim, const struct machine *machine, struct message *message);

@@ -92,9 +92,9 @@ void oracle_offset_written(struct sim *sim,
     if (op == NULL) {
         sim_fail(sim, "an offset that nobody committed");
     }
-    if (op->is_refused || op->position != 0) {
+    if (op->is_rejected || op->position != 0) {
         sim_fail(sim, "commit %" PRIu64 " took effect %s", op->id,
-                 op->is_refused ? "though it was refused" : "twice");
+                 op->is_rejected ? "though it was rejected" : "twice");
     }
     if (group->consumer != NULL) {
         owners_check_commit(sim, op, group, topic, partition);

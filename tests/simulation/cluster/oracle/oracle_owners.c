@@ -414,7 +414,7 @@ static void named_key(char key[KEY], const struct group *group, struct span memb
     snprintf(key, KEY, "named/%" PRIu64 "/%s", group->id, id);
 }
 
-/* R13 (lost replies): the member leaves an epoch only after its client has named this epoch. */
+/* R13 (lost responses): the member leaves an epoch only after its client has named this epoch. */
 static void check_named(struct sim *sim, const struct group *group, const struct member *member)
 {
     char key[KEY];

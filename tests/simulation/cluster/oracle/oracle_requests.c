@@ -285,9 +285,9 @@ static void take_commit(struct sim *sim,
         check_heartbeat_error(sim, machine, message, error);
     } else if (!is_unknown(error)) {
         if (op->position != 0) {
-            sim_fail(sim, "commit %" PRIu64 " was refused with %d and took effect", op->id, error);
+            sim_fail(sim, "commit %" PRIu64 " was rejected with %d and took effect", op->id, error);
         }
-        op->is_refused = true;
+        op->is_rejected = true;
         sim->oracle->fenced++;
         check_error(sim, machine, message, error);
     }
@@ -422,7 +422,7 @@ static void check_topic_requests(struct sim *sim,
     }
 }
 
-/* The group was full and refused the member, which will be removed. */
+/* The group was full and rejected the member, which will be removed. */
 static void track_size(struct sim *sim,
                        const struct machine *machine,
                        const struct message *message)

@@ -84,7 +84,7 @@ void oracle_seek_answered(struct sim *sim,
     }
     for (int32_t i = 0; response->error_code != KAFKA_NONE && i < request->offsets_count; i++) {
         struct op *op = oracle_op(sim, request->offsets[i].offset);
-        op->is_refused = true;
+        op->is_rejected = true;
         if (op->position != 0) {
             sim_fail(sim, "the seek to %" PRIu64 " took effect and got %d", op->id,
                      response->error_code);

@@ -324,7 +324,7 @@ static void lose(struct sim *sim, struct message *message)
     message_unref(message);
 }
 
-static void replied(struct sim *sim, struct machine *machine, const struct effect *effect)
+static void responded(struct sim *sim, struct machine *machine, const struct effect *effect)
 {
     struct message *message = message_of(sim, effect->req);
     if (message == NULL) {
@@ -341,7 +341,8 @@ static void replied(struct sim *sim, struct machine *machine, const struct effec
     }
     message->state = MESSAGE_ANSWERED;
     message_unlink(message);
-    message->response = message_round_trip(sim, message, effect->response, &message->reply);
+    message->response =
+        message_round_trip(sim, message, effect->response, &message->encoded_response);
     oracle_answered(sim, machine, message, message->response);
     wire_forget(sim, message);
     message_unref(message);
@@ -459,8 +460,8 @@ static void effect(void *ctx,
     time_enter(sim);
     ensure(machine->core == coordinator);
     switch (effect->kind) {
-        case EFFECT_REPLY:
-            replied(sim, machine, effect);
+        case EFFECT_RESPONSE:
+            responded(sim, machine, effect);
             break;
         case EFFECT_PROPOSE:
             tap_sample_clocks(sim);

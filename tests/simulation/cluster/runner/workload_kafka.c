@@ -32,7 +32,7 @@ static struct stats {
     struct tap_counts tap;
     struct oracle oracle;
     struct faults faults;
-    uint64_t requests, replies, timeouts, quits, restarts, reseeds, epochs;
+    uint64_t requests, responses, timeouts, quits, restarts, reseeds, epochs;
     int64_t settled_ms, simulated_ms;
 } stats;
 
@@ -272,7 +272,7 @@ static void check_work(struct sim *sim)
         return;
     }
     if (oracle->acknowledged < 20 || oracle->reads < 20 || oracle->generations < 1 ||
-        tap_counts()->elections < 1 || sim->wire->replies < 100) {
+        tap_counts()->elections < 1 || sim->wire->responses < 100) {
         sim_fail(sim,
                  "a run without work says nothing: %" PRIu64 " commits, %" PRIu64 " reads, %" PRIu64
                  " generations, %" PRIu64 " elections",
@@ -336,7 +336,7 @@ static void end(struct sim *sim)
         .oracle = *sim->oracle,
         .faults = *sim->faults,
         .requests = sim->requests,
-        .replies = sim->wire->replies,
+        .responses = sim->wire->responses,
         .timeouts = sim->wire->timeouts,
         .quits = sim->cluster->quits,
         .restarts = sim->cluster->restarts,
@@ -375,13 +375,13 @@ static void print_stats(FILE *out)
         injected += f->faults.injected[i];
     }
     fprintf(out,
-            "simulated_s=%" PRId64 " requests=%" PRIu64 " replies=%" PRIu64 " timeouts=%" PRIu64
+            "simulated_s=%" PRId64 " requests=%" PRIu64 " responses=%" PRIu64 " timeouts=%" PRIu64
             " entries=%" PRIu64 " commits=%" PRIu64 " fenced=%" PRIu64 " reads=%" PRIu64
             " generations=%" PRIu64 " evictions=%" PRIu64 " elections=%" PRIu64 " taken=%" PRIu64
             " thrown_out=%" PRIu64 " suspensions=%" PRIu64 " restored=%" PRIu64 " faults=%" PRIu64
             " quits=%" PRIu64 " starts=%" PRIu64 " reseeds=%" PRIu64 " foreign=%" PRIu64
             " config_epochs=%" PRIu64 " settled_ms=%" PRId64 "\n",
-            f->simulated_ms / 1000, f->requests, f->replies, f->timeouts, f->tap.entries,
+            f->simulated_ms / 1000, f->requests, f->responses, f->timeouts, f->tap.entries,
             f->oracle.acknowledged, f->oracle.fenced, f->oracle.reads, f->oracle.generations,
             f->oracle.evictions, f->tap.elections, f->oracle.taken, f->oracle.members_fenced,
             f->tap.suspensions, f->tap.restored, injected, f->quits, f->restarts, f->reseeds,

@@ -84,13 +84,13 @@ static void check_saved(struct sim *sim,
                         struct worker *worker,
                         const struct worker_heartbeat_response *told)
 {
-    bool is_refused[WORKER_SET_SHARDS] = {false};
-    for (int32_t i = 0; i < told->refused_count; i++) {
-        is_refused[shard_of(told->refused[i].shard)] = true;
+    bool is_rejected[WORKER_SET_SHARDS] = {false};
+    for (int32_t i = 0; i < told->rejected_count; i++) {
+        is_rejected[shard_of(told->rejected[i].shard)] = true;
     }
     for (int s = 0; s < WORKER_SET_SHARDS; s++) {
         struct owned_shard *owned_shard = &worker->owned_shards[s];
-        if (owned_shard->epoch != 0 && owned_shard->offset >= 0 && !is_refused[s]) {
+        if (owned_shard->epoch != 0 && owned_shard->offset >= 0 && !is_rejected[s]) {
             worker_oracle_check_saved(sim, s, owned_shard);
         }
         if (owned_shard->is_released) {

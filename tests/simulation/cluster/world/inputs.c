@@ -125,7 +125,7 @@ INPUT(deposed,
 INPUT(proposal_rejected,
       (struct coordinator * c, uint64_t number, bool full, int64_t now_ms),
       (c, number, full, now_ms),
-      INPUT_REFUSED,
+      INPUT_REJECTED,
       now_ms,
       number,
       number)

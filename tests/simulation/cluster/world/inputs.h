@@ -22,7 +22,7 @@ enum input_kind {
     INPUT_ELECTED,
     INPUT_SUSPENDED,
     INPUT_DEPOSED,
-    INPUT_REFUSED,
+    INPUT_REJECTED,
     INPUT_LEADER,
     INPUT_NODE,
     INPUT_STOPPING,
@@ -39,7 +39,7 @@ struct input {
         struct request *req;           /* request, gone */
         const struct applied *applied; /* apply */
         uint64_t term;                 /* winning, elected */
-        uint64_t number;               /* refused */
+        uint64_t number;               /* rejected */
         uint64_t node_id;              /* leader, node */
         int64_t wall_ms;               /* tick */
         const struct span *snapshot;   /* restore */

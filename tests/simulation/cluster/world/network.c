@@ -87,7 +87,7 @@ static enum network_closing closing_of(int error)
 {
     switch (error) {
         case UV_ECONNREFUSED:
-            return NETWORK_REFUSED;
+            return NETWORK_REJECTED;
         case UV_ETIMEDOUT:
             return NETWORK_TIMEOUT;
         default:
@@ -132,7 +132,7 @@ static void on_poll(void *ctx, uint64_t what)
     conn->look_event = 0;
     conn->is_in_use = true;
     if (conn->endpoint == NULL) {
-        end_with(conn, NETWORK_REFUSED);
+        end_with(conn, NETWORK_REJECTED);
     } else {
         poll_conn(conn);
     }

@@ -29,7 +29,7 @@ static inline int network_client_host(int client) /* 0 to WORLD_CLIENTS_MAX - 1 
 struct network_conn;
 
 enum network_closing {
-    NETWORK_REFUSED,  /* nobody listens there, or there is no such host */
+    NETWORK_REJECTED, /* nobody listens there, or there is no such host */
     NETWORK_TIMEOUT,  /* there was no answer, or nobody acknowledged the bytes */
     NETWORK_FINISHED, /* the other side closed it */
     NETWORK_BROKEN    /* RST */

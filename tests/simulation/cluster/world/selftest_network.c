@@ -268,7 +268,7 @@ static void test_ends_of_processes(void)
     MUST(session.is_closed && session.closing == NETWORK_FINISHED);
     begin_session(&session);
     run_for(10);
-    MUST(session.is_closed && session.closing == NETWORK_REFUSED);
+    MUST(session.is_closed && session.closing == NETWORK_REJECTED);
     start(false);
     begin_session(&session);
     run_for(10);

@@ -12,12 +12,12 @@
 #include "tests/simulation/cluster/world/node.h"
 #include "tests/simulation/cluster/world/workload.h"
 
-enum { CREATE_TOPICS = 19, JOIN_GROUP = 11, REPLY_BYTES_MAX = 1 << 20 };
+enum { CREATE_TOPICS = 19, JOIN_GROUP = 11, RESPONSE_BYTES_MAX = 1 << 20 };
 
 /* One request and its response. */
 struct exchange {
     struct network_conn *conn;
-    struct buf frame, reply;
+    struct buf frame, response;
     bool is_answered, is_closed;
 };
 
@@ -32,9 +32,9 @@ static void on_bytes(void *ctx, struct network_conn *conn, const uint8_t *bytes,
     struct exchange *exchange = ctx;
     struct frame frame;
     (void)conn;
-    buf_append(&exchange->reply, bytes, len);
+    buf_append(&exchange->response, bytes, len);
     exchange->is_answered =
-        frame_parse(buf_span(&exchange->reply), REPLY_BYTES_MAX, &frame) == FRAME_COMPLETE;
+        frame_parse(buf_span(&exchange->response), RESPONSE_BYTES_MAX, &frame) == FRAME_COMPLETE;
 }
 
 static void on_closed(void *ctx, struct network_conn *conn, enum network_closing closing)
@@ -82,14 +82,14 @@ static int wait_for_leader(int64_t seconds)
     return find_leader();
 }
 
-/* Asks the leader, and decodes the reply into [response], whose memory is in the arena. */
+/* Asks the leader, and decodes the response into [response], whose memory is in the arena. */
 static void send_request(int16_t key,
                          int16_t version,
                          const void *request,
                          struct arena *arena,
                          void *response)
 {
-    struct exchange exchange = {.frame = BUF_EMPTY, .reply = BUF_EMPTY};
+    struct exchange exchange = {.frame = BUF_EMPTY, .response = BUF_EMPTY};
     char host[] = {'n', (char)('0' + wait_for_leader(10)), '\0'};
     frame_request(key, version, request, &exchange.frame);
     exchange.conn = network_connect(0, host, NODE_CLIENT_PORT, 0, &events, &exchange);
@@ -99,20 +99,20 @@ static void send_request(int16_t key,
     if (!exchange.is_answered) {
         world_fail("API %d was not answered, closed=%d", key, exchange.is_closed);
     }
-    struct reader reader = reader_of(arena_copy(arena, buf_span(&exchange.reply)));
+    struct reader reader = reader_of(arena_copy(arena, buf_span(&exchange.response)));
     reader.at += FRAME_PREFIX_BYTES + 4;
     if (codec_decode(api_find(key)->response(), version, &reader, arena, response) != CODEC_OK) {
-        world_fail("API %d: the reply does not decode", key);
+        world_fail("API %d: the response does not decode", key);
     }
     network_close(exchange.conn);
     buf_close(&exchange.frame);
-    buf_close(&exchange.reply);
+    buf_close(&exchange.response);
 }
 
 static void create_topic(int16_t expected)
 {
     struct arena arena;
-    arena_init(&arena, REPLY_BYTES_MAX);
+    arena_init(&arena, RESPONSE_BYTES_MAX);
     struct create_topics_request_topic topic;
     struct create_topics_request request;
     struct create_topics_response response;
@@ -134,7 +134,7 @@ static void create_topic(int16_t expected)
 static int32_t join_group(void)
 {
     struct arena arena;
-    arena_init(&arena, REPLY_BYTES_MAX);
+    arena_init(&arena, RESPONSE_BYTES_MAX);
     struct join_group_request_protocol protocol;
     struct join_group_request request;
     struct join_group_response response;

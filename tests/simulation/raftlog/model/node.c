@@ -213,7 +213,7 @@ static void store(struct node *node, const struct message *message)
     follow(node, message->term);
     if (index > disk->last || disk->log[index].term != message->index_term) {
         int hint = index > disk->last ? disk->last : index - 1;
-        send(node, message->from, (struct message){.kind = REFUSED, .index = hint});
+        send(node, message->from, (struct message){.kind = REJECTED, .index = hint});
         return;
     }
     for (int i = 0; i < message->count; i++) {
@@ -239,7 +239,7 @@ static bool admits(const struct node *node, const struct message *message)
         return false;
     }
     if (epoch->disks[message->from] == 0) {
-        return message->kind == STORED || message->kind == REFUSED;
+        return message->kind == STORED || message->kind == REJECTED;
     }
     if (!is_voter(node)) {
         return epoch->disks[node->id] == 0;
@@ -253,7 +253,7 @@ void node_receive(struct node *node, const struct message *message)
         return;
     }
     if (message->term < node->disk.term) { /* the response tells the sender the later term */
-        send(node, message->from, (struct message){.kind = REFUSED, .index = 0});
+        send(node, message->from, (struct message){.kind = REJECTED, .index = 0});
         return;
     }
     if (message->term > node->disk.term) {

@@ -7,7 +7,7 @@
 TestSuite(config_check, .init = config_stage_set_up, .fini = config_stage_tear_down);
 
 /* Loads [text], checks it, and expects [message]. */
-static void assert_refused(const char *text, const char *message)
+static void assert_rejected(const char *text, const char *message)
 {
     config_stage_tear_down();
     config_stage_set_up();
@@ -19,21 +19,21 @@ static void assert_refused(const char *text, const char *message)
 
 Test(config_check, relations)
 {
-    assert_refused("group.min.session.timeout.ms=1199\n", "1199 must be at least four times");
-    assert_refused("raft.heartbeat.interval.ms=151\n",
-                   "raft.heartbeat.interval.ms: must be at most half of raft.election.timeout.ms");
-    assert_refused("group.max.session.timeout.ms=5999\n",
-                   "must be at most group.max.session.timeout.ms");
-    assert_refused("queued.max.bytes=104857599\n", "queued.max.bytes: must be at least");
-    assert_refused("group.max.metadata.bytes=786431\n",
-                   "group.max.member.metadata.bytes: must be at most");
-    assert_refused("data.dir=\n", "data.dir: the value is empty");
+    assert_rejected("group.min.session.timeout.ms=1199\n", "1199 must be at least four times");
+    assert_rejected("raft.heartbeat.interval.ms=151\n",
+                    "raft.heartbeat.interval.ms: must be at most half of raft.election.timeout.ms");
+    assert_rejected("group.max.session.timeout.ms=5999\n",
+                    "must be at most group.max.session.timeout.ms");
+    assert_rejected("queued.max.bytes=104857599\n", "queued.max.bytes: must be at least");
+    assert_rejected("group.max.metadata.bytes=786431\n",
+                    "group.max.member.metadata.bytes: must be at most");
+    assert_rejected("data.dir=\n", "data.dir: the value is empty");
     char rack[NODE_NAME_BYTES_MAX + 32] = "broker.rack=";
     memset(rack + strlen(rack), 'r', NODE_NAME_BYTES_MAX + 1);
-    assert_refused(rack, "broker.rack: the name is longer than 255 bytes");
-    assert_refused("cluster.id=\n", "cluster.id: write 1 to 100 letters");
-    assert_refused("cluster.id=a b\n", "cluster.id: write 1 to 100 letters");
-    assert_refused("log.level=loud\n", "log.level: \"loud\": must be debug, info, warn or error");
+    assert_rejected(rack, "broker.rack: the name is longer than 255 bytes");
+    assert_rejected("cluster.id=\n", "cluster.id: write 1 to 100 letters");
+    assert_rejected("cluster.id=a b\n", "cluster.id: write 1 to 100 letters");
+    assert_rejected("log.level=loud\n", "log.level: \"loud\": must be debug, info, warn or error");
 }
 
 Test(config_check, relations_at_their_ends)
@@ -57,33 +57,33 @@ Test(config_check, server_assigned_groups)
         "group.consumer.assignors=range, uniform\n");
     config_check(&config, &errors);
     assert_silent();
-    assert_refused("group.consumer.session.timeout.ms=60001\n",
-                   "60001 must be from 45000 to 60000");
-    assert_refused("group.consumer.session.timeout.ms=44999\n",
-                   "44999 must be from 45000 to 60000");
-    assert_refused("group.consumer.heartbeat.interval.ms=15001\n",
-                   "15001 must be from 5000 to 15000");
-    assert_refused("group.consumer.heartbeat.interval.ms=4999\n",
-                   "4999 must be from 5000 to 15000");
-    assert_refused("group.consumer.assignors=sticky\n",
-                   "there are only the assignors uniform and range");
-    assert_refused("group.consumer.assignors=range,uniform,range\n",
-                   "\"range\": this assignor is listed twice");
-    assert_refused("group.consumer.assignors=range,uniform,uniform\n",
-                   "\"uniform\": this assignor is listed twice");
-    assert_refused("group.consumer.assignors=\n", "the value is empty");
+    assert_rejected("group.consumer.session.timeout.ms=60001\n",
+                    "60001 must be from 45000 to 60000");
+    assert_rejected("group.consumer.session.timeout.ms=44999\n",
+                    "44999 must be from 45000 to 60000");
+    assert_rejected("group.consumer.heartbeat.interval.ms=15001\n",
+                    "15001 must be from 5000 to 15000");
+    assert_rejected("group.consumer.heartbeat.interval.ms=4999\n",
+                    "4999 must be from 5000 to 15000");
+    assert_rejected("group.consumer.assignors=sticky\n",
+                    "there are only the assignors uniform and range");
+    assert_rejected("group.consumer.assignors=range,uniform,range\n",
+                    "\"range\": this assignor is listed twice");
+    assert_rejected("group.consumer.assignors=range,uniform,uniform\n",
+                    "\"uniform\": this assignor is listed twice");
+    assert_rejected("group.consumer.assignors=\n", "the value is empty");
 }
 
 Test(config_check, nodes)
 {
-    assert_refused("cluster.nodes=1@a:1,2@b\n", "cluster.nodes: \"2@b\": the port is missing");
-    assert_refused("cluster.nodes=1@a:1,1@b:1\n", "cluster.nodes: two nodes have the id 1");
-    assert_refused("cluster.nodes=1@a:1,2@a:1\n", "nodes 1 and 2 have the same address");
-    assert_refused("node.id=4\ncluster.nodes=1@a:1,2@b:1\n",
-                   "node.id: 4 is not an id in cluster.nodes");
-    assert_refused("cluster.nodes=1@a:1,2@b:1\n", "peer.secret.file: this key is required");
-    assert_refused("cluster.nodes=1@a:1,2@a:2,3@a:3,4@a:4,5@a:5,6@a:6,7@a:7,8@a:8,9@a:9,10@a:10\n",
-                   "at most 9 nodes");
+    assert_rejected("cluster.nodes=1@a:1,2@b\n", "cluster.nodes: \"2@b\": the port is missing");
+    assert_rejected("cluster.nodes=1@a:1,1@b:1\n", "cluster.nodes: two nodes have the id 1");
+    assert_rejected("cluster.nodes=1@a:1,2@a:1\n", "nodes 1 and 2 have the same address");
+    assert_rejected("node.id=4\ncluster.nodes=1@a:1,2@b:1\n",
+                    "node.id: 4 is not an id in cluster.nodes");
+    assert_rejected("cluster.nodes=1@a:1,2@b:1\n", "peer.secret.file: this key is required");
+    assert_rejected("cluster.nodes=1@a:1,2@a:2,3@a:3,4@a:4,5@a:5,6@a:6,7@a:7,8@a:8,9@a:9,10@a:10\n",
+                    "at most 9 nodes");
 }
 
 Test(config_check, one_node_needs_no_secret)
@@ -158,8 +158,8 @@ Test(config_check, long_secret)
 
 Test(config_check, tls_of_peers)
 {
-    assert_refused("peer.tls=on\n", "peer.tls: must be accept, prefer or require");
-    assert_refused("peer.ssl.keystore.location=x\n", "set both, or neither");
+    assert_rejected("peer.tls=on\n", "peer.tls: must be accept, prefer or require");
+    assert_rejected("peer.ssl.keystore.location=x\n", "set both, or neither");
 }
 
 Test(config_check, short_secret)
@@ -219,7 +219,7 @@ Test(config_check, listeners)
 
 Test(config_check, the_policy_for_rewinds)
 {
-    assert_refused("offsets.rewind.policy=no\n", "must be allow or refuse");
+    assert_rejected("offsets.rewind.policy=no\n", "must be allow or reject");
 }
 
 Test(config_check, the_admin_port)
@@ -251,8 +251,8 @@ Test(config_check, the_admin_port)
     config_check(&config, &errors);
     assert_silent();
     cr_assert_not(config.has_admin);
-    assert_refused("admin.listen=9094\n", "admin.listen: \"9094\": the port is missing");
-    assert_refused("admin.advertised=:8\n", "admin.advertised: \":8\": nobody can connect");
+    assert_rejected("admin.listen=9094\n", "admin.listen: \"9094\": the port is missing");
+    assert_rejected("admin.advertised=:8\n", "admin.advertised: \":8\": nobody can connect");
 }
 
 Test(config_check, names_that_promise_security)
@@ -261,7 +261,7 @@ Test(config_check, names_that_promise_security)
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         char text[64];
         snprintf(text, sizeof text, "listeners=%s://:9092\n", names[i]);
-        assert_refused(text, "is missing; add");
+        assert_rejected(text, "is missing; add");
     }
 }
 
@@ -280,13 +280,13 @@ Test(config_check, protocols_of_listeners)
     cr_assert_null(listener[3].name);
     cr_assert_str_eq(listener[CONFIG_LISTENER_ADMIN].protocol, "SSL");
     cr_assert_str_eq(listener[CONFIG_LISTENER_WORKERS].protocol, "SASL_SSL");
-    assert_refused("listeners=A://:1,B://:2\nlistener.security.protocol.map=A:SSL\n",
-                   "the listener B is missing");
-    assert_refused("listener.security.protocol.map=A:TLS\n", "\"A:TLS\": write NAME:PROTOCOL");
-    assert_refused("listener.security.protocol.map=SSL\n", "\"SSL\": write NAME:PROTOCOL");
-    assert_refused("listeners=A://:1\nlistener.security.protocol.map=A:SSL,a:PLAINTEXT\n",
-                   "the listener A is named twice");
-    assert_refused("admin.security.protocol=https\n", "\"https\": must be PLAINTEXT, SSL");
+    assert_rejected("listeners=A://:1,B://:2\nlistener.security.protocol.map=A:SSL\n",
+                    "the listener B is missing");
+    assert_rejected("listener.security.protocol.map=A:TLS\n", "\"A:TLS\": write NAME:PROTOCOL");
+    assert_rejected("listener.security.protocol.map=SSL\n", "\"SSL\": write NAME:PROTOCOL");
+    assert_rejected("listeners=A://:1\nlistener.security.protocol.map=A:SSL,a:PLAINTEXT\n",
+                    "the listener A is named twice");
+    assert_rejected("admin.security.protocol=https\n", "\"https\": must be PLAINTEXT, SSL");
 }
 
 Test(config_check, keys_of_one_listener)
@@ -304,9 +304,9 @@ Test(config_check, keys_of_one_listener)
     cr_assert_str_eq(listener[1].ssl_client_auth, "none");
     cr_assert(listener[1].ignores_client_auth && !listener[0].ignores_client_auth);
     cr_assert_str_eq(listener[CONFIG_LISTENER_ADMIN].ssl_client_auth, "requested");
-    assert_refused("listener.name.x.ssl.client.auth=none\n", "no listener has this name");
-    assert_refused("listeners=ADMIN://:1\nlistener.name.admin.ssl.client.auth=none\n",
-                   "rename the listener");
+    assert_rejected("listener.name.x.ssl.client.auth=none\n", "no listener has this name");
+    assert_rejected("listeners=ADMIN://:1\nlistener.name.admin.ssl.client.auth=none\n",
+                    "rename the listener");
     config_stage_load(
         "listener.name.admin.node.id=1\nlistener.name.admin.ssl.clientauth=none\n"
         "listener.name.admin.ssl.client.auth=none\nlistener.name.ADMIN.ssl.client.auth=none\n");
@@ -343,15 +343,15 @@ Test(config_check, workers_get_9095_only_where_nobody_else_may_have_it)
                      cases[i].text);
         cr_assert(!config.has_workers || strcmp(config.workers.host, "127.0.0.1") == 0);
     }
-    assert_refused("workers.listen=:9092\n", "and workers.listen have the same address");
+    assert_rejected("workers.listen=:9092\n", "and workers.listen have the same address");
 }
 
 Test(config_check, one_port_for_two_purposes)
 {
-    assert_refused("listeners=A://:9094\n", "listener A and admin.listen have the same address");
-    assert_refused(THREE "listeners=A://h:9093\n", "listener A and the port for peers have");
-    assert_refused(THREE "admin.listen=h:9093\npeer.listen=h\n",
-                   "admin.listen and the port for peers have");
+    assert_rejected("listeners=A://:9094\n", "listener A and admin.listen have the same address");
+    assert_rejected(THREE "listeners=A://h:9093\n", "listener A and the port for peers have");
+    assert_rejected(THREE "admin.listen=h:9093\npeer.listen=h\n",
+                    "admin.listen and the port for peers have");
 }
 
 Test(config_check, where_peers_connect)
@@ -360,9 +360,9 @@ Test(config_check, where_peers_connect)
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         char text[64];
         snprintf(text, sizeof text, "peer.listen=%s\n", bad[i]);
-        assert_refused(text, "the port is that of this node in cluster.nodes");
+        assert_rejected(text, "the port is that of this node in cluster.nodes");
     }
-    assert_refused("peer.listen=127.0.0.1:3901\n", "write an address without a port");
+    assert_rejected("peer.listen=127.0.0.1:3901\n", "write an address without a port");
     errors.len = 0;
     config_stage_load("peer.listen=fd00::1%eth0\n");
     config_check(&config, &errors);
@@ -372,19 +372,20 @@ Test(config_check, where_peers_connect)
 
 Test(config_check, listener_mistakes)
 {
-    assert_refused("listeners=\n", "listeners: the value is empty");
-    assert_refused("listeners=:9092\n", "listeners: \":9092\": write NAME://host:port");
-    assert_refused("listeners=A://:1,A://:2\n", "listeners: two listeners have the name A");
-    assert_refused("listeners=A://:1,B://h:1\n", "listener A and listener B have the same address");
-    assert_refused("listeners=A://h:1,B://h:1\n",
-                   "listener A and listener B have the same address");
-    assert_refused("advertised.listeners=B://h:1\n", "the key listeners has no listener named B");
-    assert_refused("advertised.listeners=PLAINTEXT://0.0.0.0:1\n",
-                   "clients cannot connect to this address");
-    assert_refused("advertised.listeners=PLAINTEXT://h:1,PLAINTEXT://h:2\n",
-                   "the listener PLAINTEXT is named twice");
-    assert_refused("advertised.listeners=PLAINTEXT://h\n", "the port is missing");
-    assert_refused(
+    assert_rejected("listeners=\n", "listeners: the value is empty");
+    assert_rejected("listeners=:9092\n", "listeners: \":9092\": write NAME://host:port");
+    assert_rejected("listeners=A://:1,A://:2\n", "listeners: two listeners have the name A");
+    assert_rejected("listeners=A://:1,B://h:1\n",
+                    "listener A and listener B have the same address");
+    assert_rejected("listeners=A://h:1,B://h:1\n",
+                    "listener A and listener B have the same address");
+    assert_rejected("advertised.listeners=B://h:1\n", "the key listeners has no listener named B");
+    assert_rejected("advertised.listeners=PLAINTEXT://0.0.0.0:1\n",
+                    "clients cannot connect to this address");
+    assert_rejected("advertised.listeners=PLAINTEXT://h:1,PLAINTEXT://h:2\n",
+                    "the listener PLAINTEXT is named twice");
+    assert_rejected("advertised.listeners=PLAINTEXT://h\n", "the port is missing");
+    assert_rejected(
         "listeners=L1://:1,L2://:2,L3://:3,L4://:4,L5://:5,L6://:6,L7://:7,L8://:8,"
         "L9://:9,L10://:10,L11://:11,L12://:12,L13://:13,L14://:14,L15://:15,L16://:16,"
         "L17://:17\n",
@@ -395,21 +396,22 @@ Test(config_check, listener_mistakes)
 
 Test(config_check, gateway)
 {
-    assert_refused("gateway.bootstrap.servers=kafka\n", "\"kafka\": the port is missing");
-    assert_refused("gateway.bootstrap.servers=localhost:9092\n", "a listener of this node");
-    assert_refused(GATEWAY "gateway.ports=9094-9094\n", "gateway.ports of PLAINTEXT and admin");
-    assert_refused(GATEWAY "listeners=A://:1,B://:2\nlistener.name.b.gateway.ports=19299-19300\n",
-                   "gateway.ports of A and gateway.ports of B");
-    assert_refused(GATEWAY "gateway.ports=20000-21000\n", "write FIRST-LAST, with 1 to 1000 ports");
-    assert_refused(GATEWAY "gateway.ports=20000\n", "write FIRST-LAST");
-    assert_refused(GATEWAY "gateway.ports=\n", "no listener has any");
-    assert_refused(GATEWAY "gateway.advertised.port=65437\n", "would be above 65535");
-    assert_refused(GATEWAY "listener.name.admin.gateway.ports=1-2\n", "cannot be a gateway");
-    assert_refused(GATEWAY "node.id=2147000000\n", "gateway.node.id.base: with the node");
-    assert_refused(GATEWAY "gateway.security.protocol=SASL_SSL\n", "needs a login of its own");
-    assert_refused(GATEWAY "gateway.sasl.username=a\n", "the gateway logs in only if");
-    assert_refused(GATEWAY "gateway.ssl.truststore.location=a\n", "speaks TLS to Kafka only if");
-    assert_refused(GATEWAY "gateway.offsets.mirror=yes\n", "must be true or false");
+    assert_rejected("gateway.bootstrap.servers=kafka\n", "\"kafka\": the port is missing");
+    assert_rejected("gateway.bootstrap.servers=localhost:9092\n", "a listener of this node");
+    assert_rejected(GATEWAY "gateway.ports=9094-9094\n", "gateway.ports of PLAINTEXT and admin");
+    assert_rejected(GATEWAY "listeners=A://:1,B://:2\nlistener.name.b.gateway.ports=19299-19300\n",
+                    "gateway.ports of A and gateway.ports of B");
+    assert_rejected(GATEWAY "gateway.ports=20000-21000\n",
+                    "write FIRST-LAST, with 1 to 1000 ports");
+    assert_rejected(GATEWAY "gateway.ports=20000\n", "write FIRST-LAST");
+    assert_rejected(GATEWAY "gateway.ports=\n", "no listener has any");
+    assert_rejected(GATEWAY "gateway.advertised.port=65437\n", "would be above 65535");
+    assert_rejected(GATEWAY "listener.name.admin.gateway.ports=1-2\n", "cannot be a gateway");
+    assert_rejected(GATEWAY "node.id=2147000000\n", "gateway.node.id.base: with the node");
+    assert_rejected(GATEWAY "gateway.security.protocol=SASL_SSL\n", "needs a login of its own");
+    assert_rejected(GATEWAY "gateway.sasl.username=a\n", "the gateway logs in only if");
+    assert_rejected(GATEWAY "gateway.ssl.truststore.location=a\n", "speaks TLS to Kafka only if");
+    assert_rejected(GATEWAY "gateway.offsets.mirror=yes\n", "must be true or false");
 }
 
 Test(config_check, only_the_first_listener_takes_the_plain_ports_of_a_gateway)

@@ -17,7 +17,7 @@ static char last_id[64];
 static size_t last_id_len;
 static int last_generation;
 
-static void on_reply(struct request *req, const void *response)
+static void on_response(struct request *req, const void *response)
 {
     answers++;
     switch (req->api_key) {
@@ -82,7 +82,7 @@ static void start(struct harness *harness)
 {
     answers = 0;
     arena_init(&arena, SIZE_MAX);
-    harness_init(harness, on_reply);
+    harness_init(harness, on_response);
 }
 
 static void end(struct harness *harness)

@@ -25,7 +25,7 @@ enum { MEMBER_PARTITIONS = 3 }; /* partitions for each member of a consumer grou
 static struct harness harness;
 static struct arena arena;
 
-static void on_reply(struct request *req, const void *response)
+static void on_response(struct request *req, const void *response)
 {
     (void)req;
     (void)response;
@@ -266,7 +266,7 @@ static bool measure(const char *what,
     struct create_topics_request_topic topic = {.name = SPAN_LITERAL("jobs"),
                                                 .num_partitions = MEMBER_PARTITIONS * per_group,
                                                 .replication_factor = -1};
-    harness_init(&harness, on_reply);
+    harness_init(&harness, on_response);
     arena_init(&arena, SIZE_MAX);
     ask(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});
     int64_t before = 0;
@@ -347,7 +347,7 @@ static struct buf fill_state(void (*add)(struct span, int32_t), int32_t per_grou
     struct create_topics_request_topic topic = {
         .name = SPAN_LITERAL("jobs"), .num_partitions = GROUP_MAX, .replication_factor = -1};
     struct buf snapshot = BUF_EMPTY;
-    harness_init(&harness, on_reply);
+    harness_init(&harness, on_response);
     harness.core->limits.state_bytes_max = limit;
     arena_init(&arena, SIZE_MAX);
     ask(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});

@@ -18,7 +18,7 @@ static struct state *state;
 static struct span topic, classic, consumer;
 static int pauses;
 
-static void on_reply(struct request *req, const void *response)
+static void on_response(struct request *req, const void *response)
 {
     ensure(req->build != NULL && response != NULL);
 }
@@ -369,7 +369,7 @@ int main(void)
     classic = SPAN_LITERAL("classic");
     consumer = SPAN_LITERAL("consumer");
     arena_init(&arena, SIZE_MAX);
-    harness_init(&harness, on_reply);
+    harness_init(&harness, on_response);
     state = (struct state *)(uintptr_t)coordinator_state(harness.core);
     apply(RECORD_TOPIC_CREATED,
           &(struct record_topic_created){.name = topic, .uuid = {{1}}, .partitions = PARTITIONS});

@@ -25,8 +25,8 @@ void harness_drain(struct harness *harness)
 {
     struct effects *effects = coordinator_effects(harness->core);
     for (struct effect *effect; (effect = effects_next(effects)) != NULL;) {
-        if (effect->kind == EFFECT_REPLY) {
-            harness->reply(effect->req, effect->response);
+        if (effect->kind == EFFECT_RESPONSE) {
+            harness->response(effect->req, effect->response);
         } else if (effect->kind == EFFECT_PROPOSE) {
             propose(harness, effect);
         } else if (effect->kind == EFFECT_LOG && harness->log != NULL) {
@@ -40,12 +40,13 @@ void harness_drain(struct harness *harness)
     effects_reset(effects);
 }
 
-void harness_init(struct harness *harness, void (*reply)(struct request *req, const void *response))
+void harness_init(struct harness *harness,
+                  void (*response)(struct request *req, const void *response))
 {
     *harness = (struct harness){
         .core = coordinator_new(&test_limits, NODE),
         .now_ms = 1000,
-        .reply = reply,
+        .response = response,
     };
     coordinator_winning(harness->core, TERM, harness->now_ms);
     coordinator_elected(harness->core, TERM, harness->now_ms);

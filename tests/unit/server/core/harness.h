@@ -20,13 +20,13 @@ struct harness {
     struct harness_entry *waiting; /* proposed, not committed */
     size_t waiting_count;
     size_t waiting_cap;
-    void (*reply)(struct request *req, const void *response);
+    void (*response)(struct request *req, const void *response);
     void (*log)(const char *line); /* may be NULL */
 };
 
 /* The coordinator's limits are those of tests/unit/server/core/limits.h. */
 void harness_init(struct harness *harness,
-                  void (*reply)(struct request *req, const void *response));
+                  void (*response)(struct request *req, const void *response));
 /* Aborts if the coordinator's state and counters are inconsistent. */
 void harness_close(struct harness *harness);
 

@@ -180,11 +180,11 @@ const void *fixture_ask(struct fixture *f,
     }
     struct mover mover = {{.pause = move_facts}, f->state};
     req.yield = &mover.yield;
-    local_handle(&f->ctx, &req, &f->reply);
+    local_handle(&f->ctx, &req, &f->response);
     move_facts(&mover.yield);
-    return f->reply.response == NULL
+    return f->response.response == NULL
                ? NULL
-               : through_codec(f, api->response(), version, f->reply.response);
+               : through_codec(f, api->response(), version, f->response.response);
 }
 
 void fixture_open_jobs(struct fixture *f)

@@ -1,8 +1,8 @@
 /* A node's state, made from records as the log makes them, and requests to the APIs that the node
  * answers by itself.
  *
- * Requests and replies go through the codec in the version asked for. So a test sees what a client
- * sees: fields that the version does not have get their defaults. */
+ * Requests and responses go through the codec in the version asked for. So a test sees what a
+ * client sees: fields that the version does not have get their defaults. */
 #ifndef TESTS_UNIT_SERVER_KAFKA_FIXTURE_H
 #define TESTS_UNIT_SERVER_KAFKA_FIXTURE_H
 
@@ -20,7 +20,7 @@ struct fixture {
     struct state *state;
     struct arena arena;
     struct local_context ctx; /* node 1 of "cluster", which leads and has the listener PLAINTEXT */
-    struct local_reply reply; /* the reply to the last request, before it was encoded */
+    struct local_response response; /* the response to the last request, before it was encoded */
     struct client_info memo;
     const char *client_id;       /* of each request */
     struct principal *principal; /* the same */
@@ -51,7 +51,7 @@ void fixture_end(struct fixture *f, const char *topic, int32_t partition, int64_
 
 struct uuid fixture_uuid(uint8_t mark);
 
-/* The reply as a client decodes it; NULL: there is none. */
+/* The response as a client decodes it; NULL: there is none. */
 const void *fixture_ask(struct fixture *f,
                         enum api_key api_key,
                         int16_t version,

@@ -15,13 +15,13 @@ static const struct api_versions_response *ask(int16_t version, const char *name
     struct request req = {
         .api_key = API_ApiVersions, .api_version = version, .body = &request, .arena = &arena};
     arena_reset(&arena, 0);
-    struct local_reply reply;
+    struct local_response response;
     local_handle(&(struct local_context){.cluster_id = "c",
                                          .node_id = 1,
                                          .has_caught_up = true,
                                          .memo = &(struct client_info){0}},
-                 &req, &reply);
-    return reply.response;
+                 &req, &response);
+    return response.response;
 }
 
 static void set_up(void)

@@ -68,7 +68,7 @@ static int16_t list_offsets(const char *topic)
     return response->topics[0].partitions[0].error_code;
 }
 
-/* Java consumers drop a topic that has any error, and rebalance. So there is no reply. */
+/* Java consumers drop a topic that has any error, and rebalance. So there is no response. */
 Test(catching_up, a_node_that_has_not_caught_up_does_not_deny_a_topic)
 {
     f.ctx.has_caught_up = false;

@@ -176,7 +176,7 @@ Test(discovery, transactions_have_no_coordinator)
     const struct find_coordinator_response_coordinator *two = ask_batch(6, 1);
     cr_assert_eq(two[1].error_code, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     cr_assert_gt(two[1].error_message.len, 0);
-    cr_assert_str_eq(f.hint_event, "transaction_refused");
+    cr_assert_str_eq(f.hint_event, "transaction_rejected");
 }
 
 Test(discovery, keys_of_other_types_are_invalid)

@@ -35,7 +35,7 @@ void __wrap_coordinator_request(struct coordinator *asked, struct request *req, 
     now_us += DECISION_US;
     if (req->api_key == API_OffsetCommit) {
         decided[strlen(decided)] = (char)('0' + request->topics[0].partitions[0].committed_offset);
-        conn_reply(conn_request_of_request(req), &response);
+        conn_response(conn_request_of_request(req), &response);
     }
 }
 
@@ -165,7 +165,7 @@ Test(dispatch, commits_that_their_client_gave_up_do_not_undo_its_next_one)
     commit(fixture_dial(), 'g', 3);
     next_batch();
     cr_assert_str_eq(decided, "13");
-    RUN_UNTIL(fixture_next_reply(old) == 1);
+    RUN_UNTIL(fixture_next_response(old) == 1);
     fixture_run_until_closed(old);
 }
 

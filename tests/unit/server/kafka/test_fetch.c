@@ -59,7 +59,7 @@ Test(fetch, a_fetch_is_empty_exact_and_held)
     f.ctx.leader_id = 2; /* any node answers */
     for (int16_t version = 0; version <= 18; version++) {
         const struct fetch_response *response = fetch(version, fetch_of_two());
-        cr_assert_eq(f.reply.hold_ms, 500);
+        cr_assert_eq(f.response.hold_ms, 500);
         cr_assert_eq(response->error_code, 0);
         cr_assert_eq(response->session_id, 0);
         cr_assert_eq(response->responses_count, 1);
@@ -91,22 +91,22 @@ Test(fetch, a_fetch_is_answered_at_once_where_nothing_is_to_wait_for)
     struct fetch_request request = fetch_of_two();
     request.min_bytes = 0;
     fetch(11, request);
-    cr_assert_eq(f.reply.hold_ms, 0);
+    cr_assert_eq(f.response.hold_ms, 0);
     request = fetch_of_two();
     request.max_wait_ms = 0;
     fetch(11, request);
-    cr_assert_eq(f.reply.hold_ms, 0);
+    cr_assert_eq(f.response.hold_ms, 0);
     request = fetch_of_two();
     fetched_topic.partitions_count = 0;
     fetch(11, request);
-    cr_assert_eq(f.reply.hold_ms, 0);
+    cr_assert_eq(f.response.hold_ms, 0);
     request = fetch_of_two();
     request.topics_count = 0;
     fetch(11, request);
-    cr_assert_eq(f.reply.hold_ms, 0);
+    cr_assert_eq(f.response.hold_ms, 0);
     request.max_wait_ms = INT32_MIN;
     fetch(11, request);
-    cr_assert_eq(f.reply.hold_ms, 0);
+    cr_assert_eq(f.response.hold_ms, 0);
 }
 
 static void assert_fetch_error(int16_t version, int16_t error)
@@ -118,7 +118,7 @@ static void assert_fetch_error(int16_t version, int16_t error)
                                     .topics_count = 1,
                                     .rack_id = SPAN_EMPTY};
     const struct fetch_response *response = fetch(version, request);
-    cr_assert_eq(f.reply.hold_ms, 0, "an error is told at once");
+    cr_assert_eq(f.response.hold_ms, 0, "an error is told at once");
     cr_assert_eq(response->error_code, 0);
     cr_assert_eq(response->responses[0].partitions[0].error_code, 0);
     cr_assert_eq(response->responses[0].partitions[1].error_code, error);
@@ -139,7 +139,7 @@ Test(fetch, fetching_checks_partition_and_epoch)
     assert_fetch_error(9, KAFKA_FENCED_LEADER_EPOCH);
     fetched[1].current_leader_epoch = 0;
     fetch(9, fetch_of_two());
-    cr_assert_eq(f.reply.hold_ms, 500);
+    cr_assert_eq(f.response.hold_ms, 500);
 }
 
 Test(fetch, an_unknown_topic_is_told_by_name_or_by_id)
@@ -152,7 +152,7 @@ Test(fetch, an_unknown_topic_is_told_by_name_or_by_id)
     response = fetch(13, request);
     cr_assert_eq(response->responses[0].partitions[1].error_code, KAFKA_UNKNOWN_TOPIC_ID);
     cr_assert(uuid_equal(response->responses[0].topic_id, fixture_uuid(9)));
-    cr_assert_eq(f.reply.hold_ms, 0);
+    cr_assert_eq(f.response.hold_ms, 0);
 }
 
 Test(fetch, there_are_no_fetch_sessions)
@@ -177,7 +177,7 @@ Test(fetch, there_are_no_fetch_sessions)
         cr_assert_eq(response->error_code, rows[i].error);
         cr_assert_eq(response->session_id, 0);
         cr_assert_eq(response->responses_count, rows[i].error == 0 ? 1 : 0);
-        cr_assert_eq(f.reply.hold_ms, rows[i].error == 0 ? 500 : 0);
+        cr_assert_eq(f.response.hold_ms, rows[i].error == 0 ? 500 : 0);
     }
 }
 
@@ -188,5 +188,5 @@ Test(fetch, forgotten_topics_are_ignored)
     request.forgotten_topics_data = &forgotten;
     request.forgotten_topics_data_count = 1;
     cr_assert_eq(fetch(11, request)->responses[0].partitions_count, 2);
-    cr_assert_eq(f.reply.hold_ms, 500);
+    cr_assert_eq(f.response.hold_ms, 500);
 }

@@ -166,12 +166,12 @@ Test(metadata, a_topic_asked_for_twice_is_answered_once)
     cr_assert(uuid_equal(response->topics[2].topic_id, fixture_uuid(8)));
 }
 
-/* Or else the reply for a million partitions would take a tenth of a second. */
+/* Or else the response for a million partitions would take a tenth of a second. */
 Test(metadata, topics_share_their_partitions)
 {
     fixture_topic(&f, "more", 3, 9);
     ask(1, NULL, -1);
-    const struct metadata_response *response = f.reply.response;
+    const struct metadata_response *response = f.response.response;
     const struct metadata_response_partition *last = response->topics[2].partitions;
     cr_assert_eq(response->topics_count, 3);
     cr_assert(last == response->topics[1].partitions || last == response->topics[0].partitions);

@@ -1,4 +1,4 @@
-/* Produce, InitProducerId and TxnOffsetCommit, which are refused in such a way that users get to
+/* Produce, InitProducerId and TxnOffsetCommit, which are rejected in such a way that users get to
  * read the reason. Also DescribeConfigs. */
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -24,7 +24,7 @@ static void close_and_check(void)
     leaks_abort();
 }
 
-TestSuite(refusals, .init = open_cluster, .fini = close_and_check);
+TestSuite(rejections, .init = open_cluster, .fini = close_and_check);
 
 /* ---- Produce ---- */
 
@@ -44,7 +44,7 @@ static const struct produce_response *produce(int16_t version, int16_t acks, int
         &(struct produce_request){.acks = acks, .topic_data = &topic, .topic_data_count = 1});
 }
 
-Test(refusals, produce_says_why)
+Test(rejections, produce_says_why)
 {
     for (int16_t version = 0; version <= 13; version++) {
         const struct produce_response *response = produce(version, -1, 2);
@@ -64,17 +64,17 @@ Test(refusals, produce_says_why)
         cr_assert_eq(partition->log_start_offset, -1);
         cr_assert_eq(partition->error_message.len > 0, version >= 8);
     }
-    cr_assert_str_eq(f.hint_event, "produce_refused");
+    cr_assert_str_eq(f.hint_event, "produce_rejected");
     cr_assert_str_eq(f.hint_key, "client");
 }
 
-Test(refusals, produce_without_acks_gets_a_closed_connection)
+Test(rejections, produce_without_acks_gets_a_closed_connection)
 {
     cr_assert_null(produce(9, 0, 1));
     cr_assert_eq(f.hints, 1);
 }
 
-Test(refusals, the_text_of_produce_has_a_limit)
+Test(rejections, the_text_of_produce_has_a_limit)
 {
     const struct produce_response_partition *partitions =
         produce(9, 1, LOCAL_PRODUCE_TEXTS_MAX + 1)->responses[0].partition_responses;
@@ -92,7 +92,7 @@ static const struct init_producer_id_response *init_producer(int16_t version, st
                            .transactional_id = id, .producer_id = -1, .producer_epoch = -1});
 }
 
-Test(refusals, an_idempotent_producer_gets_as_far_as_produce)
+Test(rejections, an_idempotent_producer_gets_as_far_as_produce)
 {
     static const uint8_t entropy[16] = {255, 255, 255, 255, 255, 255, 255, 255};
     f.entropy = entropy;
@@ -104,7 +104,7 @@ Test(refusals, an_idempotent_producer_gets_as_far_as_produce)
     }
 }
 
-Test(refusals, a_transactional_producer_ends_at_once)
+Test(rejections, a_transactional_producer_ends_at_once)
 {
     const struct init_producer_id_response *response = init_producer(4, SPAN_LITERAL("tx"));
     cr_assert_eq(response->error_code, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
@@ -115,7 +115,7 @@ Test(refusals, a_transactional_producer_ends_at_once)
 
 /* ---- TxnOffsetCommit ---- */
 
-Test(refusals, offsets_in_a_transaction_are_refused_each)
+Test(rejections, offsets_in_a_transaction_are_rejected_each)
 {
     struct txn_offset_commit_request_partition partitions[] = {
         {.partition_index = 4, .committed_metadata = SPAN_EMPTY},
@@ -136,7 +136,7 @@ Test(refusals, offsets_in_a_transaction_are_refused_each)
         cr_assert_eq(response->topics[0].partitions[1].error_code,
                      KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     }
-    cr_assert_str_eq(f.hint_event, "transaction_refused");
+    cr_assert_str_eq(f.hint_event, "transaction_rejected");
 }
 
 /* ---- DescribeConfigs ---- */
@@ -175,7 +175,7 @@ static struct span value_of(const struct describe_configs_response_result *resul
     return SPAN_NULL;
 }
 
-Test(refusals, a_topic_has_the_settings_of_one_without_records)
+Test(rejections, a_topic_has_the_settings_of_one_without_records)
 {
     const struct describe_configs_response_result *result = describe_all(TOPIC, "jobs");
     cr_assert_eq(result->error_code, 0);
@@ -187,7 +187,7 @@ Test(refusals, a_topic_has_the_settings_of_one_without_records)
     cr_assert_eq(describe_all(TOPIC, "a b")->error_code, KAFKA_INVALID_TOPIC_EXCEPTION);
 }
 
-Test(refusals, a_node_describes_itself_alone)
+Test(rejections, a_node_describes_itself_alone)
 {
     const struct describe_configs_response_result *result = describe_all(BROKER, "1");
     cr_assert(span_equal(value_of(result, "node.id"), SPAN_LITERAL("1")));
@@ -201,14 +201,14 @@ Test(refusals, a_node_describes_itself_alone)
     cr_assert_eq(describe_all(BROKER, "2")->configs_count, 0);
 }
 
-Test(refusals, a_group_has_no_settings_and_other_resources_are_none)
+Test(rejections, a_group_has_no_settings_and_other_resources_are_none)
 {
     cr_assert_eq(describe_all(GROUP, "g")->error_code, 0);
     cr_assert_eq(describe_all(GROUP, "g")->configs_count, 5);
     cr_assert_eq(describe_all(LOGGER, "1")->error_code, KAFKA_INVALID_REQUEST);
 }
 
-Test(refusals, configs_are_filtered_and_explained_where_asked_for)
+Test(rejections, configs_are_filtered_and_explained_where_asked_for)
 {
     struct span key = SPAN_LITERAL("retention.ms");
     struct describe_configs_request_resource resource = {.resource_type = TOPIC,
@@ -228,7 +228,7 @@ Test(refusals, configs_are_filtered_and_explained_where_asked_for)
     cr_assert_eq(describe(4, resource, false)->results[0].configs_count, 0);
 }
 
-Test(refusals, a_resource_asked_for_twice_is_described_once)
+Test(rejections, a_resource_asked_for_twice_is_described_once)
 {
     struct describe_configs_request_resource resources[3];
     for (int i = 0; i < 3; i++) {
@@ -243,7 +243,7 @@ Test(refusals, a_resource_asked_for_twice_is_described_once)
     cr_assert_eq(response->results_count, 2);
 }
 
-Test(refusals, so_many_resources_are_described)
+Test(rejections, so_many_resources_are_described)
 {
     static char names[LOCAL_RESOURCES_MAX + 1][8];
     static struct describe_configs_request_resource resources[LOCAL_RESOURCES_MAX + 1];

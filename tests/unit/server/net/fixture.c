@@ -16,7 +16,7 @@ static void answer_large(struct conn_request *request)
 {
     static const uint8_t text[FIXTURE_LARGE_BYTES];
     struct metadata_response response = {.cluster_id = {.data = text, .len = fixture.large_bytes}};
-    conn_reply(request, &response);
+    conn_response(request, &response);
 }
 
 void fixture_answer(size_t i)
@@ -33,25 +33,25 @@ void fixture_answer(size_t i)
         case API_Heartbeat:
         case API_JoinGroup: /* their clients never see it */
         case API_SyncGroup:
-            conn_reply(request, &heartbeat);
+            conn_response(request, &heartbeat);
             break;
         case API_LeaveGroup:
-            conn_reply(request, &leave);
+            conn_response(request, &leave);
             break;
         case API_OffsetCommit:
-            conn_reply(request, &commit);
+            conn_response(request, &commit);
             break;
         case API_Produce:
-            conn_reply(request, &produce);
+            conn_response(request, &produce);
             break;
         case API_ConsumerGroupHeartbeat:
-            conn_reply(request, &consumer_heartbeat);
+            conn_response(request, &consumer_heartbeat);
             break;
         case API_Metadata:
             answer_large(request);
             break;
         default:
-            conn_reply_later(request, &fetch, fixture.hold_ms);
+            conn_respond_later(request, &fetch, fixture.hold_ms);
             break;
     }
 }
@@ -73,9 +73,9 @@ static void on_request(void *ctx, struct conn_request *request)
     cr_assert_lt(fixture.started, FIXTURE_RUNNING_MAX);
     fixture.cpu_us += fixture.request_us;
     fixture.running[fixture.started++] = request;
-    if (header.api_key == fixture.refused_key) {
+    if (header.api_key == fixture.rejected_key) {
         fixture.running[fixture.started - 1] = NULL;
-        conn_reply_refuse(request);
+        conn_response_reject(request);
     } else if (fixture.answers_at_once || header.api_key == API_Fetch) {
         fixture_answer(fixture.started - 1);
     }
@@ -105,7 +105,7 @@ void fixture_set_up(void)
         .idle_ms = 60000,
         .descriptors_max = 1 << 20,
     };
-    fixture.refused_key = -1;
+    fixture.rejected_key = -1;
     fixture.large_bytes = FIXTURE_LARGE_BYTES;
 }
 
@@ -221,14 +221,14 @@ void fixture_ask_heartbeats(int fd, int32_t first, size_t count)
     fixture_ask(fd, first, count, keys);
 }
 
-int32_t fixture_next_reply(int fd)
+int32_t fixture_next_response(int fd)
 {
     static uint8_t bytes[CONNS_READ_BYTES];
-    struct buf reply = BUF_EMPTY;
+    struct buf response = BUF_EMPTY;
     struct span chunk = SPAN_EMPTY;
     ssize_t got = 1;
     cr_assert_lt(fd, FIXTURE_DESCRIPTORS);
-    while (inbox_next(&fixture.received[fd], &chunk, FIXTURE_LARGE_BYTES * 2, &reply) !=
+    while (inbox_next(&fixture.received[fd], &chunk, FIXTURE_LARGE_BYTES * 2, &response) !=
            FRAME_COMPLETE) {
         got = recv(fd, bytes, sizeof bytes, MSG_DONTWAIT);
         if (got <= 0) {
@@ -237,9 +237,9 @@ int32_t fixture_next_reply(int fd)
         chunk = span_of(bytes, (size_t)got);
     }
     inbox_keep(&fixture.received[fd], chunk);
-    struct reader r = reader_of(span_of(reply.data + FRAME_PREFIX_BYTES, 4));
+    struct reader r = reader_of(span_of(response.data + FRAME_PREFIX_BYTES, 4));
     int32_t correlation_id = (int32_t)reader_be32(&r);
-    buf_close(&reply);
+    buf_close(&response);
     return correlation_id;
 }
 
@@ -263,9 +263,9 @@ void fixture_send_part(int fd, uint32_t claim, size_t sent)
 void fixture_run_until_closed(int fd)
 {
     for (int i = 0; i < 500; i++) {
-        int32_t reply = fixture_next_reply(fd);
-        cr_assert_lt(reply, 0);
-        if (reply == -2) {
+        int32_t response = fixture_next_response(fd);
+        cr_assert_lt(response, 0);
+        if (response == -2) {
             return;
         }
         fixture_run_for(10);

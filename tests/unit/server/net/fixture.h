@@ -9,12 +9,12 @@
 #include <uv.h>
 
 #include "rpc/base/buf.h"
-#include "server/net/conn_reply.h"
+#include "server/net/conn_response.h"
 #include "server/net/conns.h"
 
 enum {
     FIXTURE_RUNNING_MAX = 1024,
-    FIXTURE_REPLY_BYTES = 10,
+    FIXTURE_RESPONSE_BYTES = 10,
     FIXTURE_LARGE_BYTES = 30000,
     FIXTURE_DESCRIPTORS = 128
 };
@@ -35,11 +35,11 @@ struct fixture {
     size_t started;
     size_t gone;
     bool answers_at_once;
-    int32_t hold_ms;     /* of Fetch */
-    int16_t refused_key; /* -1: none */
-    int64_t cpu_us;      /* CPU time that the loop's thread has used so far */
-    int64_t request_us;  /* and a request does */
-    size_t large_bytes;  /* about the size of a reply to Metadata */
+    int32_t hold_ms;      /* of Fetch */
+    int16_t rejected_key; /* -1: none */
+    int64_t cpu_us;       /* CPU time that the loop's thread has used so far */
+    int64_t request_us;   /* and a request does */
+    size_t large_bytes;   /* about the size of a response to Metadata */
 
     /* bytes that a client has sent and the node has not looked at, by descriptor */
     struct inbox received[FIXTURE_DESCRIPTORS];
@@ -71,10 +71,10 @@ void fixture_ask_heartbeats(int fd, int32_t first, size_t count);
 /* Sends the first [sent] bytes of a frame that claims to have [claim] bytes, and runs an iteration.
  */
 void fixture_send_part(int fd, uint32_t claim, size_t sent);
-/* Returns the correlation id of the next reply, -1 if none has arrived, or -2 at the end of the
+/* Returns the correlation id of the next response, -1 if none has arrived, or -2 at the end of the
  * connection. */
-int32_t fixture_next_reply(int fd);
-/* Runs iterations until the node has closed the connection. There must be no reply. */
+int32_t fixture_next_response(int fd);
+/* Runs iterations until the node has closed the connection. There must be no response. */
 void fixture_run_until_closed(int fd);
 /* The node's side of the only connection. */
 struct conn *fixture_only_conn(void);

@@ -1,4 +1,4 @@
-/* Connections: their requests and replies. */
+/* Connections: their requests and responses. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -15,10 +15,10 @@ Test(conns, one_request)
     int fd = fixture_dial();
     fixture_ask_heartbeats(fd, 7, 1);
     cr_assert_eq(fixture.started, 1);
-    cr_assert_eq(fixture_next_reply(fd), -1);
+    cr_assert_eq(fixture_next_response(fd), -1);
     fixture_answer(0);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fd), 7);
+    cr_assert_eq(fixture_next_response(fd), 7);
     close(fd);
     fixture_iteration();
     cr_assert_eq(fixture.conns.count, 0);
@@ -37,20 +37,20 @@ Test(conns, commits_run_together_and_all_else_waits)
     cr_assert_eq(fixture.started, 2);
     fixture_answer(1);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fd), -1, "a reply overtook an earlier one");
+    cr_assert_eq(fixture_next_response(fd), -1, "a response overtook an earlier one");
     cr_assert_eq(fixture.started, 2);
     fixture_answer(0);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fd), 1);
-    cr_assert_eq(fixture_next_reply(fd), 2);
+    cr_assert_eq(fixture_next_response(fd), 1);
+    cr_assert_eq(fixture_next_response(fd), 2);
     cr_assert_eq(fixture.started, 3, "the heartbeat starts, the commit behind it does not");
     fixture_answer(2);
     fixture_iteration();
     cr_assert_eq(fixture.started, 4);
     fixture_answer(3);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fd), 3);
-    cr_assert_eq(fixture_next_reply(fd), 4);
+    cr_assert_eq(fixture_next_response(fd), 3);
+    cr_assert_eq(fixture_next_response(fd), 4);
     close(fd);
     fixture_end();
 }
@@ -73,29 +73,29 @@ static void answer_backwards(bool ends)
     cr_assert_eq(fixture_only_conn()->pending, COMMITS - 1);
     conns_end_iteration(&fixture.conns);
     cr_assert_eq(fixture_only_conn()->pending,
-                 COMMITS - 1 - CONN_REQUESTS_PER_ITERATION * CONN_REPLY_BATCH);
+                 COMMITS - 1 - CONN_REQUESTS_PER_ITERATION * CONN_RESPONSE_BATCH);
     if (ends) {
         conns_finish(&fixture.conns);
     }
     fixture_iteration();
     for (int32_t i = 0; i < COMMITS; i++) {
-        cr_assert_eq(fixture_next_reply(fd), i);
+        cr_assert_eq(fixture_next_response(fd), i);
     }
     close(fd);
     fixture_end();
 }
 
-Test(conns, replies_that_have_waited_leave_in_portions)
+Test(conns, responses_that_have_waited_leave_in_portions)
 {
     answer_backwards(false);
 }
 
-Test(conns, replies_that_have_waited_leave_before_the_end)
+Test(conns, responses_that_have_waited_leave_before_the_end)
 {
     answer_backwards(true);
 }
 
-Test(conns, held_reply_leaves_in_time)
+Test(conns, held_response_leaves_in_time)
 {
     static const int16_t fetch[] = {API_Fetch};
     fixture_begin();
@@ -103,10 +103,10 @@ Test(conns, held_reply_leaves_in_time)
     int fd = fixture_dial();
     uint64_t asked_ms = uv_now(&fixture.loop);
     fixture_ask(fd, 1, 1, fetch);
-    int32_t id = fixture_next_reply(fd);
+    int32_t id = fixture_next_response(fd);
     for (int i = 0; i < 100 && id == -1; i++) {
         fixture_run_for(1);
-        id = fixture_next_reply(fd);
+        id = fixture_next_response(fd);
     }
     cr_assert_eq(id, 1);
     cr_assert_geq(uv_now(&fixture.loop) - asked_ms, 60);
@@ -114,24 +114,24 @@ Test(conns, held_reply_leaves_in_time)
     fixture_end();
 }
 
-Test(conns, held_reply_leaves_when_a_request_waits)
+Test(conns, held_response_leaves_when_a_request_waits)
 {
     static const int16_t fetch[] = {API_Fetch};
     fixture_begin();
     fixture.hold_ms = 60000;
     int fd = fixture_dial();
     fixture_ask(fd, 1, 1, fetch);
-    cr_assert_eq(fixture_next_reply(fd), -1);
+    cr_assert_eq(fixture_next_response(fd), -1);
     fixture_ask_heartbeats(fd, 2, 1);
-    cr_assert_eq(fixture_next_reply(fd), 1);
-    cr_assert_eq(fixture_next_reply(fd), -1);
+    cr_assert_eq(fixture_next_response(fd), 1);
+    cr_assert_eq(fixture_next_response(fd), -1);
     fixture_answer(1);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fd), 2);
+    cr_assert_eq(fixture_next_response(fd), 2);
     /* Both in one piece. */
     static const int16_t both[] = {API_Fetch, API_Heartbeat};
     fixture_ask(fd, 3, 2, both);
-    cr_assert_eq(fixture_next_reply(fd), 3);
+    cr_assert_eq(fixture_next_response(fd), 3);
     close(fd);
     fixture_end();
 }
@@ -147,14 +147,14 @@ Test(conns, fetch_is_not_held_before_a_waiting_request)
     cr_assert_eq(fixture.started, 1);
     fixture_answer(0);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fd), 1);
-    cr_assert_eq(fixture_next_reply(fd), 2);
+    cr_assert_eq(fixture_next_response(fd), 1);
+    cr_assert_eq(fixture_next_response(fd), 2);
     cr_assert_eq(fixture.started, 3);
     close(fd);
     fixture_end();
 }
 
-Test(conns, held_replies_leave_when_the_node_stops)
+Test(conns, held_responses_leave_when_the_node_stops)
 {
     static const int16_t fetch[] = {API_Fetch};
     fixture_begin();
@@ -163,29 +163,29 @@ Test(conns, held_replies_leave_when_the_node_stops)
     fixture_ask(fd, 1, 1, fetch);
     conns_stop_holding(&fixture.conns);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fd), 1);
+    cr_assert_eq(fixture_next_response(fd), 1);
     fixture_ask(fd, 2, 1, fetch);
-    cr_assert_eq(fixture_next_reply(fd), 2);
+    cr_assert_eq(fixture_next_response(fd), 2);
     conns_finish(&fixture.conns);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fd), -2);
+    cr_assert_eq(fixture_next_response(fd), -2);
     cr_assert_eq(fixture.conns.count, 0);
     close(fd);
     fixture_end();
 }
 
-Test(conns, refusal_comes_after_earlier_replies)
+Test(conns, rejection_comes_after_earlier_responses)
 {
     static const int16_t keys[] = {API_OffsetCommit, API_Heartbeat, API_OffsetCommit};
     fixture_begin();
-    fixture.refused_key = API_Heartbeat;
+    fixture.rejected_key = API_Heartbeat;
     int fd = fixture_dial();
     fixture_ask(fd, 1, 3, keys);
     cr_assert_eq(fixture.started, 1);
     fixture_answer(0);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fd), 1);
-    cr_assert_eq(fixture_next_reply(fd), -2);
+    cr_assert_eq(fixture_next_response(fd), 1);
+    cr_assert_eq(fixture_next_response(fd), -2);
     cr_assert_eq(fixture.started, 2, "nothing behind it is begun");
     cr_assert_eq(fixture.conns.count, 0);
     fixture_end();
@@ -193,21 +193,21 @@ Test(conns, refusal_comes_after_earlier_replies)
 
 /* Commits do not wait for each other, so only the rejection keeps the third one from being begun.
  */
-Test(conns, no_commit_is_begun_behind_a_refused_one)
+Test(conns, no_commit_is_begun_behind_a_rejected_one)
 {
     static const int16_t keys[] = {API_OffsetCommit, API_OffsetCommit};
     fixture_begin();
     int fd = fixture_dial();
     fixture_ask(fd, 1, 1, keys);
-    fixture.refused_key = API_OffsetCommit;
+    fixture.rejected_key = API_OffsetCommit;
     fixture_ask(fd, 2, 2, keys);
     cr_assert_eq(fixture.started, 2);
     close(fd);
     fixture_end();
 }
 
-/* The client reads more slowly than its replies come. Replies that the socket does not take stay in
- * order and within the limit, and the node begins no further request meanwhile. */
+/* The client reads more slowly than its responses come. Responses that the socket does not take
+ * stay in order and within the limit, and the node begins no further request meanwhile. */
 Test(conns, slow_reader)
 {
     enum { ASKED = 400 };
@@ -236,7 +236,7 @@ Test(conns, slow_reader)
     cr_assert_not(fixture_only_conn()->is_reading);
     for (int i = 0; i < 5000 && seen < ASKED; i++) {
         fixture_run_for(1);
-        for (int32_t id; (id = fixture_next_reply(fd)) >= 0;) {
+        for (int32_t id; (id = fixture_next_response(fd)) >= 0;) {
             cr_assert_eq(id, ++seen);
         }
     }
@@ -258,7 +258,7 @@ Test(conns, memory_is_reused)
     for (int32_t i = 1; i <= 10; i++) {
         fixture.started = 0;
         fixture_ask_heartbeats(fd, i, 1);
-        cr_assert_eq(fixture_next_reply(fd), i);
+        cr_assert_eq(fixture_next_response(fd), i);
         if (i == 1) {
             first = fixture.conns.requests.first;
             buffer = fixture.conns.outbufs.first;

@@ -44,13 +44,13 @@ Test(conns_budget, budget_of_half_sent_frames)
     cr_assert(memory_budget_is_over(&fixture.conns.budget));
     cr_assert_gt(fixture.conns.counters.limit_budget_paused, 0);
     fixture_ask_heartbeats(small, 1, 1);
-    cr_assert_eq(fixture_next_reply(small), 1);
+    cr_assert_eq(fixture_next_response(small), 1);
     fixture_run_until_closed(larger); /* the largest holder */
-    cr_assert_eq(fixture_next_reply(large), -1);
+    cr_assert_eq(fixture_next_response(large), -1);
     cr_assert_eq(fixture.conns.counters.limit_budget_closed, 1);
     cr_assert_not(memory_budget_is_over(&fixture.conns.budget));
     fixture_ask_heartbeats(small, 2, 1);
-    cr_assert_eq(fixture_next_reply(small), 2);
+    cr_assert_eq(fixture_next_response(small), 2);
     close(large);
     close(larger);
     close(small);
@@ -70,7 +70,7 @@ Test(conns_budget, budget_is_over_for_a_moment)
     send_padded(busy, 3, 17000);
     fixture_iteration();
     cr_assert_eq(fixture.conns.counters.limit_budget_paused, 1);
-    cr_assert_eq(fixture_next_reply(large), -2);
+    cr_assert_eq(fixture_next_response(large), -2);
     cr_assert_eq(fixture.started, 3);
     cr_assert_eq(fixture.conns.paused, 0);
     close(large);
@@ -87,16 +87,16 @@ Test(conns_budget, budget_is_far_exceeded)
     int larger = fixture_dial();
     fixture_send_part(large, 900000, 60000);
     fixture_send_part(larger, 900000, 200000);
-    cr_assert_eq(fixture_next_reply(larger), -2);
-    cr_assert_eq(fixture_next_reply(large), -1);
+    cr_assert_eq(fixture_next_response(larger), -2);
+    cr_assert_eq(fixture_next_response(large), -1);
     cr_assert_eq(fixture.conns.counters.limit_budget_closed, 1);
     cr_assert_not(memory_budget_is_over(&fixture.conns.budget));
     fixture_end();
 }
 
-/* Requests that waited for another one begin together, and their replies need much more memory than
- * there is. Each reply is too small to be dropped by itself. The node makes room after each reply,
- * and not only after the last. */
+/* Requests that waited for another one begin together, and their responses need much more memory
+ * than there is. Each response is too small to be dropped by itself. The node makes room after each
+ * response, and not only after the last. */
 Test(conns_budget, budget_holds_within_an_iteration)
 {
     enum { REQUESTS = 30, MAX = 200000 };
@@ -124,8 +124,8 @@ Test(conns_budget, budget_holds_within_an_iteration)
     fixture_end();
 }
 
-/* Large replies become ready in one iteration, in which nothing can be sent or closed yet. */
-Test(conns_budget, budget_of_replies_of_one_turn)
+/* Large responses become ready in one iteration, in which nothing can be sent or closed yet. */
+Test(conns_budget, budget_of_responses_of_one_turn)
 {
     enum { CLIENTS = 12 };
     int fds[CLIENTS];
@@ -148,7 +148,7 @@ Test(conns_budget, budget_of_replies_of_one_turn)
     int served = 0;
     int closed = 0;
     for (int i = 0; i < CLIENTS; i++) {
-        int32_t id = fixture_next_reply(fds[i]);
+        int32_t id = fixture_next_response(fds[i]);
         served += id == i;
         closed += id == -2;
     }
@@ -216,7 +216,7 @@ Test(conns_budget, a_closed_connection_takes_no_other_with_it)
     fixture.conns.budget.max = fixture.conns.budget.used / 2;
     conns_reaper_shed(&fixture.conns);
     cr_assert(memory_budget_is_over(&fixture.conns.budget), "its request still runs");
-    cr_assert_eq(fixture_next_reply(larger), -2);
+    cr_assert_eq(fixture_next_response(larger), -2);
     cr_assert_eq(fixture.conns.count, 1);
     close(large);
     close(larger);
@@ -224,7 +224,7 @@ Test(conns_budget, a_closed_connection_takes_no_other_with_it)
     cr_assert_eq(fixture.conns.budget.abandoned, 0);
 }
 
-Test(conns_budget, a_reply_counts_until_its_last_byte_is_sent)
+Test(conns_budget, a_response_counts_until_its_last_byte_is_sent)
 {
     enum { BYTES = 32 << 20 }; /* more than a socket takes */
     fixture.limits.queued_bytes_max = 2 * BYTES;

@@ -31,7 +31,7 @@ static void answer_next(size_t i)
     fixture_iteration();
 }
 
-Test(conns_end, a_half_closed_connection_gets_its_replies)
+Test(conns_end, a_half_closed_connection_gets_its_responses)
 {
     fixture_begin();
     int fd = fixture_dial();
@@ -40,16 +40,16 @@ Test(conns_end, a_half_closed_connection_gets_its_replies)
     for (int32_t i = 0; i < 3; i++) {
         cr_assert_eq(fixture.conns.count, 1);
         answer_next((size_t)i);
-        cr_assert_eq(fixture_next_reply(fd), i + 1);
+        cr_assert_eq(fixture_next_response(fd), i + 1);
     }
-    cr_assert_eq(fixture_next_reply(fd), -2);
+    cr_assert_eq(fixture_next_response(fd), -2);
     cr_assert_eq(fixture.conns.count, 0);
     cr_assert_eq(fixture.gone, 0);
     close(fd);
     fixture_end();
 }
 
-/* The first reply goes to a closed socket, and the next one cannot be written. */
+/* The first response goes to a closed socket, and the next one cannot be written. */
 Test(conns_end, requests_still_run_after_the_client_has_closed)
 {
     fixture_begin();
@@ -75,9 +75,9 @@ Test(conns_end, a_half_closed_connection_is_served_beyond_the_pipeline_limit)
     fixture_answer(0);
     fixture_iteration();
     for (int32_t i = 1; i <= 2 * (int32_t)fixture.limits.pipeline_max + 1; i++) {
-        cr_assert_eq(fixture_next_reply(fd), i);
+        cr_assert_eq(fixture_next_response(fd), i);
     }
-    cr_assert_eq(fixture_next_reply(fd), -2);
+    cr_assert_eq(fixture_next_response(fd), -2);
     close(fd);
     fixture_end();
 }
@@ -96,8 +96,8 @@ Test(conns_end, a_join_dies_with_its_client)
     cr_assert_eq(fixture.started, 2);
     fixture_answer(1);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fd), 2);
-    cr_assert_eq(fixture_next_reply(fd), -2);
+    cr_assert_eq(fixture_next_response(fd), 2);
+    cr_assert_eq(fixture_next_response(fd), -2);
     cr_assert_eq(fixture.started, 3);
     cr_assert_eq(fixture.gone, 2, "also one that is begun only then");
     cr_assert_eq(fixture.conns.requests.in_use, 2);
@@ -118,7 +118,7 @@ Test(conns_end, a_leave_behind_many_dead_joins_is_carried_out)
     fixture_end();
 }
 
-Test(conns_end, a_half_closed_connection_gets_fetch_replies_at_once)
+Test(conns_end, a_half_closed_connection_gets_fetch_responses_at_once)
 {
     static const int16_t keys[] = {API_Fetch, API_Heartbeat, API_Fetch};
     fixture_begin();
@@ -126,17 +126,17 @@ Test(conns_end, a_half_closed_connection_gets_fetch_replies_at_once)
     int fd = fixture_dial();
     fixture_ask(fd, 1, 1, keys);
     shut(fd);
-    cr_assert_eq(fixture_next_reply(fd), 1);
-    cr_assert_eq(fixture_next_reply(fd), -2);
+    cr_assert_eq(fixture_next_response(fd), 1);
+    cr_assert_eq(fixture_next_response(fd), -2);
     int later = fixture_dial();
     fixture_ask(later, 1, 3, keys);
     shut(later);
     fixture_answer(2);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(later), 1);
-    cr_assert_eq(fixture_next_reply(later), 2);
-    cr_assert_eq(fixture_next_reply(later), 3);
-    cr_assert_eq(fixture_next_reply(later), -2);
+    cr_assert_eq(fixture_next_response(later), 1);
+    cr_assert_eq(fixture_next_response(later), 2);
+    cr_assert_eq(fixture_next_response(later), 3);
+    cr_assert_eq(fixture_next_response(later), -2);
     close(fd);
     close(later);
     fixture_end();
@@ -151,8 +151,8 @@ Test(conns_end, half_a_request_is_dropped)
     shut(fd);
     fixture_answer(0);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fd), 1);
-    cr_assert_eq(fixture_next_reply(fd), -2);
+    cr_assert_eq(fixture_next_response(fd), 1);
+    cr_assert_eq(fixture_next_response(fd), -2);
     cr_assert_eq(fixture.conns.budget.used, 0);
     close(fd);
     fixture_end();
@@ -185,7 +185,7 @@ Test(conns_end, a_sync_dies_with_its_client)
     fixture_ask(fd, 1, 1, keys);
     shut(fd);
     cr_assert_eq(fixture.gone, 1);
-    cr_assert_eq(fixture_next_reply(fd), -2);
+    cr_assert_eq(fixture_next_response(fd), -2);
     close(fd);
     fixture_end();
 }

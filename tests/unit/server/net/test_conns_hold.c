@@ -29,7 +29,7 @@ Test(conns_hold, no_commit_overtakes_one_that_is_being_decoded)
     fixture_end();
 }
 
-Test(conns_hold, no_commit_that_has_waited_is_begun_behind_a_refused_one)
+Test(conns_hold, no_commit_that_has_waited_is_begun_behind_a_rejected_one)
 {
     fixture_begin();
     int fd = fixture_dial();
@@ -37,7 +37,7 @@ Test(conns_hold, no_commit_that_has_waited_is_begun_behind_a_refused_one)
     conn_pipeline_hold(fixture_only_conn(), true);
     fixture_ask(fd, 2, 1, commit);
     fixture_ask(fd, 3, 1, commit);
-    fixture.refused_key = API_OffsetCommit;
+    fixture.rejected_key = API_OffsetCommit;
     conn_pipeline_hold(fixture_only_conn(), false);
     fixture_iteration();
     cr_assert_eq(fixture.started, 2);

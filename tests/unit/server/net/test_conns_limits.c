@@ -26,7 +26,7 @@ Test(conns_limits, pipeline_limit)
     fixture_answer(0);
     fixture_iteration();
     for (int32_t i = 1; i <= (int32_t)fixture.limits.pipeline_max + 3; i++) {
-        cr_assert_eq(fixture_next_reply(fd), i);
+        cr_assert_eq(fixture_next_response(fd), i);
     }
     cr_assert(fixture_only_conn()->is_reading);
     close(fd);
@@ -46,7 +46,7 @@ Test(conns_limits, pipeline_in_one_piece)
     fixture_answer(0);
     fixture_iteration();
     for (int32_t i = 1; i <= 20; i++) {
-        cr_assert_eq(fixture_next_reply(fd), i);
+        cr_assert_eq(fixture_next_response(fd), i);
     }
     cr_assert_eq(fixture.conns.requests.in_use, 0);
     cr_assert_eq(fixture.conns.budget.used, 0);
@@ -56,7 +56,7 @@ Test(conns_limits, pipeline_in_one_piece)
 
 Test(conns_limits, unsent_limit)
 {
-    fixture.limits.unsent_bytes_max = 4 * FIXTURE_REPLY_BYTES;
+    fixture.limits.unsent_bytes_max = 4 * FIXTURE_RESPONSE_BYTES;
     fixture_begin();
     fixture.answers_at_once = true;
     int fd = fixture_dial();
@@ -74,7 +74,7 @@ Test(conns_limits, unsent_limit)
     fixture_iteration();
     cr_assert_eq(fixture.started, 6);
     for (int32_t i = 1; i <= 6; i++) {
-        cr_assert_eq(fixture_next_reply(fd), i);
+        cr_assert_eq(fixture_next_response(fd), i);
     }
     close(fd);
     fixture_end();
@@ -82,7 +82,7 @@ Test(conns_limits, unsent_limit)
 
 Test(conns_limits, unsent_limit_holds_requests_that_were_read)
 {
-    fixture.limits.unsent_bytes_max = 4 * (FIXTURE_REPLY_BYTES + 4); /* v1 has a throttle time */
+    fixture.limits.unsent_bytes_max = 4 * (FIXTURE_RESPONSE_BYTES + 4); /* v1 has a throttle time */
     fixture_begin();
     int fd = fixture_dial();
     fixture_ask_heartbeats(fd, 1, 6);
@@ -102,15 +102,15 @@ Test(conns_limits, request_bytes_limit)
     fixture_begin();
     int fd = fixture_dial();
     fixture_send_part(fd, (uint32_t)fixture.limits.request_bytes_max, 8);
-    cr_assert_eq(fixture_next_reply(fd), -1);
+    cr_assert_eq(fixture_next_response(fd), -1);
     cr_assert_eq(fixture.conns.count, 1);
     int over = fixture_dial();
     fixture_send_part(over, (uint32_t)fixture.limits.request_bytes_max + 1, 0);
-    cr_assert_eq(fixture_next_reply(over), -2);
+    cr_assert_eq(fixture_next_response(over), -2);
     cr_assert_eq(fixture.conns.counters.limit_request_bytes, 1);
     int huge = fixture_dial();
     fixture_send_part(huge, 2147483647, 100);
-    cr_assert_eq(fixture_next_reply(huge), -2);
+    cr_assert_eq(fixture_next_response(huge), -2);
     cr_assert_eq(fixture.conns.count, 1);
     close(fd);
     close(over);
@@ -128,13 +128,13 @@ Test(conns_limits, connections_limit)
     }
     cr_assert_eq(fixture.conns.counters.limit_connections, 0);
     fds[3] = fixture_dial();
-    cr_assert_eq(fixture_next_reply(fds[3]), -2);
+    cr_assert_eq(fixture_next_response(fds[3]), -2);
     cr_assert_eq(fixture.conns.counters.limit_connections, 1);
     cr_assert_eq(fixture.conns.count, 3);
     close(fds[0]);
     fixture_iteration();
     int again = fixture_dial();
-    cr_assert_eq(fixture_next_reply(again), -1);
+    cr_assert_eq(fixture_next_response(again), -1);
     fixture_end();
 }
 
@@ -146,11 +146,11 @@ Test(conns_limits, connections_per_address_limit)
     fixture_dial();
     cr_assert_eq(fixture.conns.counters.limit_per_ip, 0);
     int third = fixture_dial();
-    cr_assert_eq(fixture_next_reply(third), -2);
+    cr_assert_eq(fixture_next_response(third), -2);
     cr_assert_eq(fixture.conns.counters.limit_per_ip, 1);
     close(first);
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fixture_dial()), -1);
+    cr_assert_eq(fixture_next_response(fixture_dial()), -1);
     fixture_end();
 }
 
@@ -158,7 +158,7 @@ Test(conns_limits, descriptors_limit)
 {
     fixture.limits.descriptors_max = 0;
     fixture_begin();
-    cr_assert_eq(fixture_next_reply(fixture_dial()), -2);
+    cr_assert_eq(fixture_next_response(fixture_dial()), -2);
     cr_assert_eq(fixture.conns.counters.limit_descriptors, 1);
     fixture_end();
 }
@@ -199,11 +199,11 @@ Test(conns_limits, idle_limit)
     fixture_run_until_closed(idle);
     cr_assert_geq(uv_now(&fixture.loop) - began_ms, 1500);
     fixture_run_until_closed(half);
-    cr_assert_eq(fixture_next_reply(busy), -1, "a request is in progress");
+    cr_assert_eq(fixture_next_response(busy), -1, "a request is in progress");
     cr_assert_eq(fixture.conns.counters.limit_idle, 2);
     fixture_answer(0);
     fixture_run_for(20);
-    cr_assert_eq(fixture_next_reply(busy), 1);
+    cr_assert_eq(fixture_next_response(busy), 1);
     fixture_run_until_closed(busy);
     fixture_end();
 }

@@ -71,7 +71,7 @@ Test(conns_loop_budget, a_full_iteration_leaves_further_sockets_to_the_next)
     cr_assert_eq(fixture.started, LOOP_BUDGET_REQUESTS + 1);
     answer_all();
     fixture_iteration();
-    cr_assert_eq(fixture_next_reply(fds[BUSY]), 0);
+    cr_assert_eq(fixture_next_response(fds[BUSY]), 0);
     close_busy(fds);
 }
 
@@ -93,7 +93,7 @@ Test(conns_loop_budget, the_next_iteration_reads_a_skipped_socket_first)
     cr_assert_eq(fixture.started, 2 * LOOP_BUDGET_REQUESTS);
     answer_all();
     conns_end_iteration(&fixture.conns);
-    cr_assert_eq(fixture_next_reply(fds[BUSY]), 0);
+    cr_assert_eq(fixture_next_response(fds[BUSY]), 0);
     close_busy(fds);
 }
 
@@ -126,7 +126,7 @@ Test(conns_loop_budget, what_was_read_waits_for_the_next_turn)
     fixture_iteration();
     for (int i = 0; i < BUSY; i++) {
         int32_t last = -1;
-        for (int32_t id; (id = fixture_next_reply(fds[i])) >= 0;) {
+        for (int32_t id; (id = fixture_next_response(fds[i])) >= 0;) {
             last = id;
         }
         cr_assert_eq(last, PIPELINED - 1);
@@ -183,7 +183,7 @@ Test(conns_loop_budget, an_iteration_without_time_goes_on_nevertheless)
     close_busy(fds);
 }
 
-/* The alarm rings at the end of an iteration, which requests and replies may have used up. */
+/* The alarm rings at the end of an iteration, which requests and responses may have used up. */
 Test(conns_loop_budget, late_unauthenticated_are_closed_while_the_iteration_has_time)
 {
     enum { UNAUTH = LOOP_BUDGET_MIN_UNITS + LOOP_BUDGET_CLOSES + 1 };

@@ -1,7 +1,7 @@
 /* No connection is forgotten. Requests arrive in pieces of any size, and are answered in any order;
- * some replies are held, and some connections are cut. Clients read when they like, and the
+ * some responses are held, and some connections are cut. Clients read when they like, and the
  * iterations of the loop have little time. Whenever the loop would sleep, there must be nothing
- * that it could do. In the end each client has all its replies. */
+ * that it could do. In the end each client has all its responses. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <linux/sockios.h>
@@ -56,7 +56,7 @@ static bool has_event(void)
     return poll(&backend, 1, 0) > 0;
 }
 
-/* Whether something is still on its way: a reply that waits for its timer, or for room at the
+/* Whether something is still on its way: a response that waits for its timer, or for room at the
  * client. */
 static bool is_under_way(void)
 {
@@ -146,7 +146,7 @@ static void send_some(struct client *client, size_t most)
 
 static void receive_some(struct client *client, int32_t most)
 {
-    for (int32_t id; most > 0 && (id = fixture_next_reply(client->fd)) != -1; most--) {
+    for (int32_t id; most > 0 && (id = fixture_next_response(client->fd)) != -1; most--) {
         if (id == -2) {
             cr_assert_gt(fixture.conns.counters.limit_budget_closed, 0,
                          "cut off: %s; idle %llu, oversized %llu", strerror(errno),
@@ -225,8 +225,8 @@ Test(conns_random, nobody_is_forgotten)
             struct client *client = &clients[i];
             if (client->fd >= 0) {
                 cr_assert_eq(client->received, client->awaited_count,
-                             "seed %llu: client %d has %d of %d replies", (unsigned long long)seed,
-                             i, client->received, client->awaited_count);
+                             "seed %llu: client %d has %d of %d responses",
+                             (unsigned long long)seed, i, client->received, client->awaited_count);
                 complete++;
                 leave(client);
             }

@@ -140,16 +140,17 @@ Test(effect_log, rates_by_name_and_kind)
     static struct effect_log log;
     uint32_t suppressed;
     effect_log_init(&log);
-    cr_assert_eq(passes(&log, EFFECT_WARN, "join_refused group=a", LOG_RATE_LINES), LOG_RATE_LINES);
-    cr_assert_eq(passes(&log, EFFECT_WARN, "join_refused group=b", 7), 0, "whatever the group");
-    cr_assert_eq(passes(&log, EFFECT_WARN, "join_refused_more", 1), 1, "another name");
+    cr_assert_eq(passes(&log, EFFECT_WARN, "join_rejected group=a", LOG_RATE_LINES),
+                 LOG_RATE_LINES);
+    cr_assert_eq(passes(&log, EFFECT_WARN, "join_rejected group=b", 7), 0, "whatever the group");
+    cr_assert_eq(passes(&log, EFFECT_WARN, "join_rejected_more", 1), 1, "another name");
     cr_assert_eq(passes(&log, EFFECT_WARN, "member_fenced", 1), 1, "a line may be its name alone");
     cr_assert_eq(passes(&log, EFFECT_INFO, "member_left group=a", EFFECT_LOG_NOTICES + 1),
                  EFFECT_LOG_NOTICES);
     /* If lines were left out, a later line must say how many. */
     cr_assert_eq(passes(&log, EFFECT_INFO, "offsets_deleted group=a", 5000), 5000);
     cr_assert_eq(passes(&log, EFFECT_INFO, "group_deleted group=a", 5000), 5000);
-    struct effect later = {.level = EFFECT_WARN, .line = "join_refused group=c"};
+    struct effect later = {.level = EFFECT_WARN, .line = "join_rejected group=c"};
     cr_assert(effect_log_pass(&log, 1000 + LOG_RATE_WINDOW_MS, &later, &suppressed));
     cr_assert_eq(suppressed, 7);
 }
@@ -157,7 +158,7 @@ Test(effect_log, rates_by_name_and_kind)
 Test(effect_log, a_flood_is_counted_among_more_names_than_places)
 {
     static struct effect_log log;
-    struct effect flood = {.level = EFFECT_WARN, .line = "join_refused group=a"};
+    struct effect flood = {.level = EFFECT_WARN, .line = "join_rejected group=a"};
     int64_t now_ms = 1000;
     uint32_t suppressed;
     effect_log_init(&log);
@@ -172,7 +173,7 @@ Test(effect_log, a_flood_is_counted_among_more_names_than_places)
         }
     }
     effect_log_write(&log, now_ms + LOG_RATE_WINDOW_MS, &flood);
-    cr_assert_not_null(strstr(log.batch.bytes, " WARN join_refused group=a suppressed=2\n"));
+    cr_assert_not_null(strstr(log.batch.bytes, " WARN join_rejected group=a suppressed=2\n"));
 }
 
 Test(log, text_of_clients)

@@ -35,7 +35,7 @@ static bool open_as(const char *cluster_id, uint64_t node_id)
     return datadir_open(&datadir, path, cluster_id, node_id, "REMEDY", message, sizeof message);
 }
 
-#define assert_refused(opened, text)                                                           \
+#define assert_rejected(opened, text)                                                          \
     do {                                                                                       \
         cr_assert_not(opened);                                                                 \
         cr_assert_not_null(strstr(message, (text)), "\"%s\" says no \"%s\"", message, (text)); \
@@ -64,7 +64,7 @@ Test(datadir, of_one_process)
 {
     struct datadir first;
     cr_assert(datadir_open(&first, path, "c", 1, "REMEDY", message, sizeof message));
-    assert_refused(open_as("c", 1), "another rosterd uses this directory; end that process");
+    assert_rejected(open_as("c", 1), "another rosterd uses this directory; end that process");
     datadir_close(&first);
     cr_assert(open_as("c", 1));
 }
@@ -73,10 +73,10 @@ Test(datadir, of_one_node)
 {
     cr_assert(open_as("c", 1));
     datadir_close(&datadir);
-    assert_refused(open_as("c", 2), "belongs to another node or cluster");
+    assert_rejected(open_as("c", 2), "belongs to another node or cluster");
     cr_assert_null(strchr(message, '\n'));
-    assert_refused(open_as("d", 1), "node.id=1");
-    assert_refused(open_as("d", 1), "attach this node's own volume; keep this directory");
+    assert_rejected(open_as("d", 1), "node.id=1");
+    assert_rejected(open_as("d", 1), "attach this node's own volume; keep this directory");
 }
 
 Test(datadir, newer_format)
@@ -84,22 +84,22 @@ Test(datadir, newer_format)
     cr_assert(open_as("c", 1));
     datadir_close(&datadir);
     write_file("format", "roster-data 99\nwhatever\n");
-    assert_refused(open_as("c", 1),
-                   "a newer rosterd has written this directory (format 99, this one reads 1)");
+    assert_rejected(open_as("c", 1),
+                    "a newer rosterd has written this directory (format 99, this one reads 1)");
 }
 
 Test(datadir, strange_format)
 {
     cr_assert_eq(mkdir(path, 0700), 0);
     write_file("format", "something else");
-    assert_refused(open_as("c", 1), "no node has written its file 'format'");
+    assert_rejected(open_as("c", 1), "no node has written its file 'format'");
 }
 
 Test(datadir, of_somebody_else)
 {
     cr_assert_eq(mkdir(path, 0700), 0);
     write_file("precious", "bytes");
-    assert_refused(open_as("c", 1), "this directory has files, but not the file 'format'");
+    assert_rejected(open_as("c", 1), "this directory has files, but not the file 'format'");
 }
 
 /* The process died between the two steps of writing the format. */
@@ -113,13 +113,13 @@ Test(datadir, format_half_made)
 Test(datadir, without_parent)
 {
     snprintf(path, sizeof path, "%s/missing/data", parent);
-    assert_refused(open_as("c", 1),
-                   "cannot create this directory: No such file or directory; its parent must");
+    assert_rejected(open_as("c", 1),
+                    "cannot create this directory: No such file or directory; its parent must");
 }
 
 Test(datadir, file_in_the_way)
 {
     FILE *out = fopen(path, "w");
     fclose(out);
-    assert_refused(open_as("c", 1), "a file is in the way");
+    assert_rejected(open_as("c", 1), "a file is in the way");
 }

@@ -3,8 +3,8 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
 #include "server/core/group/consumer/member/consumer_report.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/consumer/member/reconcile.h"
 #include "server/core/group/consumer/subscription/deleted_topic.h"
@@ -146,7 +146,7 @@ bool consumer_advance_propose(struct coordinator *c,
 /* ---- Response ---- */
 
 /* The response includes the assignment after a full request, after a change, and if the client may
- * have missed it, R13 (lost replies): not every client sends a full request after a timeout. */
+ * have missed it, R13 (lost responses): not every client sends a full request after a timeout. */
 static bool includes_assignment(struct coordinator *c,
                                 struct client_progress *notes,
                                 const struct member *member,
@@ -169,8 +169,8 @@ static void send_response(struct coordinator *c,
                           struct request *req)
 {
     consumer_session_touch(c, session, member);
-    consumer_reply(c, req, session->runtime->slot->committed, member,
-                   includes_assignment(c, &session->consumer->progress, member, req));
+    consumer_response(c, req, session->runtime->slot->committed, member,
+                      includes_assignment(c, &session->consumer->progress, member, req));
 }
 
 void consumer_advance(struct coordinator *c,

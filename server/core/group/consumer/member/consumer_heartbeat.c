@@ -7,20 +7,20 @@
 #include "server/core/group/consumer/member/consumer_advance.h"
 #include "server/core/group/consumer/member/consumer_join.h"
 #include "server/core/group/consumer/member/consumer_member.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
 #include "server/core/group/consumer/member/consumer_report.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/consumer/member/fencing.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/group/runtime/runtime.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 /* ---- Member epoch validation ---- */
 
 /* The previous epoch is also valid if the client reports only partitions that the member owns: it
- * has missed the last response, R13 (lost replies). */
+ * has missed the last response, R13 (lost responses). */
 static bool has_valid_epoch(struct coordinator *c, const struct member *member, struct request *req)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
@@ -44,15 +44,16 @@ static void reject_epoch(struct coordinator *c, const struct member *member, str
     const struct consumer_group_heartbeat_request *request = req->body;
     const char *relation = request->member_epoch > member->consumer->epoch ? "greater" : "smaller";
     if (member->consumer->is_away) {
-        consumer_reply_error(c, req, KAFKA_FENCED_MEMBER_EPOCH,
-                             SPAN_LITERAL("The member has left; it must rejoin."));
+        consumer_respond_error(c, req, KAFKA_FENCED_MEMBER_EPOCH,
+                               SPAN_LITERAL("The member has left; it must rejoin."));
         return;
     }
-    consumer_reply_error(c, req, KAFKA_FENCED_MEMBER_EPOCH,
-                         reply_text(req,
-                                    "The member's epoch (%d) is %s than the coordinator's (%d). It "
-                                    "must give up all its partitions and rejoin.",
-                                    request->member_epoch, relation, member->consumer->epoch));
+    consumer_respond_error(
+        c, req, KAFKA_FENCED_MEMBER_EPOCH,
+        response_text(req,
+                      "The member's epoch (%d) is %s than the coordinator's (%d). It "
+                      "must give up all its partitions and rejoin.",
+                      request->member_epoch, relation, member->consumer->epoch));
 }
 
 /* ---- Leaving ---- */
@@ -152,8 +153,8 @@ static void handle_regular(struct coordinator *c,
         return;
     }
     if (is_superseded(session, member, req)) {
-        consumer_reply(c, req, session->runtime->slot->committed, member,
-                       true); /* does not renew the session */
+        consumer_response(c, req, session->runtime->slot->committed, member,
+                          true); /* does not renew the session */
         return;
     }
     if (is_undecided) {
@@ -177,12 +178,12 @@ static void handle_regular(struct coordinator *c,
             return;
         }
     }
-    bool is_lost_reply =
+    bool is_lost_response =
         (req->done & STEP_ADVANCED) == 0 && request->member_epoch != member->consumer->epoch;
-    if (is_lost_reply) {
+    if (is_lost_response) {
         consumer_session_touch(c, session, member);
-        consumer_reply(c, req, session->runtime->slot->committed, member,
-                       true); /* repeats the last response (R13) */
+        consumer_response(c, req, session->runtime->slot->committed, member,
+                          true); /* repeats the last response (R13) */
     } else {
         consumer_advance(c, runtime, session, member, req);
     }
@@ -196,7 +197,7 @@ static void handle_member(struct coordinator *c, struct group_slot *slot, struct
     int16_t error = consumer_session_identify(c, slot, request->instance_id, request->member_id,
                                               false, &member);
     if (error != KAFKA_NONE) {
-        consumer_reply_error(c, req, error, SPAN_NULL);
+        consumer_respond_error(c, req, error, SPAN_NULL);
         return;
     }
     struct member_session *session = session_of(runtime, member);
@@ -204,7 +205,7 @@ static void handle_member(struct coordinator *c, struct group_slot *slot, struct
     if (session->removal != CAUSE_NONE) {
         pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
     } else if (request->member_epoch < 0 && req->sequence < session->consumer->progress.joined) {
-        consumer_reply_left(c, req); /* the client has rejoined since */
+        consumer_respond_left(c, req); /* the client has rejoined since */
     } else if (request->member_epoch == -1 ||
                (request->member_epoch == -2 && member->consumer->epoch == 0)) {
         leave(c, runtime, session, req); /* A member without an epoch cannot be marked as away. */
@@ -223,8 +224,8 @@ void consumer_heartbeat(struct coordinator *c, struct group_slot *slot, struct r
                                      ? NULL
                                      : group_find_member(slot->committed, consumer_member_id(req));
     if (named != NULL && consumer_is_worker(named)) {
-        consumer_reply_error(c, req, KAFKA_INVALID_REQUEST,
-                             SPAN_LITERAL("A worker has this member id."));
+        consumer_respond_error(c, req, KAFKA_INVALID_REQUEST,
+                               SPAN_LITERAL("A worker has this member id."));
     } else if (named != NULL && consumer_is_fenced(named)) {
         fencing_on_heartbeat(c, session_of(slot->runtime, named), req);
     } else if (request->member_epoch != 0) {

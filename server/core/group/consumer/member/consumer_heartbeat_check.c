@@ -3,10 +3,10 @@
 
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
 #include "server/core/group/consumer/member/consumer_report.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/runtime/join_request.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 static const char *validate_join(const struct request *req)
 {
@@ -104,37 +104,38 @@ bool consumer_heartbeat_check_rejects(struct coordinator *c, struct request *req
     const struct consumer_group_heartbeat_request *request = req->body;
     const char *problem = validate(req);
     if (problem != NULL) {
-        consumer_reply_error(c, req, KAFKA_INVALID_REQUEST, span_from_cstr(problem));
+        consumer_respond_error(c, req, KAFKA_INVALID_REQUEST, span_from_cstr(problem));
         return true;
     }
     if (!is_assignor_known(c, request->server_assignor)) {
-        consumer_reply_error(
+        consumer_respond_error(
             c, req, KAFKA_UNSUPPORTED_ASSIGNOR,
-            reply_text(req, "ServerAssignor %.*s is not in group.consumer.assignors. Use %s.",
-                       REPLY_SPAN(request->server_assignor), c->limits.consumer_assignors[0]));
+            response_text(req, "ServerAssignor %.*s is not in group.consumer.assignors. Use %s.",
+                          RESPONSE_SPAN(request->server_assignor),
+                          c->limits.consumer_assignors[0]));
         return true;
     }
     if (request->subscribed_topic_regex.len > LIMIT_REGEX_BYTES) {
-        consumer_reply_error(c, req, KAFKA_INVALID_REGULAR_EXPRESSION,
-                             SPAN_LITERAL("The regular expression is too long."));
+        consumer_respond_error(c, req, KAFKA_INVALID_REGULAR_EXPRESSION,
+                               SPAN_LITERAL("The regular expression is too long."));
         return true;
     }
     if (request->subscribed_topic_names_count > c->limits.member_topics_max) {
-        join_request_log_refused(c, &c->counters.limit_member_topics,
-                                 "group.consumer.max.member.topics", request->group_id, req);
-        consumer_reply_error(
+        join_request_log_rejected(c, &c->counters.limit_member_topics,
+                                  "group.consumer.max.member.topics", request->group_id, req);
+        consumer_respond_error(
             c, req, KAFKA_GROUP_MAX_SIZE_REACHED,
-            reply_text(req,
-                       "The subscription names %d topics, and "
-                       "group.consumer.max.member.topics allows %d.",
-                       request->subscribed_topic_names_count, c->limits.member_topics_max));
+            response_text(req,
+                          "The subscription names %d topics, and "
+                          "group.consumer.max.member.topics allows %d.",
+                          request->subscribed_topic_names_count, c->limits.member_topics_max));
         return true;
     }
     if (req->permitted_names == 0 &&
         subscription_bytes(request) > c->limits.member_metadata_bytes_max) {
-        join_request_log_refused(c, &c->counters.limit_member_metadata,
-                                 "group.max.member.metadata.bytes", request->group_id, req);
-        consumer_reply_error(
+        join_request_log_rejected(c, &c->counters.limit_member_metadata,
+                                  "group.max.member.metadata.bytes", request->group_id, req);
+        consumer_respond_error(
             c, req, KAFKA_GROUP_MAX_SIZE_REACHED,
             SPAN_LITERAL("The subscription is larger than group.max.member.metadata.bytes."));
         return true;

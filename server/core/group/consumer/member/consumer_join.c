@@ -7,7 +7,7 @@
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/consumer_advance.h"
 #include "server/core/group/consumer/member/consumer_member.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/consumer/member/requester.h"
 #include "server/core/group/consumer/wait.h"
@@ -15,7 +15,7 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/authorize.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/request/state_quota.h"
 
 /* ---- The group ---- */
@@ -47,10 +47,10 @@ static bool check_quota(struct coordinator *c, struct request *req)
     }
 
     struct requester requester = requester_of(req);
-    join_request_log_refused(c, &c->counters.limit_groups, "coordinator.max.groups",
-                             requester.group_id, req);
-    consumer_reply_error(c, req, KAFKA_POLICY_VIOLATION,
-                         SPAN_LITERAL("The cluster has as many groups as it may."));
+    join_request_log_rejected(c, &c->counters.limit_groups, "coordinator.max.groups",
+                              requester.group_id, req);
+    consumer_respond_error(c, req, KAFKA_POLICY_VIOLATION,
+                           SPAN_LITERAL("The cluster has as many groups as it may."));
     return false;
 }
 
@@ -67,7 +67,7 @@ void consumer_join_create(struct coordinator *c, struct request *req)
     struct request_error failure =
         state_quota_reserve(c, req, STATE_QUOTA_NEW, requester.group_id, 0);
     if (failure.error != KAFKA_NONE) {
-        consumer_reply_error(c, req, failure.error, failure.text);
+        consumer_respond_error(c, req, failure.error, failure.text);
         return;
     }
     record_append(&records, RECORD_GROUP_CREATED, &created_record);
@@ -92,12 +92,12 @@ static bool find_old(struct coordinator *c,
     }
     const struct member *holder = group_member_by_instance(slot->committed, request->instance_id);
     if (holder == NULL && *old != NULL) {
-        consumer_reply_error(c, req, KAFKA_INVALID_REQUEST,
-                             SPAN_LITERAL("The member has no instance id, or another one."));
+        consumer_respond_error(c, req, KAFKA_INVALID_REQUEST,
+                               SPAN_LITERAL("The member has no instance id, or another one."));
         return false;
     }
     if (authorize_is_other_user(req, holder)) {
-        consumer_reply_error(
+        consumer_respond_error(
             c, req, KAFKA_UNRELEASED_INSTANCE_ID,
             SPAN_LITERAL(
                 "A worker of another user has or reserves this name. Choose another instance id."));
@@ -106,11 +106,12 @@ static bool find_old(struct coordinator *c,
     bool is_free = holder != NULL && (holder->consumer->is_away || holder->consumer->is_classic);
     if (holder != NULL && *old != holder && !is_free) {
         session_check_instance(c, slot, request->instance_id, member_id); /* for the log */
-        consumer_reply_error(c, req, KAFKA_UNRELEASED_INSTANCE_ID,
-                             reply_text(req,
-                                        "Static member %.*s is still alive. Either close it, or "
-                                        "wait until its session has ended.",
-                                        REPLY_SPAN(request->instance_id)));
+        consumer_respond_error(
+            c, req, KAFKA_UNRELEASED_INSTANCE_ID,
+            response_text(req,
+                          "Static member %.*s is still alive. Either close it, or "
+                          "wait until its session has ended.",
+                          RESPONSE_SPAN(request->instance_id)));
         return false;
     }
     *old = holder;
@@ -124,11 +125,11 @@ static bool is_full(struct coordinator *c, const struct group_runtime *runtime, 
         return false;
     }
 
-    join_request_log_refused(c, &c->counters.limit_group_size, "group.consumer.max.size",
-                             group->name, req);
-    consumer_reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED,
-                         reply_text(req, "The group has as many members as it may: %d.",
-                                    c->limits.consumer_group_size_max));
+    join_request_log_rejected(c, &c->counters.limit_group_size, "group.consumer.max.size",
+                              group->name, req);
+    consumer_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED,
+                           response_text(req, "The group has as many members as it may: %d.",
+                                         c->limits.consumer_group_size_max));
     return true;
 }
 
@@ -189,7 +190,7 @@ static void abandon(struct coordinator *c, struct member_session *session, struc
 {
     consumer_session_log_left(c, session, false);
     session_schedule_removal(c, session, CAUSE_LEAVE);
-    reply_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    response_send_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
 /* The join is committed: waits for a target, then reconciles the member. */
@@ -200,7 +201,7 @@ static void continue_join(struct coordinator *c, struct group_runtime *runtime, 
     struct member_session *session = member == NULL ? NULL : session_of(runtime, member);
     if (member == NULL) {
         /* It was removed meanwhile. */
-        consumer_reply_error(c, req, KAFKA_UNKNOWN_MEMBER_ID, SPAN_NULL);
+        consumer_respond_error(c, req, KAFKA_UNKNOWN_MEMBER_ID, SPAN_NULL);
     } else if (session->removal != CAUSE_NONE) {
         pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
     } else if (group->consumer->assignment_epoch < req->epoch && (req->done & STEP_AWAITED) == 0) {
@@ -209,9 +210,9 @@ static void continue_join(struct coordinator *c, struct group_runtime *runtime, 
         abandon(c, session, req);
     } else if (member->consumer->epoch != 0 && (req->done & STEP_ADVANCED) == 0) {
         /* Another join of this client was answered. Repeat that response, which may be lost,
-         * R13 (lost replies). */
+         * R13 (lost responses). */
         consumer_session_touch(c, session, member);
-        consumer_reply(c, req, session->runtime->slot->committed, member, true);
+        consumer_response(c, req, session->runtime->slot->committed, member, true);
     } else {
         consumer_advance(c, runtime, session, member, req);
     }
@@ -242,7 +243,7 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct reques
     if (session != NULL && session->removal != CAUSE_NONE) {
         pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
     } else if (old == NULL && req->gone) {
-        consumer_reply_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE, SPAN_NULL);
+        consumer_respond_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE, SPAN_NULL);
     } else if (old == NULL) {
         consumer_join_as_new(c, runtime, req, &record);
     } else if (old->consumer->epoch != 0 && req->sequence < session->consumer->progress.created &&
@@ -251,7 +252,7 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct reques
         /* This join predates the current incarnation, which a newer join created. Another
          * incarnation would fence the client. */
         consumer_session_touch(c, session, old);
-        consumer_reply(c, req, session->runtime->slot->committed, old, true);
+        consumer_response(c, req, session->runtime->slot->committed, old, true);
     } else if (is_unassigned(old) && span_equal(old->member_id, record.member_id) &&
                consumer_member_compare(req, slot->committed, old, &record) == MEMBER_SAME) {
         req->done |= STEP_JOINED;

@@ -6,12 +6,12 @@
 #include "server/core/containers/names.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/group/group_policy.h"
 
 struct span consumer_member_id(struct request *req)
@@ -161,11 +161,11 @@ bool consumer_member_is_too_large(struct coordinator *c,
         return false;
     }
 
-    join_request_log_refused(c, &c->counters.limit_group_metadata,
-                             "group.consumer.max.metadata.bytes", group->name, req);
-    consumer_reply_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED,
-                         SPAN_LITERAL("The subscriptions of the group's members are larger than "
-                                      "group.consumer.max.metadata.bytes."));
+    join_request_log_rejected(c, &c->counters.limit_group_metadata,
+                              "group.consumer.max.metadata.bytes", group->name, req);
+    consumer_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED,
+                           SPAN_LITERAL("The subscriptions of the group's members are larger than "
+                                        "group.consumer.max.metadata.bytes."));
     return true;
 }
 
@@ -181,9 +181,9 @@ bool consumer_member_waits_for_pattern(struct coordinator *c,
     }
     if (group->consumer->patterns_count >= LIMIT_PATTERNS) {
         c->counters.limit_patterns++;
-        consumer_reply_error(c, req, KAFKA_INVALID_REQUEST,
-                             reply_text(req, "The group has %d regular expressions already.",
-                                        group->consumer->patterns_count));
+        consumer_respond_error(c, req, KAFKA_INVALID_REQUEST,
+                               response_text(req, "The group has %d regular expressions already.",
+                                             group->consumer->patterns_count));
     } else if (c->now_ms >= req->arrived_ms + LIMIT_FIRST_TARGET_MS) {
         request_reject(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
     } else {

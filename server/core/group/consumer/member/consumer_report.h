@@ -1,7 +1,7 @@
 /* Tracks the partitions that a client reports as owned, and which assignments it has acknowledged.
  *
  * A client installs all partitions of a response at once, but the response may be lost, R13 (lost
- * replies). So the leader stores in the member session the highest owner epoch of any partition
+ * responses). So the leader stores in the member session the highest owner epoch of any partition
  * that the client has reported. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_MEMBER_CONSUMER_REPORT_H
 #define SERVER_CORE_GROUP_CONSUMER_MEMBER_CONSUMER_REPORT_H
@@ -44,7 +44,7 @@ struct range_set consumer_report_unacknowledged(const struct state *state,
                                                 const struct client_progress *notes,
                                                 const struct member *member,
                                                 struct arena *arena);
-/* Whether the reply to this heartbeat repeats the assignment, because the client has not
+/* Whether the response to this heartbeat repeats the assignment, because the client has not
  * acknowledged it. A silent client may or may not have received it, so the leader repeats it at the
  * 1st, 2nd, 4th, 8th heartbeat, and so on. */
 bool consumer_report_needs_resend(struct coordinator *c,

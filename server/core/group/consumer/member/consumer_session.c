@@ -4,7 +4,7 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/consumer/member/fencing.h"
 #include "server/core/group/consumer/member/long_poll.h"
 #include "server/core/group/runtime/pending_leaves.h"
@@ -254,14 +254,14 @@ void consumer_session_remove(struct coordinator *c, struct group_runtime *runtim
     }
 }
 
-static void reply_to_leaves(struct coordinator *c, struct group_runtime *runtime)
+static void respond_to_leaves(struct coordinator *c, struct group_runtime *runtime)
 {
     struct request_list *leaving = &runtime->consumer->for_removal;
     for (size_t n = leaving->count; n > 0; n--) {
         struct request *req = request_list_pop(leaving);
         const struct consumer_group_heartbeat_request *request = req->body;
         if (group_find_member(runtime->slot->committed, request->member_id) == NULL) {
-            consumer_reply_left(c, req);
+            consumer_respond_left(c, req);
         } else {
             request_list_push(leaving, req);
         }
@@ -284,7 +284,7 @@ void consumer_session_removed(struct coordinator *c, struct group_runtime *runti
             long_poll_wake(c, session);
         }
     }
-    reply_to_leaves(c, runtime);
+    respond_to_leaves(c, runtime);
     pending_leaves_complete(c, &runtime->proposed_leaves, KAFKA_NONE);
     if (group->members_count == 0 && runtime->cause != CAUSE_NONE) {
         rebalance_cause_log_empty(c, runtime);

@@ -1,7 +1,7 @@
 #include "server/core/group/consumer/member/fencing.h"
 
 #include "rpc/kafka/errors.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/rebalance_limiter.h"
@@ -49,8 +49,8 @@ void fencing_on_heartbeat(struct coordinator *c,
     const struct consumer_group_heartbeat_request *request = req->body;
     /* A join from before the fencing may be a duplicate of one that received partitions. */
     if (request->member_epoch == 0 && req->sequence < session->consumer->progress.created) {
-        consumer_reply_error(c, req, KAFKA_UNKNOWN_MEMBER_ID,
-                             SPAN_LITERAL("An operator has removed the member."));
+        consumer_respond_error(c, req, KAFKA_UNKNOWN_MEMBER_ID,
+                               SPAN_LITERAL("An operator has removed the member."));
         return;
     }
     if (session->removal == CAUSE_NONE) {

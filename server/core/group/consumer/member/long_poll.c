@@ -7,7 +7,7 @@
 #include "server/core/containers/cow.h"
 #include "server/core/group/consumer/subscription/deleted_topic.h"
 #include "server/core/group/consumer/wait.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_owners.h"
 
 /* Cost of checking a group, where skipping one costs 1. */
@@ -61,7 +61,7 @@ void long_poll_begin(struct coordinator *c,
                      int64_t due_ms)
 {
     if (c->is_stopping) {
-        reply_error(c, long_poll->req, KAFKA_NOT_COORDINATOR);
+        response_send_error(c, long_poll->req, KAFKA_NOT_COORDINATOR);
         return;
     }
     const struct member *member = session_member(session);

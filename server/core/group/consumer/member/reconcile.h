@@ -5,7 +5,7 @@
  * UNRELEASED: the member is at the target epoch, but others still hold part of its target.
  * STABLE: the member is at the target epoch and owns its whole target.
  *
- * The request must carry the member's current epoch, R13 (lost replies). Partitions that it does
+ * The request must carry the member's current epoch, R13 (lost responses). Partitions that it does
  * not report then count as revoked.
  *
  * A response with unacknowledged partitions may still be in flight. If the member loses those, it

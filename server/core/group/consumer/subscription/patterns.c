@@ -4,7 +4,7 @@
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 #include "server/core/group/consumer/subscription/regex_acl.h"
 #include "server/core/group/consumer/subscription/topic_changes.h"
 #include "server/core/group/consumer/subscription/topic_names.h"
@@ -128,8 +128,8 @@ static void wake_requests(struct coordinator *c, struct group_runtime *runtime)
             req->done |= STEP_PATTERN_SEEN;
             wait_wake(c, runtime, req);
         } else {
-            consumer_reply_error(c, req, KAFKA_INVALID_REGULAR_EXPRESSION,
-                                 arena_copy(req->arena, pattern->message));
+            consumer_respond_error(c, req, KAFKA_INVALID_REGULAR_EXPRESSION,
+                                   arena_copy(req->arena, pattern->message));
         }
     }
 }

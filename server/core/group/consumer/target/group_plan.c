@@ -18,7 +18,7 @@ static void reject_plan(struct coordinator *c, struct request *req, int16_t erro
 {
     struct group_plan_response *response = group_plan_error(req, error);
     response->failure.text = span_from_cstr(why);
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }
 
 static void copy_moves(const struct state *state,
@@ -59,7 +59,7 @@ static void send_plan(struct coordinator *c, struct request *req, const struct b
     response->totals = job->totals;
     copy_moves(c->state, job, req->arena, response);
     arena_adopt(req->arena, &job->arena); /* avoids copying all members */
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }
 
 /* A group runs one dry run at a time. Waiting requests retry whenever a job ends. */

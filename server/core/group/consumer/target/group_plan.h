@@ -4,7 +4,7 @@
 #define SERVER_CORE_GROUP_CONSUMER_TARGET_GROUP_PLAN_H
 
 #include "server/core/group/consumer/target/job.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 enum { REQUEST_GROUP_PLAN = 20180 };
 

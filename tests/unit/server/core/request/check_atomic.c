@@ -11,9 +11,9 @@
 
 static struct harness harness;
 static struct arena arena;
-static int lines, replies, failures;
+static int lines, responses, failures;
 
-static void on_reply(struct request *req, const void *response)
+static void on_response(struct request *req, const void *response)
 {
     const struct create_topics_response *topics = response;
     const struct create_acls_response *acls = response;
@@ -27,7 +27,7 @@ static void on_reply(struct request *req, const void *response)
     for (int i = 0; req->api_key == API_DeleteAcls && i < deletion->filter_results_count; i++) {
         failures += deletion->filter_results[i].error_code != KAFKA_NONE;
     }
-    replies++;
+    responses++;
 }
 
 static void on_log(const char *line)
@@ -58,9 +58,9 @@ static struct request *call_of(int16_t api_key, const void *request)
 
 static struct request *begin(int16_t api_key, const void *request)
 {
-    harness_init(&harness, on_reply);
+    harness_init(&harness, on_response);
     harness.log = on_log;
-    lines = replies = failures = 0;
+    lines = responses = failures = 0;
     return call_of(api_key, request);
 }
 
@@ -113,10 +113,10 @@ static struct offset_commit_request *commit_of(int group, int partitions)
 
 static void complete(struct request *req)
 {
-    int before = replies;
+    int before = responses;
     harness_request(&harness, req);
     harness_commit(&harness);
-    while (replies == before) {
+    while (responses == before) {
         harness_tick(&harness, harness.now_ms + 1);
     }
 }
@@ -133,13 +133,13 @@ static void begin_with_topic(void)
 static void fail_over(struct request *req)
 {
     uint64_t hash = coordinator_state_hash(harness.core);
-    int before = replies;
+    int before = responses;
     harness_request(&harness, req);
-    ensure(harness.waiting_count == 1 && replies == before);
+    ensure(harness.waiting_count == 1 && responses == before);
     struct span records = arena_copy(&arena, buf_span(&harness.waiting[0].records));
     harness_depose(&harness);
     harness_tick(&harness, harness.now_ms + 1);
-    ensure(replies == before + 1 && coordinator_state_hash(harness.core) == hash);
+    ensure(responses == before + 1 && coordinator_state_hash(harness.core) == hash);
     struct applied entry = {.index = ++harness.index, .term = 1, .records = records};
     coordinator_apply(harness.core, &entry, harness.now_ms);
     harness_drain(&harness);
@@ -228,11 +228,11 @@ static void check_flush(void)
         harness_request(&harness, call_of(API_CreateAcls, request));
     }
     harness_commit(&harness);
-    ensure(replies == 0);
+    ensure(responses == 0);
     harness_depose(&harness);
     coordinator_flush(harness.core);
     harness_drain(&harness);
-    ensure(replies == REQUESTS && failures == 0);
+    ensure(responses == REQUESTS && failures == 0);
     harness_close(&harness);
 }
 

@@ -9,7 +9,7 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/group/worker/worker_heartbeat.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "tests/unit/server/core/harness.h"
 
 enum { BUDGET = LIMIT_READY_REQUESTS, CALLS = 3 * BUDGET + 1, LONG_MS = 1800000 };
@@ -19,9 +19,9 @@ static struct arena arena;
 static struct request *last;
 static int64_t version;
 static uint64_t decided;
-static int32_t refused, served, looks;
+static int32_t rejected, served, looks;
 
-static void on_reply(struct request *req, const void *response)
+static void on_response(struct request *req, const void *response)
 {
     const struct worker_heartbeat_response *member_heartbeat = response;
     int16_t error = req->api_key == API_JoinGroup
@@ -30,7 +30,7 @@ static void on_reply(struct request *req, const void *response)
     version = req->api_key == API_JoinGroup ? 0 : member_heartbeat->version;
     ensure(error == KAFKA_NONE || error == KAFKA_NOT_COORDINATOR ||
            harness.now_ms >= req->arrived_ms + LIMIT_PROPOSAL_TIMEOUT_MS);
-    *(error == KAFKA_NONE ? &served : &refused) += 1;
+    *(error == KAFKA_NONE ? &served : &rejected) += 1;
 }
 
 static void ask(int16_t api_key, const void *request, size_t size)
@@ -67,25 +67,25 @@ static void apply(enum record_type type, const void *record)
 
 static void begin(void)
 {
-    harness_init(&harness, on_reply);
-    refused = served = 0;
+    harness_init(&harness, on_response);
+    rejected = served = 0;
     decided = 0;
 }
 
 /* Carries out the effects of an input. Returns how many requests it has answered. */
-static int32_t count_replies(void)
+static int32_t count_responses(void)
 {
-    int32_t before = refused + served;
+    int32_t before = rejected + served;
     harness_drain(&harness);
     coordinator_check(harness.core);
-    return refused + served - before;
+    return rejected + served - before;
 }
 
 static int32_t tick(void)
 {
     ensure(coordinator_next_deadline(harness.core) <= harness.now_ms);
     coordinator_tick(harness.core, harness.now_ms, harness.now_ms);
-    return count_replies();
+    return count_responses();
 }
 
 /* ---- Where requests wait ---- */
@@ -168,11 +168,11 @@ static void check_redirect(void (*delay)(void), void (*input)(struct coordinator
     ensure(coordinator_delayed_requests(harness.core) == CALLS);
     ready_renew_budget(harness.core);
     input(harness.core, harness.now_ms);
-    ensure(count_replies() == BUDGET);
+    ensure(count_responses() == BUDGET);
     coordinator_disconnected(harness.core, last, harness.now_ms);
-    ensure(count_replies() == 0);
+    ensure(count_responses() == 0);
     ensure(tick() == BUDGET && tick() == BUDGET && tick() == 1);
-    ensure(refused == CALLS && coordinator_delayed_requests(harness.core) == 0);
+    ensure(rejected == CALLS && coordinator_delayed_requests(harness.core) == 0);
     harness_close(&harness);
 }
 
@@ -184,14 +184,14 @@ static void check_expiry(void (*delay)(void))
     int32_t first = tick();
     ensure(first > 0 && first <= BUDGET);
     harness_tick(&harness, harness.now_ms);
-    ensure(refused == CALLS);
+    ensure(rejected == CALLS);
     harness_close(&harness);
 }
 
 static void record_decided(struct coordinator *c, struct request *req)
 {
     ensure(req->sequence == decided++); /* no request overtakes another */
-    reply_ok(c, req);
+    respond_ok(c, req);
 }
 
 static void record_due(void *ctx, struct deadline *deadline)
@@ -218,7 +218,7 @@ static void check_flush(void (*delay)(void))
     harness_depose(&harness);
     coordinator_flush(harness.core);
     harness_drain(&harness);
-    ensure(refused == CALLS);
+    ensure(rejected == CALLS);
     harness_close(&harness);
 }
 
@@ -284,7 +284,7 @@ static void check_new_term(void)
     queue_undecided();
     coordinator_elected(harness.core, harness.core->term + 1, harness.now_ms);
     harness_tick(&harness, harness.now_ms);
-    ensure(served == BUDGET && refused == CALLS - BUDGET);
+    ensure(served == BUDGET && rejected == CALLS - BUDGET);
     harness_close(&harness);
 }
 

@@ -13,14 +13,14 @@ Test(effect, come_in_order_and_keep_their_bytes)
     effects_init(&effects);
     effects_propose(&effects, 7, span_of(bytes, 3));
     bytes[0] = 9; /* they were copied */
-    effects_reply(&effects, &req, &bytes);
+    effects_response(&effects, &req, &bytes);
     effects_log(&effects, EFFECT_WARN, "event a=%d", 5);
     struct effect *effect = effects_next(&effects);
     cr_assert_eq(effect->kind, EFFECT_PROPOSE);
     cr_assert_eq(effect->number, 7);
     cr_assert_eq(effect->records.data[0], 1);
     effect = effects_next(&effects);
-    cr_assert_eq(effect->kind, EFFECT_REPLY);
+    cr_assert_eq(effect->kind, EFFECT_RESPONSE);
     cr_assert_eq(effect->req, &req);
     effect = effects_next(&effects);
     cr_assert_eq(effect->level, EFFECT_WARN);

@@ -29,7 +29,7 @@ static const char *handle(const char *ids, int64_t now_ms)
             (struct metadata_response_broker){*id - '0', SPAN_LITERAL("host"), 9092, SPAN_NULL};
     }
     if (!broker_slots_update(&slots, NULL, &list, ids[0] - '0', &rules, now_ms)) {
-        return "refused";
+        return "rejected";
     }
     for (int32_t i = 0, len = 0; i < slots.count; i++) {
         const struct record_kafka_broker *broker = &slots.brokers[i];
@@ -42,8 +42,8 @@ static const char *handle(const char *ids, int64_t now_ms)
 Test(brokers, slots_stay_and_are_given_back_late)
 {
     cr_assert_str_eq(handle("53", 0), "3=0 5=1");
-    cr_assert_str_eq(handle("", 0), "refused");
-    cr_assert_str_eq(handle("355", 0), "refused");
+    cr_assert_str_eq(handle("", 0), "rejected");
+    cr_assert_str_eq(handle("355", 0), "rejected");
     cr_assert_str_eq(handle("5", 0), "3=0 5=1");
     cr_assert(broker_slots_has_missing(&slots));
     cr_assert_str_eq(handle("51", 0), "1=2 3=0? 5=1");
@@ -78,22 +78,22 @@ Test(brokers, versions_are_those_that_all_have)
     struct api_versions_response_supported_feature features[] = {
         {SPAN_LITERAL("z"), 0, 2}, {SPAN_LITERAL("a"), 1, 5}, {SPAN_LITERAL("only"), 0, 1}};
     struct api_versions_response_finalized_feature level = {SPAN_LITERAL("z"), 2, 2};
-    struct api_versions_response reply = {.api_keys = new,
-                                          .api_keys_count = 4,
-                                          .supported_features = features,
-                                          .supported_features_count = 3,
-                                          .finalized_features = &level,
-                                          .finalized_features_count = 1,
-                                          .finalized_features_epoch = 8};
+    struct api_versions_response response = {.api_keys = new,
+                                             .api_keys_count = 4,
+                                             .supported_features = features,
+                                             .supported_features_count = 3,
+                                             .finalized_features = &level,
+                                             .finalized_features_count = 1,
+                                             .finalized_features_epoch = 8};
     static struct common_versions common;
     struct record_kafka_cluster all;
     struct arena arena;
-    common_versions_add(&common, &reply);
-    reply.api_keys = old;
-    reply.supported_features_count = 2;
-    reply.finalized_features_epoch = 7;
+    common_versions_add(&common, &response);
+    response.api_keys = old;
+    response.supported_features_count = 2;
+    response.finalized_features_epoch = 7;
     level.max_version_level = 1;
-    common_versions_add(&common, &reply);
+    common_versions_add(&common, &response);
     arena_init(&arena, SIZE_MAX);
     common_versions_write(&common, &arena, &all);
     cr_assert_eq(all.apis_count, 2);

@@ -81,7 +81,7 @@ Test(committed, kafka_limits)
     assert_most(&cluster.features_count, LIMIT_KAFKA_FEATURES);
 }
 
-Test(committed, brokers_share_no_slot_and_another_cluster_is_refused)
+Test(committed, brokers_share_no_slot_and_another_cluster_is_rejected)
 {
     brokers[0].slot = brokers[2].slot = 5;
     cr_assert_eq(put_cluster(), KAFKA_INVALID_REQUEST);
@@ -105,7 +105,7 @@ Test(committed, topics_only_grow_and_leave_own_ones_alone)
     cr_assert_eq(put_topic("a", 1, 4), KAFKA_NONE);
     cr_assert_eq(put_topic("a", 1, 3), KAFKA_NONE);
     cr_assert_eq(state_topic(t.state, text("a"))->partitions_count, 4);
-    cr_assert_not(state_topic(t.state, text("own"))->is_kafkas);
+    cr_assert_not(state_topic(t.state, text("own"))->is_upstream);
 }
 
 Test(committed, kafka_is_forgotten_in_portions)
@@ -138,13 +138,13 @@ Test(committed, a_frozen_version_keeps_kafka_and_so_does_a_restore)
     put_topic("a", 1, 3);
     state_encode(frozen, &bytes);
     state_release(t.state, frozen);
-    cr_assert(state_topic(t.state, text("a"))->is_kafkas);
+    cr_assert(state_topic(t.state, text("a"))->is_upstream);
     cr_assert_eq(state_restore(t.state, buf_span(&bytes)), 0);
     cr_assert_eq(state_totals(t.state)->hash, hash);
     cr_assert(state_fence(t.state, 1));
     state_check(t.state);
     cr_assert_eq(kafka_cluster_broker(kafka_cluster_of(t.state), 1)->port, 9092);
-    cr_assert(state_topic(t.state, text("a"))->is_kafkas);
+    cr_assert(state_topic(t.state, text("a"))->is_upstream);
     buf_close(&bytes);
 }
 
@@ -191,9 +191,9 @@ Test(committed, group_list)
     cr_assert_eq(put_cluster(), KAFKA_NONE);
     cluster.groups = SPAN_EMPTY;
     cr_assert_eq(put_cluster(), KAFKA_NONE);
-    cr_assert(group_routes_is_kafkas(t.state, text("a")));
+    cr_assert(group_routes_is_upstream(t.state, text("a")));
     cr_assert_eq(route("a", GROUP_ROUTE_MOVING_IN, 0), KAFKA_NONE);
-    cr_assert_not(group_routes_is_kafkas(t.state, text("a")));
+    cr_assert_not(group_routes_is_upstream(t.state, text("a")));
 }
 
 Test(committed, routes_and_marks_have_separate_limits)

@@ -22,7 +22,7 @@ static struct deletion_check check;
 static struct topic_diff diff;
 static struct arena arena;
 static bool by_id;
-static struct metadata_response reply;
+static struct metadata_response response;
 
 static void begin(void)
 {
@@ -35,9 +35,9 @@ static void begin(void)
     state_fixture_put(&t, RECORD_KAFKA_CLUSTER,
                       &(struct record_kafka_cluster){
                           .cluster_id = text("one"), .brokers = brokers, .brokers_count = BROKERS});
-    reply = (struct metadata_response){.cluster_id = text("one"), .brokers_count = 1};
-    reply.brokers = arena_alloc(&arena, sizeof *reply.brokers);
-    reply.topics = arena_alloc(&arena, (METADATA_SYNC_PROBE_MAX + 1) * sizeof *reply.topics);
+    response = (struct metadata_response){.cluster_id = text("one"), .brokers_count = 1};
+    response.brokers = arena_alloc(&arena, sizeof *response.brokers);
+    response.topics = arena_alloc(&arena, (METADATA_SYNC_PROBE_MAX + 1) * sizeof *response.topics);
 }
 
 static void end(void)
@@ -59,7 +59,7 @@ static struct metadata_response_topic topic_at(const char *at)
 static void refresh_at_answer(void)
 {
     topic_diff_close(&diff);
-    topic_diff_compute(&diff, t.state, &reply, &check, NULL);
+    topic_diff_compute(&diff, t.state, &response, &check, NULL);
     const struct record_kafka_topic *added = (const void *)diff.added.data;
     for (size_t i = 0; i < diff.added.len / sizeof *added; i++) {
         cr_assert_eq(state_fixture_put(&t, RECORD_KAFKA_TOPIC, &added[i]).error, KAFKA_NONE);
@@ -68,9 +68,9 @@ static void refresh_at_answer(void)
 
 static void refresh(const char *view)
 {
-    reply.topics_count = 0;
+    response.topics_count = 0;
     for (size_t i = 0; i < strlen(view); i += 3) {
-        reply.topics[reply.topics_count++] = topic_at(view + i);
+        response.topics[response.topics_count++] = topic_at(view + i);
     }
     refresh_at_answer();
 }
@@ -104,12 +104,12 @@ static size_t round_at(int64_t now_ms, const char *first, const char *second, co
     refresh(strcmp(first, DENIED) == 0 ? "" : first);
     deletion_check_begin_probe(&check, t.state, by_id, now_ms, &arena, &request);
     for (int32_t i = 0; i < BROKERS; i++) {
-        reply.topics_count = views[i] == SILENT ? 0 : request.topics_count;
-        for (int32_t k = 0; k < reply.topics_count; k++) {
-            reply.topics[k] = word_on(&request.topics[k], views[i]);
+        response.topics_count = views[i] == SILENT ? 0 : request.topics_count;
+        for (int32_t k = 0; k < response.topics_count; k++) {
+            response.topics[k] = word_on(&request.topics[k], views[i]);
         }
-        deletion_check_on_response(&check, t.state, i, &reply);
-        deletion_check_on_response(&check, t.state, i, &reply); /* a duplicate counts once */
+        deletion_check_on_response(&check, t.state, i, &response);
+        deletion_check_on_response(&check, t.state, i, &response); /* a duplicate counts once */
     }
     deletion_check_end_probe(&check, BROKERS, DELAY_MS, now_ms, &gone);
     size_t count = gone.len / sizeof(struct uuid);
@@ -184,20 +184,20 @@ BOTH_WAYS(a_denied_topic_stays_and_is_named)
 Test(topics, another_cluster_and_an_unknown_broker_drop_nothing)
 {
     refresh("a1");
-    reply.cluster_id = text("two");
+    response.cluster_id = text("two");
     cr_assert_eq(round_at(0, "", "", "") + round_at(9000, "", "", ""), 0);
-    reply.cluster_id = text("one");
-    reply.brokers->node_id = BROKERS;
+    response.cluster_id = text("one");
+    response.brokers->node_id = BROKERS;
     cr_assert_eq(round_at(20000, "", "", "") + round_at(29000, "", "", ""), 0);
 }
 
 Test(topics, an_answer_without_brokers_or_with_an_error_drops_nothing)
 {
     refresh("a1");
-    reply.brokers_count = 0;
+    response.brokers_count = 0;
     cr_assert_eq(round_at(0, "", "", "") + round_at(9000, "", "", ""), 0);
-    reply.brokers_count = 1;
-    reply.error_code = KAFKA_UNKNOWN_SERVER_ERROR;
+    response.brokers_count = 1;
+    response.error_code = KAFKA_UNKNOWN_SERVER_ERROR;
     cr_assert_eq(round_at(20000, "", "", "") + round_at(29000, "", "", ""), 0);
 }
 
@@ -208,11 +208,11 @@ Test(topics, unsupported_topics_are_hidden_and_counts_only_grow)
     cr_assert_eq(diff.hidden.count, 2);
     cr_assert(diff.hidden.named[0].reason == HIDDEN_OWN &&
               diff.hidden.named[1].reason == HIDDEN_UNSUPPORTED);
-    reply.topics_count = 1;
+    response.topics_count = 1;
     const int32_t reported[] = {3, 2, LIMIT_PARTITIONS + 1, LIMIT_PARTITIONS};
     const int32_t known[] = {3, 3, 3, LIMIT_PARTITIONS};
     for (int i = 0; i < 4; i++) {
-        reply.topics->partitions_count = reported[i];
+        response.topics->partitions_count = reported[i];
         refresh_at_answer();
         cr_assert_eq(state_topic(t.state, text("a"))->partitions_count, known[i]);
         cr_assert(check.first == NULL && diff.listed.cap == 0);

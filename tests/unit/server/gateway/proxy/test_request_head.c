@@ -5,7 +5,7 @@
 #include "server/gateway/proxy/request_head.h"
 
 /* [bytes] are just the head of a longer request. */
-static void check(struct span bytes, bool has_reply)
+static void check(struct span bytes, bool has_response)
 {
     struct request_head head;
     for (size_t len = 0; len < bytes.len; len++) {
@@ -15,10 +15,10 @@ static void check(struct span bytes, bool has_reply)
     }
     cr_assert_eq(request_head_read(bytes, 1000, &head), REQUEST_HEAD_READ);
     cr_assert(head.key == bytes.data[1] && head.version == bytes.data[3]);
-    cr_assert(head.correlation_id == 7 && head.has_reply == has_reply);
+    cr_assert(head.correlation_id == 7 && head.has_response == has_response);
 }
 
-Test(request_head, only_produce_with_acks_0_has_no_reply)
+Test(request_head, only_produce_with_acks_0_has_no_response)
 {
     check(SPAN_LITERAL("\0\1\0\4\0\0\0\7"), true);
     check(SPAN_LITERAL("\0\0\0\2\0\0\0\7\0\1c\0\0"), false);

@@ -79,38 +79,38 @@ Test(response_tail, is_found_in_pieces_of_any_size_and_behind_what_passes_unseen
 {
     for (size_t k = 0; k < sizeof kinds / sizeof kinds[0]; k++) {
         for (unsigned topics = 0; topics < 6; topics++) {
-            struct buf reply = body_of(kinds[k].key, kinds[k].version, topics);
-            size_t body = reply.len;
-            put_tags(&reply, 2);
-            for (size_t piece = 1; piece < 2 * reply.len; piece = piece * 2 + 1) {
+            struct buf response = body_of(kinds[k].key, kinds[k].version, topics);
+            size_t body = response.len;
+            put_tags(&response, 2);
+            for (size_t piece = 1; piece < 2 * response.len; piece = piece * 2 + 1) {
                 struct response_tail tail;
                 size_t at = 0;
-                response_tail_begin(&tail, kinds[k].key, kinds[k].version, (uint32_t)reply.len);
+                response_tail_begin(&tail, kinds[k].key, kinds[k].version, (uint32_t)response.len);
                 while (tail.state == RESPONSE_TAIL_SCANNING) {
                     size_t unseen = piece % 3 == 0 ? tail.skippable : 0;
                     response_tail_skip(&tail, unseen);
                     at += unseen;
-                    size_t len = reply.len - at < piece ? reply.len - at : piece;
-                    at += response_tail_scan(&tail, span_of(reply.data + at, len));
+                    size_t len = response.len - at < piece ? response.len - at : piece;
+                    at += response_tail_scan(&tail, span_of(response.data + at, len));
                 }
                 cr_assert(tail.state == RESPONSE_TAIL_FOUND && at == body &&
-                          tail.left == reply.len - body);
+                          tail.left == response.len - body);
             }
-            buf_close(&reply);
+            buf_close(&response);
         }
     }
 }
 
-Test(response_tail, a_reply_that_ends_before_its_tail_is_broken)
+Test(response_tail, a_response_that_ends_before_its_tail_is_broken)
 {
-    struct buf reply = body_of(API_Fetch, 16, 3);
-    for (size_t len = 0; len <= reply.len; len++) {
+    struct buf response = body_of(API_Fetch, 16, 3);
+    for (size_t len = 0; len <= response.len; len++) {
         struct response_tail tail;
         response_tail_begin(&tail, API_Fetch, 16, (uint32_t)len);
-        response_tail_scan(&tail, span_of(reply.data, len));
+        response_tail_scan(&tail, span_of(response.data, len));
         cr_assert_eq(tail.state, RESPONSE_TAIL_INVALID, "%zu", len);
     }
-    buf_close(&reply);
+    buf_close(&response);
 }
 
 Test(response_tail, exists_from_produce_10_and_fetch_16_on)

@@ -39,12 +39,12 @@ static enum sasl_observer_action forward(int key,
     return show(&frame, now_ms);
 }
 
-static void reply(int key, int in_version, const void *response)
+static void respond(int key, int in_version, const void *response)
 {
     struct buf frame = BUF_EMPTY;
     frame_begin_response(&frame, api_find(key), in_version, 7);
     codec_encode(api_find(key)->response(), in_version, response, &frame);
-    sasl_observer_reply(&observer, buf_span(&frame), 1000);
+    sasl_observer_response(&observer, buf_span(&frame), 1000);
     buf_close(&frame);
 }
 
@@ -52,7 +52,8 @@ static void step_handshake(const char *mechanism, int16_t error)
 {
     struct sasl_handshake_request request = {.mechanism = span_from_cstr(mechanism)};
     cr_assert_eq(forward(API_SaslHandshake, version >= 0, &request, 0), SASL_OBSERVER_RELAY);
-    reply(API_SaslHandshake, version >= 0, &(struct sasl_handshake_response){.error_code = error});
+    respond(API_SaslHandshake, version >= 0,
+            &(struct sasl_handshake_response){.error_code = error});
 }
 
 static void begin(const char *mechanism)
@@ -67,9 +68,9 @@ static void exchange(struct span said, struct span heard, int16_t error)
     if (version >= 0) {
         struct sasl_authenticate_request request = {.auth_bytes = said};
         cr_assert_eq(forward(API_SaslAuthenticate, version, &request, 0), SASL_OBSERVER_RELAY);
-        reply(API_SaslAuthenticate, version,
-              &(struct sasl_authenticate_response){
-                  .error_code = error, .auth_bytes = heard, .session_lifetime_ms = 500});
+        respond(API_SaslAuthenticate, version,
+                &(struct sasl_authenticate_response){
+                    .error_code = error, .auth_bytes = heard, .session_lifetime_ms = 500});
         return;
     }
     struct buf frame = BUF_EMPTY;
@@ -78,7 +79,7 @@ static void exchange(struct span said, struct span heard, int16_t error)
     cr_assert_eq(show(&frame, 0), SASL_OBSERVER_RELAY);
     buf_put_be32(&frame, (uint32_t)heard.len);
     buf_append(&frame, heard.data, heard.len);
-    sasl_observer_reply(&observer, buf_span(&frame), 1000);
+    sasl_observer_response(&observer, buf_span(&frame), 1000);
     buf_close(&frame);
 }
 
@@ -112,12 +113,12 @@ Test(sasl_observer, learns_the_name_with_each_mechanism_and_version)
     }
 }
 
-Test(sasl_observer, accepts_nobody_whom_the_broker_refuses)
+Test(sasl_observer, accepts_nobody_whom_the_broker_rejects)
 {
     version = 2;
     begin("PLAIN");
     exchange(SPAN_LITERAL("\0ann\0wrong"), SPAN_EMPTY, 58);
-    cr_assert_eq(observer.state, SASL_OBSERVER_REFUSED);
+    cr_assert_eq(observer.state, SASL_OBSERVER_REJECTED);
     cr_assert_eq(forward(API_ApiVersions, 0, NULL, 0), SASL_OBSERVER_CLOSE);
     begin("OAUTHBEARER");
     exchange(TOKEN, SPAN_LITERAL("{\"status\":\"invalid_token\"}"), 0);
@@ -129,7 +130,7 @@ Test(sasl_observer, accepts_nobody_whom_the_broker_refuses)
     cr_assert_eq(forward(API_Metadata, 1, NULL, 0), SASL_OBSERVER_CLOSE);
     observer.state = SASL_OBSERVER_NEW;
     step_handshake("PLAIN", 33);
-    cr_assert_eq(observer.state, SASL_OBSERVER_REFUSED);
+    cr_assert_eq(observer.state, SASL_OBSERVER_REJECTED);
 }
 
 Test(sasl_observer, allows_only_api_versions_before_a_login_and_nothing_after_its_end)
@@ -146,7 +147,7 @@ Test(sasl_observer, allows_only_api_versions_before_a_login_and_nothing_after_it
     cr_assert_eq(forward(API_Metadata, 1, NULL, 1500), SASL_OBSERVER_CLOSE);
 }
 
-Test(sasl_observer, refuses_a_mechanism_that_it_cannot_follow)
+Test(sasl_observer, rejects_a_mechanism_that_it_cannot_follow)
 {
     struct sasl_handshake_request request = {.mechanism = SPAN_LITERAL("GSSAPI")};
     cr_assert_eq(forward(API_SaslHandshake, 1, &request, 0), SASL_OBSERVER_RESPOND);

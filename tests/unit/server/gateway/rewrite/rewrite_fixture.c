@@ -74,7 +74,7 @@ void rewrite_fixture_close(struct rewrite_fixture *fixture)
 {
     forget_request(fixture);
     buf_close(&fixture->frame);
-    buf_close(&fixture->reply);
+    buf_close(&fixture->response);
     broker_map_release(fixture->broker_map);
     principal_release(fixture->committed.principal);
     fixture_close(&fixture->committed);
@@ -107,11 +107,11 @@ enum rewrite_step rewrite_fixture_begin_frame(struct rewrite_fixture *fixture, s
     return fixture->step = rewrite_begin(&fixture->rewrite, fixture->yield);
 }
 
-enum rewrite_step rewrite_fixture_end_frame(struct rewrite_fixture *fixture, struct span reply)
+enum rewrite_step rewrite_fixture_end_frame(struct rewrite_fixture *fixture, struct span response)
 {
     ensure(fixture->step == REWRITE_FORWARD);
     buf_close(&fixture->rewrite.out);
-    return fixture->step = rewrite_end(&fixture->rewrite, reply, fixture->yield);
+    return fixture->step = rewrite_end(&fixture->rewrite, response, fixture->yield);
 }
 
 enum rewrite_step rewrite_fixture_begin(struct rewrite_fixture *fixture,
@@ -130,20 +130,20 @@ enum rewrite_step rewrite_fixture_begin(struct rewrite_fixture *fixture,
     return rewrite_fixture_begin_frame(fixture, buf_span(&fixture->frame));
 }
 
-struct span rewrite_fixture_encode_reply(struct rewrite_fixture *fixture, const void *response)
+struct span rewrite_fixture_encode_response(struct rewrite_fixture *fixture, const void *response)
 {
     const struct rewrite *a = &fixture->rewrite;
-    fixture->reply.len = 0;
-    frame_begin_response(&fixture->reply, a->api, a->req.api_version, CORRELATION_ID);
-    codec_encode(a->api->response(), a->req.api_version, response, &fixture->reply);
-    frame_end_response(&fixture->reply, 0);
-    return buf_span(&fixture->reply);
+    fixture->response.len = 0;
+    frame_begin_response(&fixture->response, a->api, a->req.api_version, CORRELATION_ID);
+    codec_encode(a->api->response(), a->req.api_version, response, &fixture->response);
+    frame_end_response(&fixture->response, 0);
+    return buf_span(&fixture->response);
 }
 
 enum rewrite_step rewrite_fixture_end(struct rewrite_fixture *fixture, const void *response)
 {
     return rewrite_fixture_end_frame(
-        fixture, response == NULL ? SPAN_NULL : rewrite_fixture_encode_reply(fixture, response));
+        fixture, response == NULL ? SPAN_NULL : rewrite_fixture_encode_response(fixture, response));
 }
 
 static struct reader read_out(struct rewrite_fixture *fixture)

@@ -20,7 +20,7 @@ struct rewrite_fixture {
     bool is_at_endpoint;
     struct yield *yield;
 
-    struct buf frame, reply;
+    struct buf frame, response;
     struct rewrite rewrite;
     enum rewrite_step step;
     int topics_seen, brokers_seen;
@@ -29,17 +29,17 @@ struct rewrite_fixture {
 void rewrite_fixture_init(struct rewrite_fixture *fixture);
 void rewrite_fixture_close(struct rewrite_fixture *fixture);
 
-/* [frame] and [reply] have their prefix. */
+/* [frame] and [response] have their prefix. */
 enum rewrite_step rewrite_fixture_begin_frame(struct rewrite_fixture *fixture, struct span frame);
-enum rewrite_step rewrite_fixture_end_frame(struct rewrite_fixture *fixture, struct span reply);
+enum rewrite_step rewrite_fixture_end_frame(struct rewrite_fixture *fixture, struct span response);
 /* The same with structs. The response NULL: Kafka does not answer. */
 enum rewrite_step rewrite_fixture_begin(struct rewrite_fixture *fixture,
                                         int key,
                                         int version,
                                         const void *request);
 enum rewrite_step rewrite_fixture_end(struct rewrite_fixture *fixture, const void *response);
-/* Writes the broker's reply to stage->reply. */
-struct span rewrite_fixture_encode_reply(struct rewrite_fixture *fixture, const void *response);
+/* Writes the broker's response to stage->response. */
+struct span rewrite_fixture_encode_response(struct rewrite_fixture *fixture, const void *response);
 
 /* What the broker or the client gets, decoded. Both abort if the step is another one, if a byte is
  * left over, or if the client could read FIXTURE_SECRET. */

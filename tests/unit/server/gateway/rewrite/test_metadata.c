@@ -200,13 +200,13 @@ Test(metadata, another_cluster_counts_as_none)
     cr_assert_eq(s.topics_seen, 0);
 }
 
-Test(metadata, a_cut_reply_counts_as_none)
+Test(metadata, a_cut_response_counts_as_none)
 {
     ask_all(12);
-    struct span reply = rewrite_fixture_encode_reply(&s, &upstream);
-    for (size_t len = 1; len < reply.len; len++) {
+    struct span response = rewrite_fixture_encode_response(&s, &upstream);
+    for (size_t len = 1; len < response.len; len++) {
         ask_all(12);
-        rewrite_fixture_end_frame(&s, span_of(reply.data, len));
+        rewrite_fixture_end_frame(&s, span_of(response.data, len));
         assert_from_state();
     }
 }
@@ -214,11 +214,11 @@ Test(metadata, a_cut_reply_counts_as_none)
 Test(metadata, unknown_tagged_fields_are_dropped)
 {
     ask_all(12);
-    rewrite_fixture_encode_reply(&s, &upstream);
-    s.reply.len--;
-    buf_append(&s.reply, (uint8_t[]){1, 42, sizeof FIXTURE_SECRET}, 3);
-    buf_append(&s.reply, FIXTURE_SECRET, sizeof FIXTURE_SECRET);
-    rewrite_fixture_end_frame(&s, buf_span(&s.reply));
+    rewrite_fixture_encode_response(&s, &upstream);
+    s.response.len--;
+    buf_append(&s.response, (uint8_t[]){1, 42, sizeof FIXTURE_SECRET}, 3);
+    buf_append(&s.response, FIXTURE_SECRET, sizeof FIXTURE_SECRET);
+    rewrite_fixture_end_frame(&s, buf_span(&s.response));
     cr_assert_eq(((const struct metadata_response *)rewrite_fixture_response(&s))->topics_count, 3);
 }
 

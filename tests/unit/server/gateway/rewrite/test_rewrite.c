@@ -133,9 +133,9 @@ Test(rewrites, an_endpoint_tells_the_versions_of_its_broker)
         .api_keys = &(struct api_versions_response_api_key){18, 0, 3},
         .api_keys_count = 1};
     ask_versions(0, NULL, -1);
-    struct span refusal = rewrite_fixture_encode_reply(&s, &upstream);
+    struct span rejection = rewrite_fixture_encode_response(&s, &upstream);
     ask_versions(5, NULL, -1);
-    rewrite_fixture_end_frame(&s, refusal);
+    rewrite_fixture_end_frame(&s, rejection);
     cr_assert_eq(range_of(rewrite_fixture_response(&s), API_ApiVersions), 3);
 }
 
@@ -175,7 +175,7 @@ Test(rewrites, coordinators)
     }
 }
 
-Test(rewrites, the_cluster_has_only_kafkas_brokers)
+Test(rewrites, the_cluster_has_only_upstream_brokers)
 {
     struct describe_cluster_response_broker brokers[] = {{.broker_id = 2, .host = SECRET},
                                                          {.broker_id = 3, .host = SECRET}};
@@ -251,7 +251,7 @@ Test(rewrites, kafka_never_changes_a_topic_that_an_own_one_hides)
     cr_assert_eq(s.rewrite.error, KAFKA_POLICY_VIOLATION);
 }
 
-Test(rewrites, a_node_does_not_lead_kafkas_partitions)
+Test(rewrites, a_node_does_not_lead_upstream_partitions)
 {
     struct span orders = SPAN_LITERAL("orders");
     struct fetch_request_topic fetched = {
@@ -306,10 +306,10 @@ Test(rewrites, errors_of_altered_settings_tell_no_address)
 
     const uint8_t expected[] = {0, 0, 0, 18, 0,  0, 0, 7, 0,   0, 0,
                                 0, 0, 2, 0,  40, 0, 2, 2, 'r', 0, 0};
-    buf_append(&s.reply, expected, 16);
-    buf_put_span(&s.reply, ADDRESS);
-    buf_append(&s.reply, expected + 17, 5);
+    buf_append(&s.response, expected, 16);
+    buf_put_span(&s.response, ADDRESS);
+    buf_append(&s.response, expected + 17, 5);
     cr_assert_eq(alter(true, 2), REWRITE_FORWARD);
-    cr_assert_eq(rewrite_fixture_end_frame(&s, buf_span(&s.reply)), REWRITE_RESPOND);
+    cr_assert_eq(rewrite_fixture_end_frame(&s, buf_span(&s.response)), REWRITE_RESPOND);
     cr_assert(span_equal(buf_span(out), span_of(expected, sizeof expected)));
 }

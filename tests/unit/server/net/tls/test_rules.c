@@ -5,7 +5,7 @@
 
 static char message[300];
 
-/* Returns the length of the name, 0 if there is none, or -1 if the rules are refused. */
+/* Returns the length of the name, 0 if there is none, or -1 if the rules are rejected. */
 static long apply(const char *text, size_t letters, const char *end)
 {
     struct tls_mapping *rules = tls_mapping_new(span_from_cstr(text), message, sizeof message);

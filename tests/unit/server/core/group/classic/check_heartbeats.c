@@ -29,7 +29,7 @@ static struct worker *workers;
 static int16_t last_error;
 static struct principal *user; /* of all heartbeats */
 
-static void on_reply(struct request *req, const void *response)
+static void on_response(struct request *req, const void *response)
 {
     struct worker *worker = (struct worker *)(void *)req;
     if (req->api_key == API_Heartbeat) {
@@ -122,7 +122,7 @@ static void turn_rules_on(struct harness *harness)
 static void run(int groups, int members, bool has_rules)
 {
     struct harness harness;
-    harness_init(&harness, on_reply);
+    harness_init(&harness, on_response);
     if (has_rules) {
         turn_rules_on(&harness);
     }

@@ -13,13 +13,13 @@ enum { MEMBERS = 3 * LIMIT_REMOVED_SESSIONS + 1 };
 static struct harness harness;
 static struct arena arena;
 static struct span ids[MEMBERS];
-static int32_t joined, listed, synced, refused, lines;
+static int32_t joined, listed, synced, rejected, lines;
 
-static void on_reply(struct request *req, const void *response)
+static void on_response(struct request *req, const void *response)
 {
     if (req->api_key == API_JoinGroup) {
         const struct join_group_response *join = response;
-        refused += join->error_code == KAFKA_REBALANCE_IN_PROGRESS;
+        rejected += join->error_code == KAFKA_REBALANCE_IN_PROGRESS;
         listed += join->members_count;
         if (join->error_code == KAFKA_NONE) {
             ensure(arena_copy(&arena, join->leader).len > 0); /* the sanitizer checks its bytes */
@@ -28,11 +28,11 @@ static void on_reply(struct request *req, const void *response)
     } else if (req->api_key == API_SyncGroup) {
         const struct sync_group_request *request = req->body;
         const struct sync_group_response *sync = response;
-        bool is_refused = sync->error_code == KAFKA_REBALANCE_IN_PROGRESS;
-        ensure(is_refused || (sync->error_code == KAFKA_NONE &&
-                              span_equal(sync->assignment, request->member_id)));
-        refused += is_refused;
-        synced += !is_refused;
+        bool is_rejected = sync->error_code == KAFKA_REBALANCE_IN_PROGRESS;
+        ensure(is_rejected || (sync->error_code == KAFKA_NONE &&
+                               span_equal(sync->assignment, request->member_id)));
+        rejected += is_rejected;
+        synced += !is_rejected;
     }
 }
 
@@ -183,8 +183,8 @@ static void join_before_leader(void)
         sync_one("joined", i);
     }
     join("joined");
-    ensure(refused <= LIMIT_READY_REQUESTS);
-    await(&refused, MEMBERS - 1);
+    ensure(rejected <= LIMIT_READY_REQUESTS);
+    await(&rejected, MEMBERS - 1);
 }
 
 /* Only a write that exceeds one part is split. These bytes are never applied. */
@@ -192,7 +192,7 @@ static void check_whole_proposal(size_t bytes, size_t proposals)
 {
     struct harness whole = harness;
     struct buf records = BUF_EMPTY;
-    harness_init(&harness, on_reply);
+    harness_init(&harness, on_response);
     join("g");
     harness_commit(&harness);
     buf_append(&records, arena_alloc(&arena, bytes), bytes);
@@ -220,7 +220,7 @@ static void check_no_delay(void)
 int main(void)
 {
     arena_init(&arena, SIZE_MAX);
-    harness_init(&harness, on_reply);
+    harness_init(&harness, on_response);
     harness.log = on_line;
     join_all("calm");
     ensure(joined == MEMBERS && listed == MEMBERS);

@@ -17,7 +17,7 @@ static void check_join_budget(int topics, int jobs_at_once)
         step();
     }
     ensure(jobs_count == jobs_at_once);
-    while (reply == NULL) {
+    while (last_response == NULL) {
         step();
     }
     end();
@@ -52,7 +52,7 @@ static void check_large_join(size_t bytes, int parts)
     end();
     ensure(join_with(bytes - others) == bytes || parts > 0);
     ensure(committed[RECORD_PART] == parts);
-    while (reply == NULL) {
+    while (last_response == NULL) {
         step();
     }
     end();
@@ -94,7 +94,7 @@ static void check_release(int members, int ticks)
 
 /* ---- A target that is not applied is computed again ---- */
 
-enum fault { NO_FAULT, REFUSED, REPLACED };
+enum fault { NO_FAULT, REJECTED, REPLACED };
 
 static void check_target(enum fault fault)
 {
@@ -108,7 +108,7 @@ static void check_target(enum fault fault)
     while (held_count == 0) {
         step();
     }
-    if (fault == REFUSED) {
+    if (fault == REJECTED) {
         buf_close(&held[--held_count]);
         coordinator_proposal_rejected(core, numbers[0], true, now_ms);
         drain();
@@ -325,10 +325,10 @@ static void check_abandoned_plan(void)
     while (jobs_count == 0) {
         step();
     }
-    while (reply == NULL) {
+    while (last_response == NULL) {
         tick();
     }
-    ensure(((const struct group_plan_response *)reply)->failure.error != KAFKA_NONE);
+    ensure(((const struct group_plan_response *)last_response)->failure.error != KAFKA_NONE);
     run_job();
     const struct group_plan_response *plan =
         ask(REQUEST_GROUP_PLAN, 0, &(struct group_plan_request){SPAN_LITERAL("b"), names[0]});
@@ -346,7 +346,7 @@ int main(void)
     check_release(10, 0);
     check_release(LIMIT_SCAN_BATCH, 2); /* members, subscriptions and the group */
     check_target(NO_FAULT);
-    check_target(REFUSED);
+    check_target(REJECTED);
     check_target(REPLACED);
     check_upgrade_limits(3, 3, KAFKA_NONE);
     check_upgrade_limits(2, 3, KAFKA_GROUP_ID_NOT_FOUND);

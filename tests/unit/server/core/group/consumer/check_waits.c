@@ -35,7 +35,7 @@ static void check_time_out(size_t joins)
     while (joins > 0) {
         joins -= joins < LIMIT_READY_REQUESTS ? joins : LIMIT_READY_REQUESTS;
         tick();
-        const struct consumer_group_heartbeat_response *response = reply;
+        const struct consumer_group_heartbeat_response *response = last_response;
         ensure(coordinator_delayed_requests(core) == joins);
         ensure(response->error_code == KAFKA_COORDINATOR_NOT_AVAILABLE);
     }

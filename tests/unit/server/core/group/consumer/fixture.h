@@ -26,7 +26,7 @@ static struct buf held[HELD]; /* proposals that nobody has committed yet */
 static uint64_t numbers[HELD];
 static struct job *jobs[HELD]; /* that have not run yet */
 static struct request *making;
-static const void *reply;
+static const void *last_response;
 static int held_count, jobs_count;
 static int committed[RECORD_TYPES_END]; /* proposals, by their first record; 0: empty ones */
 static size_t committed_bytes;
@@ -47,8 +47,8 @@ static inline void drain(void)
             jobs[jobs_count++] = effect->job;
         } else if (effect->kind == EFFECT_BUILD_RESPONSE) {
             making = effect->req;
-        } else if (effect->kind == EFFECT_REPLY) {
-            reply = effect->response;
+        } else if (effect->kind == EFFECT_RESPONSE) {
+            last_response = effect->response;
         }
     }
     scratch_bytes += effects->arena.used;
@@ -144,7 +144,7 @@ static inline void send_request(int16_t api_key, int16_t version, const void *re
                             .client_host = SPAN_LITERAL("/h"),
                             .arena = &arena,
                             .is_sliced = true};
-    reply = NULL;
+    last_response = NULL;
     tasks = 0;
     committed_bytes = 0;
     memset(committed, 0, sizeof committed);
@@ -155,10 +155,10 @@ static inline void send_request(int16_t api_key, int16_t version, const void *re
 static inline const void *ask(int16_t api_key, int16_t version, const void *request)
 {
     send_request(api_key, version, request);
-    while (reply == NULL) {
+    while (last_response == NULL) {
         step();
     }
-    return reply;
+    return last_response;
 }
 
 static inline struct span name_of(const char *prefix, int number)

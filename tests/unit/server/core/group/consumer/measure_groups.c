@@ -1,7 +1,7 @@
 /* Measures one consumer group with many members: the processor time of its steps, and the
- * longest time that a single input of the coordinator takes, including the encoding of its replies.
- * Jobs run beside it, as in the server's pool. Heartbeats that change nothing must not allocate or
- * propose anything; with few members this program is the test of that.
+ * longest time that a single input of the coordinator takes, including the encoding of its
+ * responses. Jobs run beside it, as in the server's pool. Heartbeats that change nothing must not
+ * allocate or propose anything; with few members this program is the test of that.
  *
  *     measure_groups [MEMBERS [TOPICS [PARTITIONS OF EACH [ROUNDS [LESS]]]]]      10000 50 1000
  *
@@ -97,7 +97,7 @@ static void keep_assignment(struct client *client,
 
 static void take(const struct effect *effect)
 {
-    if (effect->kind == EFFECT_REPLY) {
+    if (effect->kind == EFFECT_RESPONSE) {
         const struct consumer_group_heartbeat_response *response = effect->response;
         struct client *client = (struct client *)(void *)effect->req;
         client->is_waiting = false;
@@ -116,13 +116,13 @@ static void take(const struct effect *effect)
     }
 }
 
-/* The input began at [began_ms]. Encoding its replies counts as part of it, and what the clients do
- * with them does not. */
+/* The input began at [began_ms]. Encoding its responses counts as part of it, and what the clients
+ * do with them does not. */
 static void finish(enum input input, double began_ms)
 {
     struct effects *effects = coordinator_effects(core);
     for (const struct effect *effect = effects->first; effect != NULL; effect = effect->next) {
-        if (effect->kind == EFFECT_REPLY) {
+        if (effect->kind == EFFECT_RESPONSE) {
             wire.len = 0;
             codec_encode(consumer_group_heartbeat_response_schema(), 1, effect->response, &wire);
         }

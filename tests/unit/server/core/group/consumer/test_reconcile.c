@@ -1,4 +1,4 @@
-/* Every transition of protocol.md, "Reconciliation", and R13 (lost replies). The tests write sets
+/* Every transition of protocol.md, "Reconciliation", and R13 (lost responses). The tests write sets
  * of partitions as text: digits are partitions of one topic, letters those of another. */
 #include <criterion/criterion.h>
 #include <ctype.h>

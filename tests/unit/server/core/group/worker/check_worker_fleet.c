@@ -51,11 +51,11 @@ static struct arena arena;
 static struct worker workers[2 * LARGE];
 static int responses;
 
-static void reply(struct request *req, const void *response)
+static void on_response(struct request *req, const void *response)
 {
     struct worker *worker = (struct worker *)(void *)req;
     worker->response = response;
-    ensure(worker->response->error_code == KAFKA_NONE && worker->response->refused_count == 0);
+    ensure(worker->response->error_code == KAFKA_NONE && worker->response->rejected_count == 0);
     worker->request.version = worker->response->version;
     worker->request.offsets_count = worker->request.released_count = 0;
     responses++;
@@ -134,7 +134,7 @@ static void begin(int count)
     static struct span topic;
     topic = SPAN_LITERAL("t");
     arena_init(&arena, SIZE_MAX);
-    harness_init(&harness, reply);
+    harness_init(&harness, on_response);
     create_topic("t", 2 * count);
     for (int i = 0; i < 2 * count; i++) {
         struct worker_heartbeat_request *request = &workers[i].request;

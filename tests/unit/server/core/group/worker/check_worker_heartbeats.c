@@ -33,7 +33,7 @@ static struct worker *workers;
 static int workers_count;
 static struct span topics[LIMIT_WORKER_TOPICS + 1];
 
-static void reply(struct request *req, const void *response)
+static void on_response(struct request *req, const void *response)
 {
     struct worker *worker = (struct worker *)(void *)req;
     if (req->api_key == WORKER_REQUEST_WorkerHeartbeat) {
@@ -92,7 +92,7 @@ static void apply(enum record_type type, const void *record)
 
 static void begin(int count, int32_t shards)
 {
-    harness_init(&harness, reply);
+    harness_init(&harness, on_response);
     apply(RECORD_TOPIC_CREATED,
           &(struct record_topic_created){.name = topics[0], .uuid = {{7}}, .partitions = shards});
     workers_count = count;
@@ -336,9 +336,9 @@ static void check_one_record(int32_t stored)
     workers->request.version = 0; /* a pending update does not end the heartbeat early */
     uint64_t before = coordinator_counters(harness.core)->proposals;
     const struct worker_heartbeat_response *told = send_heartbeat(workers);
-    ensure(told->error_code == KAFKA_NONE && told->refused_count == 2);
-    ensure(span_equal(told->refused[0].shard, progress[0].shard));
-    ensure(span_equal(told->refused[1].shard, progress[count - 1].shard));
+    ensure(told->error_code == KAFKA_NONE && told->rejected_count == 2);
+    ensure(span_equal(told->rejected[0].shard, progress[0].shard));
+    ensure(span_equal(told->rejected[1].shard, progress[count - 1].shard));
     ensure(state_totals(coordinator_state(harness.core))->offsets == (uint64_t)stored);
     ensure(coordinator_counters(harness.core)->proposals - before == 1);
     end();
@@ -366,7 +366,7 @@ static void check_full_lists(int32_t count)
     request->released = released;
     request->offsets_count = request->load_count = request->released_count = count;
     send_heartbeat(workers);
-    ensure(workers->told->error_code == KAFKA_NONE && workers->told->refused_count == count - 1);
+    ensure(workers->told->error_code == KAFKA_NONE && workers->told->rejected_count == count - 1);
     const struct group_slot *slot = state_group(coordinator_state(harness.core), request->group_id);
     ensure(slot->committed->offsets.count == 1 &&
            slot->runtime->consumer->balance.loads_valid_until_ms > 0);
@@ -391,7 +391,7 @@ static void check_offsets_over_quota(void)
     coordinator_set_limits(harness.core, &limits);
     workers->request.offsets = progress;
     workers->request.offsets_count = LIMIT_HEARTBEAT_SHARDS;
-    ensure(send_heartbeat(workers)->refused_count == LIMIT_HEARTBEAT_SHARDS);
+    ensure(send_heartbeat(workers)->rejected_count == LIMIT_HEARTBEAT_SHARDS);
     ensure(coordinator_counters(harness.core)->limit_state_bytes == 1);
     end();
 }

@@ -13,7 +13,7 @@ struct fixture_request {
     const void *response;
 };
 
-static void reply(struct request *req, const void *response)
+static void on_response(struct request *req, const void *response)
 {
     ((struct fixture_request *)req)->response = response;
     fixture.answers++;
@@ -24,7 +24,7 @@ void fixture_init(void)
     fixture = (struct fixture){0};
     memset(fixture.owner, -1, sizeof fixture.owner);
     arena_init(&fixture.arena, SIZE_MAX);
-    harness_init(&fixture.harness, reply);
+    harness_init(&fixture.harness, on_response);
 }
 
 void fixture_close(void)

@@ -101,7 +101,7 @@ Test(names, a_list_is_one_entry)
     cr_assert_eq(fixture.harness.index, index + 1);
 }
 
-Test(names, an_illegal_name_or_too_many_bytes_refuse_the_whole_list)
+Test(names, an_illegal_name_or_too_many_bytes_reject_the_whole_list)
 {
     enum { LEN = 200, COUNT = LIMIT_SHARD_NAMES_BYTES / LEN };
     static char texts[COUNT][LEN + 1];

@@ -151,7 +151,7 @@ static int16_t commit_forward(uint64_t guarded, uint64_t g, uint64_t topic, int6
         .error;
 }
 
-/* offsets.rewind.policy=refuse */
+/* offsets.rewind.policy=reject */
 Test(commits, may_be_repeated_where_they_must_not_go_back)
 {
     uint64_t topic = state_fixture_topic(&t, "topic", 2);

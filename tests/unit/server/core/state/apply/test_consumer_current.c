@@ -147,13 +147,13 @@ Test(consumer_current, never_gives_what_another_member_holds)
 {
     consumers_step(&t, g, a, 3, part(2, 3), NOTHING);
     uint64_t hash = state_fixture_facts(&t, g)->hash;
-    int16_t refused = KAFKA_REBALANCE_IN_PROGRESS;
-    cr_assert_eq(consumers_step(&t, g, b, 3, part(0, 3), NOTHING).error, refused);
-    cr_assert_eq(consumers_step(&t, g, b, 3, part(4, 3), NOTHING).error, refused);
-    cr_assert_eq(consumers_step(&t, g, b, 3, NOTHING, part(3, 1)).error, refused);
+    int16_t rejected = KAFKA_REBALANCE_IN_PROGRESS;
+    cr_assert_eq(consumers_step(&t, g, b, 3, part(0, 3), NOTHING).error, rejected);
+    cr_assert_eq(consumers_step(&t, g, b, 3, part(4, 3), NOTHING).error, rejected);
+    cr_assert_eq(consumers_step(&t, g, b, 3, NOTHING, part(3, 1)).error, rejected);
     cr_assert_eq(state_fixture_facts(&t, g)->hash, hash, "no effect");
     consumers_step(&t, g, a, 3, part(3, 2), part(2, 1));
-    cr_assert_eq(consumers_step(&t, g, b, 3, part(2, 1), NOTHING).error, refused,
+    cr_assert_eq(consumers_step(&t, g, b, 3, part(2, 1), NOTHING).error, rejected,
                  "nor what it is revoking");
     consumers_step(&t, g, a, 3, part(3, 2), NOTHING);
     cr_assert_eq(consumers_step(&t, g, b, 3, part(0, 3), NOTHING).error, 0);
@@ -207,11 +207,11 @@ Test(consumer_current, owner_epochs_rise_with_each_owner)
 Test(consumer_current, epochs_never_go_back)
 {
     consumers_step(&t, g, a, 3, part(0, 1), NOTHING);
-    int16_t refused = KAFKA_ILLEGAL_GENERATION;
-    cr_assert_eq(consumers_step(&t, g, a, 2, part(0, 1), NOTHING).error, refused);
-    cr_assert_eq(consumers_step(&t, g, a, 4, part(0, 1), NOTHING).error, refused,
+    int16_t rejected = KAFKA_ILLEGAL_GENERATION;
+    cr_assert_eq(consumers_step(&t, g, a, 2, part(0, 1), NOTHING).error, rejected);
+    cr_assert_eq(consumers_step(&t, g, a, 4, part(0, 1), NOTHING).error, rejected,
                  "nor beyond the target's");
-    cr_assert_eq(consumers_step(&t, g, b, 0, NOTHING, NOTHING).error, refused);
+    cr_assert_eq(consumers_step(&t, g, b, 0, NOTHING, NOTHING).error, rejected);
     cr_assert_eq(consumers_step(&t, g, b, 1, NOTHING, NOTHING).error, 0);
     cr_assert_eq(consumers_step(&t, g, b, 3, NOTHING, NOTHING).error, 0);
     cr_assert_eq(consumers_member(&t, g, b)->previous_epoch, 1);
@@ -339,7 +339,7 @@ Test(consumer_current, commits_are_judged_by_the_member_epoch)
     cr_assert_eq(commit(b, epoch, 0), 0);
 }
 
-Test(consumer_current, one_bad_partition_refuses_the_commit)
+Test(consumer_current, one_bad_partition_rejects_the_commit)
 {
     uint64_t gone = state_fixture_topic(&t, "gone", 1);
     consumers_step(&t, g, a, 3, part(0, 2), NOTHING);

@@ -78,15 +78,15 @@ Test(consumer_member, records_of_the_other_kind_have_no_effect)
     struct record_member_replaced replaced = {g, 1, NULL, 0};
     struct record_assignment assignment = {.group = g, .generation = 1};
     uint64_t hash = state_fixture_facts(&t, g)->hash;
-    int16_t refused = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
-    cr_assert_eq(state_fixture_put(&t, RECORD_MEMBER_PENDING, &pending).error, refused);
+    int16_t rejected = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+    cr_assert_eq(state_fixture_put(&t, RECORD_MEMBER_PENDING, &pending).error, rejected);
     cr_assert_eq(state_fixture_put(&t, RECORD_PENDING_REMOVED, &unpending).error,
                  KAFKA_UNKNOWN_MEMBER_ID);
     cr_assert_eq(state_fixture_generation(&t, g, 9, (const char *const[]){"a", NULL}).error,
-                 refused);
-    cr_assert_eq(state_fixture_put(&t, RECORD_MEMBERS_REMOVED, &removed).error, refused);
-    cr_assert_eq(state_fixture_put(&t, RECORD_MEMBER_REPLACED, &replaced).error, refused);
-    cr_assert_eq(state_fixture_put(&t, RECORD_ASSIGNMENT, &assignment).error, refused);
+                 rejected);
+    cr_assert_eq(state_fixture_put(&t, RECORD_MEMBERS_REMOVED, &removed).error, rejected);
+    cr_assert_eq(state_fixture_put(&t, RECORD_MEMBER_REPLACED, &replaced).error, rejected);
+    cr_assert_eq(state_fixture_put(&t, RECORD_ASSIGNMENT, &assignment).error, rejected);
     cr_assert_eq(state_fixture_facts(&t, g)->hash, hash);
     struct record_consumer_member committed = consumers_member_record(classic, 1, "a");
     struct record_consumer_current current = {.group = classic};

@@ -201,7 +201,7 @@ Test(migration, without_an_assignment_nobody_owns_anything)
     cr_assert_eq(consumer_owned(state_fixture_member(&t, g, "a")).count, 0);
 }
 
-static int16_t refused(struct span metadata, struct span a)
+static int16_t rejected(struct span metadata, struct span a)
 {
     classic_group(subscription(3), metadata);
     if (!span_is_null(a)) {
@@ -214,25 +214,25 @@ static int16_t refused(struct span metadata, struct span a)
     return error;
 }
 
-Test(migration, metadata_that_cannot_be_read_is_refused)
+Test(migration, metadata_that_cannot_be_read_is_rejected)
 {
-    cr_assert_eq(refused(text("?"), SPAN_NULL), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+    cr_assert_eq(rejected(text("?"), SPAN_NULL), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
     cr_assert_eq(begun(2).error, KAFKA_ILLEGAL_GENERATION);
 }
 
-Test(migration, an_assignment_that_cannot_be_read_is_refused)
+Test(migration, an_assignment_that_cannot_be_read_is_rejected)
 {
-    cr_assert_eq(refused(subscription(3), text("?!")), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+    cr_assert_eq(rejected(subscription(3), text("?!")), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
 }
 
-Test(migration, a_custom_assignor_is_refused)
+Test(migration, a_custom_assignor_is_rejected)
 {
     assignor = "custom";
     struct span custom = assignment("red", NONE, "blue", NONE, text("mine"));
-    cr_assert_eq(refused(subscription(3), custom), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+    cr_assert_eq(rejected(subscription(3), custom), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
 }
 
-Test(migration, other_types_are_refused)
+Test(migration, other_types_are_rejected)
 {
     struct record_member_protocol protocol = {text("default"), subscription(0)};
     struct record_member member = {

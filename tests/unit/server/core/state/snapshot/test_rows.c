@@ -61,7 +61,7 @@ static void fill(struct snapshot_offset offsets[OFFSETS], int tagged)
     }
 }
 
-Test(rows, an_unsound_offset_is_refused_before_and_behind_a_tagged_one)
+Test(rows, an_unsound_offset_is_rejected_before_and_behind_a_tagged_one)
 {
     for (int tagged = 0; tagged <= OFFSETS; tagged++) {
         struct snapshot_offset offsets[OFFSETS];

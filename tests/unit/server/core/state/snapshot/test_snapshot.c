@@ -392,14 +392,14 @@ static struct buf sample(uint64_t seed)
     return bytes;
 }
 
-static void refuse(struct state *state, struct span bytes)
+static void reject(struct state *state, struct span bytes)
 {
     uint64_t hash = state_totals(state)->hash;
     cr_assert_eq(state_restore(state, bytes), -1);
     cr_assert_eq(state_totals(state)->hash, hash, "the state is unchanged");
 }
 
-Test(snapshot, truncated_anywhere_is_refused)
+Test(snapshot, truncated_anywhere_is_rejected)
 {
     struct buf bytes = sample(3);
     struct state *state = state_new();
@@ -407,11 +407,11 @@ Test(snapshot, truncated_anywhere_is_refused)
         uint8_t *exact = malloc(len + 1);
         memcpy(exact, bytes.data, len);
         exact = realloc(exact, len == 0 ? 1 : len);
-        refuse(state, span_of(exact, len));
+        reject(state, span_of(exact, len));
         free(exact);
     }
     buf_put_u8(&bytes, 0);
-    refuse(state, buf_span(&bytes));
+    reject(state, buf_span(&bytes));
     bytes.len--;
     cr_assert_eq(state_restore(state, buf_span(&bytes)), 0, "whole, it is not");
     state_free(state);
@@ -494,20 +494,20 @@ Test(snapshot, the_groups_and_topics_that_it_replaces_are_freed_in_slices)
     }
 }
 
-Test(snapshot, with_any_bit_flipped_is_refused)
+Test(snapshot, with_any_bit_flipped_is_rejected)
 {
     struct buf bytes = sample(4);
     struct state *state = state_new();
     for (size_t i = 0; i < bytes.len * 8; i++) {
         bytes.data[i / 8] ^= (uint8_t)(1 << i % 8);
-        refuse(state, buf_span(&bytes));
+        reject(state, buf_span(&bytes));
         bytes.data[i / 8] ^= (uint8_t)(1 << i % 8);
     }
     state_free(state);
     buf_close(&bytes);
 }
 
-Test(snapshot, damaged_at_random_is_refused)
+Test(snapshot, damaged_at_random_is_rejected)
 {
     struct random_log random;
     struct state *state = state_new();
@@ -527,7 +527,7 @@ Test(snapshot, damaged_at_random_is_refused)
                 memmove(damaged.data + at, damaged.data + from, len);
             }
             if (!is_equal(&bytes, &damaged)) {
-                refuse(state, buf_span(&damaged));
+                reject(state, buf_span(&damaged));
             }
         }
         buf_close(&bytes);

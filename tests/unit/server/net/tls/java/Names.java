@@ -111,12 +111,12 @@ public class Names {
         return text;
     }
 
-    /** Roster refuses an empty name. */
+    /** Roster rejects an empty name. */
     static void map(String rules, String subject) {
         String name;
         try {
             name = SslPrincipalMapper.fromRules(rules).getName(subject);
-        } catch (java.io.IOException | RuntimeException refusal) {
+        } catch (java.io.IOException | RuntimeException rejection) {
             name = "";
         }
         OUT.println("rules\t" + escaped(rules) + "\t" + escaped(subject) + "\t"

@@ -48,7 +48,7 @@ public class Client implements ConsumerRebalanceListener {
         boolean isNew = "consumer".equals(args.get("protocol"));
         if (isNew) {
             config.put("group.protocol", "consumer");
-        } else { // the server decides about these with the new protocol, which refuses them
+        } else { // the server decides about these with the new protocol, which rejects them
             config.put("session.timeout.ms", args.get("session_ms"));
             config.put("heartbeat.interval.ms", args.get("heartbeat_ms"));
         }

@@ -1,4 +1,4 @@
-#include "server/net/conn_reply.h"
+#include "server/net/conn_response.h"
 
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/codec.h"
@@ -7,27 +7,27 @@
 #include "server/net/conn_pending.h"
 #include "server/net/conn_queue.h"
 
-/* ---- Replies in order ---- */
+/* ---- Responses in order ---- */
 
-bool conn_reply_is_refused(const struct conn *conn)
+bool conn_response_is_rejected(const struct conn *conn)
 {
     return conn->first != NULL && conn->first->state == CONN_REQUEST_DONE &&
-           conn->first->is_refused;
+           conn->first->is_rejected;
 }
 
-bool conn_reply_is_due(const struct conn *conn)
+bool conn_response_is_due(const struct conn *conn)
 {
     return conn->first != NULL && conn->first->state == CONN_REQUEST_DONE &&
-           !conn->first->is_refused;
+           !conn->first->is_rejected;
 }
 
-/* Moves up to [max] replies that waited for those before them to the outbox. */
+/* Moves up to [max] responses that waited for those before them to the outbox. */
 static void send_done(struct conn *conn, int max)
 {
     struct conns *conns = conn->conns;
-    for (; max > 0 && conn_reply_is_due(conn); max--) {
-        outbox_add(&conn->outbox, &conns->outbufs, conn->first->reply);
-        conn->first->reply = NULL;
+    for (; max > 0 && conn_response_is_due(conn); max--) {
+        outbox_add(&conn->outbox, &conns->outbufs, conn->first->response);
+        conn->first->response = NULL;
         conn_pending_release(conns, conn, conn_pending_take_first(conn));
     }
     conn_queue_add_dirty(conn);
@@ -36,18 +36,18 @@ static void send_done(struct conn *conn, int max)
     }
 }
 
-void conn_reply_send_due(struct conn *conn)
+void conn_response_send_due(struct conn *conn)
 {
-    send_done(conn, CONN_REPLY_BATCH);
+    send_done(conn, CONN_RESPONSE_BATCH);
 }
 
 static void count(const struct conn_request *request, int16_t error)
 {
-    struct conns_replies *replies = &request->conns->replies[request->api->row];
-    conn_reply_count(request->conns, request->api, error);
+    struct conns_responses *responses = &request->conns->responses[request->api->row];
+    conn_response_count(request->conns, request->api, error);
     if (request->req.handler != NULL) {
         int64_t waited_ms = (int64_t)uv_now(request->conns->loop) - request->req.arrived_ms;
-        durations_add(&replies->waits, waited_ms * 1000);
+        durations_add(&responses->waits, waited_ms * 1000);
     }
 }
 
@@ -79,42 +79,42 @@ static void encode(const struct conn_request *request,
     count(request, error);
 }
 
-void conn_reply_encode(struct conn_request *request, const void *response, struct yield *yield)
+void conn_response_encode(struct conn_request *request, const void *response, struct yield *yield)
 {
     encode(request, response, &request->encoded, yield);
 }
 
-/* Charges the connection for a reply until the socket has taken it. */
+/* Charges the connection for a response until the socket has taken it. */
 static void add_unsent(struct conn *conn, size_t bytes)
 {
     conn->unsent += bytes;
     conn_memory_add(conn, bytes);
 }
 
-/* Encodes the reply into a buffer of its own, to be sent later. */
-static void keep_reply(struct conn_request *request, const void *response)
+/* Encodes the response into a buffer of its own, to be sent later. */
+static void keep_response(struct conn_request *request, const void *response)
 {
-    request->reply = outbox_pool_acquire(&request->conns->outbufs);
+    request->response = outbox_pool_acquire(&request->conns->outbufs);
     if (request->encoded.len == 0) {
-        encode(request, response, &request->reply->bytes, NULL);
+        encode(request, response, &request->response->bytes, NULL);
     } else {
-        buf_close(&request->reply->bytes);
-        request->reply->bytes = request->encoded;
+        buf_close(&request->response->bytes);
+        request->response->bytes = request->encoded;
         request->encoded = BUF_EMPTY;
     }
-    add_unsent(request->conn, request->reply->bytes.len);
+    add_unsent(request->conn, request->response->bytes.len);
 }
 
 /* The connection may be able to continue. That happens at the end of the iteration, since the
  * caller may still work on it. */
-static void after_reply(struct conn *conn)
+static void after_response(struct conn *conn)
 {
     if (!conn->is_beginning && (conn->todo != NULL || !conn->is_reading)) {
         conn_queue_add_ready(conn);
     }
 }
 
-/* If the budget is far exceeded, drops a large reply and gives its memory back at once. The
+/* If the budget is far exceeded, drops a large response and gives its memory back at once. The
  * connection is closed at the end of the iteration, since callers may still work on it. */
 static void drop_if_over_budget(struct conn *conn, size_t bytes)
 {
@@ -126,14 +126,14 @@ static void drop_if_over_budget(struct conn *conn, size_t bytes)
     }
 }
 
-/* Appends the reply to the outbox, and returns its length. */
-static size_t put_reply(struct conn *conn, struct conn_request *request, const void *response)
+/* Appends the response to the outbox, and returns its length. */
+static size_t put_response(struct conn *conn, struct conn_request *request, const void *response)
 {
     size_t bytes = request->encoded.len;
     if (bytes > 0) {
-        keep_reply(request, response);
-        outbox_add(&conn->outbox, &conn->conns->outbufs, request->reply);
-        request->reply = NULL;
+        keep_response(request, response);
+        outbox_add(&conn->outbox, &conn->conns->outbufs, request->response);
+        request->response = NULL;
         return bytes;
     }
     struct buf *out = outbox_buf(&conn->outbox, &conn->conns->outbufs);
@@ -143,7 +143,7 @@ static size_t put_reply(struct conn *conn, struct conn_request *request, const v
     return out->len - before;
 }
 
-void conn_reply(struct conn_request *request, const void *response)
+void conn_response(struct conn_request *request, const void *response)
 {
     struct conn *conn = request->conn;
     ensure(request->state == CONN_REQUEST_RUNNING);
@@ -152,75 +152,75 @@ void conn_reply(struct conn_request *request, const void *response)
         return;
     }
     if (conn->first != request) {
-        keep_reply(request, response);
+        keep_response(request, response);
         request->state = CONN_REQUEST_DONE;
         return;
     }
-    size_t bytes = put_reply(conn, request, response);
+    size_t bytes = put_response(conn, request, response);
     conn_pending_release(conn->conns, conn, conn_pending_take_first(conn));
     drop_if_over_budget(conn, bytes);
     send_done(conn, 0);
-    after_reply(conn);
+    after_response(conn);
 }
 
-void conn_reply_frame(struct conn_request *request, struct buf *frame)
+void conn_response_frame(struct conn_request *request, struct buf *frame)
 {
     ensure(frame->len > 0);
     buf_close(&request->encoded);
     request->encoded = *frame;
     *frame = BUF_EMPTY;
-    conn_reply(request, NULL);
+    conn_response(request, NULL);
 }
 
-void conn_reply_refuse(struct conn_request *request)
+void conn_response_reject(struct conn_request *request)
 {
     struct conn *conn = request->conn;
     ensure(conn != NULL && request->state == CONN_REQUEST_RUNNING);
     request->state = CONN_REQUEST_DONE;
-    request->is_refused = true;
-    conn->is_refusing = true;
-    send_done(conn, 0); /* a refused commit waits for the replies to the commits before it */
+    request->is_rejected = true;
+    conn->is_rejecting = true;
+    send_done(conn, 0); /* a rejected commit waits for the responses to the commits before it */
 }
 
-/* ---- Held replies ---- */
+/* ---- Held responses ---- */
 
 /* Thousands of idle consumers may have a held Fetch each. So a held request keeps only its
- * reply. */
+ * response. */
 static void shrink(struct conn_request *request)
 {
-    struct buf *reply = &request->reply->bytes;
-    if (reply->len <= OUTBOX_CHUNK_BYTES) {
+    struct buf *response = &request->response->bytes;
+    if (response->len <= OUTBOX_CHUNK_BYTES) {
         struct buf exact = BUF_EMPTY;
-        buf_append(&exact, reply->data, reply->len);
-        buf_close(reply);
-        *reply = exact;
+        buf_append(&exact, response->data, response->len);
+        buf_close(response);
+        *response = exact;
     }
     conn_memory_subtract(request->conn, request->charged);
     request->charged = 0;
     conn_request_empty(&request->conns->requests, request);
 }
 
-void conn_reply_later(struct conn_request *request, const void *response, int32_t hold_ms)
+void conn_respond_later(struct conn_request *request, const void *response, int32_t hold_ms)
 {
     struct conn *conn = request->conn;
     struct conns *conns = request->conns;
     ensure(conn != NULL && conn->first == request);
-    keep_reply(request, response);
+    keep_response(request, response);
     request->state = CONN_REQUEST_HELD;
     deadline_set(&conns->holds, &request->hold, (int64_t)uv_now(conns->loop) + hold_ms);
     if (request->next != NULL || conns->is_stopping || conn->is_shut) {
-        conn_reply_release(request);
+        conn_response_release(request);
     } else {
         shrink(request);
     }
 }
 
-void conn_reply_release(struct conn_request *request)
+void conn_response_release(struct conn_request *request)
 {
     struct conn *conn = request->conn;
     ensure(request->state == CONN_REQUEST_HELD && conn->first == request);
     deadline_clear(&conn->conns->holds, &request->hold);
     request->state = CONN_REQUEST_DONE;
     send_done(conn, 1);
-    after_reply(conn);
+    after_response(conn);
 }

@@ -1,4 +1,4 @@
-#include "server/core/group/consumer/member/consumer_reply.h"
+#include "server/core/group/consumer/member/consumer_response.h"
 
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
@@ -9,7 +9,7 @@
 #include "server/core/group/consumer/subscription/regex_acl.h"
 #include "server/core/request/audit.h"
 #include "server/core/request/read_barrier.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 #include "server/core/state/group/group_policy.h"
 
 /* ---- Partitions ---- */
@@ -60,13 +60,13 @@ static void fill_assignment(struct coordinator *c,
 {
     const struct consumer_group_heartbeat_request *request = req->body;
     response->assignment =
-        reply_elements(req, consumer_group_heartbeat_response_assignment_schema(), 1);
-    response->assignment->topic_partitions =
-        reply_elements(req, consumer_group_heartbeat_response_topic_schema(), count_topics(owned));
+        response_elements(req, consumer_group_heartbeat_response_assignment_schema(), 1);
+    response->assignment->topic_partitions = response_elements(
+        req, consumer_group_heartbeat_response_topic_schema(), count_topics(owned));
     if (request->include_owner_epochs) {
         response->owner_epochs =
-            reply_elements(req, consumer_group_heartbeat_response_owner_epoch_schema(),
-                           (int32_t)assigned_ranges_partitions(owned));
+            response_elements(req, consumer_group_heartbeat_response_owner_epoch_schema(),
+                              (int32_t)assigned_ranges_partitions(owned));
     }
     size_t place = 0;
     while (owned.count > 0) {
@@ -99,14 +99,14 @@ static bool is_known(struct coordinator *c, struct request *req, const struct me
 
 static struct consumer_group_heartbeat_response *new_response(struct request *req)
 {
-    return reply_new(req, consumer_group_heartbeat_response_schema());
+    return response_new(req, consumer_group_heartbeat_response_schema());
 }
 
-void consumer_reply(struct coordinator *c,
-                    struct request *req,
-                    const struct group *group,
-                    const struct member *member,
-                    bool has_assignment)
+void consumer_response(struct coordinator *c,
+                       struct request *req,
+                       const struct group *group,
+                       const struct member *member,
+                       bool has_assignment)
 {
     if (has_assignment && read_barrier_is_needed(c) && !is_known(c, req, member) &&
         read_barrier_delays(c, req)) {
@@ -122,16 +122,16 @@ void consumer_reply(struct coordinator *c,
     if (has_assignment) {
         fill_assignment(c, req, response, consumer_owned(member), is_acl_filtered);
     }
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }
 
-void consumer_reply_left(struct coordinator *c, struct request *req)
+void consumer_respond_left(struct coordinator *c, struct request *req)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
     struct consumer_group_heartbeat_response *response = new_response(req);
     response->member_id = request->member_id;
     response->member_epoch = request->member_epoch;
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }
 
 /* ---- Errors ---- */
@@ -147,7 +147,8 @@ static void delete_created_group(struct coordinator *c, const struct request *re
     struct record_group_deleted record = {.group = slot->committed->id,
                                           .only_without_offsets = true};
     audit->counter = &c->counters.groups_deleted;
-    audit_add(audit, 0, RECORD_GROUP_DELETED, &record, "group_deleted group=%s reason=join_refused",
+    audit_add(audit, 0, RECORD_GROUP_DELETED, &record,
+              "group_deleted group=%s reason=join_rejected",
               effect_text(&c->effects, requester.group_id));
     audit_propose_items(c, audit, NULL, NULL);
 }
@@ -161,26 +162,26 @@ static void log_error(struct coordinator *c,
 {
     struct requester requester = requester_of(req);
     bool is_limit = error == KAFKA_GROUP_MAX_SIZE_REACHED || error == KAFKA_POLICY_VIOLATION;
-    if (span_is_null(text) || reply_is_fencing_error(error) || is_limit) {
+    if (span_is_null(text) || response_is_fencing_error(error) || is_limit) {
         return;
     }
     effects_log(
         &c->effects, EFFECT_WARN,
-        "heartbeat_refused group=%s member=%s client_id=%s host=%s error=%s reason=%s",
+        "heartbeat_rejected group=%s member=%s client_id=%s host=%s error=%s reason=%s",
         effect_text(&c->effects, requester.group_id), effect_text(&c->effects, requester.member_id),
         effect_text(&c->effects, req->client_id), effect_text(&c->effects, req->client_host),
         kafka_error_name(error), effect_text(&c->effects, text));
 }
 
-void consumer_reply_error(struct coordinator *c,
-                          struct request *req,
-                          int16_t error,
-                          struct span text)
+void consumer_respond_error(struct coordinator *c,
+                            struct request *req,
+                            int16_t error,
+                            struct span text)
 {
     if (read_barrier_delays_error(c, req, error)) {
         return;
     }
     log_error(c, req, error, text);
     delete_created_group(c, req);
-    reply_send(c, req, requester_of(req).failure(req, error, text));
+    response_send(c, req, requester_of(req).failure(req, error, text));
 }

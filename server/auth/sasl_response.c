@@ -5,12 +5,12 @@
 #include "server/auth/sasl_session.h"
 #include "server/net/conn.h"
 #include "server/net/conn_pipeline.h"
-#include "server/net/conn_reply.h"
+#include "server/net/conn_response.h"
 #include "server/net/conn_user.h"
 #include "server/system/clock.h"
 #include "server/system/log/audit_log.h"
 
-void sasl_reply_cleanup(struct sasl_session *session)
+void sasl_response_cleanup(struct sasl_session *session)
 {
     read_wait_cancel(&session->auth->read_waits, &session->read_wait);
     if (session->login != NULL) {
@@ -29,7 +29,7 @@ void sasl_reply_cleanup(struct sasl_session *session)
     buf_close(&session->authzid);
 }
 
-static void reply(struct sasl_session *session, struct span message, int64_t lifetime_ms)
+static void respond(struct sasl_session *session, struct span message, int64_t lifetime_ms)
 {
     struct conn_request *request = session->request;
     struct sasl_authenticate_response response = {.auth_bytes = message,
@@ -39,12 +39,12 @@ static void reply(struct sasl_session *session, struct span message, int64_t lif
         buf_append(&request->encoded, message.data, message.len);
     }
     session->request = NULL;
-    conn_reply(request, &response);
+    conn_response(request, &response);
 }
 
-void sasl_reply_challenge(struct sasl_session *session, struct span message)
+void sasl_response_challenge(struct sasl_session *session, struct span message)
 {
-    reply(session, message, 0);
+    respond(session, message, 0);
 }
 
 static void audit(const struct sasl_session *session, const struct login_result *result)
@@ -62,15 +62,15 @@ static void audit(const struct sasl_session *session, const struct login_result 
     });
 }
 
-void sasl_reply_log_failure(struct sasl_session *session, const struct login_result *result)
+void sasl_response_log_failure(struct sasl_session *session, const struct login_result *result)
 {
     struct authenticator *auth = session->auth;
-    bool is_refused = result->outcome == LOGIN_REFUSED;
+    bool is_rejected = result->outcome == LOGIN_REJECTED;
     struct log_text name;
-    ++*(is_refused ? &auth->counters.refused : &auth->counters.undecided);
-    log_limited(is_refused ? &auth->rates.refused : &auth->rates.undecided, LOG_LEVEL_WARN,
+    ++*(is_rejected ? &auth->counters.rejected : &auth->counters.undecided);
+    log_limited(is_rejected ? &auth->rates.rejected : &auth->rates.undecided, LOG_LEVEL_WARN,
                 "%s client=%s listener=%s user=\"%s\" mechanism=%s why=%s",
-                is_refused ? "login_refused" : "login_undecided", session->conn->client_host,
+                is_rejected ? "login_rejected" : "login_undecided", session->conn->client_host,
                 session->conn->listener->name, log_text(&name, result->name),
                 config_mechanism_name(session->mechanism), result->why);
     audit(session, result);
@@ -87,18 +87,19 @@ static int64_t lifetime_of(const struct sasl_session *session, const struct logi
     return most_ms != 0 && most_ms < left_ms ? most_ms : left_ms > 0 ? left_ms : 1;
 }
 
-void sasl_reply_success(struct sasl_session *session,
-                        const struct login_result *result,
-                        struct span message)
+void sasl_response_success(struct sasl_session *session,
+                           const struct login_result *result,
+                           struct span message)
 {
     struct authenticator *auth = session->auth;
     struct conn *conn = session->conn;
     if (session->has_logged_in &&
         !span_equal(result->name, principal_login_name(conn->principal))) {
-        sasl_reply_log_failure(
+        sasl_response_log_failure(
             session, &(struct login_result){
-                         .outcome = LOGIN_REFUSED, .name = result->name, .why = "other-user"});
-        sasl_reply_and_close(session, sasl_reply_error(session), auth->config->failed_delay_ms);
+                         .outcome = LOGIN_REJECTED, .name = result->name, .why = "other-user"});
+        sasl_respond_and_close(session, sasl_response_error(session),
+                               auth->config->failed_delay_ms);
         return;
     }
     if (session->has_logged_in) {
@@ -120,11 +121,11 @@ void sasl_reply_success(struct sasl_session *session,
     session->ends_ms = lifetime_ms == 0 ? INT64_MAX : driver_now_ms(auth->driver) + lifetime_ms;
     auth->counters.accepted++;
     audit(session, result);
-    reply(session, message, lifetime_ms);
-    sasl_reply_cleanup(session);
+    respond(session, message, lifetime_ms);
+    sasl_response_cleanup(session);
 }
 
-const void *sasl_reply_error(struct sasl_session *session)
+const void *sasl_response_error(struct sasl_session *session)
 {
     static const char wrong_token[] = "Authentication failed: the token is not valid here.";
     static const char wrong_password[] = "Authentication failed: wrong user name or password.";
@@ -140,9 +141,9 @@ const void *sasl_reply_error(struct sasl_session *session)
 }
 
 /* Even without a delay a timer does it, since a connection cannot end while its request begins. */
-void sasl_reply_and_close(struct sasl_session *session,
-                          const void *final_response,
-                          int64_t delay_ms)
+void sasl_respond_and_close(struct sasl_session *session,
+                            const void *final_response,
+                            int64_t delay_ms)
 {
     struct authenticator *auth = session->auth;
     session->final_response = final_response;
@@ -150,7 +151,7 @@ void sasl_reply_and_close(struct sasl_session *session,
     authenticator_set_deadline(auth, &session->closing, driver_now_ms(auth->driver) + delay_ms);
 }
 
-void sasl_reply_on_deadline(void *ctx, struct deadline *deadline)
+void sasl_response_on_deadline(void *ctx, struct deadline *deadline)
 {
     struct sasl_session *session = container_of(deadline, struct sasl_session, closing);
     struct conn_request *request = session->request;
@@ -161,6 +162,6 @@ void sasl_reply_on_deadline(void *ctx, struct deadline *deadline)
         return;
     }
     session->request = NULL;
-    sasl_reply_and_close(session, NULL, LOGIN_LINGER_MS);
-    conn_reply(request, final_response);
+    sasl_respond_and_close(session, NULL, LOGIN_LINGER_MS);
+    conn_response(request, final_response);
 }

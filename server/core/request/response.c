@@ -1,4 +1,4 @@
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,24 +11,24 @@
 
 enum { TEXT_BYTES = 500 };
 
-void *reply_new(struct request *req, const struct kafka_schema *schema)
+void *response_new(struct request *req, const struct kafka_schema *schema)
 {
     void *response = arena_alloc(req->arena, schema->size);
     codec_set_defaults(schema, response);
     return response;
 }
 
-void *reply_elements(struct request *req, const struct kafka_schema *schema, int32_t count)
+void *response_elements(struct request *req, const struct kafka_schema *schema, int32_t count)
 {
     return codec_new_yielding(req->arena, schema, count, req->yield);
 }
 
-void reply_log_too_large(struct coordinator *c, const struct request *req, const char *api)
+void response_log_too_large(struct coordinator *c, const struct request *req, const char *api)
 {
-    c->counters.limit_reply_bytes++;
+    c->counters.limit_response_bytes++;
     effects_log(&c->effects, EFFECT_WARN,
-                "reply_refused api=%s limit_bytes=%d client_id=%s host=%s", api, LIMIT_REPLY_BYTES,
-                effect_text(&c->effects, req->client_id),
+                "respond_rejected api=%s limit_bytes=%d client_id=%s host=%s", api,
+                LIMIT_RESPONSE_BYTES, effect_text(&c->effects, req->client_id),
                 effect_text(&c->effects, req->client_host));
 }
 
@@ -43,7 +43,7 @@ static struct span print(struct request *req, const char *format, va_list args)
     return arena_copy(req->arena, span_of(text, len < TEXT_BYTES ? (size_t)len : TEXT_BYTES));
 }
 
-struct span reply_text(struct request *req, const char *format, ...)
+struct span response_text(struct request *req, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -52,7 +52,10 @@ struct span reply_text(struct request *req, const char *format, ...)
     return text;
 }
 
-struct request_error reply_format_error(struct request *req, int16_t error, const char *format, ...)
+struct request_error response_format_error(struct request *req,
+                                           int16_t error,
+                                           const char *format,
+                                           ...)
 {
     va_list args;
     va_start(args, format);
@@ -61,29 +64,29 @@ struct request_error reply_format_error(struct request *req, int16_t error, cons
     return failure;
 }
 
-void reply_send(struct coordinator *c, struct request *req, const void *response)
+void response_send(struct coordinator *c, struct request *req, const void *response)
 {
     ensure(c->delayed > 0 && req->link == NULL && req->session == NULL);
     c->delayed--;
     reservation_release(&c->reservations, &req->reserved);
-    effects_reply(&c->effects, req, response);
+    effects_response(&c->effects, req, response);
 }
 
-void reply_build(struct coordinator *c, struct request *req, response_builder_fn *build)
+void response_build(struct coordinator *c, struct request *req, response_builder_fn *build)
 {
     if (req->is_sliced) {
         req->build = build;
         effects_build_response(&c->effects, req);
     } else {
-        reply_built(c, req, build(c, req));
+        response_built(c, req, build(c, req));
     }
 }
 
-void reply_built(struct coordinator *c, struct request *req, const void *response)
+void response_built(struct coordinator *c, struct request *req, const void *response)
 {
     req->yield = NULL;
     request_unpin(c, req);
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }
 
 static const void *take_response(struct coordinator *c, struct request *req)
@@ -92,34 +95,36 @@ static const void *take_response(struct coordinator *c, struct request *req)
     return req->response;
 }
 
-void reply_items(struct coordinator *c, struct request *req, const void *response)
+void response_items(struct coordinator *c, struct request *req, const void *response)
 {
     if (req->is_large) {
         req->response = response;
-        reply_build(c, req, take_response);
+        response_build(c, req, take_response);
     } else {
-        reply_send(c, req, response);
+        response_send(c, req, response);
     }
 }
 
-void reply_after_propagation(struct coordinator *c, struct request *req, const void *response)
+void response_send_after_propagation(struct coordinator *c,
+                                     struct request *req,
+                                     const void *response)
 {
     req->response = response;
     req->deadline_ms = c->now_ms + c->limits.propagation_ms;
     request_list_push(&c->propagating, req);
 }
 
-void reply_send_propagated(struct coordinator *c, int64_t until_ms)
+void response_send_propagated(struct coordinator *c, int64_t until_ms)
 {
     while (c->propagating.first != NULL && c->propagating.first->deadline_ms <= until_ms) {
         struct request *req = request_list_pop(&c->propagating);
-        ready_reply(c, req, req->response);
+        ready_response(c, req, req->response);
     }
 }
 
-void reply_ok(struct coordinator *c, struct request *req)
+void respond_ok(struct coordinator *c, struct request *req)
 {
-    reply_send(c, req, req->handler->error(req, KAFKA_NONE));
+    response_send(c, req, req->handler->error(req, KAFKA_NONE));
 }
 
 static const void *make_error(struct coordinator *c, struct request *req)
@@ -128,21 +133,21 @@ static const void *make_error(struct coordinator *c, struct request *req)
     return req->handler->error(req, req->error);
 }
 
-void reply_error(struct coordinator *c, struct request *req, int16_t error)
+void response_send_error(struct coordinator *c, struct request *req, int16_t error)
 {
-    ensure(req != c->unconfirmed || !reply_is_fencing_error(error)); /* see request_reject() */
+    ensure(req != c->unconfirmed || !response_is_fencing_error(error)); /* see request_reject() */
     req->is_unanswered = req->handler->target == SENT_TO_ANY_NODE && error == KAFKA_NOT_CONTROLLER;
     if (req->is_large) {
         req->error = error;
-        reply_build(c, req, make_error);
+        response_build(c, req, make_error);
     } else {
-        reply_send(c, req, req->handler->error(req, error));
+        response_send(c, req, req->handler->error(req, error));
     }
 }
 
 /* ---- Error selection ---- */
 
-bool reply_is_fencing_error(int16_t error)
+bool response_is_fencing_error(int16_t error)
 {
     switch (error) {
         case KAFKA_ILLEGAL_GENERATION:
@@ -158,7 +163,7 @@ bool reply_is_fencing_error(int16_t error)
     }
 }
 
-int16_t reply_error_of_role(const struct coordinator *c, const struct request *req)
+int16_t response_error_of_role(const struct coordinator *c, const struct request *req)
 {
     const struct request_handler *handler = req->handler;
     if (handler->target == SENT_TO_CONTROLLER || handler->target == SENT_TO_ANY_NODE) {
@@ -180,7 +185,7 @@ int16_t reply_error_of_role(const struct coordinator *c, const struct request *r
                                                           : KAFKA_NOT_COORDINATOR;
 }
 
-void reply_deposed(struct coordinator *c, struct request *req)
+void respond_deposed(struct coordinator *c, struct request *req)
 {
     static const int16_t errors[] = {
         [SENT_TO_COORDINATOR] = KAFKA_NOT_COORDINATOR, /* triggers rediscovery */
@@ -188,11 +193,11 @@ void reply_deposed(struct coordinator *c, struct request *req)
         [SENT_TO_EVERY_NODE] = KAFKA_COORDINATOR_NOT_AVAILABLE, /* not an empty list, as above */
         [SENT_TO_ANY_NODE] = KAFKA_NOT_CONTROLLER,
     };
-    reply_error(c, req, errors[req->handler->target]);
+    response_send_error(c, req, errors[req->handler->target]);
 }
 
-void reply_timed_out(struct coordinator *c, struct request *req)
+void respond_timed_out(struct coordinator *c, struct request *req)
 {
     c->counters.proposals_timed_out++;
-    reply_error(c, req, req->handler->timeout);
+    response_send_error(c, req, req->handler->timeout);
 }

@@ -2,7 +2,7 @@
 #include "server/core/containers/key_hash.h"
 #include "server/core/group/classic/join.h"
 #include "server/core/group/runtime/session_view.h"
-#include "server/core/request/reply.h"
+#include "server/core/request/response.h"
 
 static void list_members(struct coordinator *c,
                          struct request *req,
@@ -13,7 +13,7 @@ static void list_members(struct coordinator *c,
     uint64_t key = key_hash(result->protocol_name);
     response->members_count = result->members_count;
     response->members =
-        reply_elements(req, join_group_response_member_schema(), result->members_count);
+        response_elements(req, join_group_response_member_schema(), result->members_count);
     for (int32_t i = 0; i < result->members_count; i++) {
         const struct session_view *view = &result->members[i];
         response->members[i].member_id = arena_copy(req->arena, session_id(view->session));
@@ -24,9 +24,9 @@ static void list_members(struct coordinator *c,
     ready_charge(c, result->members_count, bytes);
 }
 
-void join_reply(struct coordinator *c, struct request *req, const struct join_result *result)
+void join_response(struct coordinator *c, struct request *req, const struct join_result *result)
 {
-    struct join_group_response *response = reply_new(req, join_group_response_schema());
+    struct join_group_response *response = response_new(req, join_group_response_schema());
     response->generation_id = result->generation;
     response->protocol_type = arena_copy(req->arena, result->protocol_type);
     response->protocol_name = arena_copy(req->arena, result->protocol_name);
@@ -34,18 +34,18 @@ void join_reply(struct coordinator *c, struct request *req, const struct join_re
     response->skip_assignment = result->skip_assignment;
     response->member_id = arena_copy(req->arena, result->member_id);
     if (result->members == NULL) {
-        ready_reply(c, req, response);
+        ready_response(c, req, response);
         return;
     }
     /* The list borrows the members' metadata, so this response cannot be queued. */
     list_members(c, req, response, result);
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }
 
-void join_reply_current(struct coordinator *c,
-                        const struct group_slot *slot,
-                        const struct member *member,
-                        struct request *req)
+void join_respond_current(struct coordinator *c,
+                          const struct group_slot *slot,
+                          const struct member *member,
+                          struct request *req)
 {
     const struct group *group = slot->committed;
     const struct member *leader = group_member_by_id(group, group_ext(group)->leader);
@@ -59,16 +59,16 @@ void join_reply_current(struct coordinator *c,
     if (member == leader) {
         result.members = session_views(c, slot->runtime, &result.members_count);
     }
-    join_reply(c, req, &result);
+    join_response(c, req, &result);
 }
 
-void join_reply_error(struct coordinator *c,
-                      struct request *req,
-                      int16_t error,
-                      struct span member_id)
+void join_respond_error(struct coordinator *c,
+                        struct request *req,
+                        int16_t error,
+                        struct span member_id)
 {
-    struct join_group_response *response = reply_new(req, join_group_response_schema());
+    struct join_group_response *response = response_new(req, join_group_response_schema());
     response->error_code = error;
     response->member_id = member_id;
-    reply_send(c, req, response);
+    response_send(c, req, response);
 }

@@ -1,8 +1,8 @@
 /* Derives audit events from Kafka responses, in addition to the changes that the coordinator logs
  * (core/request/audit.h): failed admin operations, commits by non-members, and members that leave
  * or are removed. */
-#ifndef SERVER_AUDIT_REPLY_H
-#define SERVER_AUDIT_REPLY_H
+#ifndef SERVER_AUDIT_RESPONSE_H
+#define SERVER_AUDIT_RESPONSE_H
 
 #include "rpc/kafka/api.h"
 #include "server/core/limits.h"
@@ -10,8 +10,8 @@
 
 /* The most failures logged, and items inspected, per response. The latter covers the topics and
  * partitions of the largest commit. */
-enum { AUDIT_REPLY_FAILURES = 20, AUDIT_REPLY_ITEMS = 2 * LIMIT_COMMIT_PARTITIONS };
+enum { AUDIT_RESPONSE_FAILURES = 20, AUDIT_RESPONSE_ITEMS = 2 * LIMIT_COMMIT_PARTITIONS };
 
-void audit_reply_write(const struct api *api, const struct request *req, const void *response);
+void audit_response_write(const struct api *api, const struct request *req, const void *response);
 
 #endif

@@ -50,7 +50,7 @@ static void narrow(struct assigned_ranges owned, struct assignment_update *updat
 
 /* Finds the highest version whose new shards fit into one response. The shards of a single version
  * always fit, so each response makes progress. */
-struct assignment_update worker_reply_update(const struct worker_heartbeat *hb)
+struct assignment_update worker_respond_update(const struct worker_heartbeat *hb)
 {
     const struct consumer_worker *worker = hb->member->consumer->worker;
     uint64_t last = worker->version;
@@ -180,20 +180,20 @@ static void add_prepare(const struct worker_heartbeat *hb)
 static void log_rejected(const struct worker_heartbeat *hb)
 {
     struct effects *effects = &hb->c->effects;
-    const struct worker_rejected_offset *first = hb->response->refused;
+    const struct worker_rejected_offset *first = hb->response->rejected;
     effects_log(effects, EFFECT_WARN,
                 "offset_rejected group=%s member=%s host=%s count=%d shard=%s reason=%s",
                 effect_text(effects, hb->group->name), effect_text(effects, hb->member->member_id),
-                effect_text(effects, hb->req->client_host), hb->response->refused_count,
+                effect_text(effects, hb->req->client_host), hb->response->rejected_count,
                 effect_text(effects, first->shard), effect_text(effects, first->reason));
 }
 
-void worker_reply(struct worker_heartbeat *hb, struct assignment_update update)
+void worker_response(struct worker_heartbeat *hb, struct assignment_update update)
 {
     struct worker_heartbeat_response *response = hb->response;
     if (!hb->request->delta && update.version != hb->member->consumer->worker->version) {
-        worker_reply_error(
-            hb, reply_format_error(
+        worker_respond_error(
+            hb, response_format_error(
                     hb->req, KAFKA_INVALID_REQUEST,
                     "The member has more than %d shards, so its heartbeats must set \"delta\".",
                     LIMIT_HEARTBEAT_SHARDS));
@@ -212,13 +212,13 @@ void worker_reply(struct worker_heartbeat *hb, struct assignment_update update)
         revoking < LIMIT_HEARTBEAT_SHARDS ? (int32_t)revoking : LIMIT_HEARTBEAT_SHARDS;
     hb->assignment_hash = assignment_hash_of(hb->member);
     add_prepare(hb);
-    if (response->refused_count > 0) {
+    if (response->rejected_count > 0) {
         log_rejected(hb);
     }
     hb->c->counters.heartbeats++;
     if (hb->shards_count + hb->release_count > SHARDS_AT_ONCE) {
-        reply_build(hb->c, hb->req, make_lists);
+        response_build(hb->c, hb->req, make_lists);
     } else {
-        reply_send(hb->c, hb->req, make_lists(hb->c, hb->req));
+        response_send(hb->c, hb->req, make_lists(hb->c, hb->req));
     }
 }

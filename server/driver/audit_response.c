@@ -1,4 +1,4 @@
-#include "server/driver/audit_reply.h"
+#include "server/driver/audit_response.h"
 
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/value.h"
@@ -49,7 +49,7 @@ static void visit(struct search *search, const struct kafka_schema *schema, cons
             event.resource = *text;
         }
         for (int32_t i = 0; f->kind == KIND_array && i < value_get_count(f, item) &&
-                            search->items++ < AUDIT_REPLY_ITEMS;
+                            search->items++ < AUDIT_RESPONSE_ITEMS;
              i++) {
             visit(search, f->element(), value_pointer(f, item) + (size_t)i * f->element()->size);
             has_items = true;
@@ -57,7 +57,7 @@ static void visit(struct search *search, const struct kafka_schema *schema, cons
     }
     search->has_success |= has_error && !has_items && event.error == KAFKA_NONE;
     if (event.error != KAFKA_NONE && is_audited(event.error) &&
-        search->failures++ < AUDIT_REPLY_FAILURES) {
+        search->failures++ < AUDIT_RESPONSE_FAILURES) {
         audit_log_write(&event);
     }
 }
@@ -109,7 +109,7 @@ static const char *resource_type_of(int16_t key)
     }
 }
 
-void audit_reply_write(const struct api *api, const struct request *req, const void *response)
+void audit_response_write(const struct api *api, const struct request *req, const void *response)
 {
     if (!audit_log_is_open() || response == NULL || req->body == NULL) {
         return;
