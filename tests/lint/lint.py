@@ -175,7 +175,7 @@ def check_includes(path, lines):
         if path.startswith(PURE) and IMPURE_HEADERS.match(system.group(1)):
             yield number, f"includes {system.group(1)}: the layer is pure; make it an input"
         if system.group(1).startswith("<raft") and not path.startswith(
-            ("raftlog/", "tests/unit/raftlog/", "tests/simulation/raftlog/", "tests/planted/")
+            ("raftlog/", "tests/unit/raftlog/", "tests/simulation/raftlog/", "tests/mutation/")
         ):
             yield number, "includes <raft.h>: only raftlog/ may"
 

@@ -72,7 +72,7 @@ static void on_verified(void *ctx, const struct verify_result *result)
         run->holds_commits = run->population->is_held;
         return;
     }
-    watch_print_totals(&run->population->watch);
+    run_metrics_print_totals(&run->population->watch);
     printf("must_be_zero lost=%llu\n", (unsigned long long)result->lost);
     printf("must_be_zero invented=%llu\n", (unsigned long long)result->invented);
     printf("must_be_zero evicted=%llu\n", (unsigned long long)result->evicted);
@@ -81,7 +81,7 @@ static void on_verified(void *ctx, const struct verify_result *result)
     printf("finished members=%llu open_debts=%llu\n", (unsigned long long)result->members,
            (unsigned long long)link_debts().open);
     run->is_clean &= result->evicted == 0 && population_is_stable(run->population) &&
-                     watch_is_clean(&run->population->watch);
+                     run_metrics_is_clean(&run->population->watch);
     uv_stop(run->population->loop);
 }
 
@@ -135,7 +135,7 @@ static void on_end(uv_timer_t *timer)
 
 static void print_status(const struct failover *run)
 {
-    const struct watch_fault *fault = watch_last_fault(&run->population->watch);
+    const struct watch_fault *fault = run_metrics_last_fault(&run->population->watch);
     printf(
         "status formed=%d stable=%d members=%d heartbeats=%llu commits_acked=%llu "
         "unheard=%d\n",
@@ -158,7 +158,7 @@ static void begin_fault(struct failover *run, const char *text)
     size_t len = strcspn(text, " ");
     snprintf(kind, sizeof kind, "%.*s", (int)len, text);
     uint64_t at_ns = strtoull(text + len, NULL, 10);
-    watch_fault_begins(run->population, kind, at_ns == 0 ? uv_hrtime() : at_ns);
+    run_metrics_fault_begins(run->population, kind, at_ns == 0 ? uv_hrtime() : at_ns);
 }
 
 static void on_command(void *ctx, const char *line)

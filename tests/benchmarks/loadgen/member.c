@@ -22,7 +22,7 @@ static struct population *population_of(const struct member *member)
     return member->group->population;
 }
 
-static struct watch *watch_of(const struct member *member)
+static struct run_metrics *run_metrics_of(const struct member *member)
 {
     return &member->group->population->watch;
 }
@@ -46,7 +46,7 @@ static void uncaused(struct member *member, int error, const char *request)
     fprintf(stderr, "uncaused error=%s request=%s group=%s generation=%d member=%.*s\n",
             kafka_error_name(error), request, member->group->name, (int)member->generation,
             (int)member->id_len, member->id);
-    watch_uncaused(watch_of(member), error);
+    run_metrics_uncaused(run_metrics_of(member), error);
 }
 
 /* The only timer of a member. What it waits for depends on the phase. */
@@ -67,7 +67,7 @@ static void back_off(struct member *member)
     const struct population_options *options = &population_of(member)->options;
     unsigned ms = member->backoff_ms;
     member->backoff_ms = ms * 2 < options->backoff_max_ms ? ms * 2 : options->backoff_max_ms;
-    watch_of(member)->retries++;
+    run_metrics_of(member)->retries++;
     after(member, ms + population_chance(population_of(member), ms / 2 + 1), on_backoff);
 }
 
@@ -193,14 +193,14 @@ static void check_generation(struct member *member, int32_t generation, struct s
         hash = (hash ^ leader.data[i]) * UINT64_C(1099511628211);
     }
     if (generation > group->generation) {
-        watch_of(member)->rounds++;
+        run_metrics_of(member)->rounds++;
         group->generation = generation;
         group->leader_hash = hash;
     } else if (generation == group->generation && hash != group->leader_hash) {
-        watch_of(member)->generation_conflicts++;
+        run_metrics_of(member)->generation_conflicts++;
     }
     if (is_settled(member) && generation != group->settled_at) {
-        watch_of(member)->generations_changed++;
+        run_metrics_of(member)->generations_changed++;
         group->settled_at = generation;
     }
 }
@@ -229,7 +229,7 @@ static void joined(struct member *member, const struct join_group_response *resp
     member->is_leader = span_equal(response->leader, member_id(member));
     if (member->commit.is_open && member->commit.generation != member->generation) {
         member->commit.is_open = false;
-        watch_of(member)->commits_dropped++;
+        run_metrics_of(member)->commits_dropped++;
     }
     unsigned delay_ms = population_of(member)->options.sync_delay_ms;
     if (member->is_leader) {
@@ -315,9 +315,10 @@ static void on_heartbeat(void *ctx, const struct link_outcome *outcome)
     }
     int error = response->error_code;
     if (error == KAFKA_NONE) {
-        const struct watch_fault *fault = watch_last_fault(watch_of(member));
+        const struct watch_fault *fault = run_metrics_last_fault(run_metrics_of(member));
         bool is_first = fault != NULL && is_settled(member) && member->heard_ns < fault->at_ns;
-        watch_heartbeat(watch_of(member), outcome->sent_ns, link_opened_ns(member->link), is_first);
+        run_metrics_heartbeat(run_metrics_of(member), outcome->sent_ns,
+                              link_opened_ns(member->link), is_first);
         member->heard_ns = uv_hrtime();
         return;
     }
@@ -351,7 +352,7 @@ static void rejected_commit(struct member *member, int error)
 {
     bool is_over = error == KAFKA_ILLEGAL_GENERATION || error == KAFKA_REBALANCE_IN_PROGRESS;
     if (is_over && !is_settled(member)) {
-        watch_of(member)->commits_fenced++;
+        run_metrics_of(member)->commits_fenced++;
     } else {
         uncaused(member, error, "commit");
     }
@@ -386,7 +387,7 @@ static void on_commit(void *ctx, const struct link_outcome *outcome)
         offset->acked = commit->offset;
     }
     commit->is_open = false;
-    watch_commit(watch_of(member), commit->begun_ns, link_opened_ns(member->link));
+    run_metrics_commit(run_metrics_of(member), commit->begun_ns, link_opened_ns(member->link));
 }
 
 static void send_commit(struct member *member)
@@ -445,7 +446,7 @@ static void proceed(struct member *member)
 {
     switch (member->phase) {
         case MEMBER_JOINING:
-            watch_of(member)->joins++;
+            run_metrics_of(member)->joins++;
             requests_join(member, on_join);
             break;
         case MEMBER_SYNCING:

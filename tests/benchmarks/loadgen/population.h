@@ -60,7 +60,7 @@ struct population {
     uv_loop_t *loop;
     struct population_options options;
     struct directory directory;
-    struct watch watch;
+    struct run_metrics watch;
     struct population_group *groups;
     uint64_t chance; /* state of the generator of random numbers */
     int formed;      /* groups whose members have all been stable once */

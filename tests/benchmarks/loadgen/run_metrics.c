@@ -14,7 +14,7 @@ static const int uncaused_codes[] = {KAFKA_ILLEGAL_GENERATION, KAFKA_UNKNOWN_MEM
                                      KAFKA_REBALANCE_IN_PROGRESS, KAFKA_MEMBER_ID_REQUIRED};
 enum { CODES = sizeof uncaused_codes / sizeof uncaused_codes[0] };
 
-void watch_uncaused(struct watch *watch, int error)
+void run_metrics_uncaused(struct run_metrics *watch, int error)
 {
     for (int i = 0; i < CODES; i++) {
         if (uncaused_codes[i] == error) {
@@ -43,9 +43,9 @@ static void look_at_group(const struct population_group *group, struct watch_fau
     fault->syncing += syncing && !joining;
 }
 
-void watch_fault_begins(struct population *population, const char *kind, uint64_t at_ns)
+void run_metrics_fault_begins(struct population *population, const char *kind, uint64_t at_ns)
 {
-    struct watch *watch = &population->watch;
+    struct run_metrics *watch = &population->watch;
     if (watch->faults == NULL) {
         watch->faults = calloc(WATCH_FAULTS_MAX, sizeof *watch->faults);
     }
@@ -58,12 +58,12 @@ void watch_fault_begins(struct population *population, const char *kind, uint64_
     }
 }
 
-static struct watch_fault *last_fault(struct watch *watch)
+static struct watch_fault *last_fault(struct run_metrics *watch)
 {
     return watch->faults_count == 0 ? NULL : &watch->faults[watch->faults_count - 1];
 }
 
-const struct watch_fault *watch_last_fault(const struct watch *watch)
+const struct watch_fault *run_metrics_last_fault(const struct run_metrics *watch)
 {
     return watch->faults_count == 0 ? NULL : &watch->faults[watch->faults_count - 1];
 }
@@ -73,16 +73,19 @@ static uint64_t since_us(uint64_t ns)
     return (uv_hrtime() - ns) / 1000;
 }
 
-static void complete(struct watch *watch, struct watch_fault *fault)
+static void complete(struct run_metrics *watch, struct watch_fault *fault)
 {
     bool is_complete = fault->heartbeat_us > 0 && fault->commit_us > 0 && fault->everyone_us > 0;
     if (is_complete && !fault->is_told) {
         fault->is_told = true;
-        watch_print_fault(fault, watch->faults_count);
+        run_metrics_print_fault(fault, watch->faults_count);
     }
 }
 
-void watch_heartbeat(struct watch *watch, uint64_t sent_ns, uint64_t opened_ns, bool is_first)
+void run_metrics_heartbeat(struct run_metrics *watch,
+                           uint64_t sent_ns,
+                           uint64_t opened_ns,
+                           bool is_first)
 {
     watch->heartbeats++;
     histogram_add(&watch->heartbeat_latency, since_us(sent_ns));
@@ -99,7 +102,7 @@ void watch_heartbeat(struct watch *watch, uint64_t sent_ns, uint64_t opened_ns, 
     complete(watch, fault);
 }
 
-void watch_commit(struct watch *watch, uint64_t begun_ns, uint64_t opened_ns)
+void run_metrics_commit(struct run_metrics *watch, uint64_t begun_ns, uint64_t opened_ns)
 {
     watch->commits_acked++;
     histogram_add(&watch->commit_latency, since_us(begun_ns));
@@ -112,7 +115,7 @@ void watch_commit(struct watch *watch, uint64_t begun_ns, uint64_t opened_ns)
 
 /* ---- What is printed ---- */
 
-void watch_print_fault(const struct watch_fault *fault, int number)
+void run_metrics_print_fault(const struct watch_fault *fault, int number)
 {
     printf(
         "fault n=%d kind=%s joining=%d syncing=%d commits_in_flight=%d heartbeat_ms=%.1f "
@@ -132,7 +135,7 @@ static void print_latency(const char *name, const struct histogram *histogram)
            (unsigned long long)histogram->max_us);
 }
 
-void watch_print_totals(const struct watch *watch)
+void run_metrics_print_totals(const struct run_metrics *watch)
 {
     print_latency("heartbeat", &watch->heartbeat_latency);
     print_latency("commit", &watch->commit_latency);
@@ -155,7 +158,7 @@ void watch_print_totals(const struct watch *watch)
     printf("must_be_zero unanswered=%llu\n", (unsigned long long)link_debts().unanswered);
 }
 
-bool watch_is_clean(const struct watch *watch)
+bool run_metrics_is_clean(const struct run_metrics *watch)
 {
     uint64_t sum = watch->other_errors + watch->generations_changed + watch->generation_conflicts +
                    link_debts().unanswered;

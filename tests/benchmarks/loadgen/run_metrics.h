@@ -27,7 +27,7 @@ struct watch_fault {
     bool is_told;
 };
 
-struct watch {
+struct run_metrics {
     uint64_t heartbeats;
     uint64_t commits_acked;
     uint64_t commits_fenced;  /* rejected in a churning group, because the generation had ended */
@@ -51,22 +51,25 @@ struct watch {
 };
 
 /* A response had an error that the member did not cause. */
-void watch_uncaused(struct watch *watch, int error);
+void run_metrics_uncaused(struct run_metrics *watch, int error);
 
 /* [at_ns]: when, as uv_hrtime() tells it, which is the system's monotonic clock. */
-void watch_fault_begins(struct population *population, const char *kind, uint64_t at_ns);
+void run_metrics_fault_begins(struct population *population, const char *kind, uint64_t at_ns);
 /* A heartbeat or commit was accepted over a link that was opened at [opened_ns]. [is_first]: it is
  * this member's first one since the last fault. */
-void watch_heartbeat(struct watch *watch, uint64_t sent_ns, uint64_t opened_ns, bool is_first);
-void watch_commit(struct watch *watch, uint64_t begun_ns, uint64_t opened_ns);
+void run_metrics_heartbeat(struct run_metrics *watch,
+                           uint64_t sent_ns,
+                           uint64_t opened_ns,
+                           bool is_first);
+void run_metrics_commit(struct run_metrics *watch, uint64_t begun_ns, uint64_t opened_ns);
 
 /* The last fault, if not all have recovered from it; otherwise NULL. */
-const struct watch_fault *watch_last_fault(const struct watch *watch);
+const struct watch_fault *run_metrics_last_fault(const struct run_metrics *watch);
 
 /* Prints one line for each fault, with key=value pairs. */
-void watch_print_fault(const struct watch_fault *fault, int number);
-void watch_print_totals(const struct watch *watch);
+void run_metrics_print_fault(const struct watch_fault *fault, int number);
+void run_metrics_print_totals(const struct run_metrics *watch);
 /* Whether all counts are zero that must be. */
-bool watch_is_clean(const struct watch *watch);
+bool run_metrics_is_clean(const struct run_metrics *watch);
 
 #endif

@@ -20,7 +20,7 @@
 #include "tests/simulation/cluster/oracle/oracle_policy.h"
 #include "tests/simulation/cluster/runner/time.h"
 #include "tests/simulation/cluster/workers/worker_set.h"
-#include "tests/simulation/cluster/world/inputs.h"
+#include "tests/simulation/cluster/world/coordinator_tap.h"
 #include "tests/simulation/cluster/world/node.h"
 
 enum { CHECK_PER_MILLE = 3, HASH_APPLIED = 200, AHEAD_MS = 60000, CLOCK_SLACK_MS = 10000 };
@@ -542,13 +542,13 @@ void tap_open(struct sim *sim)
     ensure(tap.entries != NULL);
     tap.entries[0].hash = coordinator_state_hash(sim->reference);
     tap.count = 1;
-    inputs_listen(&events, sim);
+    coordinator_tap_listen(&events, sim);
 }
 
 void tap_close(struct sim *sim)
 {
     static const struct input_events nobody = {NULL, NULL, NULL};
-    inputs_listen(&nobody, NULL);
+    coordinator_tap_listen(&nobody, NULL);
     tap.is_inside = true;
     coordinator_free(sim->reference);
     sim->reference = NULL;

@@ -1,6 +1,6 @@
-/* Feeds the inputs and effects of each coordinator (inputs.h) to the oracle, and records the
- * history. The reference coordinator applies a proposal when the first node does. All other nodes
- * must apply it at the same position with the same result. */
+/* Feeds the inputs and effects of each coordinator (coordinator_tap.h) to the oracle, and records
+ * the history. The reference coordinator applies a proposal when the first node does. All other
+ * nodes must apply it at the same position with the same result. */
 #ifndef TESTS_SIMULATION_CLUSTER_ORACLE_TAP_H
 #define TESTS_SIMULATION_CLUSTER_ORACLE_TAP_H
 

@@ -2,31 +2,31 @@
 # It names them as files, because their targets would bring libuv with them, which world/ replaces.
 add_executable(sim
     aio.c
+    coordinator_tap.c
     disk.c
     disk_damage.c
     endpoint.c
     fiber.c
     files.c
     heap.c
-    inputs.c
-    read_poller.c
     link.c
     listener.c
     loop.c
     main.c
+    memfs.c
     network.c
     node.c
-    memfs.c
-    workloads.c
     pool.c
     process.c
+    read_poller.c
+    selftest_disk.c
+    selftest_network.c
     smoke.c
     stream.c
     system.c
     tcp.c
     trace.c
-    selftest_disk.c
-    selftest_network.c
+    workloads.c
     world.c)
 add_dependencies(sim server tls server_base threads kafka_local core raftlog rpc)
 target_include_directories(sim PRIVATE ${UV_INCLUDE_DIRS})
@@ -36,7 +36,7 @@ target_link_libraries(sim PRIVATE roster_options
     $<TARGET_FILE:raftlog> $<TARGET_FILE:rpc> -Wl,--end-group ${RAFT_ARCHIVE} PkgConfig::LZ4 PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::PCRE2)
 
 # Functions that a node must not get from the real machine (heap.c, system.c, files.c, aio.c,
-# stream.c, pool.c), and functions whose calls an oracle sees (inputs.c).
+# stream.c, pool.c), and functions whose calls an oracle sees (coordinator_tap.c).
 set(SIM_WRAPPED
         malloc calloc realloc aligned_alloc strdup free
         _exit abort pthread_sigmask clock_gettime gettimeofday getrandom rand srand getrlimit setrlimit gethostname

@@ -4,7 +4,7 @@
  *   node.h      rosterd processes, in fibers
  *   network.h   links and TCP connections
  *   disk.h      disks, their crash behaviour and faults
- *   inputs.h    observation of the coordinators
+ *   coordinator_tap.h    observation of the coordinators
  *   workload.h  what main.c runs
  *
  * Nothing depends on real time, memory addresses or uninitialized memory, so a seed gives the same

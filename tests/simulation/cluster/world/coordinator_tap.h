@@ -1,7 +1,7 @@
 /* Lets an oracle observe the inputs and effects of each node's coordinator. The driver's calls are
  * wrapped at link time, so the product needs no hooks. */
-#ifndef TESTS_SIMULATION_CLUSTER_WORLD_INPUTS_H
-#define TESTS_SIMULATION_CLUSTER_WORLD_INPUTS_H
+#ifndef TESTS_SIMULATION_CLUSTER_WORLD_COORDINATOR_TAP_H
+#define TESTS_SIMULATION_CLUSTER_WORLD_COORDINATOR_TAP_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -57,6 +57,6 @@ struct input_events {
                    struct coordinator *coordinator,
                    const struct effect *effect);
 };
-void inputs_listen(const struct input_events *events, void *ctx);
+void coordinator_tap_listen(const struct input_events *events, void *ctx);
 
 #endif

@@ -1,4 +1,4 @@
-#include "tests/planted/lazy_disk.h"
+#include "tests/mutation/lazy_disk.h"
 
 #include <stdbool.h>
 #include <stdlib.h>

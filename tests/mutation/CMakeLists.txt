@@ -1,11 +1,11 @@
 # The part of raftlog into which bug 2 is planted. It is compiled here, so that errors in it are
 # noticed.
-add_library(lazy_disk OBJECT lazy_disk.c)
+add_library(lazy_disk OBJECT ../mutation/lazy_disk.c)
 target_link_libraries(lazy_disk PRIVATE roster_options raft_library)
 
-add_test(NAME planted.edits COMMAND /usr/bin/python3 edits.py --check
+add_test(NAME planted.edits COMMAND /usr/bin/python3 ../mutation/edits.py --check
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-add_test(NAME planted.rules COMMAND /usr/bin/python3 -m unittest -v test_planted
+add_test(NAME planted.rules COMMAND /usr/bin/python3 -m unittest -v test_mutation
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-add_test(NAME docs.planted COMMAND /usr/bin/python3 table.py
+add_test(NAME docs.planted COMMAND /usr/bin/python3 ../mutation/table.py
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

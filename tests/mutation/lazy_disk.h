@@ -1,7 +1,7 @@
 /* Planted bug 2: acknowledges log appends immediately and writes them on the next tick, so a power
  * failure loses acknowledged entries. */
-#ifndef TESTS_PLANTED_LAZY_DISK_H
-#define TESTS_PLANTED_LAZY_DISK_H
+#ifndef TESTS_MUTATION_LAZY_DISK_H
+#define TESTS_MUTATION_LAZY_DISK_H
 
 #include <raft.h>
 

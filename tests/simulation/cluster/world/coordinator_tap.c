@@ -1,5 +1,5 @@
 /* Link-time wrappers of the coordinator's entry points. */
-#include "tests/simulation/cluster/world/inputs.h"
+#include "tests/simulation/cluster/world/coordinator_tap.h"
 
 #include "server/core/request/effect.h"
 #include "server/server.h"
@@ -8,7 +8,7 @@
 static struct input_events listener;
 static void *listener_ctx;
 
-void inputs_listen(const struct input_events *events, void *ctx)
+void coordinator_tap_listen(const struct input_events *events, void *ctx)
 {
     listener = events == NULL ? (struct input_events){NULL, NULL, NULL} : *events;
     listener_ctx = ctx;

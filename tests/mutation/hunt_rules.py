@@ -1,4 +1,4 @@
-"""Takes out each rule and expects its tests to fail; tests/planted/run --rules.
+"""Takes out each rule and expects its tests to fail; tests/mutation/run --rules.
 
 First it makes sure that the same tests pass while nothing is missing. Each test has a budget of
 processor time.

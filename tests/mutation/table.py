@@ -25,12 +25,12 @@ WORDS_MAX = 90
 Table = collections.namedtuple("Table", "results begin end")
 OF_BUGS = Table(
     HERE / "results.json",
-    "<!-- planted bugs: made by tests/planted/table.py -->",
+    "<!-- planted bugs: made by tests/mutation/table.py -->",
     "<!-- end of planted bugs -->",
 )
 OF_RULES = Table(
     HERE / "rules.json",
-    "<!-- rules taken out: made by tests/planted/table.py -->",
+    "<!-- rules taken out: made by tests/mutation/table.py -->",
     "<!-- end of rules taken out -->",
 )
 
@@ -140,7 +140,7 @@ def main(*options):
     text = DOCUMENT.read_text(encoding="utf-8")
     is_current = all(parts(text, table)[1] == rows(load(table)) for table, rows in MADE.items())
     if not is_current:
-        print(f"{DOCUMENT.name} does not say what the results say; tests/planted/table.py --write")
+        print(f"{DOCUMENT.name} does not say what the results say; tests/mutation/table.py --write")
     return 0 if is_current and not missing else 1
 
 
