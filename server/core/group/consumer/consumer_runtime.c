@@ -62,7 +62,9 @@ void consumer_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
     failures_init(&cg->failures);
     strikes_init(&cg->strikes);
     int8_t pending = runtime->slot->committed->consumer->pending_cause;
-    if (pending == CAUSE_BACKOFF || pending == CAUSE_WARMUP) {
+    /* Spares cannot always be recognized from the target. No timer would then end their wait. */
+    bool is_delay_lost = pending == CAUSE_DELAY && !deadline_is_set(&cg->placement.due);
+    if (pending == CAUSE_BACKOFF || pending == CAUSE_WARMUP || is_delay_lost) {
         cg->requested = (enum rebalance_cause)pending; /* R1 (state implies action) */
     }
 }

@@ -121,6 +121,20 @@ Test(placement, spares_inherit_whole_assignments_also_after_a_failover)
     }
 }
 
+Test(placement, the_delay_ends_after_a_failover_if_there_are_fewer_shards_than_members)
+{
+    fixture_create(0, 1, -1);
+    fixture_set(GROUP_SETTING_REBALANCE_DELAY_MS, DELAY_MS);
+    fixture_add_workers(1, 1);
+    fixture_work(DELAY_MS);
+    fixture_add_workers(1, 1);
+    cr_assert_eq(group()->consumer->pending_cause, CAUSE_DELAY);
+    fail_over();
+    fixture_work(DELAY_MS);
+    expect("1 0");
+    cr_assert_eq(group()->consumer->pending_cause, CAUSE_NONE);
+}
+
 Test(placement, without_a_spare_shards_are_reassigned_at_once)
 {
     begin(3, DELAY_MS);
