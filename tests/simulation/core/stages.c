@@ -78,8 +78,11 @@ void stages_settle(struct sim *sim)
     while (calm_ms < 3000) {
         stages_run_until(sim, sim->now_ms + 250);
         why = liveness_unmet(sim);
-        /* A job or a batch that a fault has delayed may still change a group. */
+        /* A job, a batch or a request that a fault has delayed may still change a group. */
         bool is_late = pool_is_late(sim) || sim->cluster->commit_due_ms > sim->now_ms + 250;
+        for (int i = 0; i < MACHINES; i++) {
+            is_late = is_late || cluster_is_paused(sim, &sim->machines[i]);
+        }
         calm_ms = why == NULL && !is_late ? calm_ms + 250 : 0;
         if (why != NULL && liveness_is_overdue(sim, began_ms)) {
             sim_fail(sim, "no rest after %" PRId64 " ms: %s", sim->now_ms - began_ms, why);

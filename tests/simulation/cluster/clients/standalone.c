@@ -503,7 +503,8 @@ static void create_missing_topics(struct sim *sim, void *who, uint64_t what)
         if (state_topic(state, span_from_cstr(name)) != NULL) {
             continue;
         }
-        if (is_connected(standalone, what % 4 == 3)) {
+        /* A full state can reject the topic until offsets expire. It would then raise an epoch. */
+        if (sim->stage != STAGE_FAILOVER && is_connected(standalone, what % 4 == 3)) {
             create_topic(standalone, name);
         }
         events_add(sim, sim->now_ms + 150, create_missing_topics, standalone, what + 1);

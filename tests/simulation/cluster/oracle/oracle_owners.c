@@ -316,8 +316,10 @@ static void scan_range(struct sim *sim,
         const struct topic *topic =
             state_topic_by_id(coordinator_state(sim->reference), range->topic);
         bool is_given = !is_same && !is_revoking && topic != NULL;
-        /* A classic group's assignment was taken over unchanged. */
-        if (is_given && !member->consumer->is_classic && !oracle_shards_may_hold(group, topic, p)) {
+        /* An upgrade keeps a classic group's assignment, which ignores lineage. Until the first
+         * target replaces it, a static member that restarts gets its old partitions back. */
+        bool is_classic = member->consumer->is_classic || group->consumer->assignor.len == 0;
+        if (is_given && !is_classic && !oracle_shards_may_hold(group, topic, p)) {
             sim_fail(sim, "%.*s-%d is given to somebody and was not handed out",
                      (int)topic->name.len, (const char *)topic->name.data, p);
         }
@@ -596,6 +598,23 @@ static void track_named(struct sim *sim, const struct consumer_group_heartbeat_r
     }
 }
 
+static void received_key(char key[KEY], const struct machine *machine, const struct member *member)
+{
+    snprintf(key, KEY, "received_ms/%d/%" PRIu64, machine->at, member->id);
+}
+
+/* Whether the client has abandoned this heartbeat, and the node has received a newer one. */
+static bool is_superseded(const struct sim *sim,
+                          const struct machine *machine,
+                          const struct member *member,
+                          const struct message *message)
+{
+    char key[KEY];
+    received_key(key, machine, member);
+    return message->channel == NULL &&
+           dict_number(sim->oracle->dict, key, -1) > message->started_ms;
+}
+
 /* The member has not died. It may have asked to leave. */
 void owners_received(struct sim *sim, const struct machine *machine, struct message *message)
 {
@@ -610,6 +629,8 @@ void owners_received(struct sim *sim, const struct machine *machine, struct mess
         return;
     }
     char key[KEY];
+    received_key(key, machine, member);
+    dict_set_number(sim->oracle->dict, key, sim->now_ms);
     if (request->member_epoch == -1) {
         left_key(key, group, member);
         dict_set_number(sim->oracle->dict, key, 1);
@@ -639,7 +660,8 @@ void owners_answered(struct sim *sim,
             sim_fail(sim, "\"%.*s\" is told epoch %d, which is not in the state", (int)id.len,
                      (const char *)id.data, response->member_epoch);
         }
-        if (coordinator_is_leading(machine->core)) {
+        if (coordinator_is_leading(machine->core) &&
+            !is_superseded(sim, machine, member, message)) {
             oracle_renew_session(sim, machine, group, member, 0);
         }
     }
