@@ -15,7 +15,6 @@ add_library(raftlog STATIC
     wall_clock.c
     disk/data_dir.c
     disk/disk_error.c
-    disk/entry_position.c
     disk/epoch_file.c
     disk/hard_state.c
     disk/log_reader.c
@@ -80,7 +79,6 @@ add_library(raftlog STATIC
     replication/snapshot_install.c
     replication/submission.c
     replication/tail.c
-    startup/initial_snapshot.c
     startup/open.c
     startup/options.c
     startup/preload.c

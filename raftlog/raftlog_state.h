@@ -1,6 +1,6 @@
 /* struct raftlog, private to this folder. The files that work on it:
  *
- * - lifecycle: open.c, recover.c, preload.c, start.c, initial_snapshot.c, libraft.c
+ * - lifecycle: open.c, recover.c, preload.c, start.c, libraft.c
  * - writes: submission.c, leadership.c, leader_transfer.c, clocks.c, disk_space.c
  * - reads: read_index.c, tail.c
  * - lagging followers: entry_read.c, snapshot_install.c

@@ -66,7 +66,6 @@ target_link_libraries(server_base PUBLIC threads core raftlog)
 # TLS. Simulated nodes do not use it.
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET GLOBAL libssl>=3.0)
 add_library(tls STATIC
-    net/tls/tls_bio.c
     net/tls/tls_context.c
     net/tls/tls_handshake.c
     net/tls/tls_listeners.c
@@ -131,8 +130,7 @@ add_subdirectory(gateway)
 add_subdirectory(admin)
 add_subdirectory(workers)
 add_subdirectory(ctl)
-add_executable(rosterd main.c
-    service/security_warnings.c service/systemd_notify.c service/peer_security.c service/service.c service/throwaway.c)
+add_executable(rosterd main.c service/systemd_notify.c service/peer_security.c service/service.c service/throwaway.c)
 target_link_libraries(rosterd PRIVATE workers admin gateway server)
 install(TARGETS rosterd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/rosterd.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)

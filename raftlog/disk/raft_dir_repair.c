@@ -7,11 +7,68 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "raftlog/batch.h"
 #include "raftlog/bytes.h"
-#include "raftlog/disk/entry_position.h"
 #include "raftlog/disk/log_snapshot.h"
 #include "raftlog/disk/raft_segment.h"
+#include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
+
+/* Orders log entries by their content, because an open segment does not store indexes:
+ *
+ * - Terms never decrease.
+ * - A leader appends a barrier, then batches with increasing proposal numbers.
+ * - An epoch's closing entry has the highest number.
+ * - In epoch 0 a single node leads in term 1 after every restart, and starts again with a barrier
+ *   and number 1. The session distinguishes these leaderships. */
+struct entry_position {
+    uint64_t term;    /* 0: the entry cannot be read */
+    uint64_t session; /* of its leader; 0: the entry is a barrier, or the list of voters */
+    uint64_t number;  /* of its first proposal */
+    int64_t stamp_ms;
+};
+
+enum { COMMAND = 1 }; /* libraft's number for an entry that holds a batch */
+
+/* [head] and [data] as in raft_segment.h. */
+static struct entry_position entry_position_of(const uint8_t *head,
+                                               const uint8_t *data,
+                                               struct buf *scratch)
+{
+    struct entry_position position = {.term = bytes_le64(head)};
+    if (head[8] == COMMAND) {
+        struct batch batch;
+        struct span first;
+        if (batch_open(&batch, span_of(data, bytes_le32(head + 12)), scratch) != BATCH_OK ||
+            !batch_next(&batch, &position.number, &first)) {
+            return (struct entry_position){.term = 0};
+        }
+        position.session = batch.header.session;
+        position.stamp_ms = batch.header.stamp_ms;
+    }
+    return position;
+}
+
+/* Whether [a] is known to precede [b]. */
+static bool entry_position_is_before(const struct entry_position *a, const struct entry_position *b)
+{
+    if (a->term != b->term) {
+        return a->term != 0 && a->term < b->term;
+    }
+    bool is_by_one_leader = a->session == b->session || (a->session == 0 && a->term > 1);
+    return is_by_one_leader && a->number < b->number;
+}
+
+/* Whether [a] is known to precede [b], the end of a snapshot, which has only a term and a
+ * timestamp. */
+static bool entry_position_is_older(const struct entry_position *a, const struct entry_position *b)
+{
+    if (a->term != b->term) {
+        return a->term != 0 && a->term < b->term;
+    }
+    /* A barrier has no timestamp. It begins its term, but in term 1 it may stand anywhere. */
+    return (a->session != 0 || a->term > 1) && a->stamp_ms < b->stamp_ms;
+}
 
 /* ---- What the segments hold ---- */
 

@@ -49,10 +49,8 @@ add_library(core STATIC
     group/classic/join_response.c
     group/classic/join_static.c
     group/classic/leave_group.c
-    group/classic/next_generation.c
     group/classic/rebalance.c
     group/classic/rebalance_advance.c
-    group/classic/rebalance_delay.c
     group/classic/rebalance_end.c
     group/classic/removal.c
     group/classic/sync_assignment.c
@@ -202,7 +200,6 @@ add_library(core STATIC
     state/apply/apply_staged.c
     state/apply/apply_topic.c
     state/apply/apply_worker.c
-    state/apply/assignment_diff.c
     state/apply/member_upgrade.c
     state/apply/rebalance_edit.c
     state/apply/rebalance_tracker.c

@@ -46,7 +46,6 @@ add_library(gateway STATIC
     listener/intercept.c
     listener/kafka_authz.c
     listener/listener_session.c
-    listener/request_permissions.c
     listener/sasl_relay.c
     listener/txn_authz.c
     listener/upstream_conn.c

@@ -14,7 +14,6 @@ add_library(http STATIC
     auth/authn.c
     auth/authz.c
     auth/csrf.c
-    auth/host.c
     auth/tokens.c
     conn/http_conn.c
     conn/idle_timeout.c

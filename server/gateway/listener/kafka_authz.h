@@ -3,7 +3,7 @@
  * This is the delegate of the connection's principal (core/request/access.h). A check that finds no
  * decision, or one older than half of gateway.acl.cache.ms, queues a probe (acl_probe.h) under the
  * client's login. Only a request that needs a missing or expired decision waits, and then starts
- * again. A write looks its permissions up before it runs (request_permissions.h). What a read needs
+ * again. A write looks its permissions up before it runs. What a read needs
  * depends on the state, so it runs, and its response is discarded if a decision was missing.
  *
  * Connections share no decisions, because two tokens of one user may have different rights. */

@@ -69,7 +69,7 @@ struct group_runtime {
     bool is_overdue;          /* join_due has passed */
     int64_t delay_end_ms;     /* DELAYED: no join extends the delay beyond this */
     int32_t timeout_ms;       /* JOINING: the rebalance timeout */
-    struct deadline late_due; /* JOINING: next step of group/classic/rebalance_delay.h */
+    struct deadline late_due; /* JOINING: next step of rebalance_delay_track() */
     struct deadline sync_due; /* members that have sent no SyncGroup by then are removed */
     struct deadline grace;    /* a rebalance waits for unconfirmed members until then */
 
