@@ -280,9 +280,9 @@ bool raftlog_progress(const struct raftlog *log,
                       struct raftlog_progress *progress);
 
 struct raftlog_times {
-    struct durations writes;    /* latency of local log writes */
-    struct durations commits;   /* from the submission of a batch until it is applied */
-    struct durations takeovers; /* from a won election until this node serves */
+    struct durations writes;        /* latency of local log writes */
+    struct durations commits;       /* from the submission of a batch until it is applied */
+    struct durations group_loading; /* from a won election until this node serves */
 };
 
 struct raftlog_stats {

@@ -42,7 +42,7 @@ static int64_t phase_timeout_ms(const struct server *server)
     return server->config->shutdown_timeout_ms / 4;
 }
 
-/* A leadership transfer takes milliseconds. If it takes longer, no node can take over. */
+/* A leadership transfer takes milliseconds. If it takes longer, no node can become the leader. */
 static int64_t transfer_timeout_ms(const struct server *server)
 {
     int64_t enough_ms = 6 * server->config->election_timeout_ms;

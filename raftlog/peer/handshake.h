@@ -36,8 +36,8 @@ typedef void (*handshake_cb)(void *ctx, const struct handshake_result *result);
 
 struct handshake;
 
-/* Both take over [socket], which is connected. [done] is called once unless the handshake is
- * cancelled, and never from within these calls. [host] must outlive the handshake. */
+/* Both take ownership of [socket], which is connected. [done] is called once unless the handshake
+ * is cancelled, and never from within these calls. [host] must outlive the handshake. */
 struct handshake *handshake_dial(struct peer_socket *socket,
                                  enum hello_purpose purpose,
                                  uint64_t peer_id,

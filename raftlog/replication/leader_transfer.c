@@ -185,7 +185,7 @@ enum raftlog_outcome raftlog_transfer_to(struct raftlog *log,
         text = "has a disk that is nearly full. Make room, or choose another one";
     } else {
         outcome = RAFTLOG_PENDING;
-        text = "takes over when it has the whole log";
+        text = "becomes the leader when it has the whole log";
         if (uv_now(log->loop) >= log->leader_transfer.backoff_until_ms && is_eligible(log, peer) &&
             raftlog_members_keeps_up(log, node_id)) {
             begin(log, node_id, TRANSFER_TIMEOUTS * log->options.election_timeout_ms);

@@ -58,7 +58,7 @@ static void on_serving(void *ctx, raft_term term)
     struct raftlog *log = ctx;
     uint64_t took_us = (uv_hrtime() - log->won_at_ns) / 1000;
     uint64_t took_ms = took_us / 1000;
-    durations_add(&log->times.takeovers, (int64_t)took_us);
+    durations_add(&log->times.group_loading, (int64_t)took_us);
     report_log(&log->report, RAFTLOG_INFO,
                "raftlog_elected term=%llu applied_index=%" PRIu64 " took_ms=%" PRIu64, term,
                log->fsm.index, took_ms);

@@ -52,7 +52,7 @@ struct config_gateway {
     uint16_t slots;                                  /* the smallest nonzero count */
     enum config_mechanism mechanism;                 /* for the gateway's own login */
     bool checks_host;                                /* in a broker's certificate */
-    bool takes_over;
+    bool imports;
     bool mirrors;
 };
 

@@ -295,6 +295,6 @@ void config_gateway_check(struct config *config, struct buf *errors)
     check_listeners(config, errors);
     check_tls(config, errors);
     check_access(config, errors);
-    gateway->takes_over = parse_bool("gateway.offsets.takeover", config->gateway_takeover, errors);
+    gateway->imports = parse_bool("gateway.offsets.import", config->gateway_import, errors);
     gateway->mirrors = parse_bool("gateway.offsets.mirror", config->gateway_mirror, errors);
 }

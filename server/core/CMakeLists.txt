@@ -1,13 +1,13 @@
 # The coordinator. Pure: no clock, socket, file, thread, random source, raft.
 add_library(core STATIC
     coordinator.c
+    group_loading.c
     handlers.c
     import_check.c
     leadership.c
     nodes.c
     raise_epoch.c
     raise_level.c
-    takeover.c
     txn_commit.c
     access/acl_change.c
     access/alter_client_quotas.c
@@ -64,8 +64,8 @@ add_library(core STATIC
     group/consumer/member/consumer_heartbeat_check.c
     group/consumer/member/consumer_join.c
     group/consumer/member/consumer_member.c
-    group/consumer/member/consumer_response.c
     group/consumer/member/consumer_report.c
+    group/consumer/member/consumer_response.c
     group/consumer/member/consumer_session.c
     group/consumer/member/fencing.c
     group/consumer/member/long_poll.c
@@ -143,8 +143,8 @@ add_library(core STATIC
     group/worker/worker_poll.c
     group/worker/worker_prepare.c
     group/worker/worker_reconcile.c
-    group/worker/worker_response.c
     group/worker/worker_requests.c
+    group/worker/worker_response.c
     offsets/commit_check.c
     offsets/commit_records.c
     offsets/expiry.c
@@ -166,9 +166,9 @@ add_library(core STATIC
     request/read_barrier.c
     request/ready_queue.c
     request/released_groups.c
-    request/response.c
     request/request.c
     request/reservation.c
+    request/response.c
     request/state_quota.c
     state/group_routes.c
     state/kafka_cluster.c

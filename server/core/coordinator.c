@@ -13,6 +13,7 @@
 #include "server/core/group/runtime/member_principal.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/group/worker/worker_requests.h"
+#include "server/core/group_loading.h"
 #include "server/core/handlers.h"
 #include "server/core/leadership.h"
 #include "server/core/nodes.h"
@@ -21,7 +22,6 @@
 #include "server/core/offsets/rewind.h"
 #include "server/core/request/rate_quota.h"
 #include "server/core/request/response.h"
-#include "server/core/takeover.h"
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
 
@@ -303,8 +303,8 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
     /* R9 (frozen leader): group timers do not fire while heartbeats may still be queued. */
     if (c->role == ROLE_LEADING && !ready_has_undecided(c)) {
         run_deadlines(c);
-        if (c->takeover_pending) {
-            takeover_scan(c);
+        if (c->group_loading_pending) {
+            group_loading_scan(c);
         }
     }
     runtime_process_dirty(c);
@@ -333,7 +333,7 @@ int64_t coordinator_next_deadline(const struct coordinator *c)
     if (c->role != ROLE_LEADING) {
         return next_ms;
     }
-    return earlier(next_ms, c->takeover_pending ? c->now_ms : deadlines_next(&c->deadlines));
+    return earlier(next_ms, c->group_loading_pending ? c->now_ms : deadlines_next(&c->deadlines));
 }
 
 /* ---- Accessors ---- */

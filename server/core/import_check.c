@@ -139,7 +139,7 @@ static void note_topic(struct import_check *check, struct span name)
 }
 
 /* Notes a topic for which the response might be "no offset" although Kafka has one. Kafka silently
- * omits from a takeover the topics that the gateway may not describe at that time. */
+ * omits from an import the topics that the gateway may not describe at that time. */
 static void note_if_missing(struct import_check *check,
                             const struct offset_fetch_request_topic *named)
 {
@@ -205,7 +205,7 @@ static enum import_kind import_for_write(struct import_check *check, bool joins,
     if (check->slot == NULL && (!creates || is_full)) {
         return IMPORT_NONE; /* the handler rejects it */
     }
-    return writes_native_only(check) ? IMPORT_NONE : IMPORT_TAKEOVER;
+    return writes_native_only(check) ? IMPORT_NONE : IMPORT_GROUP;
 }
 
 /* For a read that names no topics. It needs an import unless Roster owns the group. */
@@ -368,7 +368,7 @@ static bool intercept_deletion(struct import_check *check,
 {
     select_group(check, request->group_id);
     bool is_first = check->req->moved == 0;
-    if (check->slot == NULL && is_first) { /* takes over only a group that exists in Kafka */
+    if (check->slot == NULL && is_first) { /* imports only a group that exists in Kafka */
         return wait_for_import(check, import_for_read(check));
     }
     enum import_kind kind = import_for_write(check, true, false);
@@ -384,7 +384,7 @@ static bool intercept_deletion(struct import_check *check,
     return wait_for_import(check, kind == IMPORT_NONE ? IMPORT_MERGE : kind);
 }
 
-/* Validates a heartbeat first, so that an invalid one triggers no takeover. */
+/* Validates a heartbeat first, so that an invalid one triggers no import. */
 static bool intercept_heartbeat(struct import_check *check,
                                 const struct consumer_group_heartbeat_request *request)
 {
@@ -402,8 +402,8 @@ static bool intercept_heartbeat(struct import_check *check,
     return wait_for_import(check, kind);
 }
 
-/* A commit without any valid partition triggers no takeover. Before the first metadata sync,
- * however, Kafka's topics are unknown, so the takeover starts and waits for them. */
+/* A commit without any valid partition triggers no import. Before the first metadata sync,
+ * however, Kafka's topics are unknown, so the import starts and waits for them. */
 static bool intercept_commit(struct import_check *check,
                              const struct offset_commit_request *request)
 {
@@ -415,13 +415,13 @@ static bool intercept_commit(struct import_check *check,
            wait_for_import(check, kind);
 }
 
-/* Neither an invalid seek nor a dry run triggers a takeover. The latter shows Kafka's offsets. */
+/* Neither an invalid seek nor a dry run triggers an import. The latter shows Kafka's offsets. */
 static bool intercept_seek(struct import_check *check, const struct group_seek_request *request)
 {
     struct seek_state seek;
     select_group(check, request->group_id);
     enum import_kind kind = import_for_write(check, false, true);
-    if (kind == IMPORT_TAKEOVER && request->validate_only) {
+    if (kind == IMPORT_GROUP && request->validate_only) {
         kind = check->req->moved == 0 ? import_for_read(check) : IMPORT_NONE;
     }
     return kind != IMPORT_NONE && seek_select(check->c, check->req, &seek).error == KAFKA_NONE &&

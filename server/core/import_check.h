@@ -1,5 +1,5 @@
 /* Runs before the handlers that read or write offsets or join a group, and delays the request if
- * its group must first be imported from Kafka (gateway/import_waits.h): R28 (takeover).
+ * its group must first be imported from Kafka (gateway/import_waits.h): R28 (import).
  *
  * It also rejects the requests for groups that Kafka coordinates: R32 (moves). */
 #ifndef SERVER_CORE_IMPORT_CHECK_H

@@ -6,20 +6,20 @@
 #include "server/core/gateway/import_waits.h"
 #include "server/core/group/consumer/subscription/topic_names.h"
 #include "server/core/group/runtime/runtime.h"
+#include "server/core/group_loading.h"
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"
 #include "server/core/request/response.h"
 #include "server/core/state/records/record.h"
-#include "server/core/takeover.h"
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
 
 /* ---- LEADING ---- */
 
-static void log_took_over(struct coordinator *c)
+static void log_loading(struct coordinator *c)
 {
     const struct state_totals *totals = state_totals(c->state);
-    effects_log(&c->effects, EFFECT_INFO, "took_over term=%llu groups=%llu members=%llu",
+    effects_log(&c->effects, EFFECT_INFO, "loading_groups term=%llu groups=%llu members=%llu",
                 (unsigned long long)c->term, (unsigned long long)totals->groups,
                 (unsigned long long)totals->members);
 }
@@ -36,9 +36,9 @@ static void serve(struct coordinator *c)
     }
     if (!c->has_begun) {
         c->has_begun = true;
-        c->counters.takeovers++;
-        log_took_over(c);
-        takeover_start(c);
+        c->counters.leader_terms++;
+        log_loading(c);
+        group_loading_start(c);
         expiry_start(c);
         retirement_start(c);
         reclaim_start(c);
@@ -178,7 +178,7 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     if (c->leader_id == c->node_id) {
         c->leader_id = 0;
     }
-    c->takeover_pending = false;
+    c->group_loading_pending = false;
     expiry_stop(c);
     import_waits_fail_all(c);
     retirement_stop(c);

@@ -81,7 +81,7 @@ static void marked(struct coordinator *c,
         return;
     }
     if (error == KAFKA_GROUP_ID_NOT_FOUND) {
-        error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS; /* the client's retry triggers a takeover */
+        error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS; /* the client's retry triggers an import */
     } else if (response_is_fencing_error(error)) {
         commit_check_log_fenced(c, proposal->req, error);
     }

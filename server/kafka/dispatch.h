@@ -35,7 +35,7 @@ enum {
 /* Hooks installed by auth/. Required for SASL listeners and for changing users. */
 struct dispatch_auth {
     /* Called first for each request on a SASL listener. [error] and [body] result from parsing the
-     * header. Returns true if the hook takes over the request. */
+     * header. Returns true if the hook takes ownership of the request. */
     bool (*intercept)(void *ctx,
                       struct conn_request *request,
                       enum codec_error error,
@@ -48,17 +48,18 @@ struct dispatch_auth {
 /* Hooks installed by gateway/. */
 struct dispatch_gateway {
     /* Called for each request on a gateway listener, after authentication and before the body is
-     * decoded. Returns true if the hook takes over the request. NULL: no gateway. */
+     * decoded. Returns true if the hook takes ownership of the request. NULL: no gateway. */
     bool (*intercept)(void *ctx, struct conn_request *request);
     /* For a relayed login: looks up the permissions that a decoded request needs. */
     void (*look_up)(struct conn_request *request, struct yield *yield);
     /* For a relayed login: called before the request runs, and again before a read is answered.
-     * Returns true if a decision of Kafka is missing. The hook then takes over the request. */
+     * Returns true if a decision of Kafka is missing. The hook then takes ownership of the request.
+     */
     bool (*awaits_kafka)(struct conn_request *request);
     /* Returns an error if a decoded TxnOffsetCommit is too large. The error response echoes every
      * name, so the decoding task builds it. */
     int16_t (*check_commit)(const struct request *req);
-    /* Takes over a TxnOffsetCommit that passed check_commit(). */
+    /* Takes ownership of a TxnOffsetCommit that passed check_commit(). */
     void (*commit)(void *ctx, struct conn_request *request);
     void *ctx;
     const struct config *config;

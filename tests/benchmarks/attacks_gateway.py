@@ -125,7 +125,7 @@ def fixture(binary, port, settings, divisor):
     """Python is slow, so the node waits for it as long as it takes."""
     settings = {
         **settings,
-        "gateway.offsets.takeover": "false",
+        "gateway.offsets.import": "false",
         "gateway.offsets.mirror": "false",
         "gateway.refresh.interval.ms": NEVER_MS,
         "gateway.log.ends.interval.ms": NEVER_MS,

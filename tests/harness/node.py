@@ -75,7 +75,7 @@ class Node(Cluster):
 
     def start(self, **options):
         self.spawn(1, **options)
-        self.wait_for("took_over term=")
+        self.wait_for("loading_groups term=")
         return self
 
     def text(self):

@@ -30,7 +30,7 @@ RULES = {
     ),
     2013: part(
         "R1",
-        "after a takeover a generation without assignment waits forever",
+        "after a failover a generation without assignment waits forever",
         "scenario.failover.joins",
     ),
     2021: part("R2", "the record holds the first protocol alone", "scenario.failover.rejoin"),
@@ -241,12 +241,12 @@ RULES = {
     ),
     2279: part("R27", "a node that has not caught up trusts its ACLs", "local.unit"),
     2281: part(
-        "R28", "a fetch of a group that is not taken over asks nobody", "scenario.cutover.takeover"
+        "R28", "a fetch of a group that is not imported asks nobody", "scenario.cutover.import"
     ),
-    2282: part("R28", "a group is taken over twice", "scenario.cutover.takeover"),
+    2282: part("R28", "a group is imported twice", "scenario.cutover.import"),
     2283: part(
         "R28",
-        "a group with members at Kafka is taken over",
+        "a group with members at Kafka is imported",
         "gateway.offsets Warnings.test_members_and_transactions_at_kafka_hold_it_up",
     ),
     2291: part("R29", "a release loses a commit", "scenario.cutover.mirror"),
@@ -286,7 +286,7 @@ RULES = {
     2317: part("R31", "a seek does not wait for the release", "scenario.seek.incidents"),
     2321: part(
         "R32",
-        "a takeover does not wait until every node has the route",
+        "an import does not wait until every node has the route",
         "gateway.moves ThreeNodes.test_a_stale_node_undoes_the_move",
     ),
     2322: part(

@@ -17,7 +17,7 @@ export async function kafka() {
     h('p.lead', refresh?.remedy ?? `Records stay in the cluster ${cluster_id}. Groups are Roster's.`),
     stats({
       Topics: number(topics),
-      'Groups taken over': number(groups.taken),
+      'Groups imported': number(groups.taken),
       ...refresh && {
         'Hidden topics': number(refresh.hidden_topics),
         'Mirror lag': groups.mirror_lag_ms === null ? '–' : duration(groups.mirror_lag_ms),

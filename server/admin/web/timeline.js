@@ -20,7 +20,7 @@ const MEMBER_CAUSES = {
 }
 const EVENTS = {
   topics: 'The shards changed',
-  takeover: 'A new leader went on with a rebalance',
+  failover: 'A new leader went on with a rebalance',
   load: 'The load was uneven',
   size: 'The group was too large',
   settings: 'The settings changed',

@@ -126,7 +126,7 @@ static void resume_request(struct coordinator *c,
     } else if (has_failed && kind != IMPORT_CONFLICT_CHECK) {
         response_send_error(c, req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     } else {
-        req->moved += kind != IMPORT_CONFLICT_CHECK && kind != IMPORT_TAKEOVER;
+        req->moved += kind != IMPORT_CONFLICT_CHECK && kind != IMPORT_GROUP;
         request_dispatch(c, req);
     }
 }
@@ -178,8 +178,8 @@ static enum import_queue queue_of(const struct coordinator *c,
                                   enum import_kind kind,
                                   struct span group)
 {
-    if (kind == IMPORT_TAKEOVER) {
-        return IMPORT_QUEUE_TAKEOVER;
+    if (kind == IMPORT_GROUP) {
+        return IMPORT_QUEUE_NEW;
     }
     return state_group(c->state, group) == NULL ? IMPORT_QUEUE_IDLE : IMPORT_QUEUE_KNOWN;
 }
@@ -266,7 +266,7 @@ bool import_waits_next(struct coordinator *c,
     if (wait == NULL) {
         return false;
     }
-    if (wait->spec.kind != IMPORT_TAKEOVER && !is_move(wait)) {
+    if (wait->spec.kind != IMPORT_GROUP && !is_move(wait)) {
         close_to_joiners(w, wait); /* the result would be stale for later requests */
     }
     wait->is_started = true;
@@ -329,9 +329,9 @@ void import_waits_finish(struct coordinator *c,
     }
 }
 
-void import_waits_taken_over(struct coordinator *c, const struct group *group)
+void import_waits_imported(struct coordinator *c, const struct group *group)
 {
-    struct import_wait *wait = find_open(c->import_waits, IMPORT_TAKEOVER, group->name, SPAN_EMPTY);
+    struct import_wait *wait = find_open(c->import_waits, IMPORT_GROUP, group->name, SPAN_EMPTY);
     if (wait != NULL) {
         end(c, wait, false);
     }

@@ -14,14 +14,14 @@ struct group;
 
 enum import_kind {
     IMPORT_NONE,
-    IMPORT_TAKEOVER,    /* Take the group over from Kafka. */
+    IMPORT_GROUP,       /* Import the group from Kafka. */
     IMPORT_TXN_OUTCOME, /* Read the outcome of its transactions. */
     /* Check whether clients have used the group directly in Kafka, and release it if so. Requests
      * proceed even if this fails, because an idle group must not depend on Kafka. */
     IMPORT_CONFLICT_CHECK,
     IMPORT_DELETE, /* Delete it in Kafka, and release it. */
     IMPORT_COPY,   /* Copy its offsets, if Kafka has any. */
-    /* For a group that was taken over: add the offsets that only Kafka has, or that are newer there
+    /* For a group that was imported: add the offsets that only Kafka has, or that are newer there
      * after a restore. Includes IMPORT_TXN_OUTCOME. */
     IMPORT_MERGE,
     /* For group_move.h. The checks are dry runs. */
@@ -32,9 +32,9 @@ enum import_kind {
     IMPORT_CHECK_MOVE_OUT,
 };
 
-/* Any client can make up group names. Takeovers and lookups of unknown groups (IDLE) therefore have
+/* Any client can make up group names. Imports and lookups of unknown groups (IDLE) therefore have
  * separate queues and limits, so that they cannot starve known groups. */
-enum import_queue { IMPORT_QUEUE_KNOWN, IMPORT_QUEUE_TAKEOVER, IMPORT_QUEUE_IDLE, IMPORT_QUEUES };
+enum import_queue { IMPORT_QUEUE_KNOWN, IMPORT_QUEUE_NEW, IMPORT_QUEUE_IDLE, IMPORT_QUEUES };
 
 /* An import to run. The spans and the principal are borrowed. */
 struct import_spec {
@@ -89,8 +89,8 @@ void import_waits_finish(struct coordinator *c,
 /* Fails the request's current group, which is Kafka's. Returns false if the request has other
  * groups, and true if it has been answered. */
 bool import_waits_redirect(struct coordinator *c, struct request *req);
-/* Resumes the requests that wait for the group's takeover, before newer ones can overtake them. */
-void import_waits_taken_over(struct coordinator *c, const struct group *group);
+/* Resumes the requests that wait for the group's import, before newer ones can overtake them. */
+void import_waits_imported(struct coordinator *c, const struct group *group);
 
 /* Returns the id of the group whose release is proposed but not yet applied, or 0. */
 uint64_t import_waits_releasing_group(const struct coordinator *c);

@@ -30,7 +30,7 @@ static void applied(struct coordinator *c,
         response_send(c, proposal->req, response);
     }
     if (slot != NULL && group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN) {
-        import_waits_taken_over(c, slot->committed);
+        import_waits_imported(c, slot->committed);
     }
 }
 

@@ -83,11 +83,11 @@ struct coordinator {
     uint64_t next_job;               /* the number of the last job (group/consumer/target/job.h) */
 
     /* Leadership. */
-    bool is_elected;       /* the first entry of the term is committed */
-    bool has_begun;        /* this node has been LEADING in this term */
-    int64_t serving_ms;    /* when it last became LEADING */
-    bool takeover_pending; /* takeover.c has not visited all groups yet */
-    uint64_t takeover_at;  /* its cursor */
+    bool is_elected;            /* the first entry of the term is committed */
+    bool has_begun;             /* this node has been LEADING in this term */
+    int64_t serving_ms;         /* when it last became LEADING */
+    bool group_loading_pending; /* group_loading.c has not visited all groups yet */
+    uint64_t group_loading_at;  /* its cursor */
 
     /* R9 (frozen leader): after a pause, the node proposes an empty entry as a barrier. */
     bool barrier_needed;   /* it has to be applied before this node serves */

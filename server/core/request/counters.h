@@ -42,7 +42,7 @@
     X(failure_moves, "shards moved because their work kept failing")                      \
     X(limit_failures, "failure reports ignored: too many failing shards")                 \
     X(ends_reported, "reports of where shards end")                                       \
-    X(takeovers, "times this node became the leader")                                     \
+    X(leader_terms, "times this node became the leader")                                  \
     X(suspensions, "process pauses while this node was the leader")                       \
     X(proposals, "proposals made")                                                        \
     X(proposals_rejected, "proposals rejected by the log")                                \

@@ -45,7 +45,7 @@ struct proposal {
     void *data;                  /* for the callbacks; in the request's arena, or [done] frees it */
     void (*drop)(void *data);    /* frees data if [done] is never called; may be NULL */
     int64_t deadline_ms;
-    struct reservation reserved; /* taken over from the request (state_quota.h) */
+    struct reservation reserved; /* moved from the request (state_quota.h) */
 
     /* For group/runtime/pending_write.c. */
     uint64_t group; /* the group that is written; 0: none */

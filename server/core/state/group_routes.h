@@ -1,7 +1,7 @@
 /* Decides whether Roster or Kafka coordinates a group name: R32 (moves). The first that applies:
  *
  *   1. The name's route, which a move or a share or streams request has stored.
- *   2. Roster, if it has taken the group over, or the group uses only Roster's own topics.
+ *   2. Roster, if it has imported the group, or the group uses only Roster's own topics.
  *   3. Roster if gateway.groups matches the name, and otherwise Kafka.
  *
  * The leader replicates its gateway.groups (kafka_cluster.h), so the answer depends on the

@@ -9,7 +9,7 @@
  * transaction. */
 #define LEDGER_PREFIX SPAN_LITERAL("__roster-ledger-azpasza.")
 
-/* Such a group is not listed, and must not be taken over: the mirror would write to a ledger. */
+/* Such a group is not listed, and must not be imported: the mirror would write to a ledger. */
 static inline bool ledger_is_name(struct span name)
 {
     return name.len >= LEDGER_PREFIX.len &&

@@ -134,7 +134,7 @@ enum { GROUP_SEARCHED_MAX = 16 }; /* a group with more members and pending ids h
 void group_index_add_member(struct group *group, struct member *member);
 void group_index_remove_member(struct group *group, const struct member *member);
 void group_index_clear_members(struct group *group);
-/* Takes over the index of [from], after its members were moved to the empty [group]. */
+/* Takes ownership of the index of [from], after its members were moved to the empty [group]. */
 void group_index_adopt(struct group *group, struct group *from);
 void group_index_add_pending(struct group *group, int32_t at);
 void group_index_remove_pending(struct group *group, int32_t at);

@@ -80,7 +80,7 @@ static void print(const json_t *gateway)
     printf("KAFKA %s  TOPICS %s  HIDDEN %s  REFRESHED %s\n", ctl_text(gateway, "cluster_id"),
            ctl_text(gateway, "topics"), ctl_text(refresh, "hidden_topics"),
            ctl_text(refresh, "at"));
-    printf("GROUPS-TAKEN-OVER %s  BEHIND %s  MIRROR-LAG-MS %s  WITH-MEMBERS-AT-KAFKA %s\n\n",
+    printf("GROUPS-IMPORTED %s  BEHIND %s  MIRROR-LAG-MS %s  WITH-MEMBERS-AT-KAFKA %s\n\n",
            ctl_text(groups, "taken"), ctl_text(groups, "behind"), ctl_text(groups, "mirror_lag_ms"),
            ctl_text(groups, "bypassing"));
     print_brokers(json_object_get(gateway, "brokers"));

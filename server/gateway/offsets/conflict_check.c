@@ -1,4 +1,4 @@
-/* Checks whether a group that Roster has taken over is also used directly in Kafka. If it is active
+/* Checks whether a group that Roster has imported is also used directly in Kafka. If it is active
  * on both sides, some clients bypass the gateway, which is logged. If it is empty in Roster and
  * Kafka has the same or later offsets, the clients have moved back, and the group can be released
  * without loss: R29 (mirror). */
@@ -26,7 +26,7 @@ bool conflict_check_release(struct sync_task *task, int64_t index, bool deletes)
 static bool is_empty(const struct sync_task *task)
 {
     const struct group *group = sync_task_owned_group(task);
-    return group != NULL && task->sync->server->config->gateway.takes_over &&
+    return group != NULL && task->sync->server->config->gateway.imports &&
            group->members_count == 0 && group->pending_count == 0;
 }
 

@@ -1,5 +1,5 @@
-/* Imports a group's offsets from Kafka: R28 (takeover). An import may span many log entries. Only
- * the last marks the group as taken over, so after a failover the next leader starts again. */
+/* Imports a group's offsets from Kafka: R28 (import). An import may span many log entries. Only
+ * the last marks the group as imported, so after a failover the next leader starts again. */
 #include <stdio.h>
 
 #include "rpc/kafka/errors.h"
@@ -38,7 +38,7 @@ static bool was_seen(const struct copy *copy, struct key key)
 
 static bool reject(struct sync_task *task, const char *why, const char *what_to_do)
 {
-    return group_sync_warn(task, "takeover_blocked", why, what_to_do);
+    return group_sync_warn(task, "import_blocked", why, what_to_do);
 }
 
 static bool write_batch(struct copy *copy, bool takes)
@@ -167,9 +167,9 @@ static bool is_empty_in_kafka(struct sync_task *task)
                       "leave it to Kafka, which alone coordinates such groups");
     }
     if (group_sync->direct_members > 0) {
-        task->sync->counters.takeovers_rejected++;
+        task->sync->counters.leader_terms_rejected++;
         group_sync_warn_of_direct_members(
-            task, "takeover_blocked",
+            task, "import_blocked",
             "stop the members that Kafka coordinates, or wait until their sessions expire");
         group_sync_queue(task->sync, group_sync, 0);
     }
@@ -189,7 +189,7 @@ static bool fetch_all(struct sync_task *task, struct kafka_group_offsets *offset
 
 static bool fetch(struct sync_task *task, struct kafka_group_offsets *offsets)
 {
-    if (!task->sync->server->config->gateway.takes_over) {
+    if (!task->sync->server->config->gateway.imports) {
         return true;
     }
     return is_empty_in_kafka(task) && fetch_all(task, offsets);
@@ -224,7 +224,7 @@ bool import_group(struct sync_task *task, bool takes)
     if (sync_task_owned_group(task) != NULL) {
         return sync_task_read_barrier(task) >= 0; /* waits for any pending release */
     }
-    if (!takes && !task->sync->server->config->gateway.takes_over) {
+    if (!takes && !task->sync->server->config->gateway.imports) {
         return true;
     }
     if (ledger_is_name(task->group_sync->name)) {
@@ -245,8 +245,8 @@ bool import_group(struct sync_task *task, bool takes)
     if (ok && takes) {
         struct log_text name;
         task->group_sync->error = NULL;
-        task->sync->counters.takeovers++;
-        log_event(LOG_LEVEL_INFO, "group_taken_over group=%s offsets=%d",
+        task->sync->counters.leader_terms++;
+        log_event(LOG_LEVEL_INFO, "group_imported group=%s offsets=%d",
                   log_text(&name, task->group_sync->name), copy.offsets);
     }
     kafka_group_offsets_close(&offsets);
@@ -282,11 +282,11 @@ bool import_for_deletion(struct sync_task *task)
     return false;
 }
 
-/* ---- Offsets that the takeover could not see ---- */
+/* ---- Offsets that the import could not see ---- */
 
 bool import_covers(struct sync_task *task, struct span topics)
 {
-    if (topics.len == 0 || !task->sync->server->config->gateway.takes_over) {
+    if (topics.len == 0 || !task->sync->server->config->gateway.imports) {
         return true;
     }
     struct kafka_group_offsets offsets = {0};
@@ -337,7 +337,7 @@ bool import_merge(struct sync_task *task)
     bool ok = is_restored
                   ? !config->mirrors || ((is_empty_in_kafka(task) || task->is_share_or_streams) &&
                                          fetch_all(task, &offsets))
-                  : !config->takes_over || fetch_all(task, &offsets);
+                  : !config->imports || fetch_all(task, &offsets);
     for (struct kafka_group_offset offset;
          ok && kafka_group_next_offset(task, &offsets, &offset);) {
         if (is_newer(task, &offset)) {

@@ -2,7 +2,7 @@
  * Nothing else is written to it and nothing is deleted, so it shows each transaction's outcome even
  * if a delayed mirror write overwrites the real group: R30 (transactions).
  *
- * An abort exposes the ledger's previous offset, which may predate a reset or the last takeover.
+ * An abort exposes the ledger's previous offset, which may predate a reset or the last import.
  * Each offset's metadata is therefore tagged with its row's series (offset_row_series()), and
  * offsets of another series are ignored. */
 #ifndef SERVER_GATEWAY_OFFSETS_LEDGER_H

@@ -5,11 +5,11 @@
 enum {
     /* Concurrent tasks by kind. Further ones queue. */
     OFFSET_SYNC_IMPORTS = 32,
-    OFFSET_SYNC_TAKEOVERS = 32,
-    OFFSET_SYNC_TAKEOVER_GAP_MS = 5, /* minimum time between two starts */
-    OFFSET_SYNC_IDLE_IMPORTS = 4,    /* for group names unknown to Roster */
-    OFFSET_SYNC_IDLE_GAP_MS = 10,    /* minimum time between two starts */
-    OFFSET_SYNC_ROUNDS = 16,         /* background work */
+    OFFSET_SYNC_NEW_IMPORTS = 32,
+    OFFSET_SYNC_NEW_IMPORT_GAP_MS = 5, /* minimum time between two starts */
+    OFFSET_SYNC_IDLE_IMPORTS = 4,      /* for group names unknown to Roster */
+    OFFSET_SYNC_IDLE_GAP_MS = 10,      /* minimum time between two starts */
+    OFFSET_SYNC_ROUNDS = 16,           /* background work */
     /* A task that waits for an unresponsive broker gives up its slot, so that the broker delays
      * only its own groups. This limits such tasks. */
     OFFSET_SYNC_STALLED = 1000,

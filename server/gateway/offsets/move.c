@@ -113,7 +113,7 @@ static bool are_all_partitions_stable(struct sync_task *task)
     return ok;
 }
 
-bool move_take_over(struct sync_task *task)
+bool move_import(struct sync_task *task)
 {
     if (route_of(task) != GROUP_ROUTE_MOVING_IN) {
         return import_group(task, true);
@@ -131,18 +131,18 @@ bool move_in(struct sync_task *task, bool is_dry_run)
     if (sync_task_owned_group(task) != NULL) {
         return is_dry_run || set_route(task, GROUP_ROUTE_ROSTER, 0);
     }
-    if (!task->sync->server->config->gateway.takes_over) {
-        return reject(task, "takeover-off", "set gateway.offsets.takeover to true");
+    if (!task->sync->server->config->gateway.imports) {
+        return reject(task, "import-off", "set gateway.offsets.import to true");
     }
     if (!is_dry_run && !sync_task_is_upstream(task)) {
         return (route_of(task) == GROUP_ROUTE_MOVING_IN || are_all_partitions_stable(task)) &&
-               move_take_over(task);
+               move_import(task);
     }
     /* Checked first, so that a rejected move does not disturb the group's clients. */
     if (!import_is_possible(task) || !are_all_partitions_stable(task) || !await_nodes(task)) {
         return false;
     }
-    return is_dry_run || (set_route(task, GROUP_ROUTE_MOVING_IN, 0) && move_take_over(task));
+    return is_dry_run || (set_route(task, GROUP_ROUTE_MOVING_IN, 0) && move_import(task));
 }
 
 /* ---- To Kafka ---- */

@@ -28,7 +28,7 @@ static const struct {
     int64_t gap_ms;
 } QUEUES[IMPORT_QUEUES] = {
     [IMPORT_QUEUE_KNOWN] = {OFFSET_SYNC_IMPORTS, 0},
-    [IMPORT_QUEUE_TAKEOVER] = {OFFSET_SYNC_TAKEOVERS, OFFSET_SYNC_TAKEOVER_GAP_MS},
+    [IMPORT_QUEUE_NEW] = {OFFSET_SYNC_NEW_IMPORTS, OFFSET_SYNC_NEW_IMPORT_GAP_MS},
     [IMPORT_QUEUE_IDLE] = {OFFSET_SYNC_IDLE_IMPORTS, OFFSET_SYNC_IDLE_GAP_MS},
 };
 
@@ -45,8 +45,8 @@ static bool execute(struct sync_task *task, enum import_kind kind)
                    import_merge(task);
         case IMPORT_DELETE:
             return import_for_deletion(task);
-        case IMPORT_TAKEOVER:
-            return move_take_over(task);
+        case IMPORT_GROUP:
+            return move_import(task);
         case IMPORT_MARK:
             return move_out(task, GROUP_ROUTE_MARKED, false);
         case IMPORT_MOVE_IN:

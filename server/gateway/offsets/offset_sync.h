@@ -1,6 +1,6 @@
 /* Synchronizes committed offsets between Kafka and Roster, on the leader:
  *
- *   import.c           takes a group over, or copies its offsets for a read   R28 (takeover)
+ *   import.c           imports a group, or copies its offsets for a read   R28 (import)
  *   mirror.c           writes changed offsets to Kafka                        R29 (mirror)
  *   move.c             changes who coordinates a group                        R32 (moves)
  *   conflict_check.c   detects clients that use Kafka directly
@@ -30,9 +30,9 @@ int16_t offset_sync_check_commit(const struct request *req);
 /* ---- Status. Gauges are zero on a follower. ---- */
 
 struct offset_sync_counters {
-    uint64_t takeovers;
-    uint64_t takeovers_rejected; /* attempts that found members in Kafka */
-    uint64_t releases;           /* groups handed back to Kafka */
+    uint64_t imports;
+    uint64_t imports_rejected; /* attempts that found members in Kafka */
+    uint64_t releases;         /* groups handed back to Kafka */
     uint64_t offsets_mirrored;
     uint64_t mirror_failures;
     uint64_t transactions; /* successful transactional commits */

@@ -40,7 +40,7 @@ static inline const struct group *sync_task_group(const struct sync_task *task)
     return slot == NULL ? NULL : slot->committed;
 }
 
-/* Like sync_task_group(), but NULL unless Roster has taken the group over. */
+/* Like sync_task_group(), but NULL unless Roster has imported the group. */
 static inline const struct group *sync_task_owned_group(const struct sync_task *task)
 {
     const struct group *group = sync_task_group(task);
@@ -62,20 +62,20 @@ static inline bool sync_task_is_restored(const struct sync_task *task)
 
 /* The operations below require the group's lock, and return false on failure. */
 
-/* Replaces the group's offsets for Kafka topics with Kafka's. [takes] also takes the group over. */
+/* Replaces the group's offsets for Kafka topics with Kafka's. [takes] also imports the group. */
 bool import_group(struct sync_task *task, bool takes);
-/* A dry run of a takeover. */
+/* A dry run of an import. */
 bool import_is_possible(struct sync_task *task);
 /* Deletes the group in Kafka, and leaves it CUTOVER_COPIED if either side had it. */
 bool import_for_deletion(struct sync_task *task);
-/* Adds to a group that was taken over the offsets that only Kafka has, and after a restore those
+/* Adds to a group that was imported the offsets that only Kafka has, and after a restore those
  * that are newer there. */
 bool import_merge(struct sync_task *task);
 /* Whether an import will see the group's offsets in all of import_spec.topics. */
 bool import_covers(struct sync_task *task, struct span topics);
 
-/* Takes the group over. If it is moving in, a failure returns it to Kafka. */
-bool move_take_over(struct sync_task *task);
+/* Imports the group. If it is moving in, a failure returns it to Kafka. */
+bool move_import(struct sync_task *task);
 bool move_in(struct sync_task *task, bool is_dry_run);
 /* [kind] is GROUP_ROUTE_KAFKA or GROUP_ROUTE_MARKED. */
 bool move_out(struct sync_task *task, enum group_route_kind kind, bool is_dry_run);

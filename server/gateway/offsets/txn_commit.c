@@ -202,14 +202,14 @@ static void run(struct sync_task *task)
     commit->done(commit->req, txn_offset_commit_error(commit->req, error));
 }
 
-/* Transactions need Kafka topics, and both takeover and mirroring enabled. */
+/* Transactions need Kafka topics, and both import and mirroring enabled. */
 static int16_t validate(struct offset_sync *sync, const struct txn_offset_commit_request *request)
 {
     const struct config_gateway *config = &sync->server->config->gateway;
-    const char *why = config->takes_over && config->mirrors
+    const char *why = config->imports && config->mirrors
                           ? NULL
                           : "a client commits offsets in a transaction: set "
-                            "gateway.offsets.takeover and gateway.offsets.mirror to true";
+                            "gateway.offsets.import and gateway.offsets.mirror to true";
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct topic *topic = state_topic(offset_sync_state(sync), request->topics[i].name);
         if (topic != NULL && !topic->is_upstream) {

@@ -26,7 +26,7 @@ enum message_kind {
     MESSAGE_RESPONSE, /* the broker's response to MESSAGE_FORWARD */
     MESSAGE_ENDED,    /* the bytes are the reason, NUL-terminated */
 
-    MESSAGE_BROKER_MAP, /* to a proxy thread, which takes over the reference */
+    MESSAGE_BROKER_MAP, /* to a proxy thread, which takes ownership of the reference */
     MESSAGE_QUIT
 };
 

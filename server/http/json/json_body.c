@@ -24,7 +24,7 @@ static void release(void *memory)
     }
 }
 
-__attribute__((constructor)) static void take_over_allocation(void)
+__attribute__((constructor)) static void install_allocator(void)
 {
     json_set_alloc_funcs(allocate, release);
 }

@@ -25,7 +25,7 @@ json_t *to_json_cursor(bool any, uint64_t major, uint64_t minor);
 /* Gives 22 characters, as Kafka writes ids. */
 json_t *to_json_uuid(struct uuid uuid);
 
-/* Both functions take over [value]. */
+/* Both functions take ownership of [value]. */
 void to_json_set(json_t *object, const char *name, json_t *value);
 void to_json_add(json_t *array, json_t *value);
 json_t *to_json_object(void);

@@ -199,7 +199,7 @@ class Alone(http_api.SingleNodeTest):
             ),
             (2, 2, "2"),
         )
-        self.assertEqual(scraped("roster_takeover_seconds_count"), 1)
+        self.assertEqual(scraped("roster_group_loading_seconds_count"), 1)
         for name in "roster_log_commit_seconds", "roster_disk_write_seconds":
             self.assertGreaterEqual(scraped(name + "_count"), 3)
             self.assertGreater(scraped(name + "_sum"), 0)

@@ -124,7 +124,7 @@ class Heartbeating(base.ClusterTest):
         heartbeater.join()
         self.assertEqual(heartbeater.wrong + committer.wrong, [])
 
-    def test_who_is_silent_is_evicted_a_session_after_the_takeover(self):
+    def test_who_is_silent_is_evicted_a_session_after_the_failover(self):
         """Behaviour 1, row 37: the new leader gives silent members one full session, and no
         more."""
         cluster = self.start(3)
@@ -340,7 +340,7 @@ def times_of(cluster, node, event):
     return [datetime.datetime.fromisoformat(text).timestamp() for text in found]
 
 
-class Takeover(base.ClusterTest):
+class Failover(base.ClusterTest):
     GROUPS, PARTITIONS, COMMITS = 60, 1000, 2
 
     def test_ready_however_much_there_is(self):

@@ -34,7 +34,7 @@ class WithOwnListener(GatewayCluster):
 def nodes_before(kafka, settings, count=1):
     """A node that does not end well fails the test."""
     with WithOwnListener(
-        kafka, count, ROSTERD, NODE_PORT, {"gateway.offsets.takeover": "false", **settings}
+        kafka, count, ROSTERD, NODE_PORT, {"gateway.offsets.import": "false", **settings}
     ) as cluster:
         yield cluster
         for i in cluster.alive():

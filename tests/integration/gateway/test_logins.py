@@ -61,7 +61,7 @@ class Logins(unittest.TestCase):
                     "super.users": "User:eve",
                     "scram.bootstrap.file": cls.directory / "users",
                     "admin.security.protocol": "PLAINTEXT",
-                    "gateway.offsets.takeover": "false",
+                    "gateway.offsets.import": "false",
                     "audit.log.file": cls.directory / "audit",
                 },
             )

@@ -1,4 +1,4 @@
-"""Offsets move in and out, and through transactions: R28 (takeover), R29 (mirror), R30
+"""Offsets move in and out, and through transactions: R28 (import), R29 (mirror), R30
 (transactions)."""
 
 import contextlib
@@ -380,7 +380,7 @@ class ManyGroups(Case):
             client.end_fetch()
         self.assertEqual(list(served.values()).count(0), 0)
 
-    def test_takeovers_begin_5_ms_apart(self):
+    def test_imports_begin_5_ms_apart(self):
         first = self.client()
         first.fetched()
         connections = [self.enterContext(self.cluster.connect(1)) for _ in range(100)]
@@ -458,7 +458,7 @@ class IndependentGroups(Case):
 
 
 class OneNode(Case):
-    def test_takeover_has_all_and_happens_once(self):
+    def test_import_has_all_and_happens_once(self):
         stored = {("wide", p): (p + 1, 7, f"at {p}") for p in range(1200)}
         self.kafka.offsets[self.group] = {**stored, ("t", 0): (5, 1, "")}
         client = self.client()
@@ -477,7 +477,7 @@ class OneNode(Case):
             {**stored, ("t", 0): (6, -1, "")},
         )
         self.wait_mirrored(6)
-        self.assertEqual(len(self.cluster.wait_logged(1, "group_taken_over", self.group)), 1)
+        self.assertEqual(len(self.cluster.wait_logged(1, "group_imported", self.group)), 1)
 
     def test_a_read_leaves_the_group_to_kafka(self):
         self.kafka.offsets[self.group] = {("t", 0): (5, -1, ""), ("t", 1): (5, -1, "")}
@@ -752,14 +752,14 @@ class Warnings(Case):
             self.assertEqual(client.fetch(), -LOADING)
             self.cluster.wait_logged(
                 1,
-                "takeover_blocked",
+                "import_blocked",
                 group,
                 *(["open-transaction"] if kind == "pending" else ["old-billing", "192.0.2.7"]),
             )
             del getattr(self.kafka, kind)[group]
             self.assertEqual(client.fetched(), 5)
 
-    def test_bypass_is_logged_then_release_and_takeover(self):
+    def test_bypass_is_logged_then_release_and_import(self):
         client = self.client()
         member = client.joined()["member_id"]
         self.kafka.members[self.group] = DIRECT_MEMBER
@@ -843,7 +843,7 @@ class DeniedTopic(Case):
         self.assertEqual(client.fetch(), -LOADING)
         client.commit_as_member()
         self.assertEqual(client.fetch(), -LOADING)
-        self.cluster.wait_logged(1, "takeover_blocked", self.group, "topic-denied topic=t")
+        self.cluster.wait_logged(1, "import_blocked", self.group, "topic-denied topic=t")
         self.kafka.denied.clear()
         self.assertEqual([client.fetched(0), client.fetched(1)], [5, -1])
 

@@ -436,7 +436,7 @@ class Signals(NodeTest):
         self.assertRegex(node.text(), "node_paused ms=[0-9]{3,4} ")
         self.assertEqual(status["core_suspensions"], "1")
         barriers = [
-            int(x["core_takeovers"]) + int(x["log_applied_index"]) for x in (before, status)
+            int(x["core_leader_terms"]) + int(x["log_applied_index"]) for x in (before, status)
         ]
         self.assertGreater(barriers[1], barriers[0])
 

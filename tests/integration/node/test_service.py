@@ -104,7 +104,7 @@ class Systemd(ServiceTest):
         node = self.make()
         self.spawn(node, NOTIFY_SOCKET=f"{self.directory}/notify")
         node.wait_for("notify_failed")
-        node.wait_for("took_over term=")
+        node.wait_for("loading_groups term=")
         manager = self.listen(f"{self.directory}/notify")
         while b"READY=1\n" not in (message := manager.recv(1000)):
             pass

@@ -371,7 +371,7 @@ static void run_elected(struct command *cmd)
     world_elected(cmd->w);
 }
 
-static void run_takeover(struct command *cmd)
+static void run_failover(struct command *cmd)
 {
     int node = node_of(cmd, parse_word(&cmd->p));
     world_depose(cmd->w);
@@ -648,7 +648,7 @@ static const struct {
     {"depose", run_depose},
     {"win", run_win},
     {"elected", run_elected},
-    {"takeover", run_takeover},
+    {"failover", run_failover},
     {"leader", run_leader},
     {"suspend", run_suspend},
     {"stop", run_stop},

@@ -382,7 +382,7 @@ static void elect(struct sim *sim, void *who, uint64_t term)
     }
 }
 
-void cluster_take_over(struct sim *sim,
+void cluster_fail_over(struct sim *sim,
                        int machine,
                        bool is_committed,
                        int64_t stale_ms,

@@ -16,7 +16,7 @@ enum { MACHINES = 3 };
 
 /* The enabled faults. Each kind is disabled in half of the seeds. */
 struct faults {
-    bool takes_over, cuts, crashes, pauses, stops;
+    bool fails_over, cuts, crashes, pauses, stops;
     bool rejects, is_slow, jumps_wall, loses_wall;
     bool snapshots, installs;
     bool breaks_channels;
@@ -91,7 +91,7 @@ void cluster_tick(struct sim *sim, int machine);
 
 /* Another machine wins an election. The batch of the old leader is committed before, or never. The
  * old leader hears of the election after [stale_ms]. */
-void cluster_take_over(struct sim *sim,
+void cluster_fail_over(struct sim *sim,
                        int machine,
                        bool is_committed,
                        int64_t stale_ms,

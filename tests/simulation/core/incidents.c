@@ -34,7 +34,7 @@ static void maybe_fail_over(struct sim *sim)
 {
     if (rng_per_mille(&sim->rng, 500)) {
         int machine = (int)rng_below(&sim->rng, MACHINES);
-        cluster_take_over(sim, machine, rng_per_mille(&sim->rng, 500), 0, 0);
+        cluster_fail_over(sim, machine, rng_per_mille(&sim->rng, 500), 0, 0);
         run_for(sim, ELECTION_MS);
     }
 }

@@ -16,7 +16,7 @@ static bool can_lead(const struct sim *sim, int machine)
     return m->core != NULL && !cluster_is_paused(sim, m) && !m->own->is_stopping;
 }
 
-static void take_over(struct sim *sim)
+static void fail_over(struct sim *sim)
 {
     int machine = random_machine(sim);
     bool is_cut = sim->faults->cuts && rng_per_mille(&sim->rng, 500);
@@ -26,7 +26,7 @@ static void take_over(struct sim *sim)
     int64_t settling_ms =
         rng_per_mille(&sim->rng, 100) ? rng_below(&sim->rng, 2000) : rng_below(&sim->rng, 60);
     bool is_committed = rng_per_mille(&sim->rng, 500);
-    cluster_take_over(sim, machine, is_committed, is_cut ? rng_below(&sim->rng, 600) : 0,
+    cluster_fail_over(sim, machine, is_committed, is_cut ? rng_below(&sim->rng, 600) : 0,
                       settling_ms);
 }
 
@@ -45,7 +45,7 @@ static void watch(struct sim *sim, void *who, uint64_t what)
     bool is_asleep = leader != NULL && cluster_is_paused(sim, leader);
     bool is_leaving = leader != NULL && leader->own->is_stopping && rng_per_mille(&sim->rng, 500);
     if (leader == NULL || is_leaving || (is_asleep && rng_per_mille(&sim->rng, 300))) {
-        take_over(sim);
+        fail_over(sim);
     }
 }
 
@@ -142,8 +142,8 @@ static void inject(struct sim *sim)
     sim->injected++;
     switch (rng_below(&sim->rng, 9)) {
         case 0:
-            if (faults->takes_over) {
-                take_over(sim);
+            if (faults->fails_over) {
+                fail_over(sim);
             }
             break;
         case 1:

@@ -36,7 +36,7 @@ static void draw_limits(struct options *options, struct rng *rng)
 
 static void draw_faults(struct faults *faults, struct rng *rng)
 {
-    faults->takes_over = coin(rng);
+    faults->fails_over = coin(rng);
     faults->cuts = coin(rng);
     faults->crashes = coin(rng);
     faults->pauses = coin(rng);

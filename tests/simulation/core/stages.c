@@ -104,7 +104,7 @@ static void run_failover_stage(struct sim *sim)
         if (next->core != NULL && !cluster_is_paused(sim, next)) {
             bool is_committed = rng_per_mille(&sim->rng, 500);
             int64_t stale_ms = rng_below(&sim->rng, 500);
-            cluster_take_over(sim, machine, is_committed, stale_ms, rng_below(&sim->rng, 300));
+            cluster_fail_over(sim, machine, is_committed, stale_ms, rng_below(&sim->rng, 300));
         }
         stages_run_until(sim, sim->now_ms + rng_between(&sim->rng, 1000, 6000));
     }

@@ -194,5 +194,5 @@ Test(submission, a_slow_first_entry_of_a_leader_is_told)
     log_.won_at_ns -= 301 * 1000 * 1000;
     raftlog_leadership_events.serving(&log_, 3);
     cr_assert_not_null(strstr(leader_seen.lines, "raftlog_first_entry_slow took_ms="));
-    cr_assert_eq(count_of(&log_.times.takeovers), 2);
+    cr_assert_eq(count_of(&log_.times.group_loading), 2);
 }

@@ -47,7 +47,7 @@ static void advance_stage(struct coordinator *c, struct group_runtime *runtime)
     const struct group *group = runtime->slot->committed;
     bool is_changed = group->is_changed;
     if (runtime->stage == REBALANCE_IDLE && group->members_count > 0 && is_changed) {
-        rebalance_begin(c, runtime, CAUSE_TAKEOVER, SPAN_EMPTY, SPAN_EMPTY);
+        rebalance_begin(c, runtime, CAUSE_FAILOVER, SPAN_EMPTY, SPAN_EMPTY);
     }
     bool is_complete = runtime->is_overdue;
     switch (runtime->stage) {

@@ -7,7 +7,7 @@ const char *rebalance_cause_name(enum rebalance_cause cause)
     static const char *const names[] = {
         [CAUSE_NONE] = "none",         [CAUSE_JOIN] = "join",         [CAUSE_CHANGE] = "change",
         [CAUSE_LEAVE] = "leave",       [CAUSE_SESSION] = "session",   [CAUSE_REJOIN] = "rejoin",
-        [CAUSE_SYNC] = "sync",         [CAUSE_OPERATOR] = "operator", [CAUSE_TAKEOVER] = "takeover",
+        [CAUSE_SYNC] = "sync",         [CAUSE_OPERATOR] = "operator", [CAUSE_FAILOVER] = "failover",
         [CAUSE_SIZE] = "size",         [CAUSE_TOPICS] = "topics",     [CAUSE_LOAD] = "load",
         [CAUSE_CRASH] = "crash",       [CAUSE_WATCHDOG] = "watchdog", [CAUSE_FAILURE] = "failure",
         [CAUSE_SETTINGS] = "settings", [CAUSE_PAUSE] = "pause",       [CAUSE_RESUME] = "resume",

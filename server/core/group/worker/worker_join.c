@@ -48,7 +48,7 @@ static void fence_holder(const struct worker_heartbeat *hb,
     c->counters.members_fenced++;
     effects_log(
         effects, EFFECT_WARN,
-        "name_taken_over group=%s name=%s member=%s host=%s from=%s from_host=%s "
+        "worker_replaced group=%s name=%s member=%s host=%s from=%s from_host=%s "
         "hint=\"if both are meant to run, give each a name of its own\"",
         effect_text(effects, hb->request->group_id), effect_text(effects, holder->instance_id),
         effect_text(effects, hb->request->member_id), effect_text(effects, hb->req->client_host),

@@ -64,7 +64,7 @@ void apply_empty(struct apply *apply, struct group *group, int32_t members_befor
 int16_t apply_validate_transaction(const struct state *state,
                                    const struct group *group,
                                    const struct record_offsets *record);
-/* Mark a commit or a deletion as not yet mirrored to Kafka, if the group has been taken over. Call
+/* Mark a commit or a deletion as not yet mirrored to Kafka, if the group has been imported. Call
  * the first before storing the commit. */
 void apply_offset_sync_committed(struct state *state,
                                  struct group_slot *slot,

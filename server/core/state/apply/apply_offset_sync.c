@@ -161,7 +161,7 @@ void apply_group_routed(struct apply *apply, const void *body)
     }
 }
 
-/* Keeps a group Roster's whatever stage an import leaves it in. A takeover completes a move. */
+/* Keeps a group Roster's whatever stage an import leaves it in. An import completes a move. */
 static int16_t route_import(struct state *state, struct span name, bool takes)
 {
     enum group_route_kind old = group_routes_kind(state, name);
@@ -178,7 +178,7 @@ static int16_t route_import(struct state *state, struct span name, bool takes)
     return KAFKA_NONE;
 }
 
-/* ---- R28 (takeover) ---- */
+/* ---- R28 (import) ---- */
 
 static bool copy_item(const struct item *item)
 {
@@ -257,7 +257,7 @@ void apply_group_released(struct apply *apply, const void *body)
         return;
     }
     const struct group *group = slot->committed;
-    /* A pending member id may survive a release, because its join triggers a new takeover. */
+    /* A pending member id may survive a release, because its join triggers a new import. */
     if (group->members_count > 0 || (group->pending_count > 0 && record->deletes) ||
         group_cutover_of(group)->changed > record->index) {
         apply->result.error = KAFKA_NON_EMPTY_GROUP;

@@ -1,4 +1,4 @@
-/* The state of a group's cutover from Kafka to Roster through the gateway: R28 (takeover), R29
+/* The state of a group's cutover from Kafka to Roster through the gateway: R28 (import), R29
  * (mirror) and R30 (transactions). Without a gateway all fields are zero.
  *
  *   CUTOVER_NONE --a read--> CUTOVER_COPIED --a write--> CUTOVER_TAKEN
@@ -20,8 +20,8 @@ enum cutover_stage {
 
 struct group_cutover {
     uint8_t stage;
-    bool transacts;      /* a transaction has committed offsets since the takeover */
-    uint64_t since;      /* the takeover, or the merge after a restore */
+    bool transacts;      /* a transaction has committed offsets since the import */
+    uint64_t since;      /* the import, or the merge after a restore */
     uint64_t changed;    /* the last offset change that must be mirrored */
     uint64_t erased;     /* the last deletion among these */
     uint64_t reset;      /* the last commit among these that lowers an offset, or has no member */

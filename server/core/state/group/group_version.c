@@ -46,7 +46,7 @@ static struct group_ext *copy_ext(const struct group_ext *ext, int32_t pending_c
     return copy;
 }
 
-/* The copy takes over the index, because only the newest version of a group needs one. */
+/* The copy takes ownership of the index, because only the newest version of a group needs one. */
 struct group *group_copy(struct cow *cow, const struct group *group)
 {
     struct group *copy = memory_copy(group, sizeof *group);

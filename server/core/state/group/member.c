@@ -167,7 +167,7 @@ static const struct member_protocols *put_protocols(uint8_t **at, const struct m
     return protocols;
 }
 
-/* Takes over the reference to [subscription], which is NULL in a classic group. */
+/* Takes ownership of the reference to [subscription], which is NULL in a classic group. */
 static struct member *allocate(struct cow *cow,
                                const struct member_state *from,
                                const struct consumer_subscription *subscription)

@@ -39,7 +39,7 @@ enum rebalance_cause {
     CAUSE_REJOIN,   /* a member did not rejoin in time */
     CAUSE_SYNC,     /* a member's SyncGroup did not come in time */
     CAUSE_OPERATOR, /* removed from outside the group */
-    CAUSE_TAKEOVER, /* resumed by a new leader: R1 (state implies action) */
+    CAUSE_FAILOVER, /* resumed by a new leader: R1 (state implies action) */
     CAUSE_SIZE,     /* the group is larger than group.max.size */
     CAUSE_TOPICS,   /* the topics or shards of a consumer group changed */
     CAUSE_LOAD,     /* its members are unevenly loaded */

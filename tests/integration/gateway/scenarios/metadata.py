@@ -19,7 +19,7 @@ SETTINGS = {
     "gateway.refresh.interval.ms": 200,
     "gateway.topic.drop.delay.ms": 2000,
     "gateway.log.ends.interval.ms": 200,
-    "gateway.offsets.takeover": "false",
+    "gateway.offsets.import": "false",
     "gateway.offsets.mirror": "false",
 }
 STOPPED, ADDED = 3, 4

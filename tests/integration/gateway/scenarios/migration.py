@@ -1,4 +1,4 @@
-"""A group is taken over, is bypassed by a client, moves back to Kafka, and returns.
+"""A group is imported, is bypassed by a client, moves back to Kafka, and returns.
 
 Each record must be read once on the way, except by the client that goes round.
 """
@@ -97,9 +97,9 @@ def play(testbed):
     migration.reads_only_news(at_kafka=True)
     old = migration.stays_at_kafka("not-yet-moved")
     member = testbed.spawn("member", migration.consumer(testbed.bootstrap, "moved"))
-    testbed.say(migration.logged("takeover_blocked", "not-yet-moved")[0])
+    testbed.say(migration.logged("import_blocked", "not-yet-moved")[0])
     stop(old)
-    migration.logged("group_taken_over", f"offsets={PARTITIONS}")
+    migration.logged("group_imported", f"offsets={PARTITIONS}")
 
     testbed.until(
         lambda: "moved" in testbed.rosterctl("group", "describe", migration.group), "it joins"

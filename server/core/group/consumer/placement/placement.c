@@ -156,7 +156,7 @@ void placement_reset(struct coordinator *c, struct placement *placement)
     deadline_clear(&c->deadlines, &placement->due);
 }
 
-/* Takes over the reference to [plan], which may be NULL. */
+/* Takes ownership of the reference to [plan], which may be NULL. */
 static void install(struct coordinator *c, struct group_runtime *runtime, struct plan *plan)
 {
     struct placement *placement = &runtime->consumer->placement;

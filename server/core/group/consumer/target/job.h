@@ -145,7 +145,7 @@ bool job_add_loads(struct job *job,
 void job_drop_subscriptions(struct job *job);
 /* A Kafka consumer has capacity 1. */
 int32_t job_capacity(const struct member *member);
-/* Creates a JOB_PATTERNS, which takes over the reference to [topic_names]. */
+/* Creates a JOB_PATTERNS, which takes ownership of the reference to [topic_names]. */
 struct job *job_new_patterns(const struct state *state,
                              const struct group *group,
                              struct topic_names *topic_names);

@@ -6,10 +6,10 @@
 #include "rpc/base/ensure.h"
 #include "server/core/coordinator.h"
 #include "server/core/group/consumer/target/job.h"
+#include "server/core/group_loading.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/state/records/record.h"
 #include "server/core/state/state.h"
-#include "server/core/takeover.h"
 #include "tests/unit/server/core/limits.h"
 
 enum { SESSION_MS = 10000, NAME_BYTES = 16 };
@@ -210,13 +210,13 @@ static void check_deadlines(int count, int first, int second)
 
 int main(void)
 {
-    enum { LIVE_GROUPS = LIMIT_SCAN_BATCH / (TAKEOVER_GROUP_SESSIONS + 1) };
+    enum { LIVE_GROUPS = LIMIT_SCAN_BATCH / (GROUP_LOADING_COST + 1) };
     check_assignments();
     check_groups(LIMIT_SCAN_BATCH - 1, 2, 1, 1);
     check_groups(0, LIVE_GROUPS, LIVE_GROUPS, 0);
     check_groups(0, LIVE_GROUPS + 1, LIVE_GROUPS, 1);
-    ensure(reaches_next(LIMIT_SCAN_BATCH - TAKEOVER_GROUP_SESSIONS - 1));
-    ensure(!reaches_next(LIMIT_SCAN_BATCH - TAKEOVER_GROUP_SESSIONS));
+    ensure(reaches_next(LIMIT_SCAN_BATCH - GROUP_LOADING_COST - 1));
+    ensure(!reaches_next(LIMIT_SCAN_BATCH - GROUP_LOADING_COST));
     check_deadlines(LIMIT_DEADLINES, LIMIT_DEADLINES, 0);
     check_deadlines(LIMIT_DEADLINES + 1, LIMIT_DEADLINES, 1);
     printf("ok\n");

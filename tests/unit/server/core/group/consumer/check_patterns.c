@@ -183,7 +183,7 @@ static void check_all_match(void)
     coordinator_check(core);
 }
 
-/* A member's record of 1.2 MB, and a new leader that takes over in the middle of its parts. */
+/* A member's record of 1.2 MB, and a new leader that is elected in the middle of its parts. */
 static void check_parts(void)
 {
     static char text[40][30000];

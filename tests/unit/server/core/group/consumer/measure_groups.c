@@ -383,7 +383,7 @@ int main(int argc, char **argv)
     coordinator_elected(core, 1, now_ms);
     finish(INPUT_TICK, began_ms);
     pass(100);
-    end("takeover", 0);
+    end("failover", 0);
     settle_group(); /* aligns the sessions, so that all expire at once */
     most_removed = 0;
     begin();

@@ -1,16 +1,16 @@
 /* After a failover the new leader scans all groups and resumes their timers and rebalances: R1
  * (state implies action). */
-#ifndef SERVER_CORE_TAKEOVER_H
-#define SERVER_CORE_TAKEOVER_H
+#ifndef SERVER_CORE_GROUP_LOADING_H
+#define SERVER_CORE_GROUP_LOADING_H
 
 struct coordinator;
 
 /* The cost of creating and advancing a group runtime, in member sessions. */
-enum { TAKEOVER_GROUP_SESSIONS = 4 };
+enum { GROUP_LOADING_COST = 4 };
 
-/* Starts the scan. takeover_scan() is due while c->takeover_pending is set. */
-void takeover_start(struct coordinator *c);
+/* Starts the scan. group_loading_scan() is due while c->group_loading_pending is set. */
+void group_loading_start(struct coordinator *c);
 /* Visits the next LIMIT_SCAN_BATCH groups or members. */
-void takeover_scan(struct coordinator *c);
+void group_loading_scan(struct coordinator *c);
 
 #endif

@@ -1,15 +1,15 @@
 /* runtime_of() creates a group's runtime and starts its timers: sessions, missing SyncGroups and
  * pending member ids. A rebalance starts if the state requires one. A request that arrives before
  * the scan reaches its group creates the runtime itself. */
-#include "server/core/takeover.h"
+#include "server/core/group_loading.h"
 #include "server/core/group/classic/rebalance.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/state/group/group_seek.h"
 
-void takeover_start(struct coordinator *c)
+void group_loading_start(struct coordinator *c)
 {
-    c->takeover_at = 0;
-    c->takeover_pending = true;
+    c->group_loading_at = 0;
+    c->group_loading_pending = true;
 }
 
 /* If an operator has lowered group.max.size, a rebalance removes the members that joined last. */
@@ -22,20 +22,20 @@ static void check_size(struct coordinator *c, struct group_slot *slot)
     }
 }
 
-void takeover_scan(struct coordinator *c)
+void group_loading_scan(struct coordinator *c)
 {
     int32_t groups = 0;
     int64_t sessions = 0;
     while (groups < LIMIT_SCAN_BATCH && sessions < LIMIT_SCAN_BATCH) {
-        struct group_slot *slot = state_next_group(c->state, &c->takeover_at);
+        struct group_slot *slot = state_next_group(c->state, &c->group_loading_at);
         if (slot == NULL) {
-            c->takeover_pending = false;
+            c->group_loading_pending = false;
             return;
         }
         groups++;
         if (slot->committed->members_count > 0 || slot->committed->pending_count > 0 ||
             group_seek_is_waiting(slot->committed)) {
-            sessions += TAKEOVER_GROUP_SESSIONS + slot->committed->members_count;
+            sessions += GROUP_LOADING_COST + slot->committed->members_count;
             runtime_mark_dirty(c, runtime_of(c, slot));
             check_size(c, slot);
         }
