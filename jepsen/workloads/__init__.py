@@ -8,14 +8,7 @@ test client is our own client in this process.
     running.final_reads()           # every group's offsets and members, asked for in every place
     running.stop()                  # ends all; raises if the test client itself failed
 
-[lab] has
-    nodes           {"n1": (host, port)}: where clients reach each node
-    client_places   [name of a network namespace...], where clients live; [] or absent: here
-    client_command(place, argv)     the command that runs argv in that place; absent: argv itself
-    login           lab.secure.Login for the test client; None or absent: plaintext
-[suite] has (as attributes or keys)
-    workloads       names from WORKLOADS; clients: names from clients.KINDS, for W8
-    and, optional, any of Settings' fields
+[lab] is a lab.Lab, and [suite] a suites.Suite.
 [history] is a history.Writer, [out] the run's directory: client programs log to its clients/
 
 The test client runs on one thread of this process, and other threads talk to the programs of real
@@ -57,7 +50,7 @@ WORKLOADS = {
     "W7": simple.Simple,
     "W8": None,  # real clients: clients.ClientPool
     "W9": abuse.Abuse,
-    "W10": None,  # rosterctl work: fleet.Fleet, which needs the lab
+    "W10": None,  # rosterctl work: fleet.Fleet
     "W11": None,  # real records: records.Records, which needs a GatewayLab
     "W12": None,  # users and ACLs: accounts.Accounts, which needs a SecureLab
     "W13": None,  # a smaller W10 with an operator
@@ -87,33 +80,24 @@ class Settings:
     commits_per_s: int = 400  # commits per second that W1's owners try to make together
 
 
-def _of(suite, name, default):
-    if isinstance(suite, dict):
-        return suite.get(name, default)
-    return getattr(suite, name, default)
-
-
 def start(lab, suite, seed, history, out):
     """Creates the topics and starts everything. Returns when the test client runs."""
-    names = list(_of(suite, "workloads", ["W1"]))
+    names = suite.workloads
     unknown = [name for name in names if name not in WORKLOADS]
     if unknown:
         raise WorkloadError(f"no such workload: {', '.join(unknown)}")
-    fields = [field.name for field in dataclasses.fields(Settings)]
-    settings = Settings(**{name: _of(suite, name, getattr(Settings, name)) for name in fields})
-    places = list(getattr(lab, "client_places", None) or [None])
-    login = getattr(lab, "login", None)
-    running = Running(World(lab.nodes, places, history, seed, settings, login), names)
+    settings = Settings(commits_per_s=suite.commits_per_s)
+    places = list(lab.client_places)
+    running = Running(World(lab.nodes, places, history, seed, settings, lab.login), names)
     running.begin()
     if "W8" in names:
-        command = getattr(lab, "client_command", lambda _, argv: argv)
         running.pool = clients.ClientPool(
             running.world.recorder,
             lab.nodes,
             places,
-            command,
+            lab.client_command,
             settings,
-            list(_of(suite, "clients", [])),
+            list(suite.clients),
             seed,
             pathlib.Path(out) / "clients",
         )

@@ -3,14 +3,8 @@
 add_executable(floor_echo baselines/floor_echo.c)
 target_link_libraries(floor_echo PRIVATE roster_options PkgConfig::UV)
 
-add_executable(floor_heartbeats baselines/floor_heartbeats.c)
-target_link_libraries(floor_heartbeats PRIVATE rpc)
-
 add_executable(floor_commit baselines/floor_commit.c)
 target_link_libraries(floor_commit PRIVATE roster_options)
-
-add_executable(floor_relay baselines/floor_relay.c)
-target_link_libraries(floor_relay PRIVATE roster_options Threads::Threads)
 
 add_library(malloc_count MODULE malloc_count.c)
 target_link_libraries(malloc_count PRIVATE roster_options)
@@ -42,4 +36,3 @@ add_executable(roster_load
     loadgen/web_client.c)
 target_link_libraries(roster_load PRIVATE rpc PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO
     PkgConfig::JANSSON)
-add_subdirectory(assignor)

@@ -27,7 +27,6 @@ class Programs:
         self.rosterd = self.build / "server" / "rosterd"
         self.load = load / "roster_load"
         self.floor_echo = load / "floor_echo"
-        self.floor_heartbeats = load / "floor_heartbeats"
         self.floor_commit = load / "floor_commit"
         missing = [p for p in (self.rosterd, self.load, self.floor_echo) if not p.exists()]
         if missing:
@@ -155,10 +154,6 @@ class Floor:
 
 def floor_echo(programs, port):
     return Floor([[programs.floor_echo, port]], port)
-
-
-def floor_heartbeats(programs, port, leader_port):
-    return Floor([[programs.floor_heartbeats, port, leader_port]], port)
 
 
 def floor_commit(programs, port, directory):
