@@ -41,3 +41,9 @@ jobs:
           path: .build/coverage/report
           include-hidden-files: true
           if-no-files-found: error
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: mutation
+          path: .build/mutation.txt
+          include-hidden-files: true

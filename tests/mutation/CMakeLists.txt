@@ -7,5 +7,3 @@ add_test(NAME planted.edits COMMAND /usr/bin/python3 ../mutation/edits.py --chec
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 add_test(NAME planted.rules COMMAND /usr/bin/python3 -m unittest -v test_mutation
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-add_test(NAME docs.planted COMMAND /usr/bin/python3 ../mutation/table.py
-         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

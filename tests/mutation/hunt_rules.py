@@ -8,7 +8,6 @@ import os
 import re
 import subprocess
 
-import table
 from bugs import ROOT
 from build import BUILD, PLACE, build, cpu_s
 from rules import RULES, SHORT, program_of
@@ -141,10 +140,6 @@ def main(options):
     for bug in bugs:
         results, unnoticed = try_part(bug, options.budget)
         missed += len(unnoticed)
-        for result in results if options.write else []:
-            table.note(result, table.OF_RULES)
-    if options.write:
-        table.write()
     print(
         f"{len(bugs)} parts of {len({RULES[bug].rule for bug in bugs})} rules taken out, "
         f"{missed} tests did not notice; {len(bad)} tests fail without a bug"

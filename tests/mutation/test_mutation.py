@@ -13,9 +13,6 @@ import build
 import edits
 import hunt_rules
 import rules
-import table
-
-RESULT = {"bug": 6, "suite": "coordinators", "seeds": 1, "seconds": 0.1, "words": "a | b"}
 
 
 class Planted(unittest.TestCase):
@@ -42,11 +39,6 @@ class Planted(unittest.TestCase):
                 name = test if name == test else f"tests/scenarios/{name.replace('.', '/')}.txt"
                 self.assertIn(f"`{name}`", rows[part.rule], f"{part.rule}: {check}")
 
-    def test_a_rule_without_a_result_is_named(self):
-        self.assertRegex(table.made_of_rules([]), r"\| R1 \| 2011 \|.* no recorded result \|")
-        result = {"bug": 2011, "suite": rules.RULES[2011].checks[0], "seconds": 0.1, "words": "a"}
-        self.assertRegex(table.made_of_rules([result]), r"\| R1 \| 2011 \|.*\| 0.1 \| a \|")
-
     def test_what_a_test_said(self):
         transcript = (
             "/x/g.txt:7: not as expected\nexpected:\n1 a\n1 b\ngot:\n1 a\n1 c\n\n"
@@ -70,24 +62,6 @@ class Planted(unittest.TestCase):
             self.assertLessEqual(set(about.suites), set(bugs.SUITES), bug)
         for bug, suite in bugs.SHORT:
             self.assertIn(suite, bugs.BUGS[bug].suites)
-
-    def test_a_bug_without_a_result_is_named(self):
-        self.assertIn(
-            "| 7 | JoinGroup is answered before the generation is committed | no recorded result",
-            table.made([RESULT]),
-        )
-
-    def test_a_row_per_suite_and_the_bug_once(self):
-        text = table.made([{**RESULT, "suite": "chaos: churn"}, RESULT])
-        rows = [row for row in text.splitlines() if "a \\| b" in row]
-        self.assertTrue(rows[0].startswith("| 6 | OffsetCommit"), rows)
-        self.assertTrue(rows[1].startswith("|  |  | chaos: churn | 1 | 0.1 |"), rows)
-
-    def test_marks_that_are_missing(self):
-        with self.assertRaises(ValueError):
-            table.parts("no table here")
-        text = f"a\n{table.OF_BUGS.begin}\nrow\n{table.OF_BUGS.end}\nb\n"
-        self.assertEqual(table.parts(text), ("a\n", "row\n", "\nb\n"))
 
     def suite(self, program):
         suite = bugs.Suite("", "tests", "none", None, r"^seed \d+: (.+)$")
