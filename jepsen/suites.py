@@ -8,7 +8,7 @@ from lab.managed import ManagedLab
 from lab.proxy import ProxyLab
 from lab.secure import SecureLab
 
-TEST_CLIENT = ("P", "W1", "W2", "W3", "W5", "W7")
+TEST_CLIENT = ("probe", "commits", "churn", "idle", "static", "simple")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -17,11 +17,11 @@ class Suite:
     about: str
     faults: tuple  # names of families of faults, or of single faults (nemesis/)
     workloads: tuple = TEST_CLIENT  # of workloads.WORKLOADS
-    clients: tuple = ()  # names from clients.CLIENTS, for W8
+    clients: tuple = ()  # names from clients.CLIENTS, for the `real_clients` workload
     lab: type = Lab
     nodes: int = 3
     places: int = 4  # namespaces for clients
-    commits_per_s: int = 400  # commits per second that W1's members try to make
+    commits_per_s: int = 400  # the target rate of the `commits` workload
     settings: dict = dataclasses.field(default_factory=dict)  # of the nodes
     floors: dict = dataclasses.field(default_factory=dict)  # checkers/vacuity.py
     seconds: int = 180  # of the phase with faults
@@ -29,7 +29,7 @@ class Suite:
 
     @property
     def has_kafka(self):
-        return "W11" in self.workloads
+        return "records" in self.workloads
 
 
 REAL = ("franz-go", "sarama", "librdkafka", "java")
@@ -44,13 +44,13 @@ DECISIONS = (
 OPERATOR_FLOORS = {"handovers": 50, "pauses": 5, "seeks": 1, "drains": 2, "policy_failovers": 1}
 # What must happen at least once even in a short run of a workload.
 SHORT_FLOORS = {
-    "W10": ("handovers", "offsets_read", "versions_seen"),
-    "W11": ("output", "moved_to_kafka", "moved_to_roster"),
-    "W12": ("account_changes", *DECISIONS),
-    "W13": ("handovers", "pauses"),
-    "W14": ("node_changes",),
-    "W15": ("backups",),
-    "W16": ("handovers", "offsets_read", "versions_seen"),
+    "workers": ("handovers", "offsets_read", "versions_seen"),
+    "records": ("output", "moved_to_kafka", "moved_to_roster"),
+    "accounts": ("account_changes", *DECISIONS),
+    "operated_workers": ("handovers", "pauses"),
+    "membership": ("node_changes",),
+    "backups": ("backups",),
+    "few_workers": ("handovers", "offsets_read", "versions_seen"),
 }
 
 SUITES = {
@@ -82,13 +82,22 @@ SUITES = {
             "churn",
             "members come and go while nodes fail",
             ("clients", "kill-leader", "isolate-leader", "kill-in-rebalance", "rolling-restart"),
-            workloads=("P", "W1", "W2", "W3", "W4", "W5", "W7", "W9"),
+            workloads=(
+                "probe",
+                "commits",
+                "churn",
+                "idle",
+                "many_groups",
+                "static",
+                "simple",
+                "abuse",
+            ),
         ),
         Suite(
             "clients",
             "real clients of four languages under kills, partitions and pauses",
             ("kill-leader", "isolate-leader", "pause-leader", "rolling-restart", "clients"),
-            workloads=("P", "W1", "W8"),
+            workloads=("probe", "commits", "real_clients"),
             clients=REAL,
         ),
         Suite(
@@ -105,7 +114,7 @@ SUITES = {
                 "power-all",
                 "rolling-restart",
             ),
-            workloads=("P", "W10"),
+            workloads=("probe", "workers"),
             floors={
                 "leader_changes": 1,
                 "strikes": 50,
@@ -134,7 +143,7 @@ SUITES = {
                 "flaky-mixed",
                 "rolling-restart",
             ),
-            workloads=("P", "W1", "W12", "W13"),
+            workloads=("probe", "commits", "accounts", "operated_workers"),
             lab=SecureLab,
             places=2,
             commits_per_s=100,
@@ -164,7 +173,7 @@ SUITES = {
                 "power-all",
                 "rolling-restart",
             ),
-            workloads=("P", "W13"),
+            workloads=("probe", "operated_workers"),
             lab=ProxyLab,
             floors=OPERATOR_FLOORS,
             seconds=240,
@@ -183,7 +192,7 @@ SUITES = {
                 "isolate-leader",
                 "partition-with-clients",
             ),
-            workloads=("P", "W11"),
+            workloads=("probe", "records"),
             places=2,
             settings={"raft.election.timeout.ms": 1000},
             floors={
@@ -213,7 +222,7 @@ SUITES = {
                 "partition-bridge",
                 "partition-random",
             ),
-            workloads=(*TEST_CLIENT, "W14", "W15", "W16"),
+            workloads=(*TEST_CLIENT, "membership", "backups", "few_workers"),
             floors={
                 "node_changes": 15,
                 "node_changes_in_faults": 5,
@@ -230,7 +239,7 @@ SUITES = {
             "restore",
             "the cluster is lost, and restored or recovered, while its clients run",
             ("disaster", "kill-leader", "power-all", "isolate-leader", "partition-one-way"),
-            workloads=(*TEST_CLIENT, "W15", "W16"),
+            workloads=(*TEST_CLIENT, "backups", "few_workers"),
             floors={"restores": 2, "recoveries": 1, "backups_in_faults": 3, "handovers": 20},
             lab=ManagedLab,
             is_timed=False,

@@ -1,4 +1,5 @@
-"""C9: logins and ACLs (I23, I24), from access.jsonl of W12. Each line is an Operation:
+"""Checks logins and ACLs (`access_control`, `denied_writes`), from access.jsonl of the `accounts`
+workload. Each line is an Operation:
 
     change   the account now has [password] (None: no such user), and its ACLs if [granted]
     login    [node] has decided on [password]
@@ -69,7 +70,7 @@ def fits(op, state):
 def violation(invariant, op, text):
     return Violation(
         invariant,
-        "C9",
+        "access",
         f"{op.user}: a {op.what} by {op.via} on {op.node} {text}",
         [],
         op.begin,
@@ -88,7 +89,7 @@ def check_decision(op, changes, caught_up):
     if not any(fits(op, state) for state in possible):
         had = [(state.password, state.granted) for state in possible]
         yield violation(
-            "I23",
+            "access_control",
             op,
             f"was {'accepted' if op.outcome else 'denied'} (password: "
             f"{op.password}), while its (password, ACLs) were one of {had}",
@@ -97,10 +98,14 @@ def check_decision(op, changes, caught_up):
 
 def check_effect(op, changes, is_stored):
     if op.outcome and not is_stored:
-        yield violation("I2", op, f"was acknowledged, but partition {op.partition} has no offset")
+        yield violation(
+            "no_lost_commits", op, f"was acknowledged, but partition {op.partition} has no offset"
+        )
     is_forbidden = not any(state.granted for state in states(changes, op.begin, FOREVER))
     if is_stored and (op.outcome is False or op.outcome is None and is_forbidden):
-        yield violation("I24", op, f"was not allowed, but partition {op.partition} has its offset")
+        yield violation(
+            "denied_writes", op, f"was not allowed, but partition {op.partition} has its offset"
+        )
 
 
 def check(operations, caught_up):

@@ -26,14 +26,14 @@ WINDOW, NARROW = 200, 3
 
 
 def exact(events):
-    """Whether C1, with the fences of I4, finds a violation."""
+    """Whether the `registers` checker or the fencing check finds a violation."""
     history = History(events)
     generations = Generations(history)
     registers = Registers(history, generations)
     found = (
         history.problems + registers.violations + list(check.check_registers(history, registers))
     )
-    return bool(found) or any(v.invariant == "I4" for v in generations.check())
+    return bool(found) or any(v.invariant == "fencing" for v in generations.check())
 
 
 def plan(count):

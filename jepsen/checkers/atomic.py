@@ -1,5 +1,5 @@
-"""C1 across registers: the partitions of a commit are written at one moment, and those of a fetch
-are read at one moment.
+"""Atomicity across registers: the partitions of a commit are written at one moment, and those of a
+fetch are read at one moment.
 
 Each register alone may be linearizable although a fetch sees half of a commit. Here the
 operations of a group are the nodes of a graph. There is an edge if one operation certainly took
@@ -7,7 +7,7 @@ effect before another: because it ended before the other began, because a write 
 reads, or because all accesses to one value come before the write of the next value (the zones
 say which value came first). A cycle is a violation. If the zones say nothing about the order of
 two values, there is no edge. So the check finds no false violations, but misses some true ones.
-C2 finds those in the log.
+The `log` checker finds those in the log.
 """
 
 import bisect
@@ -183,8 +183,8 @@ def _violation(cycle):
     events = sorted({index for access in cycle for index in access.op.events()})
     ends = [access.op.ended for access in cycle if access.op.ended < FOREVER]
     return Violation(
-        "I1",
-        "C1",
+        "linearizability",
+        "registers",
         f"{cycle[0].op.group}: each must have taken effect before the next, round a circle: "
         f"{names}",
         events,

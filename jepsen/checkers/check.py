@@ -52,7 +52,7 @@ DISK_WORDS = (
     "write",
     "restore",
 )
-LOG_COVERAGE = 0.9  # share of the acknowledged commits that C2 has to cover
+LOG_COVERAGE = 0.9  # share of the acknowledged commits that the `log` checker has to cover
 TOLD_MAX = 50  # reported violations of one checker and invariant
 
 
@@ -99,7 +99,7 @@ class CheckResult:
 
 
 def check_registers(history, registers):
-    """C1: I1 and I2."""
+    """Checks `linearizability` and `no_lost_commits`."""
     origin = history.begin
     retention = history.options.get("retention_ms")
     retention = None if retention is None else retention * MS
@@ -121,12 +121,12 @@ def check_cluster(result, history, path):
     """Runs the checkers whose guarantees end with a restore."""
     generations = Generations(history)
     registers = Registers(history, generations)
-    result.run("C1 registers", lambda: registers.violations)
-    result.run("C1 registers", lambda: check_registers(history, registers))
-    result.run("C4 sessions", Sessions(history, generations).check)
+    result.run("registers", lambda: registers.violations)
+    result.run("registers", lambda: check_registers(history, registers))
+    result.run("sessions", Sessions(history, generations).check)
     if path is not None:
         try:
-            result.run("C3 porcupine", lambda: porcupine.check(path, history, result.porcupine))
+            result.run("porcupine", lambda: porcupine.check(path, history, result.porcupine))
         except porcupine.Unavailable as reason:
             result.invalid.append(f"Porcupine could not judge: {reason}")
 
@@ -138,21 +138,21 @@ def evaluate(
     are of the last one. [earlier]: dumps.Log. [fleet]: owners.read(). [records]: delivery.read().
     [accounts]: access.read()."""
     result = CheckResult(history)
-    result.run("C0 form", lambda: history.problems)
+    result.run("format", lambda: history.problems)
     clusters = clusters or [(history, None)]
     for part, path in clusters:
         check_cluster(result, part, path)
     generations = Generations(history)
-    result.run("C4 generations", generations.check)
-    result.run("C4 ownership", Ownership(history, generations).check)
+    result.run("generations", generations.check)
+    result.run("ownership", Ownership(history, generations).check)
     liveness = Liveness(history)
-    result.run("C4 liveness", liveness.check)
+    result.run("liveness", liveness.check)
     result.unavailability = liveness.table()
     if dumps:
         count = len(history.options.get("nodes") or dumps)
         log = dumps_module.Log(list(dumps), count, earlier)
         checker = log_module.LogCheck(clusters[-1][0], log)
-        result.run("C2 log", checker.check)
+        result.run("log", checker.check)
         result.coverage = checker.coverage
         result.invalid += [f"the dump of {name} has no end" for name in log.incomplete]
         least = history.options.get("log_share", LOG_COVERAGE)
@@ -161,12 +161,12 @@ def evaluate(
                 f"the nodes' logs cover {result.coverage['share']:.0%} of the acknowledged "
                 f"commits, at least {least:.0%} are wanted"
             )
-    result.run("C5 replicas", lambda: replicas.check(history, dumps, logs))
-    result.run("C6 health", lambda: health.check(history, logs))
-    result.run("C7 owners", lambda: owners.check(fleet or {}))
-    result.run("C8 delivery", lambda: delivery.check(records))
-    result.run("C9 access", lambda: access.check(accounts, access.catch_ups(history)))
-    result.run("C10 procedures", lambda: procedures.check(history))
+    result.run("replicas", lambda: replicas.check(history, dumps, logs))
+    result.run("health", lambda: health.check(history, logs))
+    result.run("owners", lambda: owners.check(fleet or {}))
+    result.run("delivery", lambda: delivery.check(records))
+    result.run("access", lambda: access.check(accounts, access.catch_ups(history)))
+    result.run("procedures", lambda: procedures.check(history))
     result.violations += list(durability(history, result.violations))
     result.violations.sort(key=lambda v: (v.begin, v.invariant))
     result.counts = vacuity.count(history, logs, fleet, records, accounts)
@@ -175,15 +175,15 @@ def evaluate(
 
 
 def durability(history, violations):
-    """I10: offsets that were lost or invented while disks were damaged."""
+    """`durability`: offsets that were lost or invented while disks were damaged."""
     faults = [f for f in history.faults if any(word in (f.name or "") for word in DISK_WORDS)]
     for violation in violations:
-        if violation.invariant not in ("I1", "I2", "I3"):
+        if violation.invariant not in ("linearizability", "no_lost_commits", "no_phantom_reads"):
             continue
         for fault in faults:
             if not violation.end or (fault.begin <= violation.end and fault.end >= violation.begin):
                 yield Violation(
-                    "I10",
+                    "durability",
                     violation.checker,
                     f"{fault.name} of {', '.join(map(str, fault.targets))}, and: {violation.text}",
                     fault.events + violation.events,
@@ -255,11 +255,11 @@ def check_directory(directory, with_porcupine=True):
 
 def print_result(result, directory):
     for violation in result.violations[:20]:
-        print(f"{violation.invariant} {violation.checker}: {violation.text}")
+        print(f"{violation.invariant} ({violation.checker}): {violation.text}")
     if len(result.violations) > 20:
         print(f"and {len(result.violations) - 20} more: results.json")
     for reason in result.invalid:
-        print(f"I13: {reason}")
+        print(f"coverage: {reason}")
     print(
         f"{directory}: {VERDICTS[result.status]}; {result.history.count} events, "
         f"{result.counts['ok']} ok, {result.counts['faults']} faults"
@@ -281,7 +281,9 @@ def main(arguments):
     parser.add_argument(
         "--prepare", action="store_true", help="build Porcupine, which needs a network"
     )
-    parser.add_argument("--no-porcupine", action="store_true", help="leave C3 out: needs no Go")
+    parser.add_argument(
+        "--no-porcupine", action="store_true", help="skip Porcupine, which needs Go"
+    )
     parsed = parser.parse_args([str(a) for a in arguments])
     if parsed.prepare:
         return prepare()

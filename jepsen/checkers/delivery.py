@@ -1,4 +1,4 @@
-"""C8: real records behind the gateway (I20 to I22), from the journal of W11.
+"""Checks real records behind the gateway, from the journal of the `records` workload.
 
 A line is `TIME WHAT GROUP PARTITION OFFSET NUMBER`, with the history's clock. Offsets are those of
 the input topic. Unused fields are - or 0.
@@ -51,8 +51,8 @@ def check(journal):
     if not journal["done"]:
         stuck = sorted(groups - {line.group for line in journal["finished"]})
         yield Violation(
-            "I9",
-            "C8",
+            "liveness",
+            "delivery",
             "after the last heal, not all records were read by "
             + (", ".join(stuck) or "the reader of the output")
             + "; see records/log",
@@ -88,12 +88,17 @@ def _offsets(journal):
             ends = [end for begin, end in spans[line.offset] if begin < line.time]
             if not ends:
                 yield Violation(
-                    "I21", "C8", f"{text}, which nobody had committed", [], line.time, line.time
+                    "resume_offset",
+                    "delivery",
+                    f"{text}, which nobody had committed",
+                    [],
+                    line.time,
+                    line.time,
                 )
             elif max(ends) < since:
                 yield Violation(
-                    "I21",
-                    "C8",
+                    "resume_offset",
+                    "delivery",
                     f"{text}, after a commit of {latest} was acknowledged",
                     [],
                     since,
@@ -107,8 +112,8 @@ def _input(journal):
     for line in journal["produced"]:
         if copies[line.number] != 1:
             yield Violation(
-                "I22" if copies[line.number] else "I20",
-                "C8",
+                "exactly_once" if copies[line.number] else "no_lost_records",
+                "delivery",
                 f"the input has the acknowledged record {line.number} {copies[line.number]} times",
                 [],
                 line.time,
@@ -123,19 +128,19 @@ def _records(journal, group):
         )
 
     wanted = records("input", "-")
-    problems = [("I20", "skipped", wanted - records("processed", group))]
+    problems = [("no_lost_records", "skipped", wanted - records("processed", group))]
     if "transactional" in group:
         output = records("output", group)
         problems += [
-            ("I22", "did not copy", wanted - output),
-            ("I22", "made surplus copies of", output - wanted),
+            ("exactly_once", "did not copy", wanted - output),
+            ("exactly_once", "made surplus copies of", output - wanted),
         ]
     for invariant, verb, wrong in problems:
         if wrong:
             partition, offset = min(wrong)
             yield Violation(
                 invariant,
-                "C8",
+                "delivery",
                 f"{group} {verb} {len(wrong)} records, first offset "
                 f"{offset} of partition {partition}",
             )

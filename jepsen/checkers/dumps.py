@@ -68,8 +68,8 @@ def read_dump(path):
 
 class Log:
     """batches: [(index, proposals)] in order, complete from `first` on. rows: the rows at first -
-    1. violations: I11, if two dumps disagree about what is committed. [earlier]: dumps of
-    earlier parts, the latest part first."""
+    1. violations: `replica_consistency`, if two dumps disagree about what is committed. [earlier]:
+    dumps of earlier parts, the latest part first."""
 
     def __init__(self, dumps, nodes_count=None, earlier=()):
         self.dumps = [d for d in dumps if d.end is not None]
@@ -128,8 +128,8 @@ class Log:
                 if other[0] != what and len(self.violations) < 20:
                     self.violations.append(
                         Violation(
-                            "I11",
-                            "C2",
+                            "replica_consistency",
+                            "log",
                             f"committed entry {raft_index} is {what} on {dump.name} and "
                             f"{other[0]} on {other[1]}",
                         )

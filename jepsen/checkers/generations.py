@@ -1,4 +1,4 @@
-"""I4 (fencing) and I5 (generations), and the time in which each generation can have existed.
+"""Checks `fencing` and `generations`, and the time in which each generation can have existed.
 
 A generation is *seen* when an ok has arrived that presupposes it. When a later generation is
 first seen, the earlier one is over. Requests that name it afterwards must be refused, and what
@@ -101,7 +101,7 @@ class Generations:
         if gen < 0:
             return op.call, op.ret
         lo, hi = max(op.call, life.birth(gen)), min(op.ret, life.death(gen)[0])
-        # a violation of I4, which is reported elsewhere
+        # a violation of `fencing`, which is reported elsewhere
         return (lo, hi) if lo <= hi else (op.call, op.ret)
 
     def last_moment(self, op):
@@ -122,7 +122,7 @@ class Generations:
     def _at(self, time):
         return seconds(time, self.history.begin)
 
-    # ---- I4 ----
+    # ---- fencing ----
 
     def _fencing(self, group, life, ops):
         for op in ops["commit"]:
@@ -133,8 +133,8 @@ class Generations:
             if seen and seen[0] > gen and not life.can_be_reborn(seen[3].call, op.ret):
                 other = seen[3]
                 yield Violation(
-                    "I4",
-                    "C4",
+                    "fencing",
+                    "generations",
                     f"{group}: a commit of generation {gen} was accepted; it was sent at "
                     f"{self._at(op.call)}, when generation {seen[0]} had been seen at "
                     f"{self._at(other.ret)} ({other.f})",
@@ -144,8 +144,8 @@ class Generations:
                 )
             elif op.ret < life.birth(gen):
                 yield Violation(
-                    "I4",
-                    "C4",
+                    "fencing",
+                    "generations",
                     f"{group}: a commit of generation {gen} was accepted at "
                     f"{self._at(op.ret)}, before anybody had sent the join that began it",
                     op.events(),
@@ -177,8 +177,8 @@ class Generations:
                 and not life.can_be_reborn(by.call, op.ret)
             ):
                 yield Violation(
-                    "I4",
-                    "C4",
+                    "fencing",
+                    "generations",
                     f"{group}: a commit of member {op.value['member']} was accepted after "
                     f"{by.answer['member']} had taken its place as {by.value['instance']} at "
                     f"{self._at(by.ret)}",
@@ -202,8 +202,8 @@ class Generations:
             leave = gone.get(op.value.get("member"))
             if op.kind == "ok" and op.value["gen"] >= 0 and leave and leave.ret < op.call:
                 yield Violation(
-                    "I4",
-                    "C4",
+                    "fencing",
+                    "generations",
                     f"{group}: a commit of member {op.value['member']} was accepted after "
                     f"it had left at {self._at(leave.ret)}",
                     leave.events() + op.events(),
@@ -240,8 +240,8 @@ class Generations:
                     and not any(before.call <= t <= after.ret for t in leaves[member])
                 ):
                     yield Violation(
-                        "I4",
-                        "C4",
+                        "fencing",
+                        "generations",
                         f"{group}: a commit without a generation was accepted while "
                         f"{member} was a member",
                         before.events() + op.events() + after.events(),
@@ -250,7 +250,7 @@ class Generations:
                     )
                     break
 
-    # ---- I5 ----
+    # ---- generations ----
 
     def _monotonic(self, group, life, ops):
         joins = [op for op in ops["join"] if op.kind == "ok"]
@@ -260,8 +260,8 @@ class Generations:
             if best and best[0] > op.answer["gen"] and not life.can_be_reborn(best[2].call, op.ret):
                 other = best[2]
                 yield Violation(
-                    "I5",
-                    "C4",
+                    "generations",
+                    "generations",
                     f"{group}: a join sent at {self._at(op.call)} was told generation "
                     f"{op.answer['gen']}, when generation {best[0]} had been told at "
                     f"{self._at(other.ret)}",
@@ -283,8 +283,8 @@ class Generations:
                 if before != what and not life.can_be_reborn(other.call, op.ret):
                     gen, aspect = key[0], key[1]
                     yield Violation(
-                        "I5",
-                        "C4",
+                        "generations",
+                        "generations",
                         f"{group} generation {gen}: {aspect} was {_plain(before)} at "
                         f"{self._at(other.ret)} on {other.node} and {_plain(what)} at "
                         f"{self._at(op.ret)} on {op.node}",
@@ -318,8 +318,8 @@ class Generations:
             ):
                 continue
             yield Violation(
-                "I5",
-                "C4",
+                "generations",
+                "generations",
                 f"{group} generation {op.answer['gen']}: {op.answer['member']} was told "
                 f"that it belongs to it, the leader's list is {_plain(members)}",
                 leader.events() + op.events(),

@@ -1,4 +1,5 @@
-"""C6: the processes of the nodes are healthy (I12), and nodes refuse damaged disks (a part of I10).
+"""The processes of the nodes are healthy (`process_health`), and nodes refuse damaged disks (a part
+of `durability`).
 
 If a line of a node's log tells of a crash, a sanitizer's report or a fatal end, a fault that has
 hit this node must explain it. The fault itself names patterns for this (`explains`), or they are
@@ -67,10 +68,12 @@ def check(history, logs=None):
             if any(p.search(line) for p in allowed):
                 continue
             if NEVER.search(line):
-                yield Violation("I12", "C6", f"{node} says: {line.strip()[:300]}")
+                yield Violation("process_health", "health", f"{node} says: {line.strip()[:300]}")
             elif FATAL.search(line) and not any(p.search(line) for p in patterns):
                 yield Violation(
-                    "I12", "C6", f"{node} ended, and no fault explains it: {line.strip()[:300]}"
+                    "process_health",
+                    "health",
+                    f"{node} ended, and no fault explains it: {line.strip()[:300]}",
                 )
     yield from _exits(history)
     yield from _resources(history)
@@ -89,7 +92,7 @@ def _exits(history):
             continue
         signal, status = value.get("signal"), value.get("status")
         if value.get("core") or signal in (4, 6, 7, 8, 11):
-            yield _event(event, "I12", f"{value['node']} crashed with signal {signal}")
+            yield _event(event, "process_health", f"{value['node']} crashed with signal {signal}")
         elif value.get("expected") or status in (0, None) and signal in (None, 0):
             continue
         elif not any(
@@ -98,7 +101,7 @@ def _exits(history):
         ):
             yield _event(
                 event,
-                "I12",
+                "process_health",
                 f"{value['node']} ended with status {status}, signal {signal} at "
                 f"{seconds(event['time'], history.begin)}, and no fault had hit it",
             )
@@ -115,9 +118,9 @@ def _resources(history):
         node, rss, fds = value["node"], value.get("rss_kb", 0), value.get("fds", 0)
         base = first.setdefault(node, rss)
         if rss > base * RSS_FACTOR + RSS_SLACK_KB:
-            yield _event(event, "I12", f"{node} grew from {base} to {rss} kB")
+            yield _event(event, "process_health", f"{node} grew from {base} to {rss} kB")
         if fds > FDS_MAX:
-            yield _event(event, "I12", f"{node} holds {fds} descriptors")
+            yield _event(event, "process_health", f"{node} holds {fds} descriptors")
 
 
 def _rejections(history):
@@ -134,7 +137,7 @@ def _rejections(history):
             ):
                 yield _event(
                     event,
-                    "I10",
+                    "durability",
                     f"{value['node']} serves at "
                     f"{seconds(event['time'], history.begin)} from a disk that {fault.name} had "
                     f"damaged",
@@ -142,4 +145,4 @@ def _rejections(history):
 
 
 def _event(event, invariant, text):
-    return Violation(invariant, "C6", text, [event["index"]], event["time"], event["time"])
+    return Violation(invariant, "health", text, [event["index"]], event["time"], event["time"])

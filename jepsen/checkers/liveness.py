@@ -1,4 +1,5 @@
-"""I9: the cluster works again after the last fault, and how long each fault kept it from working.
+"""`liveness`: the cluster works again after the last fault, and how long each fault kept it from
+working.
 
 The cluster is unavailable while no operation that needs the leader is answered with ok. The
 unavailability of a fault is the longest gap between such answers that begins in the fault or
@@ -81,7 +82,7 @@ class Liveness:
         if heal is None or self.history.options.get("liveness", True) is False:
             return
         if self.history.end - heal < ANSWER:
-            return  # the run is too short to tell, see I13
+            return  # the run is too short to tell, see vacuity.py
         yield from self._leader(heal)
         yield from self._first_commit(heal)
         yield from self._groups(heal)
@@ -102,8 +103,8 @@ class Liveness:
             return
         if not any(heal < time <= until for time, _, _ in self.history.leaders()):
             yield Violation(
-                "I9",
-                "C4",
+                "liveness",
+                "liveness",
                 f"no leader was seen and nothing was answered within "
                 f"{(until - heal) // S} s of the last heal at {self._at(heal)}",
                 [],
@@ -121,8 +122,8 @@ class Liveness:
         ]
         if asked and not done:
             yield Violation(
-                "I9",
-                "C4",
+                "liveness",
+                "liveness",
                 f"no commit was accepted within {(until - heal) // S} s of the last "
                 f"heal at {self._at(heal)}",
                 asked[0].events(),
@@ -147,8 +148,8 @@ class Liveness:
                     continue
                 if not any(op.call - (due - heal) <= change for change in changes):
                     yield Violation(
-                        "I9",
-                        "C4",
+                        "liveness",
+                        "liveness",
                         f"{group} is {op.answer['state']} at {self._at(op.ret)}, "
                         f"after a heal at {self._at(heal)} and without members that come "
                         f"or go",
@@ -169,8 +170,8 @@ class Liveness:
                 and op.f not in ("join", "sync")
             ):
                 yield Violation(
-                    "I9",
-                    "C4",
+                    "liveness",
+                    "liveness",
                     f"a {op.f} to {op.node} sent at {self._at(op.call)}, long after "
                     f"the last heal at {self._at(heal)}, was never answered",
                     op.events(),
@@ -180,8 +181,8 @@ class Liveness:
                 return
             if op.kind == "open" and op.call < self.history.end - 60 * S:
                 yield Violation(
-                    "I9",
-                    "C4",
+                    "liveness",
+                    "liveness",
                     f"a {op.f} to {op.node} sent at {self._at(op.call)} has no end",
                     op.events(),
                     op.call,
@@ -249,8 +250,8 @@ class Liveness:
                 and end - begin > WORST_TIMEOUTS * self.timeout
             ):
                 yield Violation(
-                    "I9",
-                    "C4",
+                    "liveness",
+                    "liveness",
                     f"{fault.name} of {', '.join(map(str, fault.targets))} at "
                     f"{self._at(fault.begin)} left a majority connected, but nothing was answered "
                     f"from {self._at(begin)} to {self._at(end)}: "
@@ -263,8 +264,8 @@ class Liveness:
         for row in self.table():
             if row["judged"] >= MIN_SAMPLES and row["median_timeouts"] > MEDIAN_TIMEOUTS:
                 yield Violation(
-                    "I9",
-                    "C4",
+                    "liveness",
+                    "liveness",
                     f"{row['fault']}: the median of {row['judged']} unavailabilities "
                     f"is {row['median_timeouts']:.2f} election timeouts",
                 )

@@ -1,5 +1,5 @@
-"""C2 compares the history with the log. This is the strongest check, because the log gives the
-order and the outcomes.
+"""The `log` checker compares the history with the log. This is the strongest check, because the log
+gives the order and the outcomes.
 
 A position is (index, proposal). Each acknowledged commit is in the log exactly once as accepted,
 and no refused commit is accepted anywhere. Positions rise in real time. Each accepted commit
@@ -129,8 +129,8 @@ class Replay:
         if body["generation"] <= (before or 0):
             self.violations.append(
                 Violation(
-                    "I5",
-                    "C2",
+                    "generations",
+                    "log",
                     f"{group}: generation {body['generation']} was begun at {position[0]} after "
                     f"{before}",
                 )
@@ -156,8 +156,8 @@ class Replay:
             if body["generation"] != generation:
                 self.violations.append(
                     Violation(
-                        "I4",
-                        "C2",
+                        "fencing",
+                        "log",
                         f"{group}: a commit of generation {body['generation']} was accepted at "
                         f"{position[0]}, where the generation is {generation}",
                     )
@@ -165,8 +165,8 @@ class Replay:
             elif names is not None and member is not None and member not in names:
                 self.violations.append(
                     Violation(
-                        "I4",
-                        "C2",
+                        "fencing",
+                        "log",
                         f"{group}: a commit of {member} was accepted at {position[0]}, where the "
                         f"members are {', '.join(sorted(names))}",
                     )
@@ -248,16 +248,16 @@ class LogCheck:
                     self.positions[id(op)] = places[0]
                 detail = None
                 if op.kind == "ok" and error == 0 and not places and op.call > self.covered_from:
-                    detail, invariant = "was acknowledged, but is not in the log", "I2"
+                    detail, invariant = "was acknowledged, but is not in the log", "no_lost_commits"
                 elif len(places) > 1 and not op.may_repeat and value == self._metadata(op, key):
-                    detail, invariant = f"stands in the log {len(places)} times", "I1"
+                    detail, invariant = f"stands in the log {len(places)} times", "linearizability"
                 elif op.is_rejection(error) and places and value == self._metadata(op, key):
                     detail = f"was refused with {op.error or error}, but accepted at {places[0][0]}"
-                    invariant = "I3"
+                    invariant = "no_phantom_reads"
                 if detail:
                     yield Violation(
                         invariant,
-                        "C2",
+                        "log",
                         f"{key[0]} {key[1]}/{key[2]}: the commit of {value} "
                         f"by process {op.process} {detail}",
                         op.events(),
@@ -278,8 +278,8 @@ class LogCheck:
             if best and best[0] > self.positions[id(op)]:
                 other = by_index[best[1]]
                 yield Violation(
-                    "I1",
-                    "C2",
+                    "linearizability",
+                    "log",
                     f"a commit sent at {self._at(op.call)} stands in the log before "
                     f"one that was acknowledged at {self._at(other.ret)}",
                     other.events() + op.events(),
@@ -363,8 +363,8 @@ class LogCheck:
             or "no single position has all of what was read"
         )
         return Violation(
-            "I1",
-            "C2",
+            "linearizability",
+            "log",
             f"{op.group}: a fetch on {op.node} from {self._at(op.call)} to "
             f"{self._at(op.ret)}, between positions {lo[0]} and "
             f"{'the end' if hi == END else hi[0]}: {detail}",
@@ -389,8 +389,8 @@ class LogCheck:
             if fact is None:
                 if self.log.first == 1:
                     yield Violation(
-                        "I5",
-                        "C2",
+                        "generations",
+                        "log",
                         f"{op.group}: a join was told generation {key[1]}, which is not in the log",
                         op.events(),
                         op.call,
@@ -398,8 +398,8 @@ class LogCheck:
                     )
             elif fact[0] != op.answer["protocol"]:
                 yield Violation(
-                    "I5",
-                    "C2",
+                    "generations",
+                    "log",
                     f"{op.group} generation {key[1]}: a join was told protocol "
                     f"{op.answer['protocol']}, the log says {fact[0]}",
                     op.events(),

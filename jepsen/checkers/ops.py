@@ -17,7 +17,8 @@ FOREVER = 1 << 62
 INDEFINITE = frozenset({-1, 5, 6, 7, 14, 15, 16, 27})
 # "exception": the library of a real client has given up and does not say why.
 ENDINGS = frozenset({"timeout", "closed", "refused", "exception"})
-# Errors that refuse a whole request without any effect, and that only abuse (W9) should get.
+# Errors that refuse a whole request without any effect, and that only the `abuse` workload should
+# get.
 ABUSE = frozenset({17, 35, 42, 44, 86, 100})
 EXPECTED = form.DEFINITE | INDEFINITE | ENDINGS | ABUSE
 WITHOUT_EFFECT = form.DEFINITE | ABUSE | {"refused"}
@@ -126,8 +127,8 @@ class History:
         if len(self.problems) < 100:
             self.problems.append(
                 Violation(
-                    "FORMAT",
-                    "C0",
+                    "format",
+                    "format",
                     f"event {event.get('index')}: {text}",
                     [event.get("index")],
                     event.get("time", 0),

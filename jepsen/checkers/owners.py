@@ -1,5 +1,5 @@
-"""C7: what the commands under `rosterctl work` did (../fleet). All processes of a group append to
-one journal, so its order is that in which things happened:
+"""Checks what the commands under `rosterctl work` did (../fleet). All processes of a group append
+to one journal, so its order is that in which things happened:
 
     NANOSECONDS WHAT WORKER SHARD OWNER_EPOCH NUMBER
 
@@ -57,7 +57,7 @@ def lease_violations(hoards, takes):
     for hoard, take in itertools.product(hoards, takes):
         if take.epoch > hoard.epoch and take.time < hoard.number:
             yield (
-                "I14",
+                "mutual_exclusion",
                 (
                     f"{take.worker} begins {(hoard.number - take.time) // 10**6} ms before "
                     f"the lease to {hoard.worker} ends"
@@ -80,7 +80,10 @@ class Shard:
         self.may_go_back = False  # the watcher has seen no other owner since a restore
 
     def conflict(self, line):
-        yield "I14", f"{line.worker} starts a command while that of {self.owner.worker} runs"
+        yield (
+            "mutual_exclusion",
+            f"{line.worker} starts a command while that of {self.owner.worker} runs",
+        )
 
     def take(self, line):
         before, self.owner = self.owner, line
@@ -88,7 +91,7 @@ class Shard:
         yield from lease_violations(self.hoards, [line])
         if line.epoch < before.epoch + (line.worker != before.worker):
             yield (
-                "I15",
+                "owner_epochs",
                 (
                     f"{line.worker} has the owner epoch {line.epoch} after {before.worker} "
                     f"had {before.epoch}"
@@ -105,13 +108,16 @@ class Shard:
     def name(self, line):
         worker = self.workers.setdefault(line.epoch, line.worker)
         if worker != line.worker:
-            yield "I18", f"the owner epoch {line.epoch} is of {worker} and of {line.worker}"
+            yield (
+                "watch_consistency",
+                f"the owner epoch {line.epoch} is of {worker} and of {line.worker}",
+            )
 
     def work(self, line):
         if self.is_gone:
-            yield "I19", f"{line.worker} works on it after its deletion"
+            yield "shard_deletion", f"{line.worker} works on it after its deletion"
         if self.is_paused:
-            yield "I25", f"{line.worker} works on it while it is paused"
+            yield "pause", f"{line.worker} works on it while it is paused"
 
     def begin(self, line):
         yield from self.work(line)
@@ -124,16 +130,25 @@ class Shard:
             *(offset for epoch, offset in self.released.items() if epoch < line.epoch),
         )
         if line.number < least:
-            yield "I16", f"{line.worker} begins at {line.number}, though {least} was saved"
+            yield (
+                "saved_progress",
+                f"{line.worker} begins at {line.number}, though {least} was saved",
+            )
         if line.number > self.done:
-            yield "I16", f"{line.worker} begins at {line.number}, but only {self.done} is done"
+            yield (
+                "saved_progress",
+                f"{line.worker} begins at {line.number}, but only {self.done} is done",
+            )
         if line.epoch != self.owner.epoch:
             self.stored = line.number
         yield from self.take(line)
 
     def run(self, line):
         if line.number <= self.time:
-            yield "I17", f"{line.worker} runs the time {line.number} after {self.time} was run"
+            yield (
+                "cron_at_most_once",
+                f"{line.worker} runs the time {line.number} after {self.time} was run",
+            )
         self.time = line.number
         yield from self.take(line)
 
@@ -179,21 +194,30 @@ class Shard:
     def listed(self, line):
         epoch = self.versions.setdefault(line.number, line.epoch)
         if epoch != line.epoch:
-            yield "I18", f"version {line.number} has the owner epochs {epoch} and {line.epoch}"
+            yield (
+                "watch_consistency",
+                f"version {line.number} has the owner epochs {epoch} and {line.epoch}",
+            )
         yield from self.name(line)
 
     def seen(self, line):
         if line.number < self.seen_version:
-            yield "I18", f"a watcher goes back from version {self.seen_version} to {line.number}"
+            yield (
+                "watch_consistency",
+                f"a watcher goes back from version {self.seen_version} to {line.number}",
+            )
         elif 0 < line.epoch < self.seen_epoch and not self.may_go_back:
-            yield "I18", f"a watcher goes back from owner epoch {self.seen_epoch} to {line.epoch}"
+            yield (
+                "watch_consistency",
+                f"a watcher goes back from owner epoch {self.seen_epoch} to {line.epoch}",
+            )
         self.may_go_back &= line.epoch in (0, self.seen_epoch)
         self.seen_version, self.seen_epoch = line.number, line.epoch or self.seen_epoch
         yield from self.listed(line)
 
     def saved(self, line):
         if line.number < self.read:
-            yield "I16", f"the stored offset falls from {self.read} to {line.number}"
+            yield "saved_progress", f"the stored offset falls from {self.read} to {line.number}"
         self.read = line.number
 
 
@@ -217,11 +241,11 @@ def check(groups):
         for shard, epoch, offset in RELEASED.findall(log):
             shards[shard].released[int(epoch)] = int(offset)
         for text in DAMAGE.findall(log):
-            yield Violation("I12", "C7", f"{group}: a worker says: {text[:300]}")
+            yield Violation("process_health", "owners", f"{group}: a worker says: {text[:300]}")
         for line in work_while_drained(lines):
             yield Violation(
-                "I26",
-                "C7",
+                "drain",
+                "owners",
                 f"{group}/{line.shard}: the drained {line.worker} works on it",
                 [],
                 line.time,
@@ -229,11 +253,18 @@ def check(groups):
             )
         for line in lines:
             if line.what == "stuck":
-                yield Violation("I9", "C7", f"{group} does not get on", [], line.time, line.time)
+                yield Violation(
+                    "liveness", "owners", f"{group} does not get on", [], line.time, line.time
+                )
             elif line.shard != "-":
                 for invariant, text in getattr(shards[line.shard], line.what)(line):
                     yield Violation(
-                        invariant, "C7", f"{group}/{line.shard}: {text}", [], line.time, line.time
+                        invariant,
+                        "owners",
+                        f"{group}/{line.shard}: {text}",
+                        [],
+                        line.time,
+                        line.time,
                     )
 
 

@@ -1,4 +1,4 @@
-"""I6: a partition has one owner.
+"""`partition_ownership`: a partition has one owner.
 
 In each generation of a classic group, SyncGroup gives each member the part that the elected
 leader has sent for it. The parts do not overlap, and cover the partitions of all topics to which
@@ -68,8 +68,8 @@ class Ownership:
         if not by_leader:
             if sent and any(flat(op.answer["assignment"]) for _, op in received):
                 yield Violation(
-                    "I6",
-                    "C4",
+                    "partition_ownership",
+                    "ownership",
                     f"{group} generation {gen}: assignments were handed out, "
                     f"but the leader {leader} sent none",
                     sent[0].events(),
@@ -92,8 +92,8 @@ class Ownership:
             problems.append((op, wrong[0], wanted))
         op, (member, got), wanted = problems[0]
         yield Violation(
-            "I6",
-            "C4",
+            "partition_ownership",
+            "ownership",
             f"{group} generation {gen}: {member} got {_plain(got.answer['assignment'])} at "
             f"{self._at(got.ret)}, the leader sent it {_plain_flat(wanted.get(member, ()))}",
             op.events() + got.events(),
@@ -108,8 +108,8 @@ class Ownership:
                 holder, other = owner.setdefault(partition, (member, op))
                 if holder != member:
                     yield Violation(
-                        "I6",
-                        "C4",
+                        "partition_ownership",
+                        "ownership",
                         f"{group} generation {gen}: {partition[0]}/{partition[1]} was given to "
                         f"{other.value['member']} and to {op.value['member']}",
                         other.events() + op.events(),
@@ -131,8 +131,8 @@ class Ownership:
         if missing:
             last = max((op for _, op in received), key=lambda op: op.ret)
             yield Violation(
-                "I6",
-                "C4",
+                "partition_ownership",
+                "ownership",
                 f"{group} generation {gen}: nobody was given "
                 f"{', '.join(f'{t}/{p}' for t, p in missing[:5])}",
                 last.events(),
@@ -158,8 +158,8 @@ class Ownership:
                     if detail:
                         group, topic, partition = key
                         yield Violation(
-                            "I6",
-                            "C4",
+                            "partition_ownership",
+                            "ownership",
                             f"{group}: {topic}/{partition} was assigned to {later.process} at "
                             f"{self._at(later.begin)} while {earlier.process} owned it since "
                             f"{self._at(earlier.begin)}{detail}",
@@ -232,8 +232,8 @@ class Ownership:
                     done = reached.get((what.group, topic, partition), -1)
                     if offset > done:
                         yield Violation(
-                            "I6",
-                            "C4",
+                            "partition_ownership",
+                            "ownership",
                             f"{what.group}: process {what.process} commits {offset} on "
                             f"{topic}/{partition}, but only {done} has been processed",
                             what.events(),

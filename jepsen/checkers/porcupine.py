@@ -1,4 +1,4 @@
-"""C3: runs ../porcupine, an independent check, on a history file.
+"""Runs ../porcupine, an independent check, on a history file.
 
 The program is built once on a machine with a network (`check --prepare`), and again when its
 source changes. It has limits, which ../porcupine/main.go explains. The results say what it has
@@ -82,6 +82,10 @@ def check(path, history, told):
     for key in TOLD:
         told[key] = (max if key == "widest" else sum)((told.get(key, 0), result[key]))
     for register in result["illegal"] or []:
-        yield Violation("I1", "C3", f"{register}: not linearizable, says Porcupine")
+        yield Violation(
+            "linearizability", "porcupine", f"{register}: not linearizable, says Porcupine"
+        )
     for register in result["unknown"] or []:
-        yield Violation("I1", "C3", f"{register}: Porcupine did not come to an end")
+        yield Violation(
+            "linearizability", "porcupine", f"{register}: Porcupine did not come to an end"
+        )

@@ -1,10 +1,10 @@
-"""C10: an operator's procedures (../operations, ../nemesis/disaster.py). It reads these `observed`
-events:
+"""Checks an operator's procedures (../operations, ../nemesis/disaster.py). It reads these
+`observed` events:
 
     changed           the `command`, started at the time `began` under `leader`, has `removed` and
                       `added` nodes, and reports `members`
     transferred       the leadership was transferred to the node
-    backup            a backup has the state `hash` at `index`; C5 compares it
+    backup            a backup has the state `hash` at `index`; the `replicas` checker compares it
     restored          all nodes are down, and will start from a file with `index` and `offsets`. A
                       recovery has made it from the logs of `survivors`
     procedure_failed  a command did not succeed, or a backup is invalid: `message`
@@ -55,7 +55,7 @@ def _initial_commits(restore):
 
 def check(history):
     for event in events_of(history, "procedure_failed"):
-        yield _at(event, "I27", event["value"]["message"])
+        yield _at(event, "administration", event["value"]["message"])
     yield from _members(history)
     if restores := events_of(history, "restored"):
         yield from _fencing(history, [event["time"] for event in restores])
@@ -65,7 +65,7 @@ def check(history):
 
 
 def _at(event, invariant, text):
-    return Violation(invariant, "C10", text, [event["index"]], event["time"], event["time"])
+    return Violation(invariant, "procedures", text, [event["index"]], event["time"], event["time"])
 
 
 def _members(history):
@@ -78,14 +78,15 @@ def _members(history):
         if members != wanted:
             yield _at(
                 event,
-                "I27",
+                "administration",
                 f"after {change['command']} the members are {sorted(members)} "
                 f"instead of {sorted(wanted)}",
             )
 
 
 def _fencing(history, times):
-    """Only one cluster accepts a member id or a generation. C4 checks that generations rise."""
+    """Only one cluster accepts a member id or a generation. The `generations` checker checks that
+    generations rise."""
     firsts = {}
     for op in history.ops:
         told = op.answer if op.f == "join" else op.value
@@ -97,8 +98,8 @@ def _fencing(history, times):
             if before != cluster:
                 firsts[op.group, what] = cluster, op
                 yield Violation(
-                    "I28",
-                    "C10",
+                    "restore",
+                    "procedures",
                     f"{op.group}: a {op.f} succeeded with {what}, which is from before a restore",
                     first.events() + op.events(),
                     op.call,
@@ -110,7 +111,7 @@ def _invented(history, restore):
     """A recovery may keep unacknowledged commits, but no refused ones."""
     for group, parts in restore["value"]["offsets"].items():
         if group not in history.by_group:
-            continue  # a group of workers, which C7 checks
+            continue  # a group of workers, which the `owners` checker checks
         sent = {
             tuple(part)
             for op in history.by_group[group]["commit"]
@@ -121,7 +122,7 @@ def _invented(history, restore):
             if tuple(part) not in sent:
                 yield _at(
                     restore,
-                    "I28",
+                    "restore",
                     f"{group}: {restore['value']['node']} has {part}, which "
                     "was refused or never committed",
                 )
@@ -141,7 +142,7 @@ def _survivors(history, restore):
     if file["index"] < applied:
         yield _at(
             restore,
-            "I28",
+            "restore",
             f"{file['node']} ends at index {file['index']}, but a survivor had applied {applied}",
         )
 

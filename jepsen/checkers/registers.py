@@ -59,7 +59,7 @@ def _epoch(epoch):
 
 
 class Registers:
-    """registers: by key. violations: those of I3 that showed here."""
+    """registers: by key. violations: those of `no_phantom_reads` that showed here."""
 
     def __init__(self, history, generations):
         self.history, self.generations = history, generations
@@ -160,8 +160,8 @@ class Registers:
         else:
             self.violations.append(
                 Violation(
-                    "I3",
-                    "C1",
+                    "no_phantom_reads",
+                    "registers",
                     f"{register}: a fetch on {op.node} returned offset {offset}, leader epoch "
                     f"{epoch}, metadata {metadata!r}, but {detail}",
                     events + op.events(),

@@ -1,4 +1,4 @@
-"""I2: a value that was acknowledged or read never disappears.
+"""`no_lost_commits`: a value that was acknowledged or read never disappears.
 
 This check is independent of the exact one. When a read begins, some values have certainly been
 in effect: those of acknowledged commits, and those that earlier reads have returned. The read
@@ -42,8 +42,8 @@ def _last_moment(register, read):
 
 def _violation(register, read, known, origin):
     return Violation(
-        "I2",
-        "C1",
+        "no_lost_commits",
+        "registers",
         f"{register}: {describe(read)} at {seconds(read.lo, origin)} returned {read.value}, "
         f"although {known.value} was in effect by {seconds(known.hi, origin)} ({describe(known)}) "
         f"and was committed later than that",

@@ -1,4 +1,5 @@
-"""C5, I11: all nodes have the same state at the same index. The hashes come from the dumps, from
+"""`replica_consistency`: all nodes have the same state at the same index. The hashes come from the
+dumps, from
 `observed` events and from the status lines in the nodes' logs.
 """
 
@@ -16,8 +17,8 @@ def check(history, dumps=(), logs=None):
         first = seen.setdefault(index, (digest, source))
         if first[0] != digest:
             yield Violation(
-                "I11",
-                "C5",
+                "replica_consistency",
+                "replicas",
                 f"at index {index} the state's hash is {first[0]} on {first[1]} "
                 f"and {digest} on {source}",
                 [] if event is None else [event["index"]],

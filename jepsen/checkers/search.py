@@ -1,5 +1,5 @@
-"""C1 for registers whose values are not unique, because offsets are deleted or may expire. An exact
-search follows all states in which the register can be, from event to event.
+"""Linearizability of registers whose values are not unique, because offsets are deleted or may
+expire. An exact search follows all states in which the register can be, from event to event.
 
 A configuration consists of a value, the number of deletions of unknown outcome that have taken
 effect, and the open operations that have. When an operation ends, only configurations remain in
@@ -23,8 +23,8 @@ class Undecided(Exception):
 
 
 def check_register(register, retention=None, origin=0):
-    """The first violation of I1, or None. [retention] says how many ns after its commit an offset
-    may disappear; None: never."""
+    """The first violation of `linearizability`, or None. [retention] says how many ns after its
+    commit an offset may disappear; None: never."""
     accesses = _relevant(register)
     events = sorted(
         [(a.lo, 0, i) for i, a in enumerate(accesses)]
@@ -38,7 +38,9 @@ def check_register(register, retention=None, origin=0):
             elif not search.end(i, time):
                 return _violation(register, accesses[i], search.values_before, origin)
     except Undecided:
-        return Violation("I1", "C1", f"{register}: too many operations at once; not decided")
+        return Violation(
+            "linearizability", "registers", f"{register}: too many operations at once; not decided"
+        )
     return None
 
 
@@ -138,8 +140,8 @@ class _Search:
 def _violation(register, access, values, origin):
     could = ", ".join(sorted(values))
     return Violation(
-        "I1",
-        "C1",
+        "linearizability",
+        "registers",
         f"{register}: {describe(access)}, {seconds(access.op.call, origin)} to "
         f"{seconds(access.op.ended, origin)}, fits nowhere: before it the value can only have been "
         f"{could}",

@@ -1,14 +1,15 @@
-"""I7: a member that sends heartbeats is not removed. I8: a silent one is.
+"""`no_false_eviction`: a member that sends heartbeats is not removed. `session_expiry`: a silent
+one is.
 
 Only members whose heartbeats are in the history are checked. A member is *heard* when an answer
 proves that its request has arrived: ok, and for a heartbeat also REBALANCE_IN_PROGRESS. A member
 is *removed* when it is told UNKNOWN_MEMBER_ID, or is missing in a generation although it has not
 left and its instance id did not go to another member.
 
-For I7 the removal must come after a silence of at least one session under one leader. The
-silence begins with the last request that was heard, or with the last change of the leader, since
-a new leader starts all sessions again. A member may also be removed because a rebalance took
-longer than allowed, or because its group was deleted.
+For `no_false_eviction` the removal must come after a silence of at least one session under one
+leader. The silence begins with the last request that was heard, or with the last change of the
+leader, since a new leader starts all sessions again. A member may also be removed because a
+rebalance took longer than allowed, or because its group was deleted.
 """
 
 import bisect
@@ -88,7 +89,7 @@ class Sessions:
     def _at(self, time):
         return seconds(time, self.history.begin)
 
-    # ---- I7 ----
+    # ---- no_false_eviction ----
 
     def _false_evictions(self, group, life, ops, members):
         for member in members.values():
@@ -161,8 +162,8 @@ class Sessions:
         takeover = [t for t in self.takeovers if heard.call < t < removed]
         detail = f", a node took over at {self._at(takeover[-1])}" if takeover else ""
         return Violation(
-            "I7",
-            "C4",
+            "no_false_eviction",
+            "sessions",
             f"{group}: {member.name} {how} at {self._at(removed)}; it was heard with a "
             f"{heard.f} sent at {self._at(heard.call)}{detail}; its session is {member.session} ms",
             heard.events() + op.events(),
@@ -207,7 +208,7 @@ class Sessions:
                         f"is missing in generation {after}, told",
                     )
 
-    # ---- I8 ----
+    # ---- session_expiry ----
 
     def _real_evictions(self, group, life, ops, members):
         told = set()
@@ -226,8 +227,8 @@ class Sessions:
                     if due < op.call and op.ret < following and member.name not in told:
                         told.add(member.name)
                         yield Violation(
-                            "I8",
-                            "C4",
+                            "session_expiry",
+                            "sessions",
                             f"{group}: {member.name} was silent since {self._at(last)} and "
                             f"should be gone by {self._at(due)}, but a {op.f} sent at "
                             f"{self._at(op.call)} still says that it is a member",

@@ -1,4 +1,4 @@
-"""C9 on journals that were written by hand. Times are in seconds."""
+"""The `access` checker on journals that were written by hand. Times are in seconds."""
 
 import unittest
 
@@ -45,7 +45,9 @@ class Access(unittest.TestCase):
         ):
             for outcome in True, False:
                 attempt = tried(what, begin, outcome, password)
-                self.assertEqual(violated(attempt), ["I23"] * (outcome not in valid), attempt)
+                self.assertEqual(
+                    violated(attempt), ["access_control"] * (outcome not in valid), attempt
+                )
 
     def test_a_node_may_be_stale_until_it_restarts_or_the_run_ends(self):
         for attempt in (
@@ -55,18 +57,24 @@ class Access(unittest.TestCase):
         ):
             self.assertEqual(violated(attempt, caught_up=[("n2", 44 * S), ("n1", 47 * S)]), [])
             for node in "n1", None:
-                self.assertEqual(violated(attempt, caught_up=[(node, 44 * S)]), ["I23"], attempt)
+                self.assertEqual(
+                    violated(attempt, caught_up=[(node, 44 * S)]), ["access_control"], attempt
+                )
 
     def test_a_stale_node_neither_rejects_a_password_nor_invents_one(self):
-        self.assertEqual(violated(tried("login", 35, False, "b", "HTTP", seconds=2)), ["I23"])
-        self.assertEqual(violated(tried("login", 35, True, "x", "HTTP", seconds=2)), ["I23"])
+        self.assertEqual(
+            violated(tried("login", 35, False, "b", "HTTP", seconds=2)), ["access_control"]
+        )
+        self.assertEqual(
+            violated(tried("login", 35, True, "x", "HTTP", seconds=2)), ["access_control"]
+        )
 
     def test_effects(self):
         for begin, outcome, if_stored, if_not in (
-            (25, True, [], ["I2"]),
-            (15, False, ["I24"], []),
+            (25, True, [], ["no_lost_commits"]),
+            (15, False, ["denied_writes"], []),
             (15, None, [], []),
-            (45, None, ["I24"], []),
+            (45, None, ["denied_writes"], []),
         ):
             for partitions, wanted in ([0], if_stored), ([], if_not):
                 self.assertEqual(

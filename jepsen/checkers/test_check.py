@@ -50,7 +50,7 @@ class Command(InDirectory):
     def test_violation(self):
         self.assertEqual(self.run_check(BUSY + " | C 60-70 fetch a"), check.VIOLATION)
         self.assertEqual(self.results()["verdict"], "violation")
-        self.assertIn("I1", self.results()["invariants"])
+        self.assertIn("linearizability", self.results()["invariants"])
 
     def test_invalid(self):
         self.assertEqual(self.run_check(BUSY, IDLE), check.INVALID)

@@ -1,4 +1,4 @@
-"""C8 on small journals of one group and one partition."""
+"""The `delivery` checker on small journals of one group and one partition."""
 
 import unittest
 
@@ -45,24 +45,24 @@ class Offsets(unittest.TestCase):
             "an aborted offset": f"{FIVE}, aborted, {fetch(9)}",
             "the offset of an open transaction": f"{FIVE}, {fetch(9)}, {NINE}",
         }.items():
-            self.assertEqual(violated(steps), ["I21"], why)
+            self.assertEqual(violated(steps), ["resume_offset"], why)
 
 
 class Records(unittest.TestCase):
     def test_a_plain_group_may_repeat_but_not_skip(self):
         self.assertEqual(violated(f"{PROCESSED}, processed 1"), [])
-        self.assertEqual(violated(f"{INPUT}, processed 1, processed 1"), ["I20"])
-        self.assertEqual(violated(INPUT), ["I20"])
+        self.assertEqual(violated(f"{INPUT}, processed 1, processed 1"), ["no_lost_records"])
+        self.assertEqual(violated(INPUT), ["no_lost_records"])
 
     def test_a_transactional_group_copies_each_record_once(self):
         for offsets, wrong in (("01", 0), ("0", 1), ("011", 1), ("012", 1), ("00", 2)):
             steps = PROCESSED + "".join(f", output {offset}" for offset in offsets)
-            self.assertEqual(violated(steps, "transactional"), ["I22"] * wrong, offsets)
+            self.assertEqual(violated(steps, "transactional"), ["exactly_once"] * wrong, offsets)
 
     def test_the_input_has_each_acknowledged_record_once(self):
         self.assertEqual(violated("input 0 70"), [])
-        self.assertEqual(violated("produced 0 70"), ["I20"])
-        self.assertEqual(violated("produced 0 70, input 0 70, input 1 70"), ["I22"])
+        self.assertEqual(violated("produced 0 70"), ["no_lost_records"])
+        self.assertEqual(violated("produced 0 70, input 0 70, input 1 70"), ["exactly_once"])
 
     def test_the_clients_must_finish(self):
-        self.assertEqual(violated(PROCESSED, end=""), ["I9"])
+        self.assertEqual(violated(PROCESSED, end=""), ["liveness"])

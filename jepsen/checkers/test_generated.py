@@ -17,7 +17,7 @@ SEEDS = 20
 OPERATIONS = 300
 
 # The share of histories with a bug in which it must be found. If a wrong or lost value is not read
-# before the next commit, the history does not show it. C2 finds it in the log.
+# before the next commit, the history does not show it. The `log` checker finds it in the log.
 RATES = {
     "lost": 0.3,
     "rollback": 0.8,
@@ -41,7 +41,7 @@ def evaluate(events):
     registers = Registers(history, generations)
     found = history.problems + registers.violations
     found += list(check.check_registers(history, registers))
-    found += [v for v in generations.check() if v.invariant == "I4"]
+    found += [v for v in generations.check() if v.invariant == "fencing"]
     return by_zones, by_search, found
 
 

@@ -15,13 +15,13 @@ EACH = 20  # the least number of valid and of invalid histories per invariant
 
 
 def violated(case):
-    """The invariants that a case violates; C2 if the log shows the violation, and I13 if the run is
-    invalid."""
+    """The invariants that a case violates; "log" if the log shows the violation, and "coverage" if
+    the run is invalid."""
     result = check.evaluate(case.history(), case.dumps(), case.logs)
     found = collections.Counter(v.invariant for v in result.violations)
-    found.update(v.checker for v in result.violations if v.checker == "C2")
+    found.update(v.checker for v in result.violations if v.checker == "log")
     if result.invalid:
-        found["I13"] = len(result.invalid)
+        found["coverage"] = len(result.invalid)
     return found, result
 
 
@@ -31,15 +31,15 @@ class Goldens(unittest.TestCase):
         for case in notation.read(path):
             counts[case.is_valid] += 1
             found, result = violated(case)
-            if path.stem != "I13":
-                found.pop("I13", None)
+            if path.stem != "coverage":
+                found.pop("coverage", None)
             texts = "; ".join(v.text for v in result.violations) or "; ".join(result.invalid)
             with self.subTest(invariant=path.stem, case=case.why):
                 if case.is_valid:
                     self.assertEqual(dict(found), {}, texts)
                 else:
                     self.assertIn(path.stem, found, f"not caught; found: {texts}")
-        least = 10 if path.stem in ("C2", "FORMAT") else EACH
+        least = 10 if path.stem in ("log", "format") else EACH
         self.assertGreaterEqual(counts[True], least, f"valid cases in {path.name}")
         self.assertGreaterEqual(counts[False], least, f"invalid cases in {path.name}")
 

@@ -65,13 +65,17 @@ class Procedures(unittest.TestCase):
         self.expect("", "B 30-31 fetch a", restored("a"))
         self.expect("", "B 19-21 fetch b", restored("a"))
         self.expect("", "B 30-31 fetch a | B 50-51 fetch b", restored("a"), restored("b", 40))
-        self.expect("I3", "B 30-31 fetch a", restored("b"))
-        self.expect("I3", "B 30-31 fetch b", restored("a"))
-        self.expect("I1 I2", "B 30-31 fetch -", restored("a"))
+        self.expect("no_phantom_reads", "B 30-31 fetch a", restored("b"))
+        self.expect("no_phantom_reads", "B 30-31 fetch b", restored("a"))
+        self.expect("linearizability no_lost_commits", "B 30-31 fetch -", restored("a"))
 
     def test_a_restore_excuses_no_other_loss(self):
-        self.expect("I1 I2", "B 10-11 fetch a", restored("a"))
-        self.expect("I1 I2", "B 30-31 commit e @-1 | B 32-33 fetch a", restored("a"))
+        self.expect("linearizability no_lost_commits", "B 10-11 fetch a", restored("a"))
+        self.expect(
+            "linearizability no_lost_commits",
+            "B 30-31 commit e @-1 | B 32-33 fetch a",
+            restored("a"),
+        )
 
     def test_a_restore_fences_members_and_generations(self):
         self.expect(
@@ -79,30 +83,32 @@ class Procedures(unittest.TestCase):
             "A 10-11 heartbeat m1 @1 | A 30-31 heartbeat m1 @1 !25 | A 32-33 join m2 @9",
             restored("a"),
         )
-        self.expect("I28", "A 30-31 heartbeat m1 @1", restored("a"))
-        self.expect("I28", "A 30-31 join m1 @9", restored("a"))
-        self.expect("I28", "B 30-31 commit e @1 by=m2", restored("a"))
-        self.expect("I5", "A 10-11 join m1 @3 | B 30-31 join m2 @2", restored("a"))
+        self.expect("restore", "A 30-31 heartbeat m1 @1", restored("a"))
+        self.expect("restore", "A 30-31 join m1 @9", restored("a"))
+        self.expect("restore", "B 30-31 commit e @1 by=m2", restored("a"))
+        self.expect("generations", "A 10-11 join m1 @3 | B 30-31 join m2 @2", restored("a"))
 
     def test_a_recovery_has_what_survivors_had_and_invents_nothing(self):
         state = "lab 10 observed state n1 index=10 hash=ff"
         self.expect("", state, restored("d", index=10, survivors=["n1"]))
         self.expect("", state, restored("a", survivors=["n2"]))
-        self.expect("I28", state, restored("a", survivors=["n1"]))
-        self.expect("I28", "", restored("c"))
-        self.expect("I28", "", restored("z"))
+        self.expect("restore", state, restored("a", survivors=["n1"]))
+        self.expect("restore", "", restored("c"))
+        self.expect("restore", "", restored("z"))
 
     def test_a_backup_has_the_state_of_the_nodes(self):
         state = observed(10, "state", "n1", index=5, hash="ff")
         self.expect("", "", state, observed(11, "backup", "1.backup", index=5, hash="ff"))
-        self.expect("I11", "", state, observed(11, "backup", "1.backup", index=5, hash="ee"))
+        self.expect(
+            "replica_consistency", "", state, observed(11, "backup", "1.backup", index=5, hash="ee")
+        )
 
     def test_members_follow_from_the_changes(self):
         replaced = changed(10, [1, 2, 4], [3], [4])
         self.expect("", "", replaced, changed(12, [1, 2, 4], [4], [4]))
-        self.expect("I27", "", replaced, changed(12, [1, 2, 3]))
-        self.expect("I27", "", changed(10, [1, 2, 3], added=[4]))
-        self.expect("I27", "", observed(10, "procedure_failed", message="timed out"))
+        self.expect("administration", "", replaced, changed(12, [1, 2, 3]))
+        self.expect("administration", "", changed(10, [1, 2, 3], added=[4]))
+        self.expect("administration", "", observed(10, "procedure_failed", message="timed out"))
 
     def test_counts(self):
         result = evaluate(

@@ -85,9 +85,9 @@ def report(runs):
         )
     for directory, result in runs:
         for violation in result["violations"][:3]:
-            yield f"{directory}: {violation['invariant']} {violation['text']}"
+            yield f"{directory}: {violation['invariant']}: {violation['text']}"
         for reason in result["invalid"][:3]:
-            yield f"{directory}: I13 {reason}"
+            yield f"{directory}: coverage: {reason}"
     yield ""
     yield "| fault | times | judged | median | worst |"
     yield "|---|---|---|---|---|"

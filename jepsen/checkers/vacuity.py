@@ -1,4 +1,5 @@
-"""I13: did the run test anything? A run in which nothing happened proves nothing, and is invalid.
+"""`coverage`: did the run test anything? A run in which nothing happened proves nothing, and is
+invalid.
 
 Each number of `count()` may have a lower limit. The limits are in DEFAULTS, and in the run's
 options under `floors`, which can also lower them. `calm` in the options stands for a run without

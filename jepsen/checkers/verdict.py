@@ -8,9 +8,10 @@ S = 1000 * MS
 
 @dataclasses.dataclass
 class Violation:
-    """A violation. [invariant]: "I1" to "I28", or "FORMAT" if the history is malformed. [checker]:
-    "C1" to "C10". [text]: a description in words. [events]: their indexes in the history.
-    [begin], [end]: the time of the violation in nanoseconds; end 0: it has no particular time."""
+    """A violation. [invariant]: its name in README.md, or "format" if the history is malformed.
+    [checker]: the name of the checker that found it. [text]: a description. [events]: their indexes
+    in the history. [begin], [end]: the time of the violation in nanoseconds; end 0: it has no
+    particular time."""
 
     invariant: str
     checker: str

@@ -1,4 +1,4 @@
-"""C1: is each register linearizable? An exact answer in O(n log n), for registers whose values are
+"""Is each register linearizable? An exact answer in O(n log n), for registers whose values are
 unique.
 
 The method is that of Gibbons and Korach. All accesses to one value form a cluster. Let f be the
@@ -52,7 +52,7 @@ def find_zones(register):
 
 
 def check_register(register, origin=0):
-    """The first violation of I1 in a register without ambiguous values, or None."""
+    """The first violation of `linearizability` in a register without ambiguous values, or None."""
     zones, early = find_zones(register)
     if early:
         read, write = early[0]
@@ -96,8 +96,8 @@ def _violation(register, accesses, text):
     events = sorted({index for access in accesses for index in access.op.events()})
     ends = [a.op.ended for a in accesses if a.op.ended < FOREVER]
     return Violation(
-        "I1",
-        "C1",
+        "linearizability",
+        "registers",
         f"{register}: {text}",
         events,
         min(a.op.call for a in accesses),

@@ -1,4 +1,4 @@
-"""W8: real clients that process a made-up feed and commit, in groups with one kind of client and in
+"""Real clients that process a made-up feed and commit, in groups with one kind of client and in
 a mixed one.
 
 During the run each slot is filled. When a program was killed, another one takes its slot a
@@ -15,8 +15,8 @@ from .kinds import KINDS, prepare
 from .program import Program
 
 MEMBERS = 3  # of a group of one kind
-MIXED = "w8-mixed"
-TOPICS = "w8"
+MIXED = "real_clients-mixed"
+TOPICS = "real_clients"
 PACE_MS = 200
 BACK_S = (0.5, 4.0)  # a slot stays empty for this long
 
@@ -47,7 +47,7 @@ class ClientPool:
     def _lay_out(self, places):
         turn = itertools.cycle(places)
         for kind in self.kinds:
-            own = [f"w8-{kind.name}"] * MEMBERS
+            own = [f"real_clients-{kind.name}"] * MEMBERS
             mixed = [MIXED] if len(self.kinds) > 1 else []
             if kind.is_shared:
                 self.slots.append(Slot(kind, own + mixed, next(turn)))

@@ -1,4 +1,4 @@
-"""W10, W13: groups of `rosterctl work`, whose workers are struck one after the other.
+"""Groups of `rosterctl work`, whose workers are struck one after the other.
 
 Each group has a thread, which waits until the shards are shared evenly, strikes a worker that has
 some, and waits for the takeover. It writes GROUP.journal and GROUP.log for checkers/owners.py.
@@ -21,7 +21,7 @@ from .operator import Operator
 from .stuck_member import StuckMember
 from .router import Router
 
-WORKERS, SHARDS, TOPIC = 3, 4, "w10"
+WORKERS, SHARDS, TOPIC = 3, 4, "workers"
 SESSION_S = 3
 WAIT_S = 10 * timing.TIMEOUT_FACTOR
 Worker = collections.namedtuple("Worker", "process place member_name")
@@ -229,7 +229,7 @@ class Fleet:
         lab.create_topic(TOPIC, SHARDS)
         places = itertools.cycle(lab.client_places)
         self.groups = [
-            Group(self, f"w10-{kind}-{i}", kind, list(itertools.islice(places, WORKERS)))
+            Group(self, f"workers-{kind}-{i}", kind, list(itertools.islice(places, WORKERS)))
             for i, kind in enumerate(kinds)
         ]
         pool = concurrent.futures.ThreadPoolExecutor(3 * len(kinds) + 1)

@@ -1,4 +1,4 @@
-"""Faults that are timed to interrupt a membership change. They need the workload W14."""
+"""Faults that are timed to interrupt a membership change. They need the `membership` workload."""
 
 import time
 

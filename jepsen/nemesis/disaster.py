@@ -1,5 +1,5 @@
 """Losses that end with a restore, as docs/operations/backup.md describes it. All clients keep
-running. These faults need the workload W15, which takes the backups.
+running. These faults need the `backups` workload, which takes the backups.
 """
 
 import re

@@ -1,4 +1,4 @@
-"""W15: backups. In the history, a backup is a fetch of each group that lasts as long as the
+"""Backups. In the history, a backup is a fetch of each group that lasts as long as the
 command, so the checkers of reads find a commit that it lacks or invents. Its state hash is
 compared with the nodes' at the same index, which covers the rest of the state.
 """

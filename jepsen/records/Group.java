@@ -5,7 +5,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * Starts and stops the members of the group w11-KIND-PROTOCOL until it has committed all input.
+ * Starts and stops the members of the group records-KIND-PROTOCOL until it has committed all input.
  * It is empty between two rounds, and can move then.
  */
 final class Group extends Thread {

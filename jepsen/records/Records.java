@@ -19,7 +19,7 @@ import org.apache.kafka.common.TopicPartition;
  * committed them all, and writes the contents of both topics to the journal.
  */
 public final class Records {
-    static final String INPUT = "w11-input", OUTPUT = "w11-output";
+    static final String INPUT = "records-input", OUTPUT = "records-output";
     static final Duration PERIOD = Duration.ofMillis(500);
     private static final int FOREVER_MS = Integer.MAX_VALUE;
 

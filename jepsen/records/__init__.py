@@ -1,4 +1,4 @@
-"""W11: Java clients produce and consume real records through a GatewayLab, while their groups move
+"""Java clients produce and consume real records through a GatewayLab, while their groups move
 between Kafka and Roster.
 
 Moves are requested all the time, whatever the members do, so they race with joins, commits and
@@ -20,7 +20,7 @@ from lab.lab import ADMIN_PORT
 HERE = pathlib.Path(__file__).resolve().parent
 CLASSES = HERE.parents[1] / ".build/jepsen-records"
 GROUPS = [
-    f"w11-{kind}-{protocol}"
+    f"records-{kind}-{protocol}"
     for kind in ("plain", "transactional")
     for protocol in ("classic", "consumer")
 ]

@@ -41,30 +41,30 @@ from .world import CONNECT_S, World  # noqa: E402
 from . import ops  # noqa: E402
 
 WORKLOADS = {
-    "P": probe.Probe,
-    "W1": commits.Commits,
-    "W2": member_workloads.Churn,
-    "W3": member_workloads.Idle,
-    "W4": member_workloads.Many,
-    "W5": member_workloads.Static,
-    "W7": simple.Simple,
-    "W8": None,  # real clients: clients.ClientPool
-    "W9": abuse.Abuse,
-    "W10": None,  # rosterctl work: fleet.Fleet
-    "W11": None,  # real records: records.Records, which needs a GatewayLab
-    "W12": None,  # users and ACLs: accounts.Accounts, which needs a SecureLab
-    "W13": None,  # a smaller W10 with an operator
-    "W14": None,  # membership changes: changes.Changes, which needs a ManagedLab
-    "W15": None,  # backups: backups.Backups, likewise
-    "W16": None,  # a smaller W10 without named shards
+    "probe": probe.Probe,
+    "commits": commits.Commits,
+    "churn": member_workloads.Churn,
+    "idle": member_workloads.Idle,
+    "many_groups": member_workloads.Many,
+    "static": member_workloads.Static,
+    "simple": simple.Simple,
+    "real_clients": None,  # real clients: clients.ClientPool
+    "abuse": abuse.Abuse,
+    "workers": None,  # rosterctl work: fleet.Fleet
+    "records": None,  # real records: records.Records, which needs a GatewayLab
+    "accounts": None,  # users and ACLs: accounts.Accounts, which needs a SecureLab
+    "operated_workers": None,  # fewer workers, with an operator
+    "membership": None,  # membership changes: changes.Changes, which needs a ManagedLab
+    "backups": None,  # backups: backups.Backups, likewise
+    "few_workers": None,  # fewer workers, without named shards
 }
 STRIKES = ("kill", "term", "stop", "remove", "twin", "hoard")
 FLEETS = {  # the kinds of groups, and the strikes
-    "W10": (("shards",) * 4 + ("named", "named", "single", "cron", "cron"), STRIKES),
-    "W13": (("shards",) * 2 + ("named",) * 2, STRIKES + ("pause", "drain") * 5),
-    "W16": (("shards", "shards", "single", "cron"), STRIKES),
+    "workers": (("shards",) * 4 + ("named", "named", "single", "cron", "cron"), STRIKES),
+    "operated_workers": (("shards",) * 2 + ("named",) * 2, STRIKES + ("pause", "drain") * 5),
+    "few_workers": (("shards", "shards", "single", "cron"), STRIKES),
 }
-W8_TOPICS = {"w8": 6}
+REAL_CLIENT_TOPICS = {"real_clients": 6}
 TOPIC_S = 30.0
 CALL_S = 60.0 * timing.TIMEOUT_FACTOR
 FAMILY_MAX = 8
@@ -77,7 +77,7 @@ class WorkloadError(Exception):
 @dataclasses.dataclass
 class Settings:
     session_ms: int = 6000  # of members; at least the shortest that the nodes allow
-    commits_per_s: int = 400  # commits per second that W1's owners try to make together
+    commits_per_s: int = 400  # the target rate of the `commits` workload
 
 
 def start(lab, suite, seed, history, out):
@@ -90,7 +90,7 @@ def start(lab, suite, seed, history, out):
     places = list(lab.client_places)
     running = Running(World(lab.nodes, places, history, seed, settings, lab.login), names)
     running.begin()
-    if "W8" in names:
+    if "real_clients" in names:
         running.pool = clients.ClientPool(
             running.world.recorder,
             lab.nodes,
@@ -104,13 +104,13 @@ def start(lab, suite, seed, history, out):
         running.pool.start()
     for name in FLEETS.keys() & names:
         running.fleet = fleet.Fleet(lab, seed, pathlib.Path(out), *FLEETS[name], is_watched=True)
-    if "W11" in names:
+    if "records" in names:
         running.records = records.Records(lab, seed, pathlib.Path(out))
-    if "W12" in names:
+    if "accounts" in names:
         running.accounts = accounts.Accounts(lab, seed, pathlib.Path(out))
-    if "W14" in names:
+    if "membership" in names:
         running.changes = changes.Changes(lab, seed)
-    if "W15" in names:
+    if "backups" in names:
         running.backups = backups.Backups(lab, seed, running.world.recorder, running.groups())
     return running
 
@@ -123,8 +123,8 @@ class Running:
         self.topics = {}
         for load in self.workloads:
             self.topics.update(load.topics)
-        if "W8" in names:
-            self.topics.update(W8_TOPICS)
+        if "real_clients" in names:
+            self.topics.update(REAL_CLIENT_TOPICS)
         self.rng = world.rng("hooks")
         self.loop = asyncio.new_event_loop()
         self.thread = threading.Thread(target=self._run, name="witness", daemon=True)
@@ -167,7 +167,8 @@ class Running:
 
     def members(self):
         """The names of some members that may be paused or killed now: a few of every workload and
-        kind of client, so that the many members of W4 do not get all the faults."""
+        kind of client, so that the many members of the `many_groups` workload do not get all the
+        faults."""
 
         async def names():
             return sorted(self.world.members)

@@ -1,5 +1,5 @@
-"""W9 abuses the protocol beside a group that works. Rejected requests must change nothing. If a
-request is refused in part, the answer must say in which part.
+"""The `abuse` workload abuses the protocol beside a group that works. Rejected requests must change
+nothing. If a request is refused in part, the answer must say in which part.
 """
 
 import asyncio
@@ -14,18 +14,18 @@ EVERY_S = (0.05, 0.3)
 
 
 class Abuse(GroupWorkload):
-    name, topics = "W9", {"w9": 4}
+    name, topics = "abuse", {"abuse": 4}
     MEMBERS, PACE_S = 2, 0.1
 
     def start(self):
-        self.shape("w9-0")
+        self.shape("abuse-0")
         for place in range(self.MEMBERS):
             self.join(self.shapes[0], place, pace_s=self.PACE_S)
         self.world.spawn(self._abuse())
         self.world.spawn(self._throw())
         self.world.spawn(
             read_for_ever(
-                self.world, self.world.place(2), self.groups(), self.world.rng("W9/reader"), 0.2
+                self.world, self.world.place(2), self.groups(), self.world.rng("abuse/reader"), 0.2
             )
         )
 
@@ -54,23 +54,23 @@ class Abuse(GroupWorkload):
     def _row(self, op="a", partition=None):
         partition = self.rng.randrange(4) if partition is None else partition
         return (
-            "w9",
+            "abuse",
             partition,
-            self.world.offset("w9-0", "w9", partition),
+            self.world.offset("abuse-0", "abuse", partition),
             -1,
             self.world.recorder.op_id(op),
         )
 
     async def _false_generation(self, admin, member):
         wrong = member.generation + self.rng.choice((-1, 1, 1000))
-        await admin.commit("w9-0", [self._row()], (wrong, member.id, None))
+        await admin.commit("abuse-0", [self._row()], (wrong, member.id, None))
 
     async def _no_member(self, admin, member):
-        await admin.commit("w9-0", [self._row()], (member.generation, "nobody", None))
+        await admin.commit("abuse-0", [self._row()], (member.generation, "nobody", None))
 
     async def _no_generation(self, admin, _):
         """A commit without a generation, to a group that has members."""
-        await admin.commit("w9-0", [self._row()])
+        await admin.commit("abuse-0", [self._row()])
 
     async def _long_text(self, admin, member):
         """Metadata with the longest length, and with one byte more. Only the answer says which
@@ -82,13 +82,13 @@ class Abuse(GroupWorkload):
         if length > METADATA_BYTES_MAX and len(member.owned) > 1:
             other = self.rng.choice([p for _, p in member.owned if p != row[1]])
             rows.append(self._row("c", other))
-        await admin.commit("w9-0", rows, member.identity())
+        await admin.commit("abuse-0", rows, member.identity())
 
     async def _no_such_partition(self, admin, member):
         good = self._row("c", self.rng.choice(sorted(member.owned))[1])
-        bad = self.rng.choice((("w9", 99), ("no-such-topic", 0)))
+        bad = self.rng.choice((("abuse", 99), ("no-such-topic", 0)))
         await admin.commit(
-            "w9-0", [good, (*bad, 1, -1, self.world.recorder.op_id("a"))], member.identity()
+            "abuse-0", [good, (*bad, 1, -1, self.world.recorder.op_id("a"))], member.identity()
         )
 
     async def _invalid_heartbeat(self, admin, member):
@@ -99,18 +99,18 @@ class Abuse(GroupWorkload):
                 (member.generation, "nobody", "no-such-instance"),
             )
         )
-        await admin.ask(ops.heartbeat, "w9-0", wrong)
+        await admin.ask(ops.heartbeat, "abuse-0", wrong)
 
     async def _false_sync(self, admin, member):
         await admin.ask(
             ops.sync,
-            "w9-0",
+            "abuse-0",
             (member.generation + 3, member.id, None),
             {member.id: self.shapes[0].partitions()},
         )
 
     async def _false_leave(self, admin, _):
-        await admin.ask(ops.leave, "w9-0", "nobody", None)
+        await admin.ask(ops.leave, "abuse-0", "nobody", None)
 
     async def _bad_join(self, admin, _):
         """A session timeout out of range, a protocol that no other member has, and an id that
@@ -127,10 +127,10 @@ class Abuse(GroupWorkload):
             return await ops.join(
                 process,
                 link,
-                "w9-0",
+                "abuse-0",
                 who,
                 None,
-                topics=["w9"],
+                topics=["abuse"],
                 session_ms=session_ms,
                 rebalance_ms=5000,
                 timeout_s=timeout_s,
@@ -140,7 +140,7 @@ class Abuse(GroupWorkload):
         await admin.ask(join)
 
     async def _delete_the_living(self, admin, _):
-        await admin.ask(ops.delete_group, "w9-0")
+        await admin.ask(ops.delete_group, "abuse-0")
 
     async def _throw(self):
         """Sends bytes that are no request, on connections of their own, which a node may close."""

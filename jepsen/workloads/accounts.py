@@ -1,4 +1,4 @@
-"""W12: users are created and deleted, get new passwords, and gain and lose their ACLs, while
+"""Users are created and deleted, get new passwords, and gain and lose their ACLs, while
 clients try their present, former and wrong passwords on every node. It needs a SecureLab.
 
 An account is a user with a group of the same name. Its changes are sequential, and end with the
@@ -18,7 +18,7 @@ import logins
 import timing
 from lab.lab import ADMIN_PORT, WORKERS_PORT
 
-READ_TOPIC, WRITE_TOPIC = "w12-read", "w12-write"
+READ_TOPIC, WRITE_TOPIC = "accounts-read", "accounts-write"
 WRITES_MAX = 1000  # per account; each has its own partition, so none hides another
 CHANGES_MAX = 12  # per account
 ADMINS = 2
@@ -111,10 +111,10 @@ class Admin:
     @staticmethod
     def toggle_acls(account):
         name, account.is_granted = account.name, not account.is_granted
-        body = {"user": name, "allow": ["read"], "groups": [name], "topics": ["w12-*"]}
+        body = {"user": name, "allow": ["read"], "groups": [name], "topics": ["accounts-*"]}
         rules = [
             acls.allow(name, acls.READ, acls.GROUP, name),
-            acls.allow(name, acls.READ, acls.TOPIC, "w12-*"),
+            acls.allow(name, acls.READ, acls.TOPIC, "accounts-*"),
         ]
         if account.is_granted:
             return ("POST", "acls", body), lambda client: acls.create(client, rules)
@@ -130,7 +130,7 @@ class Client:
     def __init__(self, workload, i):
         self.workload, self.lab, self.i = workload, workload.lab, i
         self.node = self.lab.names[i]
-        self.rng = random.Random(f"{workload.seed}/w12/{i}")
+        self.rng = random.Random(f"{workload.seed}/accounts/{i}")
         self.connections = {}  # by account, the oldest first
 
     def note(self, *more, **named):
@@ -234,11 +234,11 @@ def repeat(attempt):
 class Accounts:
     def __init__(self, lab, seed, out):
         self.lab, self.seed, self.journal = lab, seed, out / "access.jsonl"
-        self.accounts, self.is_calm = [Account("w12-nobody")], threading.Event()
+        self.accounts, self.is_calm = [Account("accounts-nobody")], threading.Event()
         lab.create_topic(READ_TOPIC, 1)
         lab.create_topic(WRITE_TOPIC, WRITES_MAX)
         self.clients = [Client(self, i) for i in lab.ids]
-        actors = [*self.clients, *(Admin(self, f"w12-{i}") for i in range(ADMINS))]
+        actors = [*self.clients, *(Admin(self, f"accounts-{i}") for i in range(ADMINS))]
         self.pool = concurrent.futures.ThreadPoolExecutor(len(actors))
         self.futures = [self.pool.submit(actor.run) for actor in actors]
 

@@ -1,4 +1,4 @@
-"""W1, the register of commits. Every partition has one owner, which commits rising offsets and
+"""The register of commits. Every partition has one owner, which commits rising offsets and
 reads them back. Operators read the offsets as well. A zombie of a past generation goes on
 committing.
 """
@@ -36,12 +36,12 @@ async def run_zombie(world, place, shape, identity, owned, rng):
 
 
 class Commits(GroupWorkload):
-    name, topics = "W1", {"w1": PARTITIONS}
+    name, topics = "commits", {"commits": PARTITIONS}
 
     def start(self):
         self.pace_s = GROUPS * MEMBERS / self.world.settings.commits_per_s
         for number in range(GROUPS):
-            shape = self.shape(f"w1-{number}", request_s=self.rng.choice((1.0, 1.5, 3.0)))
+            shape = self.shape(f"commits-{number}", request_s=self.rng.choice((1.0, 1.5, 3.0)))
             for i in range(MEMBERS):
                 self.join(shape, number + i, pace_s=self.pace_s)
         for i in range(READERS):
@@ -50,7 +50,7 @@ class Commits(GroupWorkload):
                     self.world,
                     self.world.place(i),
                     self.groups(),
-                    self.world.rng(f"W1/reader{i}"),
+                    self.world.rng(f"commits/reader{i}"),
                     0.05,
                 )
             )
@@ -59,7 +59,7 @@ class Commits(GroupWorkload):
                 self.world,
                 self.world.place(READERS),
                 self.groups(),
-                self.world.rng("W1/everyone"),
+                self.world.rng("commits/everyone"),
                 0.1,
             )
         )

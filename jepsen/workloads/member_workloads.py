@@ -1,4 +1,4 @@
-"""W2 churn, W3 idle groups, W4 many groups, W5 static members. These test which members a group
+"""Churn, idle groups, many groups and static members. These test which members a group
 has, and what they own.
 """
 
@@ -10,15 +10,15 @@ from .group_workload import GroupWorkload
 
 
 class Churn(GroupWorkload):
-    """W2: 3 to 12 members. Every 2 to 5 s one of them comes, leaves or dies. One in ten new members
+    """3 to 12 members. Every 2 to 5 s one of them comes, leaves or dies. One in ten new members
     joins and sends nothing more."""
 
-    name, topics = "W2", {"w2-a": 8, "w2-b": 8}
+    name, topics = "churn", {"churn-a": 8, "churn-b": 8}
     GROUPS, FEWEST, MOST = 2, 3, 12
     EVERY_S, PACE_S, MUTE = (2.0, 5.0), 0.3, 0.1
 
     def start(self):
-        for shape in [self.shape(f"w2-{i}") for i in range(self.GROUPS)]:
+        for shape in [self.shape(f"churn-{i}") for i in range(self.GROUPS)]:
             for _ in range(self.FEWEST + 1):
                 self.join(shape, pace_s=self.PACE_S)
             self.world.spawn(self._churn(shape))
@@ -71,30 +71,30 @@ class Churn(GroupWorkload):
 
 
 class Idle(GroupWorkload):
-    """W3: groups whose members only send heartbeats. These groups change only if a member dies."""
+    """Groups whose members only send heartbeats. These groups change only if a member dies."""
 
-    name, topics = "W3", {"w3": 4}
+    name, topics = "idle", {"idle": 4}
     GROUPS, MEMBERS = 3, 3
 
     def start(self):
         for i in range(self.GROUPS):
             shape = self.shape(
-                f"w3-{i}", heartbeat_s=self.rng.uniform(0.5, 1.5), request_s=1.0 + i / 2
+                f"idle-{i}", heartbeat_s=self.rng.uniform(0.5, 1.5), request_s=1.0 + i / 2
             )
             for place in range(self.MEMBERS):
                 self.join(shape, place)
 
 
 class Many(GroupWorkload):
-    """W4: 200 groups of two."""
+    """200 groups of two."""
 
-    name, topics = "W4", {"w4": 2}
+    name, topics = "many_groups", {"many_groups": 2}
     GROUPS, MEMBERS = 200, 2
     STARTS_PER_S, HEARTBEAT_S, PACE_S = 25, 2.0, 8.0
 
     def start(self):
         for i in range(self.GROUPS):
-            self.shape(f"w4-{i}", heartbeat_s=self.HEARTBEAT_S)
+            self.shape(f"many_groups-{i}", heartbeat_s=self.HEARTBEAT_S)
         self.world.spawn(self._arrive())
 
     async def _arrive(self):
@@ -105,15 +105,15 @@ class Many(GroupWorkload):
 
 
 class Static(GroupWorkload):
-    """W5: members with instance ids. They are replaced within their session. Sometimes two have the
+    """Members with instance ids. They are replaced within their session. Sometimes two have the
     same instance id, and the later one must win."""
 
-    name, topics = "W5", {"w5": 8}
+    name, topics = "static", {"static": 8}
     GROUPS, MEMBERS = 2, 4
     EVERY_S, PACE_S = (3.0, 6.0), 0.3
 
     def start(self):
-        for shape in [self.shape(f"w5-{i}") for i in range(self.GROUPS)]:
+        for shape in [self.shape(f"static-{i}") for i in range(self.GROUPS)]:
             for i in range(self.MEMBERS):
                 self.join(shape, i, f"{shape.group}-instance-{i}", self.PACE_S)
             self.world.spawn(self._swap(shape))

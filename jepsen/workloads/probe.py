@@ -1,4 +1,4 @@
-"""P, the probe, which measures how long nobody is answered. In every place and for each node there
+"""The probe, which measures how long nobody is answered. In every place and for each node there
 is a simple consumer. It reads from this node repeatedly, whether the node leads or not, and
 commits to it while reads are answered. So the first answer of the cluster ends an outage. The
 other workloads wait like real clients, and see a longer outage. The probe also shows whether a

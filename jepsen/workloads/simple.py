@@ -1,4 +1,4 @@
-"""W7, the simple consumer. It commits without a generation to groups without members, and deletes
+"""The simple consumer. It commits without a generation to groups without members, and deletes
 offsets and whole groups.
 """
 
@@ -12,24 +12,24 @@ PACE_S = 0.06
 
 
 class Simple:
-    topics = {"w7": PARTITIONS}
+    topics = {"simple": PARTITIONS}
 
     def __init__(self, world):
         self.world = world
 
     def groups(self):
-        pairs = [("w7", index) for index in range(PARTITIONS)]
-        return {f"w7-{i}": pairs for i in range(GROUPS)}
+        pairs = [("simple", index) for index in range(PARTITIONS)]
+        return {f"simple-{i}": pairs for i in range(GROUPS)}
 
     def start(self):
         for number, group in enumerate(sorted(self.groups())):
             for i in range(WRITERS):
                 self.world.spawn(
-                    self._consume(group, number + i, self.world.rng(f"W7/{group}/{i}"))
+                    self._consume(group, number + i, self.world.rng(f"simple/{group}/{i}"))
                 )
         self.world.spawn(
             read_for_ever(
-                self.world, self.world.place(1), self.groups(), self.world.rng("W7/reader"), 0.1
+                self.world, self.world.place(1), self.groups(), self.world.rng("simple/reader"), 0.1
             )
         )
 
