@@ -54,7 +54,9 @@ static void maybe_release_votes(struct raftlog *log)
 {
     size_t known = 0;
     for (size_t i = 0; i < log->peers.count; i++) {
-        known += log->peers.items[i].has_sent_acked_index;
+        if (log->peers.items[i].has_sent_acked_index) {
+            known++;
+        }
     }
     if (known == log->peers.count) {
         log->guard.hold_votes = false;

@@ -155,7 +155,9 @@ static int read_open(struct repair *r)
     for (size_t i = 0; rv == 0 && i < r->files.open_count; i++) {
         if (!begins_with_zeros(r, r->files.open[i])) {
             rv = read_segment(r, r->files.open[i], &r->open[r->open_count]);
-            r->open_count += r->open[r->open_count].count > 0;
+            if (r->open[r->open_count].count > 0) {
+                r->open_count++;
+            }
         }
     }
     return rv;

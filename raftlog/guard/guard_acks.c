@@ -16,7 +16,9 @@ static void hold(struct guard *guard, const struct raft_message *message)
     if (i == GUARD_HELD_ACKS_MAX) {
         return;
     }
-    guard->held_count += i == guard->held_count;
+    if (i == guard->held_count) {
+        guard->held_count++;
+    }
     guard->held[i] =
         (struct guard_held_ack){.from = message->server_id, .ack = message->append_entries_result};
 }

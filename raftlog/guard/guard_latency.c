@@ -12,7 +12,9 @@ static raft_time delay_ms(const struct guard *guard, raft_id dead)
     raft_time rank = 0;
     for (unsigned i = 0; i < raft->configuration.n; i++) {
         const struct raft_server *server = &raft->configuration.servers[i];
-        rank += server->role == RAFT_VOTER && server->id != dead && server->id < raft->id;
+        if (server->role == RAFT_VOTER && server->id != dead && server->id < raft->id) {
+            rank++;
+        }
     }
     return rank * raft->election_timeout / GUARD_ELECTION_STAGGER_DIVISOR;
 }

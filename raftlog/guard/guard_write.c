@@ -101,7 +101,9 @@ static void put_done(struct raft_io_snapshot_put *request, int status)
     struct put *put = (struct put *)request;
     struct guard *guard = put->guard;
     guard->puts--;
-    guard->installs -= put->is_install;
+    if (put->is_install) {
+        guard->installs--;
+    }
     if (status != 0) {
         guard_stop(guard, "writing a snapshot failed");
     }
@@ -127,7 +129,9 @@ static int write_snapshot(struct guard *guard, const struct guard_write *write)
         return rv;
     }
     guard->puts++;
-    guard->installs += put->is_install;
+    if (put->is_install) {
+        guard->installs++;
+    }
     guard->put_ticks = 0;
     return 0;
 }

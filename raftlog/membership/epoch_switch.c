@@ -84,7 +84,9 @@ static void campaign_if_first(struct raftlog *log)
 {
     size_t begun = 1;
     for (size_t i = 0; i < log->peers.count; i++) {
-        begun += log->peers.items[i].epoch == log->epoch.number;
+        if (log->peers.items[i].epoch == log->epoch.number) {
+            begun++;
+        }
     }
     if (2 * begun > log->epoch.count) {
         log->epoch_switch.is_first_candidate = false;

@@ -43,7 +43,9 @@ static size_t count_equal(const struct divergence_row *row, uint64_t hash)
 {
     size_t n = 0;
     for (size_t i = 0; i < row->others_count; i++) {
-        n += row->others[i] == hash;
+        if (row->others[i] == hash) {
+            n++;
+        }
     }
     return n;
 }

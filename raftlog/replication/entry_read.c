@@ -274,7 +274,9 @@ void raftlog_entry_read_close(struct raftlog *log, void (*closed)(void *log))
     for (int i = 0; i < ENTRY_READS_MAX; i++) {
         struct entry_read *entry_read = log->entry_reads.at[i];
         if (entry_read != NULL) {
-            log->open_parts += !entry_read->is_read;
+            if (!entry_read->is_read) {
+                log->open_parts++;
+            }
             end_waits(log, entry_read);
             forget(&log->entry_reads, entry_read);
         }

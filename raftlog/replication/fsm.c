@@ -309,7 +309,9 @@ static int on_restore(struct raft_fsm *raft, struct raft_buffer *buf)
         }
         return RAFT_CORRUPT;
     }
-    fsm->snapshots_installed += fsm->is_started;
+    if (fsm->is_started) {
+        fsm->snapshots_installed++;
+    }
     report_log(fsm->report, RAFTLOG_INFO,
                "raftlog_snapshot_restored index=%" PRIu64 " bytes=%zu installed=%d", fsm->index,
                buf->len, fsm->is_started);

@@ -284,7 +284,9 @@ static void encode_fields(struct encoder *e, const struct kafka_schema *schema, 
     }
     uint64_t count = 0;
     for (const struct kafka_field *tagged = f; tagged < end; tagged++) {
-        count += is_written(e, tagged, in);
+        if (is_written(e, tagged, in)) {
+            count++;
+        }
     }
     buf_put_uvarint(e->buf, count);
     for (; f < end; f++) {

@@ -128,8 +128,12 @@ static struct stages count_stages(struct exchange *exchange)
     uint64_t at = 0;
     for (const struct group_slot *slot;
          (slot = state_next_group(exchange_state(exchange), &at)) != NULL;) {
-        stages.taken += group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN;
-        stages.copied += group_cutover_of(slot->committed)->stage == CUTOVER_COPIED;
+        if (group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN) {
+            stages.taken++;
+        }
+        if (group_cutover_of(slot->committed)->stage == CUTOVER_COPIED) {
+            stages.copied++;
+        }
         yield_steps(exchange->yield, 1);
     }
     return stages;

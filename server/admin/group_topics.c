@@ -62,7 +62,9 @@ static void add(struct group_topics *topics, uint64_t id)
     if (is_listed || topics->uses != NULL) {
         return;
     }
-    topics->count += topics->count < topics->cap;
+    if (topics->count < topics->cap) {
+        topics->count++;
+    }
     memmove(topics->ids + low + 1, topics->ids + low,
             (size_t)(topics->count - 1 - low) * sizeof *topics->ids);
     topics->ids[low] = id;

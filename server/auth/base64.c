@@ -16,7 +16,12 @@ bool base64_read(struct buf *out, struct span text)
     }
     uint8_t *to = buf_reserve(out, text.len);
     int len = EVP_DecodeBlock(to, text.data, (int)text.len);
-    len -= (text.data[text.len - 1] == '=') + (text.data[text.len - 2] == '=');
+    if (text.data[text.len - 1] == '=') {
+        len--;
+    }
+    if (text.data[text.len - 2] == '=') {
+        len--;
+    }
     if (len <= 0) {
         return false;
     }

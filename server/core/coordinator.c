@@ -158,7 +158,9 @@ void coordinator_request(struct coordinator *c, struct request *req, int64_t now
 {
     c->now_ms = now_ms;
     c->counters.requests++;
-    c->counters.joins += req->api_key == API_JoinGroup;
+    if (req->api_key == API_JoinGroup) {
+        c->counters.joins++;
+    }
     request_begin(c, req, handlers_find(req->api_key));
     if (c->limits.access.is_on) {
         member_principal_update(c, req);

@@ -137,7 +137,9 @@ static int count_present(const struct coordinator *c)
 {
     int count = 0;
     for (const struct announced *node = c->announced->first; node != NULL; node = node->next) {
-        count += node->registration.len > 0;
+        if (node->registration.len > 0) {
+            count++;
+        }
     }
     return count;
 }

@@ -45,7 +45,9 @@ static int16_t fill_partitions(struct coordinator *c,
                         .error != KAFKA_NONE) {
                 return KAFKA_POLICY_VIOLATION;
             }
-            added += is_new;
+            if (is_new) {
+                added++;
+            }
         }
     }
     if (added > 0 && (int64_t)state_totals(c->state)->offsets + added > c->limits.offsets_max) {

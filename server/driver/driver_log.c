@@ -78,7 +78,9 @@ static void on_leader(void *ctx, uint64_t node_id)
     struct driver *driver = ctx;
     int64_t now_ms = driver_begin_input(driver);
     if (driver->leader_id != node_id) {
-        driver->leader_changes += node_id != 0;
+        if (node_id != 0) {
+            driver->leader_changes++;
+        }
         log_event(LOG_LEVEL_INFO, "leader node=%llu", (unsigned long long)node_id);
     }
     driver->leader_id = node_id;

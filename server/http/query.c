@@ -141,7 +141,9 @@ bool query_finds(const struct query *query, struct span text, struct yield *yiel
     for (size_t at = 0; matched < part.len && at + part.len <= len; compared++) {
         bool is_equal = tolower(text.data[at + matched]) == tolower(part.data[matched]);
         matched = is_equal ? matched + 1 : 0;
-        at += !is_equal;
+        if (!is_equal) {
+            at++;
+        }
     }
     yield->steps += (int64_t)(compared / YIELD_STEP_BYTES);
     return matched == part.len;

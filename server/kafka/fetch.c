@@ -81,7 +81,9 @@ static int32_t answer_topic(const struct local_context *ctx,
                             : check(ctx, topic, req->api_version, &asked->partitions[p]);
         answer_partition(&asked->partitions[p], error, request->isolation_level,
                          &out->partitions[p]);
-        errors += error != KAFKA_NONE;
+        if (error != KAFKA_NONE) {
+            errors++;
+        }
     }
     return errors;
 }

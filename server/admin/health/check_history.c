@@ -32,7 +32,9 @@ static bool is_unique(struct check *check, uint64_t client)
     int32_t count = 0;
     for (int32_t i = 0; count < 2 && i < check->slot->committed->members_count; i++) {
         const struct member *member = check->slot->committed->members[i];
-        count += client_of(member->client_id, member->client_host) == client;
+        if (client_of(member->client_id, member->client_host) == client) {
+            count++;
+        }
         check_step(check, member->client_id.len);
     }
     return count < 2 && !check->slot->committed->had_workers;
@@ -49,7 +51,9 @@ static bool is_dropout(struct check *check, const struct rebalance *entry, struc
         joins->clients[joins->count++] = client;
     }
     for (int32_t i = 0; cause == CAUSE_LEAVE && i < joins->count; i++) {
-        returns += joins->clients[i] == client;
+        if (joins->clients[i] == client) {
+            returns++;
+        }
     }
     return cause == CAUSE_SESSION || cause == CAUSE_REJOIN || cause == CAUSE_SYNC ||
            cause == CAUSE_CRASH || cause == CAUSE_WATCHDOG ||

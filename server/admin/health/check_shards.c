@@ -179,7 +179,9 @@ static void check_status(struct check *check, const struct sample *s, enum shard
         check->result.unowned[UNOWNED_PAUSED]++;
         report_paused(check, s);
     } else if (status == SHARD_STATUS_BACKING_OFF) {
-        check->result.unowned[UNOWNED_BACKING_OFF] += s->owner == NULL;
+        if (s->owner == NULL) {
+            check->result.unowned[UNOWNED_BACKING_OFF]++;
+        }
     }
     /* Also between back-offs, so that the finding lasts as long as the crash loop. */
     int32_t strikes = strikes_of(check->slot, s->topic->id, s->partition).strikes;
@@ -227,9 +229,15 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
         check->finished_count++;
         return;
     }
-    check->shards_count += s->topic->is_subscribed;
-    check->finished_count += s->lag == 0;
-    check->waiting_count += s->lag != 0 && status != SHARD_STATUS_PAUSED;
+    if (s->topic->is_subscribed) {
+        check->shards_count++;
+    }
+    if (s->lag == 0) {
+        check->finished_count++;
+    }
+    if (s->lag != 0 && status != SHARD_STATUS_PAUSED) {
+        check->waiting_count++;
+    }
     check->lag += status == SHARD_STATUS_RUNNING && s->lag > 0 ? (double)s->lag : 0;
     check->result.load += load_of(check, s);
 }
@@ -247,11 +255,15 @@ static void check_partitions(struct check *check, struct topic_track *track)
         check_shard(check, topic, &s);
         if (is_running(s.track->status) && s.lag < 0) {
             running++;
-            behind += s.track->round != track->round;
+            if (s.track->round != track->round) {
+                behind++;
+            }
         }
         check_step(check, SHARD_BYTES + (s.row == NULL ? 0 : offset_row_metadata(s.row).len));
     }
-    track->round += running >= ROUND_SHARDS_MIN && behind <= MAX(1, running / 10);
+    if (running >= ROUND_SHARDS_MIN && behind <= MAX(1, running / 10)) {
+        track->round++;
+    }
 }
 
 static void track_committed_topics(struct check *check)

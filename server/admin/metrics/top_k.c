@@ -5,7 +5,9 @@ static void replace_root(struct top_k *top_k, uint64_t number)
     uint64_t *heap = top_k->numbers;
     int32_t at = 0;
     for (int32_t child; (child = 2 * at + 1) < top_k->count; at = child) {
-        child += child + 1 < top_k->count && heap[child] < heap[child + 1];
+        if (child + 1 < top_k->count && heap[child] < heap[child + 1]) {
+            child++;
+        }
         if (heap[child] <= number) {
             break;
         }

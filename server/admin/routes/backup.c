@@ -82,11 +82,15 @@ static void add_nodes(const struct driver *driver, json_t *json)
     size_t voters = 0;
     for (size_t i = 0; i < count; i++) {
         uint64_t id = nodes[i].id;
-        members += nodes[i].is_member;
+        if (nodes[i].is_member) {
+            members++;
+        }
         struct raftlog_progress progress;
         if (nodes[i].is_member && (id == driver->node_id || driver_is_peer_active(driver, id))) {
             to_json_add(heard, to_json_number(id));
-            voters += raftlog_progress(driver->log, id, &progress) && progress.may_vote;
+            if (raftlog_progress(driver->log, id, &progress) && progress.may_vote) {
+                voters++;
+            }
         }
     }
     to_json_set(json, "node", to_json_number(driver->node_id));

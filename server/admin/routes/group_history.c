@@ -192,8 +192,10 @@ void group_history_respond(struct exchange *exchange, const void *response)
     int32_t count = copy_pending_rebalance(exchange, slot, copies);
     for (int32_t at = rebalance_history_count(slot->committed) - 1;
          at >= 0 && count < exchange->query.limit; at--) {
-        count += rebalance_history_decode(rebalance_history_encoded(slot->committed, at, arena),
-                                          arena, &copies[count]);
+        if (rebalance_history_decode(rebalance_history_encoded(slot->committed, at, arena), arena,
+                                     &copies[count])) {
+            count++;
+        }
     }
     if (count > 0 && copies[0].progress < PROGRESS_DONE) {
         find_awaited(exchange, slot, copies);

@@ -60,7 +60,9 @@ void topic_page_respond(struct exchange *exchange, const char *key, topic_page_i
         bool is_found = query_finds(&exchange->query, shard_names_of(topic, (int32_t)at, &digits),
                                     exchange->yield);
         json_t *item = is_found ? show(exchange, topic, (int32_t)at) : NULL;
-        n += is_found;
+        if (is_found) {
+            n++;
+        }
         if (item != NULL) {
             page_add(exchange, item);
         } else {

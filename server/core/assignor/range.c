@@ -21,7 +21,9 @@ static inline int32_t take_block(const struct assign_plan *plan,
 {
     int32_t left = split->quota + (split->extra > 0);
     int32_t count = left;
-    split->extra -= split->extra > 0;
+    if (split->extra > 0) {
+        split->extra--;
+    }
     if (plan->pool.is_whole[split->topic]) {
         if (left > 0) {
             assign_ranges_push(ranges, (struct assignor_range){split->topic, split->next, left});
@@ -92,7 +94,9 @@ static int32_t take_blocks(const struct assign_plan *plan,
         int32_t count = take_block(plan, &list->splits[l], ranges);
         partitions += count;
         list->splits[kept] = list->splits[l];
-        kept += count > 0;
+        if (count > 0) {
+            kept++;
+        }
     }
     list->split_count = kept;
     return partitions;

@@ -72,7 +72,9 @@ static void set_quotas(struct uniform_plan *uniform, int32_t class, int64_t want
         struct uniform_member *slot = &uniform->members[ranks[i]];
         bool has_extra = extra > 0 && slot->held > quota;
         slot->quota = quota + has_extra;
-        extra -= has_extra;
+        if (has_extra) {
+            extra--;
+        }
     }
     for (int32_t i = 0; i < size && extra > 0; i++) {
         struct uniform_member *slot = &uniform->members[ranks[i]];

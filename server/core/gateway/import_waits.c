@@ -126,7 +126,9 @@ static void resume_request(struct coordinator *c,
     } else if (has_failed && kind != IMPORT_CONFLICT_CHECK) {
         response_send_error(c, req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     } else {
-        req->moved += kind != IMPORT_CONFLICT_CHECK && kind != IMPORT_GROUP;
+        if (kind != IMPORT_CONFLICT_CHECK && kind != IMPORT_GROUP) {
+            req->moved++;
+        }
         request_dispatch(c, req);
     }
 }

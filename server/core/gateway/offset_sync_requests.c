@@ -23,7 +23,9 @@ static void applied(struct coordinator *c,
 {
     const struct apply_result *last = &apply_results[count - 1];
     const struct group_slot *slot = state_group_by_id(c->state, last->group);
-    c->counters.groups_created += count > 1 && apply_results[0].id != 0;
+    if (count > 1 && apply_results[0].id != 0) {
+        c->counters.groups_created++;
+    }
     if (proposal->req != NULL) {
         struct offset_sync_response *response = offset_sync_error(proposal->req, last->error);
         response->group = (int64_t)last->group;
@@ -66,7 +68,9 @@ static bool reserve_quota(struct coordinator *c, struct request *req, const stru
                     KAFKA_NONE) {
                 return false;
             }
-            added += row == NULL && from->offset >= 0;
+            if (row == NULL && from->offset >= 0) {
+                added++;
+            }
         }
     }
     return (group != NULL || totals->groups < (uint64_t)c->limits.groups_max) &&

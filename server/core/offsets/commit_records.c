@@ -77,7 +77,9 @@ static int64_t put_topic(struct coordinator *c,
             response->partitions[i].error_code = KAFKA_POLICY_VIOLATION;
             continue;
         }
-        added += row == NULL;
+        if (row == NULL) {
+            added++;
+        }
         commit->metadata_bytes += from->committed_metadata.len;
         fill_offset(&out->offsets[out->offsets_count++], from);
     }
@@ -111,7 +113,9 @@ static int64_t fill_record(struct coordinator *c,
         struct record_topic_offsets *topic = &record->topics[record->topics_count];
         *topic = (struct record_topic_offsets){0};
         added += put_topic(c, req, group, commit, i, topic);
-        record->topics_count += topic->offsets_count > 0;
+        if (topic->offsets_count > 0) {
+            record->topics_count++;
+        }
     }
     return added;
 }

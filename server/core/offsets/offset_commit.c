@@ -93,7 +93,9 @@ static uint64_t count_accepted(const struct offset_commit_response *response)
     for (int32_t i = 0; i < response->topics_count; i++) {
         const struct offset_commit_response_topic *topic = &response->topics[i];
         for (int32_t k = 0; k < topic->partitions_count; k++) {
-            count += topic->partitions[k].error_code == KAFKA_NONE;
+            if (topic->partitions[k].error_code == KAFKA_NONE) {
+                count++;
+            }
         }
     }
     return count;
@@ -146,7 +148,9 @@ static void commit_done(struct coordinator *c,
     }
     ensure(count >= (creates ? 2 : 1));
     const struct apply_result *apply_result = &apply_results[count - 1];
-    c->counters.groups_created += creates && apply_results[0].id != 0;
+    if (creates && apply_results[0].id != 0) {
+        c->counters.groups_created++;
+    }
     reject_rest(commit->response, apply_result->error);
     reject_deleted(c, req, commit);
     uint64_t accepted = count_accepted(commit->response);

@@ -167,8 +167,9 @@ static bool fill_listed(struct fetch *fetch,
     topic->partitions = new_elements(fetch, offset_fetch_response_partition_schema(), count);
     for (int32_t k = 0; k < count && !is_too_large(fetch); k++) {
         if (k == 0 || keys[k].partition != keys[k - 1].partition) {
-            topic->partitions_count +=
-                fill_partition(fetch, &topic->partitions[topic->partitions_count], keys[k]);
+            if (fill_partition(fetch, &topic->partitions[topic->partitions_count], keys[k])) {
+                topic->partitions_count++;
+            }
         }
     }
     return true;
@@ -187,7 +188,9 @@ static struct offset_fetch_response_topic *fill_all(struct fetch *fetch, int32_t
     for (int32_t at = 0, n; at < count && !is_too_large(fetch); at += n) {
         n = same_topic(fetch, keys, count, at);
         if (fill_listed(fetch, keys + at, n, &topics[*topics_count])) {
-            *topics_count += topics[*topics_count].partitions_count > 0;
+            if (topics[*topics_count].partitions_count > 0) {
+                (*topics_count)++;
+            }
         } else {
             fetch->bytes += (int64_t)n * PARTITION_BYTES; /* skipped rows also cost memory and
                                                            * time */

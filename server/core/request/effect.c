@@ -149,7 +149,9 @@ const char *effect_text(struct effects *effects, struct span text)
     bool needs_nothing = len > 0 && is_plain(span_of(text.data, len));
     for (size_t i = 0; !needs_nothing && i < len; i++) {
         is_quoted |= (text.data[i] == ' ') | (text.data[i] == '=');
-        escapes += !is_printed(text.data[i]);
+        if (!is_printed(text.data[i])) {
+            escapes++;
+        }
     }
     char *out = arena_alloc_raw(&effects->arena, len + 3 * escapes + 3);
     char *at = out;

@@ -33,7 +33,9 @@ void ready_charge_request(struct coordinator *c, const struct request *req)
 static void resume_first(struct coordinator *c)
 {
     struct request *req = request_list_pop(&c->ready.requests);
-    c->ready.undecided -= req->resume == request_dispatch;
+    if (req->resume == request_dispatch) {
+        c->ready.undecided--;
+    }
     c->ready.spent++;
     ready_charge_request(c, req);
     req->deadline_ms = INT64_MAX;
@@ -50,7 +52,9 @@ void ready_run(struct coordinator *c)
 static void push(struct coordinator *c, struct request *req, request_fn *resume)
 {
     req->resume = resume;
-    c->ready.undecided += resume == request_dispatch;
+    if (resume == request_dispatch) {
+        c->ready.undecided++;
+    }
     request_list_push(&c->ready.requests, req);
 }
 

@@ -376,7 +376,9 @@ void state_add_topic(struct state *state, struct topic *topic)
     topic->hash = topic_hash(topic);
     state->rows_hash += topic->hash;
     state_count_usage(state, topic->creator, usage_of_topic(topic), 1);
-    state->totals.kafka_topics += topic->is_upstream;
+    if (topic->is_upstream) {
+        state->totals.kafka_topics++;
+    }
     state->totals.ending += shard_names_counts(topic).ending;
     state->totals.ended += topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
 }
@@ -389,7 +391,9 @@ void state_remove_topic(struct state *state, struct topic *topic)
     table_remove(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
     state->rows_hash -= topic->hash;
     state_count_usage(state, topic->creator, usage_of_topic(topic), -1);
-    state->totals.kafka_topics -= topic->is_upstream;
+    if (topic->is_upstream) {
+        state->totals.kafka_topics--;
+    }
     state->totals.ending -= shard_names_counts(topic).ending;
     state->totals.ended -= topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
     topic_drop(&state->cow, topic);

@@ -58,11 +58,15 @@ static void check_topics(const struct state *state, struct state_totals *found, 
         ensure(state_topic_by_uuid(state, &topic->uuid) == topic);
         *hash += topic->hash;
         found->topics++;
-        found->kafka_topics += topic->is_upstream;
+        if (topic->is_upstream) {
+            found->kafka_topics++;
+        }
         found->stored_size += usage_of_topic(topic).stored_size;
         found->partitions += (uint64_t)topic->partitions_count;
         for (int32_t i = 0; topic->lineage != NULL && i < topic->partitions_count; i++) {
-            found->ended += lineage_shard(topic, i)->state != SHARD_ACTIVE;
+            if (lineage_shard(topic, i)->state != SHARD_ACTIVE) {
+                found->ended++;
+            }
         }
     }
 }

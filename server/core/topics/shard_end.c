@@ -47,7 +47,9 @@ static void end_done(struct coordinator *c,
     struct request *req = proposal->req;
     int16_t error = apply_results[0].error;
     ensure(count == 1);
-    c->counters.ends_reported += error == KAFKA_NONE;
+    if (error == KAFKA_NONE) {
+        c->counters.ends_reported++;
+    }
     if (req == NULL) {
         return;
     }

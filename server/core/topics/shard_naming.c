@@ -64,7 +64,9 @@ static struct request_error reserve_quota(struct coordinator *c,
             shard_names_partitions_needed(topic, count, state_totals(c->state)->stamp_ms);
     }
     if (topic != NULL && record->growth > LIMIT_PARTITIONS - topic->partitions_count) {
-        c->counters.limit_partitions += !read_barrier_is_needed(c);
+        if (!read_barrier_is_needed(c)) {
+            c->counters.limit_partitions++;
+        }
         return response_format_error(
             req, KAFKA_POLICY_VIOLATION,
             "A topic has at most %d numbers for its shards, and the number of a "
@@ -156,7 +158,9 @@ static bool add_to_response(struct coordinator *c,
         if (phase == (list.is_deletion ? SHARD_LIVE : SHARD_VACANT)) {
             return false;
         }
-        ending += phase == SHARD_ENDING;
+        if (phase == SHARD_ENDING) {
+            ending++;
+        }
         if (phase == SHARD_ENDING && !list.is_deletion && response->error_code == KAFKA_NONE) {
             response->error_code = KAFKA_REASSIGNMENT_IN_PROGRESS;
             response->error_message =

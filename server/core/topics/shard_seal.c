@@ -155,7 +155,9 @@ static void seal_done(struct coordinator *c,
     int16_t error = apply_results[0].error;
     audit_log(audit, apply_results, count);
     audit_free(audit);
-    c->counters.shards_sealed += error == KAFKA_NONE;
+    if (error == KAFKA_NONE) {
+        c->counters.shards_sealed++;
+    }
     if (req == NULL) {
         return;
     }

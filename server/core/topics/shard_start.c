@@ -19,7 +19,9 @@ static void start_done(struct coordinator *c,
     const struct apply_result *last = &apply_results[count - 1];
     ensure(count >= 1);
     audit_log(audit, last, 1);
-    c->counters.groups_created += count > 1 && apply_results[0].id != 0;
+    if (count > 1 && apply_results[0].id != 0) {
+        c->counters.groups_created++;
+    }
     audit_free(audit);
     if (req != NULL && last->error == KAFKA_UNKNOWN_MEMBER_ID) {
         request_dispatch(c, req); /* the group was deleted concurrently; create it again */

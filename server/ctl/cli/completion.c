@@ -71,14 +71,19 @@ static void offer_names(const char *typed, const struct line *line, bool are_gro
 /* [form] begins with a placeholder such as GROUP, or with choices such as on|off. */
 static void offer_values(const char *typed, const struct line *line, const char *form)
 {
-    form += form[0] == '[';
+    if (form[0] == '[') {
+        form++;
+    }
     if (begins(form, "GROUP") || begins(form, "TOPIC")) {
         offer_names(typed, line, form[0] == 'G');
     }
     while (islower((unsigned char)form[0])) {
         size_t len = strcspn(form, "| ");
         offer(typed, form, len, "");
-        form += len + (form[len] == '|');
+        form += len;
+        if (form[0] == '|') {
+            form++;
+        }
     }
 }
 
@@ -106,7 +111,9 @@ void completion_print(int argc, char **argv)
         const char *form = command->operands;
         for (int i = commands_count_words(command); i < line.argc; i++) {
             form += strcspn(form, " ");
-            form += form[0] == ' ';
+            if (form[0] == ' ') {
+                form++;
+            }
         }
         offer_values(typed, &line, form);
     }

@@ -54,7 +54,9 @@ static int width_of(const char *text)
 {
     int width = 0;
     for (; *text != '\0'; text++) {
-        width += (*text & 0xc0) != 0x80;
+        if ((*text & 0xc0) != 0x80) {
+            width++;
+        }
     }
     return width;
 }

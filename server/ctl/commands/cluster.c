@@ -146,7 +146,9 @@ static bool lacks_majority(const json_t *view)
     const json_t *nodes = json_object_get(view, "nodes");
     size_t up = 0;
     for (size_t i = 0; i < json_array_size(nodes); i++) {
-        up += json_is_true(json_object_get(json_array_get(nodes, i), "is_up"));
+        if (json_is_true(json_object_get(json_array_get(nodes, i), "is_up"))) {
+            up++;
+        }
     }
     return up > 0 && 2 * up <= json_array_size(nodes);
 }

@@ -142,7 +142,9 @@ static size_t count_workers(const json_t *members)
 {
     size_t count = 0;
     for (size_t i = 0; i < json_array_size(members); i++) {
-        count += strcmp(ctl_text(json_array_get(members, i), "protocol"), "worker") == 0;
+        if (strcmp(ctl_text(json_array_get(members, i), "protocol"), "worker") == 0) {
+            count++;
+        }
     }
     return count;
 }

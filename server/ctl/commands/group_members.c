@@ -118,7 +118,9 @@ enum ctl_status group_members_select(struct client *client,
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         bool is_match = strcmp(group_members_name(member), given) == 0;
-        matches += is_match;
+        if (is_match) {
+            matches++;
+        }
         if (is_match && json_is_null(json_object_get(member, "instance_id"))) {
             json_object_set(body, field, json_object_get(member, "member_id"));
         }

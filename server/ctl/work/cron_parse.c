@@ -37,7 +37,9 @@ static const char *const macros[][2] = {
 static bool skip(const char **at, char wanted)
 {
     bool is_there = **at == wanted;
-    *at += is_there;
+    if (is_there) {
+        (*at)++;
+    }
     return is_there;
 }
 

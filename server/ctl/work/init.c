@@ -106,7 +106,9 @@ void init_fork(void)
 
 int init_run(char **argv)
 {
-    argv += argv[0] != NULL && strcmp(argv[0], "--") == 0;
+    if (argv[0] != NULL && strcmp(argv[0], "--") == 0) {
+        argv++;
+    }
     if (argv[0] == NULL || argv[0][0] == '-') {
         fputs("usage: rosterctl init -- COMMAND [ARGUMENT...]\n", stderr);
         return WORK_USAGE;

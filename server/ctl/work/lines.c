@@ -27,7 +27,10 @@ void lines_put(struct lines *lines, struct span bytes, lines_callback *callback,
             continue;
         }
         buf_append(&lines->rest, bytes.data + at, len);
-        at += len + (newline != NULL);
+        at += len;
+        if (newline != NULL) {
+            at++;
+        }
         if (newline != NULL) {
             emit_buffered(lines, true, callback, ctx);
         }

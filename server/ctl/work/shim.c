@@ -124,7 +124,9 @@ static bool reap(struct shim *g)
             bool is_unexpected = g->deadlines.kill_mode == SHIM_KILL_MIXED
                                      ? info.si_code == CLD_KILLED
                                      : !g->was_stopped;
-            g->leftovers += g->command == 0 && is_unexpected;
+            if (g->command == 0 && is_unexpected) {
+                g->leftovers++;
+            }
             waitpid(info.si_pid, NULL, 0);
         }
     }

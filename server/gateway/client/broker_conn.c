@@ -243,7 +243,9 @@ void broker_conn_send_frame(struct broker_conn *conn,
     *request = (struct broker_conn_request){.frame = *frame, .response = response};
     *frame = BUF_EMPTY;
     TAILQ_INSERT_TAIL(&conn->requests, request, entry);
-    conn->in_flight += response.bytes_max > 0;
+    if (response.bytes_max > 0) {
+        conn->in_flight++;
+    }
     conn->unsent = conn->unsent != NULL ? conn->unsent : request;
     if (conn->phase == BROKER_CONN_OPEN) {
         if (request == TAILQ_FIRST(&conn->requests)) {
@@ -267,7 +269,9 @@ void broker_conn_retire(struct broker_conn *conn, struct broker_conn_request *re
 {
     bool was_first = request == TAILQ_FIRST(&conn->requests);
     TAILQ_REMOVE(&conn->requests, request, entry);
-    conn->in_flight -= request->response.bytes_max > 0;
+    if (request->response.bytes_max > 0) {
+        conn->in_flight--;
+    }
     lazy_free_buf(conn->conns->loop, &request->frame);
     free(request);
     if (was_first) {

@@ -98,7 +98,9 @@ static void dispatch_waiters(struct broker_pool *pool)
             }
         }
         vacant = vacant == NULL && slot->session == NULL ? slot : vacant;
-        sessions += slot->session != NULL && !is_stuck(pool, slot);
+        if (slot->session != NULL && !is_stuck(pool, slot)) {
+            sessions++;
+        }
         is_opening |= slot->session != NULL && !slot->session->is_ready;
     }
     bool is_needed = !TAILQ_EMPTY(&pool->waiting) || (sessions == 0 && pool->keeps_alive);

@@ -330,7 +330,9 @@ void intercept_responded(struct intercept *c, struct buf *frame)
         c->response = *frame;
         *frame = BUF_EMPTY;
     }
-    c->frontend->counters.unanswered += frame == NULL;
+    if (frame == NULL) {
+        c->frontend->counters.unanswered++;
+    }
     charge(c);
     begin_task(c, ENDING);
 }

@@ -310,7 +310,9 @@ static void on_response(void *ctx, struct buf *response)
     for (int32_t i = 0; i < probe.count; i++) {
         struct entry *entry = dequeue(authz, probe.kind);
         bool has_changed = entry->allowed != probe.allowed[i];
-        authz->delegate.version += has_changed;
+        if (has_changed) {
+            authz->delegate.version++;
+        }
         authz->has_expired |= has_changed; /* a running read must not mix both decisions */
         entry->allowed = probe.allowed[i];
         entry->login = authz->login;
@@ -374,7 +376,9 @@ void kafka_authz_begin(struct frontend *frontend,
     }
     /* No request checks the matches of a regex, so have them checked again periodically. */
     int64_t period_ms = authz->lifetime_ms / 2;
-    authz->delegate.version += clock_ms(authz) / period_ms != authz->began_ms / period_ms;
+    if (clock_ms(authz) / period_ms != authz->began_ms / period_ms) {
+        authz->delegate.version++;
+    }
     authz->arrival = request->arrival;
     authz->began_ms = clock_ms(authz);
     bool may_drop = conn->first == request && can_probe(authz); /* no commit is running */

@@ -43,7 +43,9 @@ int16_t txn_authz_read(const struct request *req, struct span encoded)
             if (error != KAFKA_NONE && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
                 return error;
             }
-            permitted += error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+            if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+                permitted++;
+            }
         }
     }
     const struct txn_offset_commit_request *request = req->body;

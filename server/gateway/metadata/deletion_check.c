@@ -152,7 +152,9 @@ void deletion_check_on_response(struct deletion_check *check,
         struct missing_topic *missing = missing_of(check, state, reported);
         if (missing != NULL && missing->is_probed && missing->last_broker != broker_id) {
             missing->last_broker = broker_id;
-            missing->unknown_count += reports_deleted(reported, missing);
+            if (reports_deleted(reported, missing)) {
+                missing->unknown_count++;
+            }
             missing->is_denied = reported->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED;
         }
     }

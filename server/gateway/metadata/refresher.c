@@ -40,8 +40,12 @@ static void end_refresh(struct refresher *r, enum metadata_sync_problem problem)
 {
     struct metadata_sync_status *status = r->env.status;
     status->problem = problem;
-    status->counters.refreshes += problem == METADATA_SYNC_OK;
-    status->counters.refreshes_failed += problem != METADATA_SYNC_OK;
+    if (problem == METADATA_SYNC_OK) {
+        status->counters.refreshes++;
+    }
+    if (problem != METADATA_SYNC_OK) {
+        status->counters.refreshes_failed++;
+    }
     if (problem == METADATA_SYNC_OK) {
         hidden_topics_log_new(&r->diff.hidden, &status->hidden);
         hidden_topics_close(&status->hidden);

@@ -86,7 +86,9 @@ void topic_diff_compute(struct topic_diff *diff,
 {
     uint64_t known = 0;
     for (int32_t i = 0; i < list->topics_count; i++) {
-        known += compare(diff, state, &list->topics[i]);
+        if (compare(diff, state, &list->topics[i])) {
+            known++;
+        }
         yield_step(yield, list->topics[i].name.len);
     }
     if (known != state_totals(state)->kafka_topics) {

@@ -101,9 +101,11 @@ static bool are_reached(struct sync_task *task, struct offset_batch *dirty)
     bool ok = kafka_group_fetch(task, dirty, false, &offsets);
     for (struct kafka_group_offset offset;
          ok && kafka_group_next_offset(task, &offsets, &offset);) {
-        reached += offset.error == KAFKA_NONE && offset.row != NULL &&
-                   offset_row_commit_ms(offset.row) <= quiet_ms &&
-                   offset.item.value.offset >= offset.row->offset;
+        if (offset.error == KAFKA_NONE && offset.row != NULL &&
+            offset_row_commit_ms(offset.row) <= quiet_ms &&
+            offset.item.value.offset >= offset.row->offset) {
+            reached++;
+        }
     }
     kafka_group_offsets_close(&offsets);
     return reached == dirty->count;

@@ -108,7 +108,12 @@ bool group_sync_lock(struct sync_task *task)
 
 void group_sync_set_dirty(struct offset_sync *sync, struct group_sync *group_sync, int64_t dirty_ms)
 {
-    sync->counters.groups_behind += (uint64_t)((dirty_ms >= 0) - (group_sync->dirty_ms >= 0));
+    if (dirty_ms >= 0) {
+        sync->counters.groups_behind++;
+    }
+    if (group_sync->dirty_ms >= 0) {
+        sync->counters.groups_behind--;
+    }
     group_sync->dirty_ms = dirty_ms;
 }
 
@@ -126,7 +131,12 @@ void group_sync_set_direct_members(struct offset_sync *sync,
                                    struct span client_id,
                                    struct span client_host)
 {
-    sync->counters.groups_bypassing += (uint64_t)((count > 0) - (group_sync->direct_members > 0));
+    if (count > 0) {
+        sync->counters.groups_bypassing++;
+    }
+    if (group_sync->direct_members > 0) {
+        sync->counters.groups_bypassing--;
+    }
     group_sync->direct_members = count;
     group_sync->direct_members_ms = sync_tasks_now_ms(sync);
     set_text(&group_sync->client_id, client_id);

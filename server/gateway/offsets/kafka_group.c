@@ -186,7 +186,9 @@ bool kafka_group_probe(struct sync_task *task,
     req->max_version = 9; /* the last one with names */
     request->topics_count = 0;
     for (size_t at = 0; at < topics.len; at++) {
-        request->topics_count += topics.data[at] == 0;
+        if (topics.data[at] == 0) {
+            request->topics_count++;
+        }
     }
     request->topics =
         codec_new(&req->arena, offset_fetch_request_topic_schema(), request->topics_count);

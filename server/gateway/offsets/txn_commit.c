@@ -198,7 +198,9 @@ static void run(struct sync_task *task)
         error = KAFKA_ILLEGAL_GENERATION; /* as Kafka does before v6 */
     }
     task->sync->commits--;
-    task->sync->counters.transactions += error == KAFKA_NONE;
+    if (error == KAFKA_NONE) {
+        task->sync->counters.transactions++;
+    }
     commit->done(commit->req, txn_offset_commit_error(commit->req, error));
 }
 

@@ -93,7 +93,11 @@ bool response_tail_exists(int key, int version)
 static void skip_list(struct response_tail *tail)
 {
     for (int open = 1; open > 0; tail->step++) {
-        open += (*tail->step == ARRAY || *tail->step == COUNTED) - (*tail->step == NEXT);
+        if (*tail->step == ARRAY || *tail->step == COUNTED) {
+            open++;
+        } else if (*tail->step == NEXT) {
+            open--;
+        }
     }
 }
 

@@ -169,7 +169,9 @@ static bool scan_response(struct rewrite *a, struct span encoded, struct scan *s
         struct metadata_response_topic topic;
         metadata_wire_read_topic(&wire, &topic);
         scan->is_hidden[i] = !reader_is_failed(&wire.reader) && inspect_topic(a, &topic);
-        scan->hidden_count += scan->is_hidden[i];
+        if (scan->is_hidden[i]) {
+            scan->hidden_count++;
+        }
         yield_steps(a->req.yield, LOOKUP_STEPS);
     }
     metadata_wire_copy_end(&wire, NULL);

@@ -132,7 +132,9 @@ static void report_deletions(struct rewrite *a, const struct delete_topics_respo
         bool by_name =
             uuid_is_zero(result->topic_id) && topic != NULL && topic->version <= a->index;
         ids[count] = by_name ? topic->uuid : result->topic_id;
-        count += result->error_code == KAFKA_NONE && !uuid_is_zero(ids[count]);
+        if (result->error_code == KAFKA_NONE && !uuid_is_zero(ids[count])) {
+            count++;
+        }
     }
     if (count > 0) {
         a->hooks.deleted(a->hooks.ctx, span_of(ids, count * sizeof *ids));

@@ -68,7 +68,9 @@ static bool host_is_allowed(const struct config *config, const char *header)
     if (header[0] == '[') { /* a browser sends this only for an address of IPv6 */
         return true;
     }
-    len -= len > 0 && header[len - 1] == '.';
+    if (len > 0 && header[len - 1] == '.') {
+        len--;
+    }
     if (len >= sizeof name) {
         return false;
     }

@@ -91,7 +91,9 @@ static struct http_conn *new_conn(struct port *port, struct address address)
     conn->source = sources_add(&port->sources, address);
     conn->is_excess = conn->source->conns_count - conn->source->excess_count >
                       port->options.connections_per_ip_max;
-    conn->source->excess_count += conn->is_excess;
+    if (conn->is_excess) {
+        conn->source->excess_count++;
+    }
     conn->anonymous = principal_new(SPAN_LITERAL(PRINCIPAL_ANONYMOUS), address.bytes);
     conn->anonymous->listener = span_from_cstr(port->options.name);
     return conn;
@@ -136,7 +138,9 @@ void http_conn_free(struct http_conn *conn)
     rate_limit_detach_user(conn);
     principal_release(conn->anonymous);
     principal_release(conn->user);
-    conn->source->excess_count -= conn->is_excess;
+    if (conn->is_excess) {
+        conn->source->excess_count--;
+    }
     sources_remove(&port->sources, conn->source);
     free(conn);
 }

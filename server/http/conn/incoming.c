@@ -125,7 +125,9 @@ static bool is_stopped(struct exchange *exchange)
 void incoming_admit(struct exchange *exchange)
 {
     size_t skip = path_len(exchange);
-    skip += skip < exchange->target.len;
+    if (skip < exchange->target.len) {
+        skip++;
+    }
     if (exchange->conn->user != exchange->conn->counted && !exchange->is_answered) {
         rate_limit_attach_user(exchange);
     }

@@ -28,7 +28,9 @@ static void end_exchange(struct http_conn *conn)
     if (exchange->is_answered && !exchange->is_logged) {
         access_log_write(exchange); /* the client has hung up, but its change may be made */
     }
-    conn->port->held_count -= exchange->is_held;
+    if (exchange->is_held) {
+        conn->port->held_count--;
+    }
     conn->keepalive.exchange = NULL;
     exchange_free(exchange);
 }
@@ -45,7 +47,9 @@ static void begin_linger(struct http_conn *conn)
 void keepalive_hold_if_suspended(struct exchange *exchange)
 {
     if (exchange->is_suspended) {
-        exchange->port->held_count += !exchange->is_held;
+        if (!exchange->is_held) {
+            exchange->port->held_count++;
+        }
         exchange->is_held = true;
         http_conn_suspend(exchange->conn);
     }

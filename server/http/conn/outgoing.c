@@ -18,8 +18,12 @@
 static void count_answer(struct port_counters *counters, const struct exchange *exchange)
 {
     counters->requests++;
-    counters->unavailable += exchange->status == HTTP_STATUS_SERVICE_UNAVAILABLE;
-    counters->limit_body_bytes += exchange->status == HTTP_STATUS_PAYLOAD_TOO_LARGE;
+    if (exchange->status == HTTP_STATUS_SERVICE_UNAVAILABLE) {
+        counters->unavailable++;
+    }
+    if (exchange->status == HTTP_STATUS_PAYLOAD_TOO_LARGE) {
+        counters->limit_body_bytes++;
+    }
 }
 
 /* ---- The head ---- */

@@ -57,7 +57,9 @@ static bool is_within_limits(struct span text, struct yield *yield, json_error_t
             }
             commas[++depth] = 0;
         } else if (ch == ']' || ch == '}') {
-            depth -= depth > 0;
+            if (depth > 0) {
+                depth--;
+            }
         } else if (ch == ',' && ++commas[depth] == HTTP_JSON_ITEMS) {
             return reject(error, "a list or an object has", HTTP_JSON_ITEMS, "items");
         } else {

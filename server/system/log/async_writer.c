@@ -67,7 +67,9 @@ static void write_lines(struct async_writer *writer,
     }
     errors->error = at < lines.len ? errno : errors->error;
     for (; at < lines.len; at++) {
-        errors->lost += lines.data[at] == '\n';
+        if (lines.data[at] == '\n') {
+            errors->lost++;
+        }
     }
 }
 

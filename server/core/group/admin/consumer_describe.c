@@ -50,7 +50,9 @@ static struct range_set copy_assignment(struct group_reader *reader, int32_t at,
         range_set_push(&set, reader->req->arena,
                        assigned_range_plain(is_owned ? owned.at : revoking.at));
         assigned_ranges_next(is_owned ? &owned : &revoking);
-        passed += is_owned;
+        if (is_owned) {
+            passed++;
+        }
     }
     return set;
 }
@@ -70,7 +72,9 @@ static int32_t count_topics(const struct range_set *set)
 {
     int32_t topics = 0;
     for (int32_t i = 0; i < set->count; i++) {
-        topics += i == 0 || set->ranges[i - 1].topic != set->ranges[i].topic;
+        if (i == 0 || set->ranges[i - 1].topic != set->ranges[i].topic) {
+            topics++;
+        }
     }
     return topics;
 }

@@ -99,8 +99,10 @@ static const void *list(struct coordinator *c, struct request *req)
         out->group_type =
             slot->committed->consumer == NULL ? SPAN_LITERAL("classic") : SPAN_LITERAL("consumer");
         yield_step(req->yield, out->group_id.len);
-        response->groups_count += passes(&states, out->group_state, req->yield) &&
-                                  passes(&types, out->group_type, req->yield);
+        if (passes(&states, out->group_state, req->yield) &&
+            passes(&types, out->group_type, req->yield)) {
+            response->groups_count++;
+        }
     }
     return response;
 }

@@ -11,7 +11,9 @@ void classic_runtime_arm_member(struct coordinator *c,
     int64_t session_ms = member->session_timeout_ms;
     session->has_synced = group_phase(runtime->slot->committed) != GROUP_COMPLETING;
     session->is_unconfirmed = member->joined_without_id;
-    runtime->members_unconfirmed += session->is_unconfirmed;
+    if (session->is_unconfirmed) {
+        runtime->members_unconfirmed++;
+    }
     deadline_set(&c->deadlines, &session->expiry, c->now_ms + session_ms);
 }
 

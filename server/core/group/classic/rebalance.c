@@ -103,7 +103,9 @@ static int32_t rebalance_timeout_ms(const struct group_runtime *runtime)
          session = session->next) {
         int32_t timeout_ms = session->join == NULL ? 0 : join_request_timeout_ms(session->join);
         longest_ms = timeout_ms > longest_ms ? timeout_ms : longest_ms;
-        joins -= session->join != NULL;
+        if (session->join != NULL) {
+            joins--;
+        }
     }
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];

@@ -304,7 +304,9 @@ static void reject_excess(struct coordinator *c, struct group_runtime *runtime)
     struct session_view *views = session_views(c, runtime, &count);
     int64_t kept = 0;
     for (int32_t i = 0; i < count; i++) {
-        kept += next_generation_includes(&views[i]);
+        if (next_generation_includes(&views[i])) {
+            kept++;
+        }
     }
     for (int32_t i = count - 1; i >= 0 && kept > c->limits.group_size_max; i--) {
         if (views[i].member != NULL) {

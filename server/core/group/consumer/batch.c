@@ -193,7 +193,9 @@ static bool admit(struct coordinator *c,
         !check_quota(c, runtime, req, session, record)) {
         return false;
     }
-    batch->combinations += is_new;
+    if (is_new) {
+        batch->combinations++;
+    }
     return true;
 }
 
@@ -317,7 +319,9 @@ bool batch_add_join(struct coordinator *c,
     claim_ids(runtime, record->member_id, record->instance_id, has_new_id ? old : NULL,
               record->capacity == 0 ? req->principal : NULL);
     batch->cause = bumps_epoch ? (enum rebalance_cause)record->cause : batch->cause;
-    batch->joins += old == NULL;
+    if (old == NULL) {
+        batch->joins++;
+    }
     runtime->rejoin_batch = record->is_rejoin ? batch->number : runtime->rejoin_batch;
     req->epoch = bumps_epoch ? record->epoch : 0;
     return true;

@@ -35,7 +35,9 @@ void consumer_runtime_count_epoch(struct coordinator *c,
                                   enum rebalance_cause cause)
 {
     int32_t epoch = runtime->slot->committed->generation;
-    c->counters.consumer_rebalances[cause] += epoch != runtime->consumer->counted_epoch;
+    if (epoch != runtime->consumer->counted_epoch) {
+        c->counters.consumer_rebalances[cause]++;
+    }
     runtime->consumer->counted_epoch = epoch;
 }
 

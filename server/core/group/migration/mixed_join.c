@@ -172,7 +172,9 @@ static void join(struct coordinator *c,
     record.is_rejoin = old != NULL;
     record.cause = CAUSE_JOIN;
     if (batch_add_join(c, runtime, req, session, &record, bumps_epoch)) {
-        c->counters.static_replacements += old != NULL;
+        if (old != NULL) {
+            c->counters.static_replacements++;
+        }
         req->done |= STEP_JOINED;
     }
 }

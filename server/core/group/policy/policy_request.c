@@ -154,7 +154,9 @@ static void created(struct coordinator *c,
                     const struct apply_result *apply_results,
                     int count)
 {
-    c->counters.groups_created += apply_results[count - 1].id != 0;
+    if (apply_results[count - 1].id != 0) {
+        c->counters.groups_created++;
+    }
     if (proposal->req != NULL) {
         request_dispatch(c, proposal->req);
     }

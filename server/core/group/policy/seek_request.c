@@ -139,7 +139,9 @@ static void set_at_once(struct coordinator *c,
                         int count)
 {
     const struct apply_result *result = &apply_results[count - 1];
-    c->counters.groups_created += count > 1 && apply_results[0].id != 0;
+    if (count > 1 && apply_results[0].id != 0) {
+        c->counters.groups_created++;
+    }
     audit_settle(proposal->data, result->error);
     audit_free(proposal->data);
     if (result->error == KAFKA_NONE) {

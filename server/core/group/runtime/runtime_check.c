@@ -35,12 +35,24 @@ static void check_group(const struct group_runtime *runtime)
         check_session(session);
         sessions++;
         bytes += session->bytes;
-        joined += session->kind == SESSION_MEMBER && session->join != NULL;
-        candidates += session->kind == SESSION_CANDIDATE;
-        candidates_joined += session->kind == SESSION_CANDIDATE && session->join != NULL;
-        pending += session->kind == SESSION_PENDING;
-        syncs += session->sync != NULL;
-        unconfirmed += session->is_unconfirmed;
+        if (session->kind == SESSION_MEMBER && session->join != NULL) {
+            joined++;
+        }
+        if (session->kind == SESSION_CANDIDATE) {
+            candidates++;
+        }
+        if (session->kind == SESSION_CANDIDATE && session->join != NULL) {
+            candidates_joined++;
+        }
+        if (session->kind == SESSION_PENDING) {
+            pending++;
+        }
+        if (session->sync != NULL) {
+            syncs++;
+        }
+        if (session->is_unconfirmed) {
+            unconfirmed++;
+        }
     }
     ensure(sessions == runtime->by_id.count && bytes == runtime->bytes);
     ensure(joined == runtime->members_joined && unconfirmed == runtime->members_unconfirmed);

@@ -80,7 +80,9 @@ void session_add_consumer(struct member_session *session)
 
 void session_forget_principal(struct member_session *session)
 {
-    session->runtime->sample_changes += session->consumer->is_sample;
+    if (session->consumer->is_sample) {
+        session->runtime->sample_changes++;
+    }
     session->consumer->is_sample = false;
     principal_release(session->consumer->principal);
     session->consumer->principal = NULL;
@@ -102,8 +104,12 @@ struct member_session *session_add(struct group_runtime *runtime,
     memcpy(session->member_id, member_id.data, member_id.len);
     table_put(&runtime->by_id, key_hash(session_id(session)), session);
     link_last(runtime, session);
-    runtime->pending += kind == SESSION_PENDING;
-    runtime->candidates += kind == SESSION_CANDIDATE;
+    if (kind == SESSION_PENDING) {
+        runtime->pending++;
+    }
+    if (kind == SESSION_CANDIDATE) {
+        runtime->candidates++;
+    }
     return session;
 }
 
@@ -150,9 +156,15 @@ void session_free(struct coordinator *c, struct member_session *session)
     }
     table_remove(&runtime->by_id, key_hash(session_id(session)), session);
     unlink_session(session);
-    runtime->pending -= session->kind == SESSION_PENDING;
-    runtime->candidates -= session->kind == SESSION_CANDIDATE;
-    runtime->members_unconfirmed -= session->is_unconfirmed;
+    if (session->kind == SESSION_PENDING) {
+        runtime->pending--;
+    }
+    if (session->kind == SESSION_CANDIDATE) {
+        runtime->candidates--;
+    }
+    if (session->is_unconfirmed) {
+        runtime->members_unconfirmed--;
+    }
     runtime->common_is_known = false;
     release(c, session);
 }
@@ -233,7 +245,9 @@ void session_delay_join(struct coordinator *c, struct member_session *session, s
         session->bytes -= join_request_member_bytes(member);
     }
     runtime->bytes += session->bytes;
-    runtime->members_joined += session->kind == SESSION_MEMBER;
+    if (session->kind == SESSION_MEMBER) {
+        runtime->members_joined++;
+    }
     if (session->kind == SESSION_CANDIDATE) {
         candidate_joined(runtime, request, session);
     }
@@ -250,8 +264,12 @@ struct request *session_take_join(struct member_session *session)
     if (session->kind == SESSION_CANDIDATE && !span_is_null(instance_of(session))) {
         table_remove(&runtime->by_instance, key_hash(instance_of(session)), session);
     }
-    runtime->members_joined -= session->kind == SESSION_MEMBER;
-    runtime->candidates_joined -= session->kind == SESSION_CANDIDATE;
+    if (session->kind == SESSION_MEMBER) {
+        runtime->members_joined--;
+    }
+    if (session->kind == SESSION_CANDIDATE) {
+        runtime->candidates_joined--;
+    }
     runtime->bytes -= session->bytes;
     runtime->common_is_known = false;
     session->bytes = 0;

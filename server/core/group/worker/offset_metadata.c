@@ -36,7 +36,9 @@ struct worker_offset offset_metadata_decode(const struct offset_row *row)
         }
         time_ms = time_ms * 10 + digit;
     }
-    at += at < text.len;
+    if (at < text.len) {
+        at++;
+    }
     entry.time_ms = time_ms;
     entry.text = span_of(text.data + at, text.len - at);
     return entry;

@@ -30,8 +30,12 @@ static void report_leave(struct coordinator *c,
     }
     const struct member *member = session_member(session);
     struct effects *effects = &c->effects;
-    c->counters.workers_crashed += request->cause == CAUSE_CRASH;
-    c->counters.workers_killed += request->cause == CAUSE_WATCHDOG;
+    if (request->cause == CAUSE_CRASH) {
+        c->counters.workers_crashed++;
+    }
+    if (request->cause == CAUSE_WATCHDOG) {
+        c->counters.workers_killed++;
+    }
     effects_log(effects, EFFECT_WARN, "worker_died group=%s member=%s process=%s cause=%s",
                 effect_text(effects, request->group_id), effect_text(effects, member->member_id),
                 effect_text(effects, member->consumer->worker->process),

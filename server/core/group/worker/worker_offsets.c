@@ -41,7 +41,9 @@ static const char *reserve_quota(struct collector *collector,
         return "The state quota of the cluster or of this client is exceeded. The leader's log "
                "names the limit.";
     }
-    collector->new_rows += row == NULL;
+    if (row == NULL) {
+        collector->new_rows++;
+    }
     return NULL;
 }
 
@@ -147,7 +149,9 @@ static int32_t count_writable(const struct worker_heartbeat *hb, const struct me
         struct worker_shard shard = shard_at(hb->request, i);
         const struct assigned_range *range =
             shard_id_held(shard_id_read(hb->c->state, shard.shard), member, shard.owner_epoch);
-        count += range != NULL;
+        if (range != NULL) {
+            count++;
+        }
     }
     return count;
 }

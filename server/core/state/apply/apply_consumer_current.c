@@ -132,8 +132,11 @@ static bool overlap(const struct range *a, int32_t a_count, const struct range *
     while (i < a_count && k < b_count) {
         if (a[i].topic != b[k].topic) {
             bool is_lower = a[i].topic < b[k].topic;
-            i += is_lower;
-            k += !is_lower;
+            if (is_lower) {
+                i++;
+            } else {
+                k++;
+            }
         } else if (a[i].first + a[i].count <= b[k].first) {
             i++;
         } else if (b[k].first + b[k].count <= a[i].first) {

@@ -306,7 +306,9 @@ static struct record_offsets without_foreign(struct apply *apply,
                 to->offsets[to->offsets_count++] = from->offsets[k];
             }
         }
-        own.topics_count += to->offsets_count > 0;
+        if (to->offsets_count > 0) {
+            own.topics_count++;
+        }
     }
     return own;
 }

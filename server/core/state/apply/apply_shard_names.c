@@ -58,7 +58,9 @@ static struct topic *prepare(struct apply *apply, const struct record_shards_nam
         return NULL;
     }
     for (int32_t i = 0; i < record->names_count; i++) {
-        count += topic == NULL || shard_names_find(topic, record->names[i]) < 0;
+        if (topic == NULL || shard_names_find(topic, record->names[i]) < 0) {
+            count++;
+        }
     }
     if (topic == NULL && !uuid_is_zero(record->uuid)) {
         struct record_topic_created created = {record->topic, record->uuid, count > 0 ? count : 1,

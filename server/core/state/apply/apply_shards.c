@@ -20,8 +20,12 @@ static void set_shard(struct state *state, struct topic *topic, int32_t partitio
     struct shard *shard = lineage_edit(&state->cow, topic, partition);
     uint64_t change =
         lineage_hash(topic->id, partition, &to) - lineage_hash(topic->id, partition, shard);
-    topic->lineage->sealed_count += to.state == SHARD_SEALED;
-    topic->lineage->sealed_count -= shard->state == SHARD_SEALED;
+    if (to.state == SHARD_SEALED) {
+        topic->lineage->sealed_count++;
+    }
+    if (shard->state == SHARD_SEALED) {
+        topic->lineage->sealed_count--;
+    }
     int ended = (to.state != SHARD_ACTIVE) - (shard->state != SHARD_ACTIVE);
     topic->lineage->ended_count += ended;
     state->totals.ended += (uint64_t)(int64_t)ended;

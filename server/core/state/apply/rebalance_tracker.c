@@ -111,7 +111,9 @@ static void assignment_diff_finish(struct rebalance_edit *edit)
     for (const struct change *change = changes.first; is_known && change != NULL;
          change = change->next) {
         if (!span_equal(change->from, change->to)) {
-            rebalance->moved += !span_is_null(change->to);
+            if (!span_is_null(change->to)) {
+                rebalance->moved++;
+            }
             rebalance_edit_move(edit, change->range, change->from, change->to);
         }
     }

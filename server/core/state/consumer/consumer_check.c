@@ -85,10 +85,18 @@ static void check_member(const struct group *group,
     found->targets_hash += part;
     found->sizes.held += state_size_of_current(consumer->current);
     found->sizes.target += state_size_of_target(target);
-    found->reconciled += consumer_is_reconciled(group, member);
-    found->classic += consumer->is_classic;
-    found->workers += consumer_is_worker(member);
-    found->users += !span_is_null(consumer->subscription->regex);
+    if (consumer_is_reconciled(group, member)) {
+        found->reconciled++;
+    }
+    if (consumer->is_classic) {
+        found->classic++;
+    }
+    if (consumer_is_worker(member)) {
+        found->workers++;
+    }
+    if (!span_is_null(consumer->subscription->regex)) {
+        found->users++;
+    }
 }
 
 static void check_patterns(const struct group *group, int32_t users)

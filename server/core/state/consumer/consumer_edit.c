@@ -23,9 +23,15 @@ static void account(struct group *group, const struct member *member, int32_t si
     consumer->sizes.target += sign * size;
     consumer->steps_hash += times * consumer_step_hash(group, member);
     consumer->targets_hash += times * target;
-    consumer->reconciled_count += sign * consumer_is_reconciled(group, member);
-    consumer->classic_count += sign * member->consumer->is_classic;
-    consumer->workers_count += sign * consumer_is_worker(member);
+    if (consumer_is_reconciled(group, member)) {
+        consumer->reconciled_count += sign;
+    }
+    if (member->consumer->is_classic) {
+        consumer->classic_count += sign;
+    }
+    if (consumer_is_worker(member)) {
+        consumer->workers_count += sign;
+    }
 }
 
 /* ---- Current assignments ---- */
@@ -312,7 +318,9 @@ void consumer_set_assignment_epoch(struct group *group, int32_t epoch)
     consumer->assignment_epoch = epoch;
     consumer->reconciled_count = 0;
     for (int32_t i = 0; i < group->members_count; i++) {
-        consumer->reconciled_count += consumer_is_reconciled(group, group->members[i]);
+        if (consumer_is_reconciled(group, group->members[i])) {
+            consumer->reconciled_count++;
+        }
     }
 }
 

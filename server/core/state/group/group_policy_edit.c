@@ -66,7 +66,9 @@ struct policy_rules group_policy_merge(const struct state *state,
                     : i == old.count   ? 1
                                        : group_policy_compare(&old.at[i], &changes.at[k]);
         const struct policy_rule *rule = order < 0 ? &old.at[i] : &changes.at[k++];
-        i += order <= 0;
+        if (order <= 0) {
+            i++;
+        }
         if (!rule->is_removed && group_policy_is_live(state, group, rule)) {
             merged[count++] = *rule;
         }

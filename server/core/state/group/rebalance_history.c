@@ -163,7 +163,9 @@ bool rebalance_history_put(struct state *state,
     if (end > 0 && rebalance->id < group_ext(group)->history->rows[end - 1]->id) {
         return false;
     }
-    end -= end > 0 && rebalance->id == group_ext(group)->history->rows[end - 1]->id;
+    if (end > 0 && rebalance->id == group_ext(group)->history->rows[end - 1]->id) {
+        end--;
+    }
     renew(state, group, end == REBALANCE_HISTORY_ENTRIES, end,
           add_row(state, group->id, rebalance));
     return true;
@@ -191,7 +193,9 @@ uint64_t rebalance_history_check(const struct state *state)
     arena_init(&arena, SIZE_MAX);
     for (const struct group_slot *slot; (slot = state_next_group(state, &at)) != NULL;) {
         const struct group *group = slot->committed;
-        count += group_ext(group)->history != NULL;
+        if (group_ext(group)->history != NULL) {
+            count++;
+        }
         for (int32_t i = 0; i < rebalance_history_count(group); i++) {
             hash += hash_of(group->id, rebalance_history_encoded(group, i, &arena));
             bytes += REBALANCE_HISTORY_ROW_BYTES + group_ext(group)->history->rows[i]->len;

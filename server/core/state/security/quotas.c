@@ -216,7 +216,9 @@ void quotas_check(const struct state *state, int64_t *size, uint64_t *hash)
         *size += STATE_SIZE_QUOTA + (int64_t)bytes_of(row);
         *hash += hash_of(row);
         for (int key = 0; key < QUOTA_KEYS; key++) {
-            counts[key] += row->values[key] > 0;
+            if (row->values[key] > 0) {
+                counts[key]++;
+            }
         }
     }
     ensure(memcmp(counts, state->quotas.counts, sizeof counts) == 0);

@@ -108,8 +108,12 @@ bool lineage_restore(struct cow *cow,
         shard->end = from->end;
         shard->version = from->version;
     }
-    topic->lineage->sealed_count += from->state == SHARD_SEALED;
-    topic->lineage->ended_count += from->state != SHARD_ACTIVE;
+    if (from->state == SHARD_SEALED) {
+        topic->lineage->sealed_count++;
+    }
+    if (from->state != SHARD_ACTIVE) {
+        topic->lineage->ended_count++;
+    }
     return from->end >= -1 && (from->end >= 0 || from->state == SHARD_ACTIVE) &&
            link_child(cow, topic, partition, from->parents);
 }

@@ -38,9 +38,15 @@ static uint64_t hash_of(const struct topic *topic,
 static void count(struct shard_labels *sums, const struct topic *topic, int32_t partition, int sign)
 {
     struct shard_label label = shard_names_label(topic, partition);
-    sums->counts.live += sign * (label.phase == SHARD_LIVE);
-    sums->counts.ending += sign * (label.phase == SHARD_ENDING);
-    sums->counts.weighted += sign * (label.weight > 0);
+    if (label.phase == SHARD_LIVE) {
+        sums->counts.live += sign;
+    }
+    if (label.phase == SHARD_ENDING) {
+        sums->counts.ending += sign;
+    }
+    if (label.weight > 0) {
+        sums->counts.weighted += sign;
+    }
     sums->counts.name_bytes += sign * (int64_t)label.name.len;
     sums->hash += (uint64_t)(int64_t)sign * hash_of(topic, partition, &label);
 }

@@ -173,7 +173,9 @@ static void rejoin(struct coordinator *c,
     record->is_rejoin = true;
     record->cause = CAUSE_JOIN;
     if (batch_add_join(c, runtime, req, session, record, bumps_epoch)) {
-        c->counters.static_replacements += is_replacement;
+        if (is_replacement) {
+            c->counters.static_replacements++;
+        }
         req->done |= STEP_JOINED;
     }
 }

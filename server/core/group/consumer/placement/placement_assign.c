@@ -242,7 +242,9 @@ static int32_t count_moves(const struct placement_run *run, int32_t max)
 {
     int32_t moves = 0;
     for (int32_t i = 0; i < run->shards_count && moves < max; i++) {
-        moves += !run->shards[i].is_withheld && run->shards[i].planned != run->shards[i].current;
+        if (!run->shards[i].is_withheld && run->shards[i].planned != run->shards[i].current) {
+            moves++;
+        }
     }
     return moves;
 }

@@ -41,7 +41,9 @@ void placement_avoid_ejected(const struct placement_run *run)
 {
     int32_t ejected = 0;
     for (int32_t i = 0; i < run->members_count; i++) {
-        ejected += run->members[i].is_ejected;
+        if (run->members[i].is_ejected) {
+            ejected++;
+        }
     }
     if (ejected == 0 || 2 * ejected > run->members_count) {
         return; /* a common cause is likely, and the rest would be overloaded */

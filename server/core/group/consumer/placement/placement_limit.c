@@ -90,7 +90,9 @@ int32_t placement_limit(const struct placement_run *run)
             struct placed_shard *shard = &run->shards[i];
             if (priority_of(run, shard, assigned[i]) <= priority && assigned[i] != NO_MEMBER &&
                 is_unowned(shard)) {
-                unowned += !give_to_any(&allocation, shard);
+                if (!give_to_any(&allocation, shard)) {
+                    unowned++;
+                }
             }
         }
     }

@@ -65,7 +65,9 @@ static void admit(const struct placement_run *run)
         } else if (member->role == PLAN_SPARE) {
             --*vacant;
         } else if (member->role == PLAN_ACTIVE) {
-            *vacant += has_waited(run, member) || member->drain_ms != PLAN_NEVER;
+            if (has_waited(run, member) || member->drain_ms != PLAN_NEVER) {
+                (*vacant)++;
+            }
         }
     }
 }
@@ -186,8 +188,9 @@ static void end_waits(const struct placement_run *run)
 {
     int32_t *active = placement_ints(run, run->job->input.subscription_count, 0);
     for (int32_t i = 0; i < run->members_count; i++) {
-        active[subscription_of(run, i)] +=
-            run->members[i].role == PLAN_ACTIVE && !run->members[i].is_away;
+        if (run->members[i].role == PLAN_ACTIVE && !run->members[i].is_away) {
+            active[subscription_of(run, i)]++;
+        }
     }
     for (int32_t i = 0; i < run->members_count; i++) {
         struct plan_member *member = &run->members[i];

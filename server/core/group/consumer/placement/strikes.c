@@ -147,8 +147,12 @@ static int64_t sweep_topic(struct coordinator *c,
         }
         bool has_crashed = owner.member == 0 && shard->strikes > 0 &&
                            shard->until_ms > c->now_ms - LIMIT_CRASH_RESET_MS;
-        tally->total += has_crashed;
-        tally->above += shard->excess > 0 && (has_crashed || owner.member != 0);
+        if (has_crashed) {
+            tally->total++;
+        }
+        if (shard->excess > 0 && (has_crashed || owner.member != 0)) {
+            tally->above++;
+        }
     }
     return next_ms;
 }

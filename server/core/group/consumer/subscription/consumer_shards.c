@@ -93,7 +93,9 @@ static void log_children(struct coordinator *c, const struct group *group, struc
         int32_t count = 0;
         for (; i < children.count && children.at[i].topic == id; i++) {
             for (int32_t k = 0; k < children.at[i].count; k++) {
-                count += group_shards_is_granted(group, id, children.at[i].first + k);
+                if (group_shards_is_granted(group, id, children.at[i].first + k)) {
+                    count++;
+                }
             }
         }
         const struct topic *topic = state_topic_by_id(c->state, id);

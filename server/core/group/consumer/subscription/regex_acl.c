@@ -43,12 +43,16 @@ bool regex_acl_on_heartbeat(struct coordinator *c, struct request *req, const st
             job_pattern_of(cg->patterns, member->consumer->subscription->regex);
         session_forget_principal(session);
         session->consumer->principal = principal_hold(req->principal);
-        runtime->sample_changes += last == NULL || !last->has_member;
+        if (last == NULL || !last->has_member) {
+            runtime->sample_changes++;
+        }
     }
     const struct principal_delegate *delegate = req->principal->delegate;
     if (delegate != NULL && delegate->version != session->consumer->delegate_version) {
         session->consumer->delegate_version = delegate->version;
-        runtime->sample_changes += session->consumer->is_sample;
+        if (session->consumer->is_sample) {
+            runtime->sample_changes++;
+        }
     }
     if (cg->patterns_job == 0 && !deadline_is_set(&cg->patterns_due) &&
         regex_acl_is_stale(c, runtime, cg->patterns)) {
@@ -186,7 +190,9 @@ bool regex_acl_filter(struct coordinator *c, struct group_runtime *runtime, stru
             }
             uint64_t id = pattern->topics[pattern->filtered++];
             pattern->topics[pattern->kept] = id;
-            pattern->kept += passes(c, runtime->slot->committed, pattern, id);
+            if (passes(c, runtime->slot->committed, pattern, id)) {
+                pattern->kept++;
+            }
         }
         pattern->topics_count = pattern->kept;
     }

@@ -79,7 +79,9 @@ struct job_subscriptions *subscription_scan_continue(struct coordinator *c,
         /* With very many topics, the caller processes the result in the next iteration. */
         scan->is_awaited = scan->subscriptions->cursor != NULL ||
                            scan->subscriptions->topics_count > LIMIT_SCAN_BATCH;
-        c->counters.topics_missed += scan->subscriptions->has_missed;
+        if (scan->subscriptions->has_missed) {
+            c->counters.topics_missed++;
+        }
     }
     if (is_current && !scan->is_awaited) {
         runtime->consumer->topics_filter = 0;

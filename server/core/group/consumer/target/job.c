@@ -195,7 +195,9 @@ void job_set_matches(struct job *job, struct job_pattern *pattern, const bool *m
 {
     int32_t count = 0;
     for (int32_t i = 0; i < job->topic_names->count; i++) {
-        count += matches[i];
+        if (matches[i]) {
+            count++;
+        }
     }
     pattern->is_valid = true;
     pattern->topics = arena_alloc(&job->arena, (size_t)count * sizeof *pattern->topics);

@@ -132,8 +132,10 @@ static int64_t cut_topics(struct assignor_assignment *assignment, int32_t topics
     int32_t partitions = 0;
     for (int32_t topics = 0; ranges < assignment->range_count;
          partitions += assignment->ranges[ranges++].count) {
-        topics +=
-            ranges == 0 || assignment->ranges[ranges].topic != assignment->ranges[ranges - 1].topic;
+        if (ranges == 0 ||
+            assignment->ranges[ranges].topic != assignment->ranges[ranges - 1].topic) {
+            topics++;
+        }
         if (topics > topics_max) {
             break;
         }

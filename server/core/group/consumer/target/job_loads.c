@@ -92,7 +92,9 @@ static struct sums complete(struct job *job)
         for (int32_t p = 0; p < topic->partition_count; p++) {
             float *load = &job->loads[t][p];
             *load = is_withheld(topic, p) ? 0 : *load < 0 ? fallback : *load;
-            sums.count += !is_withheld(topic, p);
+            if (!is_withheld(topic, p)) {
+                sums.count++;
+            }
             sums.load += (double)*load;
             sums.highest = (double)*load > sums.highest ? (double)*load : sums.highest;
         }
