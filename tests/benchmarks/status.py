@@ -11,7 +11,7 @@ def ask(cluster, i, timeout_s=10.0):
     """The status line of node i as a dict, with 'role'. Numbers are ints."""
     log = cluster.log(i)
     start = log.stat().st_size
-    cluster.ask_status(i)
+    cluster.query_status(i)
     deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
     while time.monotonic() < deadline:
         with open(log, "rb") as file:

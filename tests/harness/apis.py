@@ -18,7 +18,7 @@ import wire
 
 RPC = pathlib.Path(__file__).resolve().parents[2] / "rpc/kafka"
 NUMBERS = {"bool": "?", "i8": "b", "i16": "h", "u16": "H", "i32": "i", "i64": "q", "f64": "d"}
-WORDS = {
+CONSTANTS = {
     "LAST": 127,
     "NEVER": 128,
     "true": 1,
@@ -33,7 +33,7 @@ Field = collections.namedtuple("Field", "form kind name tag since until initial"
 
 
 def _number(word):
-    return WORDS[word] if word in WORDS else int(word)
+    return CONSTANTS[word] if word in CONSTANTS else int(word)
 
 
 def _rows(path):

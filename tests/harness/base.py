@@ -162,7 +162,7 @@ def log_text(cluster, i):
 def status(cluster, i, timeout_s=5.0):
     """Asks the node for its metrics. Returns {name: text}."""
     start = cluster.log(i).stat().st_size
-    cluster.ask_status(i)
+    cluster.query_status(i)
     deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
     while time.monotonic() < deadline:
         with open(cluster.log(i), "rb") as log:

@@ -111,7 +111,7 @@ def install(project=""):
         stamp.write_text(pom.read_text())
 
 
-def java(main, *words, heap_mb=256, level="warn", classes=(), project=""):
+def java(main, *args, heap_mb=256, level="warn", classes=(), project=""):
     """The command for a class of Kafka's, or of the folders `classes`. The VM compiles quickly and
     not well, and does not verify the classes: most of these programs live for a few seconds."""
     return [
@@ -129,14 +129,14 @@ def java(main, *words, heap_mb=256, level="warn", classes=(), project=""):
         "-cp",
         ":".join([f"{jars_of(project)}/*", *map(str, classes)]),
         main,
-        *map(str, words),
+        *map(str, args),
     ]
 
 
-def tool(name, *words, text="", project=""):
+def tool(name, *args, text="", project=""):
     """Runs kafka-NAME.sh with `text` as its input, and returns its output."""
     done = subprocess.run(
-        java(TOOLS[name], *words, project=project),
+        java(TOOLS[name], *args, project=project),
         input=text,
         text=True,
         capture_output=True,

@@ -179,7 +179,7 @@ class Cluster:
     def pid(self, i):
         return self.processes[i].pid
 
-    def ask_status(self, i):
+    def query_status(self, i):
         """Asks node i to write a status line to its log. The signal would end a process that has
         not come to main() yet, so this waits until the node holds or handles it."""
         pid = self.pid(i)

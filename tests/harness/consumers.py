@@ -292,7 +292,7 @@ class Member:
     def _send(self):
         """Builds the next heartbeat, with all fields or with those that have changed."""
         is_full = self.reported is None or self.epoch == 0
-        told = set() if self.epoch == 0 else set(self.owned)
+        reported = set() if self.epoch == 0 else set(self.owned)
         fields = {"instance": self.instance, "asks_owner_epochs": self.asks_owner_epochs}
         if is_full:
             fields.update(
@@ -302,11 +302,11 @@ class Member:
             )
         if is_full or self.is_changed:
             fields.update(names=self.names, regex=self.regex)
-        if is_full or told != self.reported:
-            fields.update(owned=told)
+        if is_full or reported != self.reported:
+            fields.update(owned=reported)
         response = self.client().send_heartbeat(self.group, self.id, self.epoch, **fields)
         if response.error == 0:
-            self.reported, self.is_changed = told, False
+            self.reported, self.is_changed = reported, False
         return response
 
     def send_heartbeat(self):
@@ -359,7 +359,7 @@ class Member:
                 self.on_lost(self, self.owned)
         self.owned, self.epoch, self.reported, self.is_changed = set(), 0, None, True
 
-    def is_told(self):
+    def is_reported(self):
         """Whether the coordinator knows all that the member would report."""
         return self.reported == self.owned and self.epoch > 0 and not self.is_changed
 
@@ -394,7 +394,7 @@ class Runner(threading.Thread):
                 error = self.member.send_heartbeat()
                 if error not in (0, "broken", *RETRIABLE, *LOST):
                     raise groups.Rejected(f"{self.member.name}: heartbeat", error)
-                if error != 0 or self.member.is_told():
+                if error != 0 or self.member.is_reported():
                     self.ending.wait(self.every_s if error == 0 else 0.05)
         except Exception as fault:  # pylint: disable=broad-except
             self.fault = fault
@@ -414,7 +414,7 @@ def is_settled(members, count, is_even=True):
     sizes = [len(member.owned) for member in members]
     return (
         sum(sizes) == count
-        and all(member.is_told() for member in members)
+        and all(member.is_reported() for member in members)
         and len({member.epoch for member in members}) == 1
         and (not is_even or max(sizes) - min(sizes) <= 1)
     )

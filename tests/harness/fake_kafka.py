@@ -10,7 +10,7 @@
 
 Requests and responses are the dicts of apis.py. A hook is found by the API's name or key, first
 in broker.hooks. It gets a Call, and returns a response, the bytes of a body, SILENCE, HANG_UP, or
-None for the usual answer, which is kafka.answer(call). Each connection has a thread, so a hook may
+None for the usual answer, which is kafka.respond(call). Each connection has a thread, so a hook may
 wait. To tear a frame, it writes parts of call.frame(response) to call.socket and returns SILENCE.
 
 With [certificate] the brokers speak TLS. With [users], {name: password}, they demand a login as
@@ -158,10 +158,10 @@ class Broker:
             return False
         content = _read(sock, size)
         if login.is_bare:
-            answer = login.bare_step(content)
-            if answer is not None:
-                sock.sendall(wire.int32(len(answer)) + answer)
-            return answer is not None
+            received = login.bare_step(content)
+            if received is not None:
+                sock.sendall(wire.int32(len(received)) + received)
+            return received is not None
         if (canned := self.kafka.canned.get(struct.unpack(">hh", content[:4]))) is not None:
             sock.sendall(wire.int32(4 + len(canned)) + content[4:8])
             sock.sendall(canned)
@@ -173,7 +173,7 @@ class Broker:
         hooks = {**self.kafka.hooks, **self.hooks}
         hook = hooks.get(call.name) or hooks.get(call.key)
         response = hook(call) if hook else None
-        response = self.kafka.answer(call) if response is None else response
+        response = self.kafka.respond(call) if response is None else response
         if response is not SILENCE and response is not HANG_UP:
             sock.sendall(call.frame(response))
         return response is not HANG_UP and not login.has_failed
@@ -181,7 +181,7 @@ class Broker:
 
 class FakeKafka:
     def __init__(
-        self, count, base_port, certificate=None, asks_certificate=False, users=None, host=HOST
+        self, count, base_port, certificate=None, requests_certificate=False, users=None, host=HOST
     ):
         self.host, self.base_port, self.cluster_id = host, base_port, "stand-in-cluster-00000"
         self.users, self.lifetime_ms = users, 0
@@ -192,7 +192,7 @@ class FakeKafka:
             self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             self.tls.load_cert_chain(certificate.pem)
             self.tls.load_verify_locations(certificate.ca)
-            self.tls.verify_mode = ssl.CERT_REQUIRED if asks_certificate else ssl.CERT_NONE
+            self.tls.verify_mode = ssl.CERT_REQUIRED if requests_certificate else ssl.CERT_NONE
         self.versions = {api.key: (api.lowest, api.highest) for api in ROWS}
         self.brokers = {i: Broker(self, i, base_port + i) for i in range(1, count + 1)}
         self.listed = list(self.brokers)  # the ids that Metadata names
@@ -239,7 +239,7 @@ class FakeKafka:
 
     # The usual answers
 
-    def answer(self, call):
+    def respond(self, call):
         method = call.request is not None and getattr(self, "_" + call.api.prefix, None)
         if call.name == "ApiVersions" and call.version > self.versions[call.key][1]:
             return call.api.encode_response(0, {"error_code": UNSUPPORTED_VERSION})
@@ -317,15 +317,15 @@ class FakeKafka:
                 ],
             }
 
-        asked = request["topics"]
-        if asked is None or (call.version == 0 and not asked):
-            asked = [{"name": name} for name in self._view(call)]
+        requested = request["topics"]
+        if requested is None or (call.version == 0 and not requested):
+            requested = [{"name": name} for name in self._view(call)]
         listed = list(self.listed if call.broker.listed is None else call.broker.listed)
         return {
             "brokers": [{**self._address(i), "rack": self.brokers[i].rack} for i in listed],
             "cluster_id": self.cluster_id,
             "controller_id": listed[0] if listed else -1,
-            "topics": [authorized(described(named)) for named in asked],
+            "topics": [authorized(described(named)) for named in requested],
             **(
                 {"cluster_authorized_operations": self._operations(call, acls.CLUSTER, "")}
                 if request["include_cluster_authorized_operations"]
@@ -371,7 +371,7 @@ class FakeKafka:
         }
 
     def _list_offsets(self, call, request):
-        def look(named, part):
+        def look_up(named, part):
             log, error = self._log(call, named, part["partition_index"])
             return {
                 "partition_index": part["partition_index"],
@@ -381,7 +381,7 @@ class FakeKafka:
 
         return {
             "topics": [
-                {"name": t["name"], "partitions": [look(t, p) for p in t["partitions"]]}
+                {"name": t["name"], "partitions": [look_up(t, p) for p in t["partitions"]]}
                 for t in request["topics"]
             ]
         }
@@ -413,8 +413,8 @@ class FakeKafka:
 
         def commit(named, part):
             topic, error = self._topic(call, named)
-            is_stranger = self.members.get(group) and not request["member_id"]
-            error = self._group_error(call, group) or (UNKNOWN_MEMBER if is_stranger else error)
+            is_unknown = self.members.get(group) and not request["member_id"]
+            error = self._group_error(call, group) or (UNKNOWN_MEMBER if is_unknown else error)
             if not error:
                 self.offsets.setdefault(group, {})[topic.name, part["partition_index"]] = (
                     part["committed_offset"],
@@ -434,11 +434,11 @@ class FakeKafka:
             ]
         }
 
-    def _offsets_of(self, call, asked):
-        if error := self._group_error(call, asked["group_id"]):
+    def _offsets_of(self, call, requested):
+        if error := self._group_error(call, requested["group_id"]):
             return {"error_code": error}
-        stored = dict(self.offsets.get(asked["group_id"], {}))
-        topics = asked["topics"]
+        stored = dict(self.offsets.get(requested["group_id"], {}))
+        topics = requested["topics"]
         if topics is None:
             topics = [
                 {"name": name, "partition_indexes": [p for t, p in stored if t == name]}
@@ -465,8 +465,8 @@ class FakeKafka:
             return self._offsets_of(call, request)
         return {
             "groups": [
-                {"group_id": asked["group_id"], **self._offsets_of(call, asked)}
-                for asked in request["groups"]
+                {"group_id": requested["group_id"], **self._offsets_of(call, requested)}
+                for requested in request["groups"]
             ]
         }
 
@@ -531,10 +531,10 @@ class GatewayCluster(Cluster):
             **self.settings,
         }
 
-    def _backup_command(self, *words):
+    def _backup_command(self, *args):
         nodes = ",".join(f"127.0.0.1:{port}" for port in self.admin_ports.values())
         program = os.path.join(os.path.dirname(self.binary), "rosterctl")
-        return subprocess.check_output([program, "-b", nodes, "backup", *words])
+        return subprocess.check_output([program, "-b", nodes, "backup", *args])
 
     def back_up(self):
         """Returns the path of a new backup."""
@@ -553,15 +553,15 @@ class GatewayCluster(Cluster):
         self._backup_command("restore", path)
         self.wait_agreed()
 
-    def logged(self, i, *words):
+    def logged(self, i, *args):
         """The lines of node i's log that have all these words."""
         lines = self.log(i).read_text(errors="replace").splitlines()
-        return [line for line in lines if all(word in line for word in words)]
+        return [line for line in lines if all(word in line for word in args)]
 
-    def wait_logged(self, i, *words):
-        return wait(lambda: self.logged(i, *words), lambda: f"no {words}\n{self.tails()}")
+    def wait_logged(self, i, *args):
+        return wait(lambda: self.logged(i, *args), lambda: f"no {args}\n{self.tails()}")
 
-    def _ask_admin(self, i):
+    def _query_admin(self, i):
         """Empty unless the node is ready."""
         address = f"http://127.0.0.1:{self.admin_ports[i]}"
         try:
@@ -578,13 +578,13 @@ class GatewayCluster(Cluster):
 
     def leader(self):
         for i in self.alive():
-            if self._ask_admin(i).get("leader") == i:
+            if self._query_admin(i).get("leader") == i:
                 return i
         return None
 
     def _agreed(self, nodes):
-        named = {self._ask_admin(i).get("leader") for i in nodes}
+        named = {self._query_admin(i).get("leader") for i in nodes}
         return named.pop() if len(named) == 1 and named <= set(self.alive()) else None
 
     def _serves(self, i):
-        return bool(self._ask_admin(i))
+        return bool(self._query_admin(i))

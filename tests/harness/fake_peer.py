@@ -48,18 +48,18 @@ def connect(port, node_id, peer_id, epoch, secret=b"a secret of the test", clust
     proof = hmac.new(secret, b"roster peer dialer\n" + ours + theirs + message, hashlib.sha256)
     message += proof.digest()
     connection.sendall(struct.pack(">I", len(message)) + message)
-    answer = take(connection, struct.unpack(">I", take(connection, 4))[0])
-    said = hmac.new(
+    response = take(connection, struct.unpack(">I", take(connection, 4))[0])
+    digest = hmac.new(
         secret,
         b"roster peer acceptor\n"
         + ours
         + theirs
         + struct.pack(">I", len(message))
         + message
-        + answer[:-32],
+        + response[:-32],
         hashlib.sha256,
     )
-    if answer[-32:] != said.digest() or answer[0] != 0:
+    if response[-32:] != digest.digest() or response[0] != 0:
         raise ConnectionError("not the peer that was wanted")
     return connection
 

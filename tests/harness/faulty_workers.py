@@ -55,10 +55,10 @@ def start(case, cluster):
         )
 
     def create_tenants(count):
-        answer = http_api.post(
+        response = http_api.post(
             cluster, 1, "/v1/topics/tenants/shards", {"create": [f"t{i}" for i in range(count)]}
         )
-        case.assertLess(answer.status, 300, answer)
+        case.assertLess(response.status, 300, response)
 
     create_tenants(1)
     nodes = ",".join(f"127.0.0.1:{port}" for port in cluster.workers_ports.values())

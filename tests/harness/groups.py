@@ -356,7 +356,7 @@ class Coordinator:
                 continue
         return False
 
-    def ask(self, call, timeout_s=15.0, again=RETRIABLE):
+    def request(self, call, timeout_s=15.0, again=RETRIABLE):
         """Repeats call(client) until it succeeds or fails permanently. Returns its result."""
         deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
         while True:

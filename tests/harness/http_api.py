@@ -51,7 +51,7 @@ class SingleNodeTest(AdminTest):
         self.assertEqual(set(errors.values()), {0})
 
 
-class Answer:
+class Response:
     def __init__(self, response, body):
         self.status, self.headers, self.body = response.status, response.headers, body
         is_json = response.headers.get("Content-Type", "") == "application/json"
@@ -72,7 +72,7 @@ def send(port, method, target, body=None, headers=None, timeout_s=timing.RESPONS
     try:
         connection.request(method, target, body, headers or {})
         response = connection.getresponse()
-        return Answer(response, response.read())
+        return Response(response, response.read())
     finally:
         connection.close()
 
@@ -94,14 +94,14 @@ def pages(cluster, node, target, name, limit):
     items, after, count = [], "", 0
     while True:
         mark = "&" if "?" in target else "?"
-        answer = get(cluster, node, f"{target}{mark}limit={limit}{after}")
-        assert answer.status == 200, answer
-        assert len(answer.json[name]) <= limit, answer
-        items += answer.json[name]
+        response = get(cluster, node, f"{target}{mark}limit={limit}{after}")
+        assert response.status == 200, response
+        assert len(response.json[name]) <= limit, response
+        items += response.json[name]
         count += 1
-        if answer.json["next"] is None:
+        if response.json["next"] is None:
             return items, count
-        after = "&after=" + answer.json["next"]
+        after = "&after=" + response.json["next"]
 
 
 def quote(name):

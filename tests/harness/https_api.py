@@ -43,9 +43,9 @@ class Link(http.client.HTTPSConnection):
         self.request(method, target, content, {**head, **(headers or {})})
         return self
 
-    def answer(self):
+    def read_response(self):
         response = self.getresponse()
-        return http_api.Answer(response, response.read())
+        return http_api.Response(response, response.read())
 
 
 class Case(http_api.AdminTest):
@@ -116,16 +116,16 @@ class Case(http_api.AdminTest):
     def send(self, method, target, body=None, who=None, headers=None, **where):
         link = self.link(**where)
         try:
-            return link.put(method, target, body, who, headers).answer()
+            return link.put(method, target, body, who, headers).read_response()
         finally:
             link.close()
 
     def as_root(self, method, target, body=None, **where):
-        answer = self.send(method, target, body, bearer("root"), **where)
-        self.assertLess(answer.status, 300, answer)
-        return answer
+        response = self.send(method, target, body, bearer("root"), **where)
+        self.assertLess(response.status, 300, response)
+        return response
 
-    def grant(self, *rights):
+    def grant(self, *permissions):
         """Each right is (user, operation, type of resource, its name)."""
         links = [
             self.link().put(
@@ -138,16 +138,16 @@ class Case(http_api.AdminTest):
                 },
                 bearer("root"),
             )
-            for user, operation, kind, name in rights
+            for user, operation, kind, name in permissions
         ]
         for link in links:
-            answer = link.answer()
-            self.assertEqual(answer.status, 200, answer)
+            response = link.read_response()
+            self.assertEqual(response.status, 200, response)
             link.close()
 
-    def ctl(self, *words, status=OK, nodes=None, **environment):
+    def ctl(self, *args, status=OK, nodes=None, **environment):
         """Returns all output."""
         nodes = nodes or f"127.0.0.1:{self.port()}"
-        done = rosterctl("-b", nodes, "--timeout", 150, *words, timeout=400, **environment)
+        done = rosterctl("-b", nodes, "--timeout", 150, *args, timeout=400, **environment)
         self.assertEqual(done.returncode, status, done)
         return done.stdout + done.stderr

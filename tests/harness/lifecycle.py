@@ -25,11 +25,11 @@ class LifecycleTest(http_api.AdminTest):
         ports = self.cluster.admin_ports
         return ",".join(f"127.0.0.1:{ports[i]}" for i in nodes or ports)
 
-    def ctl(self, *words, status=OK, nodes=None):
+    def ctl(self, *args, status=OK, nodes=None):
         """Returns all output. The command is repeated if a change of leader hides its outcome."""
 
         def run():
-            done = rosterctl("-b", self.bootstrap(nodes), "--timeout", 150, *words, timeout=400)
+            done = rosterctl("-b", self.bootstrap(nodes), "--timeout", 150, *args, timeout=400)
             return done.returncode != UNKNOWN and done
 
         done = self.wait(run, 10, "the outcome stays unknown")
@@ -38,7 +38,7 @@ class LifecycleTest(http_api.AdminTest):
 
     def call(self, function):
         with groups.Coordinator(self.cluster, kind=consumers.Client) as coordinator:
-            return coordinator.ask(function, again={*groups.RETRIABLE, REQUEST_TIMED_OUT})
+            return coordinator.request(function, again={*groups.RETRIABLE, REQUEST_TIMED_OUT})
 
     def commit(self, group, offsets, *member):
         """Returns the set of errors."""
@@ -75,11 +75,11 @@ class LifecycleTest(http_api.AdminTest):
         return member
 
     def wait_probe(self, i, path="/readyz", status=200):
-        def answers():
+        def responds():
             self.assertTrue(self.cluster.is_alive(i), self.cluster.tails())
             try:
                 return http_api.get(self.cluster, i, path).status == status
             except OSError:
                 return False
 
-        self.wait(answers, 20, f"node {i} does not answer {path} with {status}")
+        self.wait(responds, 20, f"node {i} does not answer {path} with {status}")

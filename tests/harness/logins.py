@@ -46,7 +46,7 @@ def step_begin(connection, message):
 def step_end(connection):
     """Returns the server's message and the session's lifetime."""
     response = connection.receive()
-    error, text, answer, lifetime = (
+    error, text, received, lifetime = (
         response.int16(),
         response.string(),
         response.bytes(),
@@ -54,7 +54,7 @@ def step_end(connection):
     )
     if error:
         raise Rejected(error, text)
-    return answer.decode(), lifetime
+    return received.decode(), lifetime
 
 
 def step(connection, message):

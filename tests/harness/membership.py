@@ -40,7 +40,7 @@ class DynamicCluster(Cluster):
         self.settings["cluster.nodes.strict"] = str(strict).lower()
         self._configure(i)
 
-    def begin(self, *words, timeout_s=20 * timing.TIMEOUT_FACTOR):
+    def begin(self, *args, timeout_s=20 * timing.TIMEOUT_FACTOR):
         """Starts `rosterctl cluster WORDS`, and returns the process."""
         nodes = ",".join(f"127.0.0.1:{self.admin_ports[i]}" for i in self.alive())
         return subprocess.Popen(
@@ -51,30 +51,30 @@ class DynamicCluster(Cluster):
                 "--timeout",
                 str(int(timeout_s)),
                 "cluster",
-                *map(str, words),
+                *map(str, args),
             ],
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,
         )
 
-    def ctl(self, *words, status=0, **more):
+    def ctl(self, *args, status=0, **more):
         """Runs it. Returns its stdout and stderr."""
-        process = self.begin(*words, **more)
+        process = self.begin(*args, **more)
         out, problems = process.communicate()
         if process.returncode != status:
-            raise ClusterError(f"{words}: {process.returncode} {problems}\n{self.tails()}")
+            raise ClusterError(f"{args}: {process.returncode} {problems}\n{self.tails()}")
         return out, problems
 
     def view(self, i):
         """What node i says at /node, or None."""
         try:
-            with OPENER.open(f"http://127.0.0.1:{self.admin_ports[i]}/node", timeout=5) as answer:
-                return json.load(answer)
+            with OPENER.open(f"http://127.0.0.1:{self.admin_ports[i]}/node", timeout=5) as response:
+                return json.load(response)
         except OSError:
             return None
 
-    def wait_heard(self, ids, timeout_s=20.0):
+    def wait_reachable(self, ids, timeout_s=20.0):
         """Waits until these nodes answer, and know a leader."""
         self._wait(
             lambda: all((self.view(i) or {}).get("leader") for i in ids),

@@ -11,8 +11,8 @@ class Metrics:
 
     def __init__(self, cluster, node):
         url = f"http://127.0.0.1:{cluster.admin_ports[node]}/metrics"
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url) as answer:
-            self.text = answer.read().decode()
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url) as response:
+            self.text = response.read().decode()
         self.series = {}  # {name: {((label, value), ...): number}}
         for line in self.text.split("\n")[:-1]:
             if not line.startswith("# "):

@@ -113,24 +113,24 @@ class OpenApiChecks:
                     f'{{"{name}": []}}' if is_scheme else f"#/components/{kind}/{name}", text
                 )
 
-    def check(self, answer, method, path):
+    def check(self, response, method, path):
         operation = self.api["paths"][path][method.lower()]
-        self.assertIn(str(answer.status), operation["responses"], (method, path, answer))
-        described = self.schemas.resolve(operation["responses"][str(answer.status)])
+        self.assertIn(str(response.status), operation["responses"], (method, path, response))
+        described = self.schemas.resolve(operation["responses"][str(response.status)])
         content = described.get("content")
-        where = f"{method} {path} {answer.status}"
+        where = f"{method} {path} {response.status}"
         if content is None:
-            self.assertEqual(answer.body, b"", where)
+            self.assertEqual(response.body, b"", where)
         elif (kind := next(iter(content))).startswith("text/"):
-            self.assertEqual(answer.headers["Content-Type"], f"{kind}; charset=utf-8", where)
+            self.assertEqual(response.headers["Content-Type"], f"{kind}; charset=utf-8", where)
         elif "application/octet-stream" in content:
-            self.assertIn(answer.headers["Content-Type"], content, where)
+            self.assertIn(response.headers["Content-Type"], content, where)
         else:
-            self.assertEqual(answer.headers["Content-Type"], "application/json", where)
+            self.assertEqual(response.headers["Content-Type"], "application/json", where)
             schema = content["application/json"]["schema"]
-            self.assertEqual(list(self.schemas.errors(schema, answer.json)), [], where)
+            self.assertEqual(list(self.schemas.errors(schema, response.json)), [], where)
         for name in described.get("headers", {}):
             if name != "Retry-After":
-                self.assertIn(name, answer.headers, where)
-        self.seen.add((method, path, answer.status))
-        return answer
+                self.assertIn(name, response.headers, where)
+        self.seen.add((method, path, response.status))
+        return response

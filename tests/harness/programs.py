@@ -15,9 +15,9 @@ OK, REJECTED, USAGE, UNREACHABLE, UNKNOWN = range(5)  # exit statuses of rosterc
 CRASH_REPORT = re.compile(r"ERROR: \w+Sanitizer|runtime error:|broken_invariant")
 
 
-def rosterctl(*words, timeout=40, stdout=subprocess.PIPE, **environment):
+def rosterctl(*args, timeout=40, stdout=subprocess.PIPE, **environment):
     return subprocess.run(
-        [ROSTERCTL, *map(str, words)],
+        [ROSTERCTL, *map(str, args)],
         stdout=stdout,
         stderr=subprocess.PIPE,
         text=True,

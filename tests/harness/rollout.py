@@ -35,9 +35,9 @@ class Rollout:
 
     def admin(self, method, path="", body=None):
         port = self.cluster.admin_ports[self.cluster.wait_leader()]
-        answer = http_api.send(port, method, f"/v1/groups/g{path}", body)
-        assert answer.status < 300, answer
-        return answer
+        response = http_api.send(port, method, f"/v1/groups/g{path}", body)
+        assert response.status < 300, response
+        return response
 
     def stop(self, pod):
         self.pods.remove(pod)

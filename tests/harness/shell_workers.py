@@ -87,7 +87,7 @@ class Copies:
             )
         return name
 
-    def said(self, name):
+    def output(self, name):
         return (self.place / f"{name}.err").read_text()
 
     def text(self):

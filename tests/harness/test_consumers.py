@@ -94,7 +94,7 @@ class Played:
     """A coordinator that gives prepared responses. [asked] collects the requests."""
 
     def __init__(self, *responses):
-        self.responses, self.asked, self.client, self.closed = list(responses), [], self, 0
+        self.responses, self.requested, self.client, self.closed = list(responses), [], self, 0
 
     def find(self):
         self.client = self
@@ -105,7 +105,7 @@ class Played:
         self.closed += 1
 
     def send_heartbeat(self, group, member, epoch, **fields):
-        self.asked.append(
+        self.requested.append(
             (epoch, {k: v for k, v in fields.items() if v is not None and v is not False})
         )
         response = self.responses.pop(0)
@@ -134,7 +134,7 @@ class Members(unittest.TestCase):
         for _ in range(5):
             self.assertEqual(member.send_heartbeat(), 0)
         self.assertEqual(
-            self.played.asked,
+            self.played.requested,
             [
                 (0, {"names": ["jobs"], "owned": set(), "rebalance_ms": 10_000}),
                 (2, {"owned": {(TOPIC, 0), (TOPIC, 1)}}),
@@ -144,7 +144,7 @@ class Members(unittest.TestCase):
             ],
         )
         self.assertEqual((member.owned, member.epoch), ({(TOPIC, 1)}, 3))
-        self.assertTrue(member.is_told())
+        self.assertTrue(member.is_reported())
 
     def test_revoked_while_still_held(self):
         seen = []
@@ -167,7 +167,7 @@ class Members(unittest.TestCase):
             self.assertEqual(member.owned, {(TOPIC, 0)})
             member.send_heartbeat()
             self.assertEqual(
-                self.played.asked[2],
+                self.played.requested[2],
                 (2, {"names": ["jobs"], "owned": {(TOPIC, 0)}, "rebalance_ms": 10_000}),
             )
             self.assertEqual(self.played.closed, 1)
@@ -185,8 +185,8 @@ class Members(unittest.TestCase):
             self.assertEqual(member.send_heartbeat(), error)
             self.assertEqual((member.owned, member.epoch, lost), (set(), 0, [{(TOPIC, 0)}]))
             member.send_heartbeat()
-            self.assertEqual(self.played.asked[2][0], 0)
-            self.assertEqual(self.played.asked[2][1]["owned"], set())
+            self.assertEqual(self.played.requested[2][0], 0)
+            self.assertEqual(self.played.requested[2][1]["owned"], set())
             self.assertEqual(member.owned, {(OTHER, 0)})
 
     def test_a_new_subscription_is_told_once(self):
@@ -195,13 +195,13 @@ class Members(unittest.TestCase):
         member.subscribe(regex="a.*")
         member.send_heartbeat()
         member.send_heartbeat()
-        self.assertEqual(self.played.asked[1:], [(2, {"names": [], "regex": "a.*"}), (2, {})])
+        self.assertEqual(self.played.requested[1:], [(2, {"names": [], "regex": "a.*"}), (2, {})])
 
     def test_leave(self):
         member = self.member(ok(2, {(TOPIC, 0)}), ok(-2), instance="i")
         member.send_heartbeat()
         self.assertEqual(member.leave(consumers.LEAVE_FOR_A_WHILE), 0)
-        self.assertEqual(self.played.asked[1], (-2, {"instance": "i"}))
+        self.assertEqual(self.played.requested[1], (-2, {"instance": "i"}))
         self.assertEqual((member.owned, member.epoch), (set(), 0))
 
 

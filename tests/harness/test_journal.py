@@ -21,10 +21,10 @@ def evaluate(text, partitions=(0,), kills={"a": 12.5}, now=15.0, limit_s=2.0, re
 
 
 class Checker(unittest.TestCase):
-    def check(self, text, words, **how):
+    def check(self, text, phrase, **how):
         found = evaluate(text, **how)
         self.assertEqual(len(found), 1, found)
-        self.assertIn(words, found[0])
+        self.assertIn(phrase, found[0])
 
     def test_good(self):
         self.assertEqual(evaluate(GOOD), [])

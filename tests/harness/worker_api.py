@@ -33,12 +33,12 @@ def call(cluster, method, target, body=None):
     end = time.monotonic() + timing.RESPONSE_S
     for port in itertools.cycle(cluster.workers_ports.values()):
         try:
-            answer = http_api.send(port, method, target, body)
-            if answer.status != 503:
-                return answer
+            response = http_api.send(port, method, target, body)
+            if response.status != 503:
+                return response
         except ConnectionError as error:
-            answer = error
-        assert time.monotonic() < end, answer
+            response = error
+        assert time.monotonic() < end, response
         time.sleep(0.002)
 
 
@@ -51,9 +51,9 @@ class Held(http.client.HTTPConnection):
             method, target, body and json.dumps(body).encode(), {"Content-Type": "application/json"}
         )
 
-    def answer(self):
+    def read_response(self):
         response = self.getresponse()
-        return http_api.Answer(response, response.read())
+        return http_api.Response(response, response.read())
 
 
 class Member:
@@ -74,26 +74,26 @@ class Member:
         return call(self.cluster, "PUT", self.path, self.body(**{"wait_ms": 0, **more}))
 
     def send_heartbeat(self, **more):
-        answer = self.send(**more)
-        assert answer.status == 200, answer
-        return self.take(answer.json)
+        response = self.send(**more)
+        assert response.status == 200, response
+        return self.take(response.json)
 
     def hold(self, node=1, **more):
         return Held(self.cluster.workers_ports[node], "PUT", self.path, self.body(**more))
 
-    def take(self, told):
-        self.version, self.release = told["version"], told.get("release", {})
-        kept = self.shards if "since" in told or "shards" not in told else {}
+    def take(self, response):
+        self.version, self.release = response["version"], response.get("release", {})
+        kept = self.shards if "since" in response or "shards" not in response else {}
         self.shards = {
             name: at
-            for name, at in {**kept, **told.get("shards", {})}.items()
+            for name, at in {**kept, **response.get("shards", {})}.items()
             if name not in self.release
         }
-        return told
+        return response
 
     def leave(self):
-        answer = call(self.cluster, "DELETE", self.path)
-        assert answer.status == 204, answer
+        response = call(self.cluster, "DELETE", self.path)
+        assert response.status == 204, response
 
 
 class Case(http_api.AdminTest):
@@ -146,9 +146,9 @@ class Case(http_api.AdminTest):
                 missing.discard(fd)
         return count
 
-    def assert_rejected(self, answer, status, phrase):
-        self.assertEqual(answer.status, status, answer)
-        self.assertIn(phrase, answer.json["message"])
+    def assert_rejected(self, response, status, phrase):
+        self.assertEqual(response.status, status, response)
+        self.assertIn(phrase, response.json["message"])
 
 
 class Throwaway(subprocess.Popen):
@@ -161,7 +161,7 @@ class Throwaway(subprocess.Popen):
             stdout=subprocess.PIPE,
             **options,
         )
-        self.told = json.loads(self.stdout.readline())
+        self.info = json.loads(self.stdout.readline())
         self.workers_ports, self.admin_ports = (
-            {1: int(self.told[name].rpartition(":")[2])} for name in ("workers", "admin")
+            {1: int(self.info[name].rpartition(":")[2])} for name in ("workers", "admin")
         )

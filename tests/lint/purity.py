@@ -53,7 +53,7 @@ def symbols(archive, nm="nm"):
     return called, defined
 
 
-def offences(layers, allowed):
+def violations(layers, allowed):
     """Returns [(archive, object, symbol)...]. [layers]: (name, needed, defined). Each layer may use
     those before it and itself."""
     names, beginnings = allowed
@@ -78,7 +78,7 @@ def main(*arguments):
     if not all(defined for _, _, defined in layers):
         print("an archive that defines nothing")
         return 1
-    found = offences(layers, read_allowed(ALLOWED.read_text(encoding="utf-8")))
+    found = violations(layers, read_allowed(ALLOWED.read_text(encoding="utf-8")))
     for layer, unit, name in found:
         print(
             f"{layer}({unit}): calls {name}: the layer is pure; make it an input, or give it a"

@@ -7,74 +7,80 @@ import links
 import lint
 
 
-def offences(path, text):
+def violations(path, text):
     return [what for _, what in lint.check_file(path, text)]
 
 
 class Rules(unittest.TestCase):
     def test_core_must_not_see_raftlog(self):
-        self.assertTrue(offences("server/core/a.c", '#include "raftlog/raftlog.h"\n'))
-        self.assertFalse(offences("server/core/a.c", '#include "rpc/base/span.h"\n'))
+        self.assertTrue(violations("server/core/a.c", '#include "raftlog/raftlog.h"\n'))
+        self.assertFalse(violations("server/core/a.c", '#include "rpc/base/span.h"\n'))
 
     def test_rpc_must_not_see_core(self):
-        self.assertTrue(offences("rpc/a.c", '#include "server/core/request/request.h"\n'))
+        self.assertTrue(violations("rpc/a.c", '#include "server/core/request/request.h"\n'))
 
     def test_raftlog_sees_only_the_plain_part_of_rpc(self):
-        self.assertTrue(offences("raftlog/a.c", '#include "rpc/kafka/codec.h"\n'))
-        self.assertFalse(offences("raftlog/a.c", '#include "rpc/base/buf.h"\n'))
+        self.assertTrue(violations("raftlog/a.c", '#include "rpc/kafka/codec.h"\n'))
+        self.assertFalse(violations("raftlog/a.c", '#include "rpc/base/buf.h"\n'))
 
     def test_server_sees_only_the_contract_of_raftlog(self):
-        self.assertTrue(offences("server/a.c", '#include "raftlog/guard/guard.h"\n'))
-        self.assertFalse(offences("server/a.c", '#include "raftlog/raftlog.h"\n'))
+        self.assertTrue(violations("server/a.c", '#include "raftlog/guard/guard.h"\n'))
+        self.assertFalse(violations("server/a.c", '#include "raftlog/raftlog.h"\n'))
 
     def test_a_folder_sees_only_those_below_it(self):
         self.assertTrue(
-            offences("server/core/group/runtime/a.c", '#include "server/core/group/classic/b.h"\n')
+            violations(
+                "server/core/group/runtime/a.c", '#include "server/core/group/classic/b.h"\n'
+            )
         )
         self.assertTrue(
-            offences("server/core/group/classic/a.c", '#include "server/core/offsets/b.h"\n')
+            violations("server/core/group/classic/a.c", '#include "server/core/offsets/b.h"\n')
         )
-        self.assertTrue(offences("server/core/state/a.c", '#include "server/core/coordinator.h"\n'))
-        self.assertTrue(offences("server/net/a.c", '#include "server/server.h"\n'))
-        self.assertFalse(offences("server/core/state/a.c", '#include "server/core/state/b.h"\n'))
+        self.assertTrue(
+            violations("server/core/state/a.c", '#include "server/core/coordinator.h"\n')
+        )
+        self.assertTrue(violations("server/net/a.c", '#include "server/server.h"\n'))
+        self.assertFalse(violations("server/core/state/a.c", '#include "server/core/state/b.h"\n'))
         self.assertFalse(
-            offences("server/core/group/classic/a.c", '#include "server/core/group/runtime/b.h"\n')
+            violations(
+                "server/core/group/classic/a.c", '#include "server/core/group/runtime/b.h"\n'
+            )
         )
-        self.assertFalse(offences("server/core/state/a.c", '#include "server/core/limits.h"\n'))
-        self.assertFalse(offences("server/net/a.c", '#include "server/core/request/request.h"\n'))
+        self.assertFalse(violations("server/core/state/a.c", '#include "server/core/limits.h"\n'))
+        self.assertFalse(violations("server/net/a.c", '#include "server/core/request/request.h"\n'))
 
     def test_pure_layers_have_no_loop_or_clock(self):
-        self.assertTrue(offences("rpc/a.c", "#include <uv.h>\n"))
-        self.assertTrue(offences("server/core/a.c", "#include <time.h>\n"))
-        self.assertTrue(offences("server/core/a.c", "int64_t t = time(NULL);\n"))
-        self.assertFalse(offences("server/core/a.c", "/* time(NULL) */ int64_t a_time(void);\n"))
-        self.assertFalse(offences("server/a.c", "#include <uv.h>\n"))
+        self.assertTrue(violations("rpc/a.c", "#include <uv.h>\n"))
+        self.assertTrue(violations("server/core/a.c", "#include <time.h>\n"))
+        self.assertTrue(violations("server/core/a.c", "int64_t t = time(NULL);\n"))
+        self.assertFalse(violations("server/core/a.c", "/* time(NULL) */ int64_t a_time(void);\n"))
+        self.assertFalse(violations("server/a.c", "#include <uv.h>\n"))
 
     def test_only_raftlog_includes_the_library(self):
-        self.assertTrue(offences("server/a.c", "#include <raft.h>\n"))
-        self.assertFalse(offences("raftlog/a.c", "#include <raft.h>\n"))
+        self.assertTrue(violations("server/a.c", "#include <raft.h>\n"))
+        self.assertFalse(violations("raftlog/a.c", "#include <raft.h>\n"))
 
     def test_banned_calls(self):
-        self.assertTrue(offences("server/a.c", "    strcpy(a, b);\n"))
-        self.assertFalse(offences("server/a.c", '    log("strcpy(a)");\n'))
+        self.assertTrue(violations("server/a.c", "    strcpy(a, b);\n"))
+        self.assertFalse(violations("server/a.c", '    log("strcpy(a)");\n'))
 
     def test_unfinished_marks(self):
-        self.assertTrue(offences("docs/a.md", "TO" + "DO: write this\n"))
+        self.assertTrue(violations("docs/a.md", "TO" + "DO: write this\n"))
 
     def test_long_function(self):
         body = "int f(void)\n{\n" + "    g();\n" * 71 + "}\n"
-        self.assertTrue(offences("server/a.c", body))
-        self.assertFalse(offences("server/a.c", body.replace("    g();\n", "", 5)))
+        self.assertTrue(violations("server/a.c", body))
+        self.assertFalse(violations("server/a.c", body.replace("    g();\n", "", 5)))
 
     def test_long_file(self):
-        self.assertTrue(offences("server/a.c", "int a;\n" * 801))
-        self.assertFalse(offences("server/a.c", "int a;\n" * 799))
+        self.assertTrue(violations("server/a.c", "int a;\n" * 801))
+        self.assertFalse(violations("server/a.c", "int a;\n" * 799))
 
     def test_long_line(self):
-        self.assertTrue(offences("server/a.h", "/* " + "x" * 95 + " */\n"))
-        self.assertTrue(offences("tests/a.py", "a = 1  # " + "x" * 92 + "\n"))
-        self.assertFalse(offences("server/a.h", "/* " + "x" * 94 + " */\n"))
-        self.assertFalse(offences("docs/a.md", "x" * 120 + "\n"))
+        self.assertTrue(violations("server/a.h", "/* " + "x" * 95 + " */\n"))
+        self.assertTrue(violations("tests/a.py", "a = 1  # " + "x" * 92 + "\n"))
+        self.assertFalse(violations("server/a.h", "/* " + "x" * 94 + " */\n"))
+        self.assertFalse(violations("docs/a.md", "x" * 120 + "\n"))
 
     def test_dead_file(self):
         self.assertTrue(list(lint.check_listed("server/a.c", "add_library(x b.c)")))
@@ -96,8 +102,8 @@ class Citations(unittest.TestCase):
     def check(self, right, wrong, what="", path="server/a.c"):
         """The first text has no offence. The second has one, with the words [what]."""
         self.assertEqual(list(citations.check(path, right, DOCUMENTS)), [])
-        ((_, offence),) = citations.check(path, wrong, DOCUMENTS)
-        self.assertIn(what, offence)
+        ((_, violation),) = citations.check(path, wrong, DOCUMENTS)
+        self.assertIn(what, violation)
 
     def test_a_rule_exists(self):
         self.check("/* R13 (lost responses) */", "/* R99 (lost responses) */", "not in docs")

@@ -37,16 +37,16 @@ class Purity(unittest.TestCase):
         return (name, *purity.symbols(folder / name))
 
     def test_bytes_are_pure(self):
-        self.assertEqual(purity.offences([self.archive("low.a", pure=PURE)], ALLOWED), [])
+        self.assertEqual(purity.violations([self.archive("low.a", pure=PURE)], ALLOWED), [])
 
     def test_a_clock_is_not_and_who_reads_it_is_named(self):
         low = self.archive("low.a", pure=PURE, clock=CLOCK)
-        self.assertEqual(purity.offences([low], ALLOWED), [("low.a", "clock.c.o", "time")])
+        self.assertEqual(purity.violations([low], ALLOWED), [("low.a", "clock.c.o", "time")])
 
     def test_a_layer_may_call_what_is_below_it_and_not_what_is_above(self):
         low, high = self.archive("low.a", pure=PURE), self.archive("high.a", above=ABOVE)
-        self.assertEqual(purity.offences([low, high], ALLOWED), [])
-        self.assertEqual(purity.offences([high, low], ALLOWED), [("high.a", "above.c.o", "copy")])
+        self.assertEqual(purity.violations([low, high], ALLOWED), [])
+        self.assertEqual(purity.violations([high, low], ALLOWED), [("high.a", "above.c.o", "copy")])
 
     def test_each_name_has_one_place_and_a_reason(self):
         for bad in ("memcpy\n", "# bytes\nmemcpy\nmemcpy\n", "# bytes\nmemcpy\n\nmemset\n"):

@@ -32,13 +32,13 @@ async def check_all(wanted, cluster, directory, results):
     results.append(("kafka-tools, users, ACLs and quotas", admin.problems + alice.problems))
     for client in wanted:
         if client.name in PROGRAMS:
-            words = {
-                **cluster.words(ADMIN, client),
+            args = {
+                **cluster.args(ADMIN, client),
                 "name": f"by-{client.name}",
                 "bootstrap": cluster.addresses(ADMIN, [follower]),
             }
             log = Tools(client, cluster, directory, "admin")
-            results.append((f"{client.name}-admin", await program(client, words, log)))
+            results.append((f"{client.name}-admin", await program(client, args, log)))
 
 
 async def users_and_rules(admin, alice, cluster):
@@ -136,14 +136,14 @@ async def quotas(admin):
     )
 
 
-async def program(client, words, tools):
-    expect = [f"created: User:{words['name']} READ", "deleted: 1", "left:"]
+async def program(client, args, tools):
+    expect = [f"created: User:{args['name']} READ", "deleted: 1", "left:"]
     if client is CONFLUENT:
         expect += ["rounds: 8192", "rounds left:"]
     path = HERE / client.name / PROGRAMS[client.name]
     await tools.call(
         path.name,
-        [client.command[0], str(path), *(f"{name}={value}" for name, value in words.items())],
+        [client.command[0], str(path), *(f"{name}={value}" for name, value in args.items())],
         expect,
         environment=client.environment,
     )

@@ -186,9 +186,9 @@ def rule_status(record):
         if event["event"] != "status":
             continue
         member = event["member"]
-        heard = owners.owned.get(member, set())
-        if set(event["owned"]) != heard:
-            yield f"{member} was told {sorted(heard)} but says it owns {event['owned']}"
+        notified = owners.owned.get(member, set())
+        if set(event["owned"]) != notified:
+            yield f"{member} was told {sorted(notified)} but says it owns {event['owned']}"
         if event["records"]:
             yield f"{member} read {event['records']} records from topics that have none"
 
@@ -205,8 +205,8 @@ def rule_generations(record):
         generation = event.get("generation")
         if event["event"] == "restarted":
             names[event["member"]] = names.get(event["replaces"], event["replaces"])
-        tells = event["event"] in ("status", "assigned")
-        if not tells or generation is None or generation < is_new:
+        reports = event["event"] in ("status", "assigned")
+        if not reports or generation is None or generation < is_new:
             continue  # 0 is the epoch of a member that is joining
         identity = event["member"], event["member_id"]
         if generation < latest.get(identity, generation):
@@ -344,7 +344,7 @@ def rule_zombie(record):
                 )
 
 
-def rule_answered(record):
+def rule_responses(record):
     """Every command to a member that stays alive is answered, and the last fetch has succeeded."""
     open_calls, last_fetch = {}, None
     for event in record:
@@ -355,11 +355,11 @@ def rule_answered(record):
             open_calls.pop((member, event["id"]), None)
             last_fetch = event if kind == "fetched" else last_fetch
         elif kind == "killed":
-            open_calls = {key: asked for key, asked in open_calls.items() if key[0] != member}
+            open_calls = {key: calls for key, calls in open_calls.items() if key[0] != member}
         elif kind == "exited":
             yield f"{member} ended by itself with status {event['status']}"
-    for (member, _), asked in open_calls.items():
-        yield f"{member} never answered the {asked['command']} of {asked['t']:.1f} s"
+    for (member, _), pending in open_calls.items():
+        yield f"{member} never answered the {pending['command']} of {pending['t']:.1f} s"
     if last_fetch and "error" in last_fetch:
         yield f"the last fetch failed: {last_fetch['error']['text']}"
 
@@ -453,8 +453,8 @@ def rule_rejected(record):
         if any("OutOfMemory" in event.get("text", "") for event in own):
             yield f"{name} has run out of memory"
         if not rejection(record, intruder):
-            told = [text for _, text in _errors(own)]
-            yield f"{name} has not seen {intruder['known']!r}, but {told[:2]}"
+            response = [text for _, text in _errors(own)]
+            yield f"{name} has not seen {intruder['known']!r}, but {response[:2]}"
 
 
 def rule_admitted(record):
@@ -526,7 +526,7 @@ def rule_lively(record):
     if begin["event"] != "begin" or record[-1]["event"] != "end":
         yield "the scenario did not come to its end"
         return
-    counts, stopped, asked_of_stopped = {}, set(), set()
+    counts, stopped, requested_of_stopped = {}, set(), set()
     for event in record:
         kind = event["event"]
         if kind == "stopped":
@@ -534,8 +534,8 @@ def rule_lively(record):
         elif kind == "continued":
             stopped.discard(event["member"])
         elif kind == "asked" and event["member"] in stopped:
-            asked_of_stopped.add((event["member"], event["id"]))
-        elif kind == "committed" and (event["member"], event["id"]) in asked_of_stopped:
+            requested_of_stopped.add((event["member"], event["id"]))
+        elif kind == "committed" and (event["member"], event["id"]) in requested_of_stopped:
             kind = "zombie tried"
         elif kind == "committed" and "error" in event:
             kind = "not committed"
@@ -561,7 +561,7 @@ RULES = (
     rule_calm,
     rule_static,
     rule_zombie,
-    rule_answered,
+    rule_responses,
     rule_failover,
     rule_idle,
     rule_protocol,

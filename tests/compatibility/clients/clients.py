@@ -468,8 +468,8 @@ def _is_there(tool):
 
 def _old_go():
     wanted = re.search(r"^go (\d+)\.(\d+)", (HERE / "franz-go/go.mod").read_text(), re.M)
-    said = subprocess.run(["go", "version"], capture_output=True, text=True, check=True).stdout
-    found = re.search(r"go(\d+)\.(\d+)", said)
+    output = subprocess.run(["go", "version"], capture_output=True, text=True, check=True).stdout
+    found = re.search(r"go(\d+)\.(\d+)", output)
     # Since release 1.21 Go itself fetches the release that a go.mod asks for.
     need = min(tuple(map(int, wanted.groups())), (1, 21))
     if tuple(map(int, found.groups())) >= need:

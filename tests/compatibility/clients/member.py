@@ -88,21 +88,21 @@ class Member:
             and not self.is_expected_to_end
         )
 
-    def tell(self, command, **fields):
+    def send_command(self, command, **fields):
         """Sends a command without waiting for its answer. Returns the command's id."""
         self.calls += 1
-        words = [f"{name}={offset}" for name, offset in fields.get("offsets", {}).items()]
-        words += fields.get("partitions", [])
+        args = [f"{name}={offset}" for name, offset in fields.get("offsets", {}).items()]
+        args += fields.get("partitions", [])
         self.record.add("asked", member=self.name, command=command, id=self.calls, **fields)
-        self.process.stdin.write(" ".join([command, str(self.calls), *words, "\n"]).encode())
+        self.process.stdin.write(" ".join([command, str(self.calls), *args, "\n"]).encode())
         return self.calls
 
     async def response(self, call_id):
         """The event that answers a command, or None."""
         return await until(lambda: self.responses.get(call_id), RESPONSE_TIMEOUT_S)
 
-    async def ask(self, command, **fields):
-        return await self.response(self.tell(command, **fields))
+    async def request(self, command, **fields):
+        return await self.response(self.send_command(command, **fields))
 
     def signal(self, number):
         if self.process is not None and self.process.returncode is None:

@@ -19,20 +19,20 @@ class Positions:
         self.scenario = Scenario(name, client, cluster, directory)
         self.tools = Tools(client, cluster, directory, name)
 
-    def ask(self, call):
+    def request(self, call):
         with groups.Coordinator(self.scenario.cluster) as coordinator:
-            return coordinator.ask(call)
+            return coordinator.request(call)
 
     async def prepare(self):
         topic = await self.scenario.topic("jobs", 2)
         await self.scenario.change_shard("end", topic, 1, END)
         await asyncio.to_thread(
-            self.ask,
+            self.request,
             lambda client: client.commit(f"{topic}-ahead", {(topic, 0): AHEAD, (topic, 1): AHEAD}),
         )
 
     def stored(self):
-        _, offsets = self.ask(lambda client: client.fetch(self.tools.group))
+        _, offsets = self.request(lambda client: client.fetch(self.tools.group))
         return [offsets.get((self.tools.topic, partition)) for partition in (0, 1)]
 
     async def expect(self, after, wanted):
@@ -40,16 +40,16 @@ class Positions:
         if found != wanted:
             self.tools.problems.append(("positions", f"{after}: {found}, not {wanted}"))
 
-    async def reset(self, words, wanted, error=None):
+    async def reset(self, args, wanted, error=None):
         await self.tools.groups(
             "--reset-offsets",
             "--group",
             self.tools.group,
             "--execute",
-            *words,
+            *args,
             expect=[f".*{error}.*"] if error else [],
         )
-        await self.expect(" ".join(words), wanted)
+        await self.expect(" ".join(args), wanted)
 
 
 async def check_resets(java, cluster, directory):
@@ -85,7 +85,7 @@ async def check_defaults(client, cluster, directory):
                 break
             await asyncio.sleep(1)
         await group.expect("the first auto-commit", [0, END])
-        await member.ask("commit", offsets={f"{group.tools.topic}:0": 1700})
+        await member.request("commit", offsets={f"{group.tools.topic}:0": 1700})
         await member.leave()
         if not await until(
             lambda: any(line in cluster.log(i).read_text() for i in cluster.ids), TIMEOUT_S

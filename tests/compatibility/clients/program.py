@@ -72,15 +72,15 @@ def commands():
     return lines
 
 
-def parse_partitions(words):
+def parse_partitions(args):
     """["t:0", "t:1"] -> [("t", 0), ("t", 1)]"""
-    pairs = [word.rsplit(":", 1) for word in words]
+    pairs = [arg.rsplit(":", 1) for arg in args]
     return [(topic, int(partition)) for topic, partition in pairs]
 
 
-def parse_offsets(words):
+def parse_offsets(args):
     """["t:0=5"] -> {("t", 0): 5}"""
-    pairs = [word.split("=") for word in words]
+    pairs = [arg.split("=") for arg in args]
     return {parse_partitions([where])[0]: int(offset) for where, offset in pairs}
 
 
@@ -115,25 +115,25 @@ def run(client, poll_s=POLL_S):
             time.sleep(POLL_S)
         polls += 1
         while not lines.empty():
-            command, *words = lines.get()
+            command, *args = lines.get()
             if command == "leave":
                 client.close()
                 emit("left")
                 return
-            response(client, command, words, polls, records)
+            response(client, command, args, polls, records)
 
 
-def response(client, command, words, polls, records):
-    call_id, *words = words
+def response(client, command, args, polls, records):
+    call_id, *args = args
     result = {"id": int(call_id)}
     try:
         if command == "commit":
-            result["offsets"] = dict(word.split("=") for word in words)
+            result["offsets"] = dict(arg.split("=") for arg in args)
             result["offsets"] = {name: int(o) for name, o in result["offsets"].items()}
-            client.commit(parse_offsets(words))
+            client.commit(parse_offsets(args))
             result.update(client.identity())
         elif command == "fetch":
-            result["offsets"] = client.fetch(parse_partitions(words))
+            result["offsets"] = client.fetch(parse_partitions(args))
         elif command == "status":
             result.update(polls=polls, records=records, owned=client.owned(), **client.identity())
     except Exception as error:

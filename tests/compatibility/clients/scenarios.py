@@ -71,8 +71,8 @@ class Scenario:
     async def start(self, name, client=None, is_urgent=False, login=None, **more):
         """Starts a member that subscribes to the scenario's topics, or to `pattern`."""
         client = client or self.client
-        words = {
-            **self.cluster.words(login or self.login, client),
+        args = {
+            **self.cluster.args(login or self.login, client),
             "group": self.group,
             "client": f"{self.group}-{name}",
             "session_ms": SESSION_MS,
@@ -81,8 +81,8 @@ class Scenario:
             "topics": ",".join(self.topics),
             **more,
         }
-        if "pattern" in words:
-            del words["topics"]
+        if "pattern" in args:
+            del args["topics"]
         # The nodes and their proxies get more CPU time. If a heartbeat is not answered within
         # its interval, librdkafka takes the connection for broken, and the start of many programs
         # must not cause this. A member that must be back within a session goes first, too.
@@ -91,7 +91,7 @@ class Scenario:
             "-n",
             "0" if is_urgent else "10",
             *client.command,
-            *(f"{key}={value}" for key, value in words.items()),
+            *(f"{key}={value}" for key, value in args.items()),
         ]
         member = Member(
             name,
@@ -154,7 +154,7 @@ class Scenario:
 
     async def status(self):
         """Asks every live member for its status."""
-        await asyncio.gather(*(m.ask("status") for m in self.live()))
+        await asyncio.gather(*(m.request("status") for m in self.live()))
 
     def owned(self, member):
         return sorted(self.record.owners.owned.get(member.name, ()))
@@ -166,7 +166,7 @@ class Scenario:
             return
         self.offset += 10
         calls = [
-            m.ask("commit", offsets={name: self.offset for name in self.owned(m)})
+            m.request("commit", offsets={name: self.offset for name in self.owned(m)})
             for m in self.live()
             if self.owned(m)
         ]
@@ -179,7 +179,7 @@ class Scenario:
             return
         names = [f"{t}:{p}" for t, count in self.topics.items() for p in range(count)]
         for _ in range(5):
-            found = await member.ask("fetch", partitions=names)
+            found = await member.request("fetch", partitions=names)
             if found and "error" not in found:
                 return
             await asyncio.sleep(COMMIT_PAUSE_S)
@@ -250,7 +250,9 @@ async def zombie(scenario, sleeper, witness):
     # has learned much.
     call = None
     if scenario.can("commit") and once_owned:
-        call = sleeper.tell("commit", offsets={name: scenario.offset for name in once_owned})
+        call = sleeper.send_command(
+            "commit", offsets={name: scenario.offset for name in once_owned}
+        )
     sleeper.resume()
     sleeper.is_expected_to_end = False
     if call:
@@ -371,7 +373,7 @@ async def shards(scenario):
     parent = scenario.owned(most)[0]
     scenario.offset += 10
     await scenario.split(topic, int(parent.split(":")[1]), scenario.offset)
-    await most.ask("commit", offsets={parent: scenario.offset})
+    await most.request("commit", offsets={parent: scenario.offset})
     await scenario.settle("a shard was split and consumed", shares=[4, 4, 3])
     await scenario.commit()
     await min(scenario.live(), key=lambda member: len(scenario.owned(member))).leave()

@@ -34,10 +34,10 @@ USUAL_SCENARIOS = {
 }
 
 
-async def admit(scenario, login, **rights):
+async def admit(scenario, login, **permissions):
     """Makes the user of this login, with a consumer's rights on the scenario's group and topics."""
-    rights = {"group": scenario.group, "topics": f"{scenario.group}-", **rights}
-    await asyncio.to_thread(scenario.cluster.admit, login, **rights)
+    permissions = {"group": scenario.group, "topics": f"{scenario.group}-", **permissions}
+    await asyncio.to_thread(scenario.cluster.admit, login, **permissions)
     return login
 
 

@@ -74,13 +74,13 @@ class PlainCluster(Cluster):
             base_port,
             directory,
             settings,
-            {i: (HOST, self.told(i, "PLAINTEXT")) for i in range(1, NODES + 1)},
+            {i: (HOST, self.advertised_port(i, "PLAINTEXT")) for i in range(1, NODES + 1)},
             admin_base=base_port + ADMIN_PORTS,
         )
         self.proxies = {
             i: Proxy(
                 {
-                    self.told(i, name): self.port(i, name)
+                    self.advertised_port(i, name): self.port(i, name)
                     for name in self.listeners
                     if not Login(name).is_tls()
                 }
@@ -91,21 +91,23 @@ class PlainCluster(Cluster):
     def port(self, i, listener):
         return self.base_port + LISTENERS[listener][1] + i
 
-    def told(self, i, listener):
+    def advertised_port(self, i, listener):
         """The port that clients are told."""
         return self.port(i, listener) + (0 if Login(listener).is_tls() else PROXY_PORTS)
 
     def _configure(self, i):
-        for key, port in (("listeners", self.port), ("advertised.listeners", self.told)):
+        for key, port in (("listeners", self.port), ("advertised.listeners", self.advertised_port)):
             self.settings[key] = ",".join(
                 f"{name}://{HOST}:{port(i, name)}" for name in self.listeners
             )
         super()._configure(i)
 
     def addresses(self, login, nodes=None):
-        return ",".join(f"{HOST}:{self.told(i, login.listener)}" for i in nodes or self.ids)
+        return ",".join(
+            f"{HOST}:{self.advertised_port(i, login.listener)}" for i in nodes or self.ids
+        )
 
-    def words(self, login, _client):
+    def args(self, login, _client):
         """The arguments of a program (README.md) that say where and how it connects."""
         return {"bootstrap": self.addresses(login)}
 
@@ -174,8 +176,8 @@ class SecuredCluster(PlainCluster):
             if any(quotas.alter(leader, [({"user": login.user}, {"request_percentage": 0.0001})])):
                 raise ClusterError(f"the quota of {login.user} was rejected")
 
-    def words(self, login, client):
-        given = super().words(login, client)
+    def args(self, login, client):
+        given = super().args(login, client)
         if login.protocol() == "PLAINTEXT":
             return given
         if kind := families.of(client).properties:

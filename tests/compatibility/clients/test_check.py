@@ -31,7 +31,7 @@ def status(t, member, *partitions, records=0, **more):
     return at(t, "status", member, id=int(t), owned=list(partitions), records=records, **more)
 
 
-def ask_commit(t, member, number, **offsets):
+def request_commit(t, member, number, **offsets):
     return at(t, "asked", member, command="commit", id=number, offsets=colons(offsets))
 
 
@@ -40,7 +40,7 @@ def commit(t, member, number, error=None, **offsets):
     return at(t, "committed", member, id=number, offsets=colons(offsets), **fields)
 
 
-def ask_fetch(t, member, number):
+def request_fetch(t, member, number):
     return at(t, "asked", member, command="fetch", id=number, partitions=["t:0"])
 
 
@@ -75,11 +75,11 @@ class RuleTest(unittest.TestCase):
     def good(self, record):
         self.assertEqual(list(self.rule(record)), [])
 
-    def bad(self, record, *words):
+    def bad(self, record, *phrases):
         problems = list(self.rule(record))
         self.assertTrue(problems, "nothing found")
-        for word in words:
-            self.assertIn(word, " ".join(problems))
+        for phrase in phrases:
+            self.assertIn(phrase, " ".join(problems))
 
 
 class Settled(RuleTest):
@@ -245,16 +245,16 @@ class Status(RuleTest):
 class Generations(RuleTest):
     rule = staticmethod(check.rule_generations)
 
-    def told(self, t, member, generation, *partitions):
+    def reported(self, t, member, generation, *partitions):
         return status(t, member, *partitions, member_id=member, generation=generation)
 
     def test_one_assignment_per_generation(self):
         self.good(
             [
-                self.told(1, "a", 1, "t:0"),
-                self.told(1, "b", 1, "t:1"),
-                self.told(2, "a", 2, "t:0", "t:1"),
-                self.told(3, "a", 2, "t:0", "t:1"),
+                self.reported(1, "a", 1, "t:0"),
+                self.reported(1, "b", 1, "t:1"),
+                self.reported(2, "a", 2, "t:0", "t:1"),
+                self.reported(3, "a", 2, "t:0", "t:1"),
             ]
         )
 
@@ -264,9 +264,9 @@ class Generations(RuleTest):
     def test_restarted_static_member_is_the_same_member(self):
         self.good(
             [
-                self.told(1, "a", 1, "t:0"),
+                self.reported(1, "a", 1, "t:0"),
                 at(2, "restarted", "a2", replaces="a"),
-                self.told(3, "a2", 1, "t:0"),
+                self.reported(3, "a2", 1, "t:0"),
             ]
         )
 
@@ -274,11 +274,11 @@ class Generations(RuleTest):
         self.good(
             [
                 at(0, "begin", protocol="consumer"),
-                self.told(1, "a", 3, "t:0", "t:1"),
-                self.told(2, "a", 3, "t:0"),
-                self.told(3, "b", 3, "t:1"),
-                self.told(4, "a", 0),
-                self.told(5, "a", 4, "t:0"),
+                self.reported(1, "a", 3, "t:0", "t:1"),
+                self.reported(2, "a", 3, "t:0"),
+                self.reported(3, "b", 3, "t:1"),
+                self.reported(4, "a", 0),
+                self.reported(5, "a", 4, "t:0"),
             ]
         )
 
@@ -286,20 +286,22 @@ class Generations(RuleTest):
         self.bad(
             [
                 at(0, "begin", protocol="consumer"),
-                self.told(1, "a", 3, "t:0"),
-                self.told(2, "a", 2, "t:0"),
+                self.reported(1, "a", 3, "t:0"),
+                self.reported(2, "a", 2, "t:0"),
             ],
             "went back",
         )
 
     def test_one_partition_twice_in_a_generation(self):
-        self.bad([self.told(1, "a", 1, "t:0"), self.told(1, "b", 1, "t:0")], "generation 1")
+        self.bad([self.reported(1, "a", 1, "t:0"), self.reported(1, "b", 1, "t:0")], "generation 1")
 
     def test_two_assignments_of_one_member(self):
-        self.bad([self.told(1, "a", 1, "t:0"), self.told(2, "a", 1, "t:1")], "two assignments")
+        self.bad(
+            [self.reported(1, "a", 1, "t:0"), self.reported(2, "a", 1, "t:1")], "two assignments"
+        )
 
     def test_generation_goes_back(self):
-        self.bad([self.told(1, "a", 5, "t:0"), self.told(2, "a", 4, "t:0")], "went back")
+        self.bad([self.reported(1, "a", 5, "t:0"), self.reported(2, "a", 4, "t:0")], "went back")
 
 
 class Offsets(RuleTest):
@@ -307,48 +309,48 @@ class Offsets(RuleTest):
 
     def committed(self, *more, error=None):
         return [
-            ask_commit(1, "a", 1, t_0=5),
+            request_commit(1, "a", 1, t_0=5),
             commit(2, "a", 1, t_0=5),
-            ask_commit(3, "a", 2, t_0=9),
+            request_commit(3, "a", 2, t_0=9),
             commit(4, "a", 2, error=error, t_0=9),
             *more,
         ]
 
     def test_last_commit_is_found(self):
-        self.good(self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=9)))
+        self.good(self.committed(request_fetch(5, "b", 1), fetched(6, "b", 1, t_0=9)))
 
     def test_unknown_outcome_may_be_found_or_not(self):
         for offset in (5, 9):
             self.good(
                 self.committed(
-                    ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=offset), error=TIMED_OUT
+                    request_fetch(5, "b", 1), fetched(6, "b", 1, t_0=offset), error=TIMED_OUT
                 )
             )
 
     def test_commit_during_the_fetch_may_be_missed(self):
         self.good(
             [
-                ask_commit(1, "a", 1, t_0=5),
-                ask_fetch(2, "b", 1),
+                request_commit(1, "a", 1, t_0=5),
+                request_fetch(2, "b", 1),
                 commit(3, "a", 1, t_0=5),
                 fetched(4, "b", 1, t_0=-1),
             ]
         )
 
     def test_lower_than_acknowledged(self):
-        self.bad(self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=5)), "9 had been")
+        self.bad(self.committed(request_fetch(5, "b", 1), fetched(6, "b", 1, t_0=5)), "9 had been")
 
     def test_lost(self):
-        self.bad(self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=-1)), "9 had been")
+        self.bad(self.committed(request_fetch(5, "b", 1), fetched(6, "b", 1, t_0=-1)), "9 had been")
 
     def test_rejected_and_yet_there(self):
         self.bad(
-            self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=9), error=ILLEGAL),
+            self.committed(request_fetch(5, "b", 1), fetched(6, "b", 1, t_0=9), error=ILLEGAL),
             "rejected",
         )
 
     def test_invented(self):
-        self.bad(self.committed(ask_fetch(5, "b", 1), fetched(6, "b", 1, t_0=77)), "nobody")
+        self.bad(self.committed(request_fetch(5, "b", 1), fetched(6, "b", 1, t_0=77)), "nobody")
 
 
 class Calm(RuleTest):
@@ -465,9 +467,12 @@ class Zombie(RuleTest):
     rule = staticmethod(check.rule_zombie)
 
     def sleep(self, *events, member_id=None):
-        told = {"member_id": member_id} if member_id else {}
+        reported = {"member_id": member_id} if member_id else {}
         return pair(
-            status(1, "a", "t:0", **told), at(2, "stopped", "a"), at(20, "continued", "a"), *events
+            status(1, "a", "t:0", **reported),
+            at(2, "stopped", "a"),
+            at(20, "continued", "a"),
+            *events,
         )
 
     def done(self, t, member_id=None):
@@ -516,26 +521,28 @@ class Zombie(RuleTest):
         self.bad(self.sleep(lost, self.done(22), member_id="old"), "acknowledged")
 
 
-class Answered(RuleTest):
-    rule = staticmethod(check.rule_answered)
+class Responses(RuleTest):
+    rule = staticmethod(check.rule_responses)
 
     def test_all_answered(self):
-        self.good([ask_commit(1, "a", 1, t_0=5), commit(2, "a", 1, t_0=5)])
+        self.good([request_commit(1, "a", 1, t_0=5), commit(2, "a", 1, t_0=5)])
 
     def test_the_dead_need_not_answer(self):
-        self.good([ask_commit(1, "a", 1, t_0=5), at(2, "killed", "a")])
+        self.good([request_commit(1, "a", 1, t_0=5), at(2, "killed", "a")])
 
     def test_no_answer(self):
-        self.bad([ask_commit(1, "a", 1, t_0=5)], "never answered the commit")
+        self.bad([request_commit(1, "a", 1, t_0=5)], "never answered the commit")
 
     def test_answer_of_another(self):
-        self.bad([ask_commit(1, "a", 1, t_0=5), commit(2, "b", 1, t_0=5)], "a never answered")
+        self.bad([request_commit(1, "a", 1, t_0=5), commit(2, "b", 1, t_0=5)], "a never answered")
 
     def test_program_ended_by_itself(self):
         self.bad([at(3, "exited", "a", status=1)], "status 1")
 
     def test_fetch_never_succeeds(self):
-        self.bad([ask_fetch(1, "a", 1), at(2, "fetched", "a", id=1, error=TIMED_OUT)], "last fetch")
+        self.bad(
+            [request_fetch(1, "a", 1), at(2, "fetched", "a", id=1, error=TIMED_OUT)], "last fetch"
+        )
 
 
 class Failover(RuleTest):
@@ -688,7 +695,7 @@ class Lively(RuleTest):
             at(4, "killed", "c"),
             *(commit(4, "d", i, t_0=i) for i in range(6)),
             at(5, "stopped", "a"),
-            ask_commit(6, "a", 1, t_0=5),
+            request_commit(6, "a", 1, t_0=5),
             at(7, "continued", "a"),
             commit(8, "a", 1, error=ILLEGAL, t_0=5),
             fetched(9, "d", 7, t_0=5),

@@ -34,11 +34,11 @@ class Tools:
         self.file.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
         self.bootstrap, self.options = bootstrap, ["--command-config", str(self.file)]
 
-    async def run(self, tool, *words, expect=(), reject=()):
+    async def run(self, tool, *args, expect=(), reject=()):
         head, *rest = KAFKA_TOOLS.command
         await self.call(
-            f"{tool.rpartition('.')[2]} {' '.join(words)}",
-            [head, QUIET, *rest, tool, "--bootstrap-server", self.bootstrap, *self.options, *words],
+            f"{tool.rpartition('.')[2]} {' '.join(args)}",
+            [head, QUIET, *rest, tool, "--bootstrap-server", self.bootstrap, *self.options, *args],
             expect,
             reject,
         )
@@ -67,11 +67,11 @@ class Tools:
             if any(re.fullmatch(pattern, line) for line in lines):
                 self.problems.append(("tools", f"{what}: a line {pattern!r} in {lines[:12]}"))
 
-    async def topics(self, *words, **expected):
-        await self.run(TOPICS, *words, **expected)
+    async def topics(self, *args, **expected):
+        await self.run(TOPICS, *args, **expected)
 
-    async def groups(self, *words, **expected):
-        await self.run(GROUPS, *words, **expected)
+    async def groups(self, *args, **expected):
+        await self.run(GROUPS, *args, **expected)
 
 
 async def check_tools(java, cluster, directory):
@@ -82,7 +82,7 @@ async def check_tools(java, cluster, directory):
         scenario.topics[tools.topic] = PARTITIONS
         member = await scenario.start("a")
         await scenario.settle("one member joined")
-        await member.ask("commit", offsets={f"{tools.topic}:0": 5, f"{tools.topic}:1": 7})
+        await member.request("commit", offsets={f"{tools.topic}:0": 5, f"{tools.topic}:1": 7})
         await with_member(tools)
         await member.leave()
         await until(lambda: not scenario.live(), TIMEOUT_S)

@@ -35,7 +35,7 @@ class Assignors(http_api.AdminTest):
 
         self.wait(poll, WAIT_S, problem)
 
-    def ctl(self, verb, *words, status=OK):
+    def ctl(self, verb, *args, status=OK):
         with ThreadPoolExecutor() as pool:
             call = pool.submit(
                 rosterctl,
@@ -44,7 +44,7 @@ class Assignors(http_api.AdminTest):
                 "group",
                 verb,
                 "g",
-                *words,
+                *args,
                 "--timeout",
                 WAIT_S,
             )

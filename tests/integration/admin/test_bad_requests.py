@@ -49,11 +49,11 @@ class Bad(http_api.AdminTest):
         return one
 
     def rejected(self, method, target, status, phrase, body=None, **options):
-        answer = http_api.send(self.port, method, target, body, **options)
-        self.assertEqual(answer.status, status, answer)
-        self.assertEqual(set(answer.json), {"error", "code", "message"})
-        self.assertIn(phrase, answer.json["message"])
-        return answer
+        response = http_api.send(self.port, method, target, body, **options)
+        self.assertEqual(response.status, status, response)
+        self.assertEqual(set(response.json), {"error", "code", "message"})
+        self.assertIn(phrase, response.json["message"])
+        return response
 
     def test_paths(self):
         for target in (
@@ -81,8 +81,8 @@ class Bad(http_api.AdminTest):
 
     def test_methods(self):
         for method in ("POST", "PUT", "DELETE", "OPTIONS", "PATCH", "X" * 60):
-            answer = self.rejected(method, "/v1/cluster", 405, "GET")
-            self.assertEqual(answer.headers["Allow"], "GET")
+            response = self.rejected(method, "/v1/cluster", 405, "GET")
+            self.assertEqual(response.headers["Allow"], "GET")
         head = http_api.send(self.port, "HEAD", "/v1/cluster")
         self.assertEqual((head.status, head.body), (200, b""))
 
@@ -361,10 +361,10 @@ class Bad(http_api.AdminTest):
         self.assertRegex(base.log_text(other, 1), "admin.listen .*change this key, or leave it")
 
     def test_the_document_is_served(self):
-        answer = http_api.send(self.port, "GET", "/openapi.json")
+        response = http_api.send(self.port, "GET", "/openapi.json")
         with open(ROOT / "docs/openapi.json", "rb") as file:
-            self.assertEqual(answer.body, file.read())
-        self.assertEqual(json.loads(answer.body)["openapi"], "3.1.0")
+            self.assertEqual(response.body, file.read())
+        self.assertEqual(json.loads(response.body)["openapi"], "3.1.0")
 
 
 if __name__ == "__main__":

@@ -20,19 +20,19 @@ class Port(http.server.ThreadingHTTPServer):
     """An admin port that claims to lead, and answers a change as the test says; None: not at
     all."""
 
-    def __init__(self, change, answers=None):
-        self.change, self.asked = change, []
-        super().__init__(("127.0.0.1", 0), answers or Answers)
+    def __init__(self, change, responses=None):
+        self.change, self.requested = change, []
+        super().__init__(("127.0.0.1", 0), responses or Responder)
         self.address = f"127.0.0.1:{self.server_port}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
 
-class Answers(http.server.BaseHTTPRequestHandler):
+class Responder(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
-    def answer(self):
+    def respond(self):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        self.server.asked.append(self.command)
+        self.server.requested.append(self.command)
         status, body = (200, b"{}") if self.command == "GET" else self.server.change or (0, b"")
         if status == 0:
             self.close_connection = True
@@ -42,7 +42,7 @@ class Answers(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    do_GET = do_POST = do_DELETE = answer
+    do_GET = do_POST = do_DELETE = respond
 
     def log_message(self, *_):
         pass
@@ -51,11 +51,11 @@ class Answers(http.server.BaseHTTPRequestHandler):
 class Lost(unittest.TestCase):
     """A change is sent once. If its outcome is unknown, rosterctl says so."""
 
-    def create(self, change, *words, asked=("GET", "POST")):
+    def create(self, change, *args, requested=("GET", "POST")):
         with Port(change) as port:
-            done = rosterctl("-b", port.address, "topic", "create", "t", *words)
+            done = rosterctl("-b", port.address, "topic", "create", "t", *args)
             port.shutdown()
-        self.assertEqual(port.asked, list(asked))
+        self.assertEqual(port.requested, list(requested))
         return done
 
     def test_answers(self):
@@ -85,26 +85,26 @@ class Lost(unittest.TestCase):
             port.shutdown()
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertIn("gave up after 3 s: nobody leads", done.stderr)
-        self.assertGreater(port.asked.count("DELETE"), 1)
+        self.assertGreater(port.requested.count("DELETE"), 1)
 
     def test_output_that_cannot_be_written(self):
         with Port((201, b'{"partition_count": 1}')) as port, open("/dev/full", "wb") as full:
-            for words, status in (
+            for args, status in (
                 (("topic", "create", "t"), UNKNOWN),
                 (("cluster", "status"), UNREACHABLE),
             ):
-                done = rosterctl("-b", port.address, *words, stdout=full)
+                done = rosterctl("-b", port.address, *args, stdout=full)
                 self.assertEqual(done.returncode, status, done)
                 self.assertEqual("The change was made" in done.stderr, status == UNKNOWN)
             port.shutdown()
 
 
-class Isolated(Answers):
+class Isolated(Responder):
     """A node without a leader. The first time it still takes its peers to be up."""
 
     def do_GET(self):
-        self.server.asked.append(self.path)
-        are_up = self.server.asked.count("/node") == 1
+        self.server.requested.append(self.path)
+        are_up = self.server.requested.count("/node") == 1
         view = {"node": 1, "nodes": [{"id": i, "is_up": i == 1 or are_up} for i in (1, 2, 3)]}
         body = json.dumps(view).encode()
         self.send_response(200 if self.path == "/node" else self.server.change)
@@ -118,16 +118,16 @@ class LostMajority(unittest.TestCase):
         with Port(status, Isolated) as port:
             done = rosterctl("-b", port.address, "--timeout", "3600", "cluster", "status")
             port.shutdown()
-        return done, port.asked.count("/node")
+        return done, port.requested.count("/node")
 
     def test_it_is_noticed_during_the_wait_for_a_leader(self):
-        done, asked = self.cluster(503)
+        done, requested = self.cluster(503)
         self.assertIn("node 1 hears no majority", done.stderr)
-        self.assertEqual((done.returncode, asked), (UNREACHABLE, 2))
+        self.assertEqual((done.returncode, requested), (UNREACHABLE, 2))
 
     def test_a_rejection_is_not_waited_out(self):
-        done, asked = self.cluster(403)
-        self.assertEqual((done.returncode, asked), (REJECTED, 1))
+        done, requested = self.cluster(403)
+        self.assertEqual((done.returncode, requested), (REJECTED, 1))
 
 
 class Nodes(http_api.AdminTest):
@@ -148,11 +148,11 @@ class Nodes(http_api.AdminTest):
         bootstrap = self.bootstrap(*others) if others_first else self.bootstrap(node)
         self.cluster.kill(node, signal.SIGSTOP)
         try:
-            for words in (("cluster", "status"), ("topic", "create", f"t-{node}")):
+            for args in (("cluster", "status"), ("topic", "create", f"t-{node}")):
                 began = time.monotonic()
-                done = rosterctl("-b", bootstrap, *words)
+                done = rosterctl("-b", bootstrap, *args)
                 self.assertEqual(done.returncode, OK, done)
-                timing.at_most(self, f"{words[0]} past a frozen node", time.monotonic() - began, 8)
+                timing.at_most(self, f"{args[0]} past a frozen node", time.monotonic() - began, 8)
         finally:
             self.cluster.kill(node, signal.SIGCONT)
 

@@ -50,8 +50,8 @@ class Init(base.ClusterTest):
     def with_environment(self, *command):
         return self.spawn("sh", "-c", '. "$0"; exec "$@"', self.files / "admin.env", *command)
 
-    def admin(self, *words):
-        return self.with_environment(ROSTERCTL, "--timeout", 15 * timing.TIMEOUT_FACTOR, *words)
+    def admin(self, *args):
+        return self.with_environment(ROSTERCTL, "--timeout", 15 * timing.TIMEOUT_FACTOR, *args)
 
     def finish(self, process, status=OK):
         text = process.stdout.read()

@@ -29,24 +29,24 @@ class Help(unittest.TestCase):
     def test_each_command_has_an_example_that_parses(self):
         overview = rosterctl("help").stdout
 
-        def check(words):
-            self.assertIn(f"\n  {words} ", overview)
-            text = rosterctl(*words.split(), "--help").stdout
-            example = re.search(rf"Example:\n  rosterctl ({words}.*)", text)[1]
-            if " " in words:  # the nodes are checked after options and operands
+        def check(args):
+            self.assertIn(f"\n  {args} ", overview)
+            text = rosterctl(*args.split(), "--help").stdout
+            example = re.search(rf"Example:\n  rosterctl ({args}.*)", text)[1]
+            if " " in args:  # the nodes are checked after options and operands
                 self.assertIn("--bootstrap ,:", rosterctl(*shlex.split(example), "-b,").stderr)
 
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             self.assertGreater(len(list(pool.map(check, COMMANDS))), 50)
 
     def test_help_is_about_what_was_asked(self):
-        for words, shown, hidden in (
+        for args, shown, hidden in (
             ("user", "user list", "acl"),
             ("user delete", "--execute", "--generate"),
             ("acl add", "rights are on these topics", "lists only"),
             ("work", "--stop-timeout", "--output"),
         ):
-            text = rosterctl("help", *words.split()).stdout
+            text = rosterctl("help", *args.split()).stdout
             self.assertIn(shown, text)
             self.assertNotIn(hidden, text)
         self.assertEqual(rosterctl("help", "nonsense").returncode, USAGE)
@@ -69,8 +69,8 @@ class WithCluster(http_api.AdminTest):
         }
         self.assertEqual(self.ctl("topic", "create", "orders").returncode, OK)
 
-    def ctl(self, *words):
-        return rosterctl("-b", self.node, *words)
+    def ctl(self, *args):
+        return rosterctl("-b", self.node, *args)
 
     def terminal(self, *command):
         """Starts a command on a terminal. Returns a function that types, and awaits a text."""

@@ -20,7 +20,7 @@ class Alone(unittest.TestCase):
     """What needs no cluster."""
 
     def test_usage(self):
-        for words, phrase in (
+        for args, phrase in (
             ((), "a command is missing"),
             (("nothing",), "there is no command nothing;"),
             (("group",), "there is no command group;"),
@@ -57,13 +57,13 @@ class Alone(unittest.TestCase):
             (("group", "start", "g", "now"), "latest or earliest"),
             (("topic", "holders", "t", "x/y"), "partition must be a number"),
         ):
-            done = rosterctl(*words)
-            self.assertEqual(done.returncode, USAGE, (words, done))
-            self.assertIn(phrase, done.stderr, words)
-            self.assertEqual(done.stdout, "", words)
+            done = rosterctl(*args)
+            self.assertEqual(done.returncode, USAGE, (args, done))
+            self.assertIn(phrase, done.stderr, args)
+            self.assertEqual(done.stdout, "", args)
 
     def test_suggestions(self):
-        for words, meant in (
+        for args, meant in (
             ("topics", "topic list"),
             ("groups", "group list"),
             ("list groups", "group list"),
@@ -80,7 +80,7 @@ class Alone(unittest.TestCase):
             ("topic rm t", "topic delete TOPIC"),
         ):
             self.assertEqual(
-                rosterctl(*words.split()).stderr.splitlines()[1:],
+                rosterctl(*args.split()).stderr.splitlines()[1:],
                 ["You may mean:", f"  rosterctl {meant}"],
             )
         self.assertNotIn("You may mean", rosterctl("nothing").stderr)
@@ -109,13 +109,13 @@ class Ctl(http_api.AdminTest):
         base.settled(self.cluster)
         self.bootstrap = ",".join(f"127.0.0.1:{p}" for p in self.cluster.admin_ports.values())
 
-    def ctl(self, *words, status=OK, bootstrap=None):
-        done = rosterctl(*words, ROSTER_BOOTSTRAP=bootstrap or self.bootstrap)
+    def ctl(self, *args, status=OK, bootstrap=None):
+        done = rosterctl(*args, ROSTER_BOOTSTRAP=bootstrap or self.bootstrap)
         self.assertEqual(done.returncode, status, done)
         return done
 
-    def json(self, *words):
-        return json.loads(self.ctl(*words, "-o", "json").stdout)
+    def json(self, *args):
+        return json.loads(self.ctl(*args, "-o", "json").stdout)
 
     def test_cluster(self):
         for i in self.cluster.ids:  # any node will do
@@ -175,10 +175,10 @@ class Ctl(http_api.AdminTest):
     def test_mistakes_of_a_new_user(self):
         kafka = f"127.0.0.1:{self.cluster.ports[self.leader]}"
         work = ("--group", "g", "--topic", "jobs", "--", "true")
-        for words in (("cluster", "status"), ("topic", "create", "t")):
+        for args in (("cluster", "status"), ("topic", "create", "t")):
             self.assertIn(
                 f"{kafka} is a port for Kafka clients",
-                self.ctl(*words, status=USAGE, bootstrap=kafka).stderr,
+                self.ctl(*args, status=USAGE, bootstrap=kafka).stderr,
             )
         for port in (kafka, self.bootstrap):
             self.assertIn(
@@ -380,7 +380,7 @@ class Ctl(http_api.AdminTest):
         consumers.settle([member], 1)
         self.assertEqual(rows(self.ctl("group", "describe", "team").stdout)[1][-1], "stable")
         with groups.Coordinator(self.cluster) as operator:
-            operator.ask(lambda client: client.leave("team", [("", "i")]))
+            operator.request(lambda client: client.leave("team", [("", "i")]))
         row = rows(self.ctl("group", "describe", "team").stdout)[1]
         self.assertEqual((row[2], row[6], row[-1]), ("0", member.id, "leaving"))
 
@@ -407,8 +407,8 @@ class Ctl(http_api.AdminTest):
             20,
             "it still leads",
         )
-        for words in (("topic", "create", "t"), ("topic", "list")):
-            done = rosterctl("-b", where, *words, "--timeout", "2")
+        for args in (("topic", "create", "t"), ("topic", "list")):
+            done = rosterctl("-b", where, *args, "--timeout", "2")
             self.assertEqual(done.returncode, UNREACHABLE, done)
         self.cluster.kill(other, signal.SIGCONT)
         self.cluster.wait_leader()

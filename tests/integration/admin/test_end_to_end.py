@@ -77,7 +77,7 @@ class EndToEnd(Copies, http_api.AdminTest):
         self.prepare(0)
         (self.place / "shard").write_text("#!/bin/sh\nexit 3\n")
         name = self.start_copy("--cron=@every 2s", work=("--single", "one"))
-        self.wait(lambda: " started " in self.said(name), 10, "no start")
+        self.wait(lambda: " started " in self.output(name), 10, "no start")
         command = [
             ROSTERCTL,
             "-b",
@@ -99,7 +99,7 @@ class EndToEnd(Copies, http_api.AdminTest):
         self.cluster = self.start(3)
         self.prepare(0)
         first = self.start_copy()
-        self.wait(lambda: "rosterctl topic create" in self.said(first), 10, "no hint")
+        self.wait(lambda: "rosterctl topic create" in self.output(first), 10, "no hint")
         self.cluster.create_topic("jobs", SHARDS)
         self.settle(10)
         self.start_copy()

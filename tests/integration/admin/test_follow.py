@@ -24,8 +24,8 @@ TARGETS = (
 
 class Follow(http_api.AdminTest):
     def probe(self, cluster, node, target):
-        answer = http_api.get(cluster, node, target)
-        return answer.status, answer.body.decode()
+        response = http_api.get(cluster, node, target)
+        return response.status, response.body.decode()
 
     def test_a_follower_forwards(self):
         cluster = self.start(3)
@@ -33,11 +33,11 @@ class Follow(http_api.AdminTest):
         base.settled(cluster)
         for node in cluster.ids:
             for target in TARGETS:
-                answer = http_api.get(cluster, node, target)
+                response = http_api.get(cluster, node, target)
                 direct = http_api.get(cluster, leader, target)
-                self.assertIn(answer.status, (200, 404), answer)
+                self.assertIn(response.status, (200, 404), response)
                 self.assertEqual(
-                    (answer.status, answer.json.keys()), (direct.status, direct.json.keys())
+                    (response.status, response.json.keys()), (direct.status, direct.json.keys())
                 )
             followed = http_api.get(cluster, node, "/v1/cluster")
             self.assertEqual((followed.status, followed.json["leader"]), (200, leader))
@@ -59,15 +59,15 @@ class Follow(http_api.AdminTest):
                 "its admin port is not open",
             )
             missing = ", ".join(str(k) for k in cluster.ids if k > i)
-            lonely = f"this node knows of no leader, and does not hear these nodes: {missing}\n"
+            isolated = f"this node knows of no leader, and does not hear these nodes: {missing}\n"
             self.wait(
-                lambda text=lonely: (
+                lambda text=isolated: (
                     self.probe(cluster, 1, "/startedz") == (200, "started, not ready: " + text)
                 ),
                 10,
                 "it has not started",
             )
-            self.assertEqual(self.probe(cluster, 1, "/readyz"), (503, "not ready: " + lonely))
+            self.assertEqual(self.probe(cluster, 1, "/readyz"), (503, "not ready: " + isolated))
         cluster.spawn(3)
         cluster.wait_leader()
         self.wait(
@@ -108,9 +108,9 @@ class Follow(http_api.AdminTest):
             cluster.restart(1)
         base.settled(cluster)
         self.assertNotEqual(cluster.wait_leader(), 1)
-        answer = http_api.get(cluster, 1, "/v1/topics")
-        self.assertEqual(answer.status, 503, answer)
-        self.assertIn("set its admin.listen", answer.json["message"])
+        response = http_api.get(cluster, 1, "/v1/topics")
+        self.assertEqual(response.status, 503, response)
+        self.assertIn("set its admin.listen", response.json["message"])
 
     def test_no_majority(self):
         """The old leader is alone. Its state may be old, so it answers 503."""
@@ -121,10 +121,10 @@ class Follow(http_api.AdminTest):
         for i in others:
             cluster.kill(i, signal.SIGSTOP)
         began = time.monotonic()
-        answer = http_api.get(cluster, leader, "/v1/cluster")
-        self.assertEqual(answer.status, 503, answer)
-        self.assertEqual(answer.headers["Retry-After"], "1")
-        self.assertIn(answer.json["error"], ("NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE"))
+        response = http_api.get(cluster, leader, "/v1/cluster")
+        self.assertEqual(response.status, 503, response)
+        self.assertEqual(response.headers["Retry-After"], "1")
+        self.assertIn(response.json["error"], ("NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE"))
         timing.at_most(self, "rejected without a majority", time.monotonic() - began, 7)
         self.wait(lambda: self.probe(cluster, leader, "/readyz")[0] == 503, 10, "it is not unready")
         self.assertIn("no leader", self.probe(cluster, leader, "/readyz")[1])
@@ -146,12 +146,12 @@ class Follow(http_api.AdminTest):
         other = next(i for i in cluster.ids if i != first)
         cluster.kill(first)
 
-        def answered():
-            answer = http_api.get(cluster, other, "/v1/groups/g/offsets")
-            self.assertIn(answer.status, (200, 503), answer)
-            return answer.status == 200 and answer.json["offsets"][0]["committed"] == 77
+        def responded():
+            response = http_api.get(cluster, other, "/v1/groups/g/offsets")
+            self.assertIn(response.status, (200, 503), response)
+            return response.status == 200 and response.json["offsets"][0]["committed"] == 77
 
-        self.wait(answered, 5, "no new leader answers")
+        self.wait(responded, 5, "no new leader answers")
 
     def test_a_stopped_leader_does_not_answer_with_old_state(self):
         """R9 (frozen leader): requests arrive while the node stalls. It answers them with the
@@ -162,18 +162,18 @@ class Follow(http_api.AdminTest):
         with groups.connect(cluster, first) as client:
             client.commit("g", {("jobs", 0): 1})
         cluster.kill(first, signal.SIGSTOP)
-        answers = []
-        asked = threading.Thread(
-            target=lambda: answers.append(http_api.get(cluster, first, "/v1/groups/g/offsets"))
+        responses = []
+        requested = threading.Thread(
+            target=lambda: responses.append(http_api.get(cluster, first, "/v1/groups/g/offsets"))
         )
-        asked.start()
+        requested.start()
         second = cluster.wait_leader(other_than=first)
         with groups.connect(cluster, second) as client:
             client.commit("g", {("jobs", 0): 2})
         cluster.kill(first, signal.SIGCONT)
-        asked.join()
-        if answers[0].status != 503:
-            self.assertEqual(answers[0].json["offsets"][0]["committed"], 2)
+        requested.join()
+        if responses[0].status != 503:
+            self.assertEqual(responses[0].json["offsets"][0]["committed"], 2)
 
     def test_an_orderly_end(self):
         """A leader that ends hands over leadership. While it lingers it forwards, and is not

@@ -24,13 +24,13 @@ class Framing(http_api.SingleNodeTest):
             ("127.0.0.1", self.cluster.admin_ports[1]), timing.RESPONSE_S
         )
 
-    def answers(self, sent):
+    def responses(self, sent):
         with self.dial() as one, one.makefile("rb") as stream:
             one.sendall(sent + LAST)
             return stream.read()
 
     def statuses(self, sent):
-        return [int(found) for found in re.findall(rb"HTTP/1.1 (\d+) ", self.answers(sent))]
+        return [int(found) for found in re.findall(rb"HTTP/1.1 (\d+) ", self.responses(sent))]
 
     def test_what_can_be_read_in_two_ways_ends_the_connection(self):
         heads = (
@@ -83,9 +83,9 @@ class Framing(http_api.SingleNodeTest):
             *(line + b"\r\n\r\n" for line in lines),
         ):
             with self.subTest(sent):
-                told = self.answers(sent)
-                self.assertRegex(told, rb"(?s)^HTTP/1.1 400 .*Connection: close.*cannot read")
-                self.assertEqual(told.count(b"\r\nDate: "), 1)
+                responses = self.responses(sent)
+                self.assertRegex(responses, rb"(?s)^HTTP/1.1 400 .*Connection: close.*cannot read")
+                self.assertEqual(responses.count(b"\r\nDate: "), 1)
 
     def test_a_body_is_never_taken_for_a_request(self):
         length = b"Content-Length: %d\r\n\r\n" % len(LAST)
@@ -109,7 +109,7 @@ class Framing(http_api.SingleNodeTest):
         )
         self.assertEqual(self.statuses(b"GET /livez HTTP/1.0\r\n\r\n"), [200])
         self.assertRegex(
-            self.answers(b"HEAD /openapi.json HTTP/1.1\r\n\r\n"),
+            self.responses(b"HEAD /openapi.json HTTP/1.1\r\n\r\n"),
             rb"Content-Length: \d{4,}\r\n(.+\r\n)*\r\nHTTP/1.1 200 ",
         )
         with self.dial() as one:

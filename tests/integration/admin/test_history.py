@@ -142,15 +142,15 @@ class Assigned(LifecycleTest):
         )
         cluster.kill(cluster.wait_leader())
         consumers.settle([a, b], 4)
-        told = self.ctl("group", "history", "g")
-        self.assertRegex(told, r"MEMBERS +MOVES +OUTCOME")
-        self.assertRegex(told, r"join +second +second +\S+ +1->2 ")
-        self.assertRegex(told, r" 2 +done +\d+ +plan=\d+,release=\d+,take=\d+")
-        self.assertRegex(told, r"jobs/\d-\d +first +second")
+        output = self.ctl("group", "history", "g")
+        self.assertRegex(output, r"MEMBERS +MOVES +OUTCOME")
+        self.assertRegex(output, r"join +second +second +\S+ +1->2 ")
+        self.assertRegex(output, r" 2 +done +\d+ +plan=\d+,release=\d+,take=\d+")
+        self.assertRegex(output, r"jobs/\d-\d +first +second")
         for i in cluster.alive():
             cluster.kill(i)
         cluster.start()
-        self.assertEqual(self.ctl("group", "history", "g"), told)
+        self.assertEqual(self.ctl("group", "history", "g"), output)
 
 
 if __name__ == "__main__":

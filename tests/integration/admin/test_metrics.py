@@ -44,8 +44,10 @@ class Alone(http_api.SingleNodeTest):
 
     def change(self, how, ends):
         shards = [{"partition": partition, "end": end} for partition, end in ends.items()]
-        answer = http_api.post(self.cluster, 1, f"/v1/topics/jobs/shards/{how}", {"shards": shards})
-        self.assertEqual(answer.status, 200, answer)
+        response = http_api.post(
+            self.cluster, 1, f"/v1/topics/jobs/shards/{how}", {"shards": shards}
+        )
+        self.assertEqual(response.status, 200, response)
 
     def test_documents_alerts_and_dashboard_fit(self):
         self.begin({"health.threshold.ms": 120})
@@ -257,7 +259,7 @@ class WithoutLeader(http_api.AdminTest):
         cluster.start()
         cluster.create_topic("jobs", 1)
         with groups.Coordinator(cluster) as coordinator:
-            coordinator.ask(lambda client: client.commit("g", {("jobs", 0): 1}))
+            coordinator.request(lambda client: client.commit("g", {("jobs", 0): 1}))
         self.wait(lambda: Metrics(cluster, 1)("roster_groups") == 1, 10, "no group")
         self.wait(
             lambda: Metrics(cluster, 1).by("roster_peer_up", "peer") == {"2": 1, "3": 1},

@@ -18,12 +18,12 @@ class Offsets(http_api.AdminTest):
         self.cluster = self.start(nodes, settings)
         self.cluster.create_topic("jobs", 2)
 
-    def ctl(self, *words, status=OK, warning=""):
+    def ctl(self, *args, status=OK, warning=""):
         """Asks a follower first, if there is one."""
         leader = self.cluster.wait_leader()
         order = sorted(self.cluster.alive(), key=lambda i: i == leader)
         done = rosterctl(
-            "-b", ",".join(f"127.0.0.1:{self.cluster.admin_ports[i]}" for i in order), *words
+            "-b", ",".join(f"127.0.0.1:{self.cluster.admin_ports[i]}" for i in order), *args
         )
         self.assertEqual(done.returncode, status, done)
         self.assertIn(warning, done.stderr)
@@ -36,8 +36,8 @@ class Offsets(http_api.AdminTest):
         with self.connect() as client:
             return {partition: offset for (_, partition), offset in client.fetch(group)[1].items()}
 
-    def seek(self, *words, status=OK, warning=""):
-        return self.ctl("group", "seek", "g", *words, "--execute", status=status)
+    def seek(self, *args, status=OK, warning=""):
+        return self.ctl("group", "seek", "g", *args, "--execute", status=status)
 
     def load(self, group, text, status=OK):
         path = self.cluster.node_dir(1) / "export"
@@ -139,10 +139,10 @@ class Offsets(http_api.AdminTest):
         others = [f"s{i}" for i in range(500)]
         self.ctl("shard", "create", "bots", "alice", "0", *others)
         alice, first = {"name": "alice"}, {"partition": 0}
-        answer = http_api.post(
+        response = http_api.post(
             self.cluster, 1, "/v1/groups/g/offsets", json.loads(plan(alice, alice))
         )
-        self.assertEqual(answer.status, 400)
+        self.assertEqual(response.status, 400)
         self.assertIn(
             "Two offsets are for the shard bots/alice", self.load("g", plan(alice, first), REJECTED)
         )
@@ -157,14 +157,14 @@ class Offsets(http_api.AdminTest):
 
     def test_a_group_that_does_not_exist(self):
         self.begin()
-        for words in (
+        for args in (
             ("export", "g"),
             ("describe", "g"),
             ("history", "g"),
             ("delete", "g"),
             ("seek", "g", 5),
         ):
-            self.assertIn("rosterctl group list", self.ctl("group", *words, status=REJECTED), words)
+            self.assertIn("rosterctl group list", self.ctl("group", *args, status=REJECTED), args)
         self.assertIn("no group g yet", self.ctl("group", "seek", "g", 5, "jobs"))
         self.assertIs(
             json.loads(self.ctl("group", "seek", "g", 5, "jobs", "-o", "json"))["is_new"], True
@@ -249,9 +249,9 @@ class Offsets(http_api.AdminTest):
         self.assertIn("no offsets for the group c", self.load("c", several, USAGE))
 
     def test_a_topic_is_exported_and_imported_with_its_lineage(self):
-        def load(text, *words, status=OK, warning=""):
+        def load(text, *args, status=OK, warning=""):
             path.write_text(text)
-            return self.ctl("topic", "import", "copy", path, *words, status=status)
+            return self.ctl("topic", "import", "copy", path, *args, status=status)
 
         self.begin()
         path = self.cluster.node_dir(1) / "export"

@@ -19,7 +19,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
 
     DOCUMENT, TABLE = "docs/openapi.json", "server/admin/routes.def"
 
-    def ask(self, cluster, node, method, path, body=None, query="", headers=None, **names):
+    def request(self, cluster, node, method, path, body=None, query="", headers=None, **names):
         target = path
         for name, value in {
             "group": "g",
@@ -48,12 +48,12 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         self.names(cluster, leader)
         self.remove_members(cluster, leader)
         self.policies(cluster, leader)
-        self.ask(cluster, leader, "GET", "/v1/quotas")
+        self.request(cluster, leader, "GET", "/v1/quotas")
         for method, path, operation, _ in list(operations(self.api)):
             if "400" in operation["responses"]:
                 query = "?limit=0" if operation.get("parameters") else "?x=1"
                 query = "" if method in ("POST", "PUT") else query
-                self.ask(
+                self.request(
                     cluster,
                     leader,
                     method,
@@ -62,9 +62,9 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                     query,
                 )
             if "421" in operation["responses"]:
-                self.ask(cluster, leader, method, path, headers={"Host": "other.example"})
+                self.request(cluster, leader, method, path, headers={"Host": "other.example"})
             if "403" in operation["responses"] and method != "GET":
-                self.ask(
+                self.request(
                     cluster,
                     leader,
                     method,
@@ -73,7 +73,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                     headers={"Origin": "http://other.example"},
                 )
             if "415" in operation["responses"]:
-                self.ask(
+                self.request(
                     cluster,
                     leader,
                     method,
@@ -82,11 +82,11 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                     headers={"Content-Type": "text/plain"},
                 )
             if "413" in operation["responses"] and path != "/node/backup":
-                self.ask(cluster, leader, method, path, b"x" * 65537)
+                self.request(cluster, leader, method, path, b"x" * 65537)
             if "409" in operation["responses"] and (method, path, 409) not in self.seen:
-                self.ask(cluster, leader, method, path, body_for(method, path))
+                self.request(cluster, leader, method, path, body_for(method, path))
             if "404" in operation["responses"]:
-                self.ask(
+                self.request(
                     cluster,
                     leader,
                     method,
@@ -105,7 +105,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         self.wait(lambda: http_api.get(cluster, leader, "/readyz").status == 503, 15, "it is ready")
         for method, path, operation, _ in list(operations(self.api)):
             if "503" in operation["responses"]:
-                self.ask(cluster, leader, method, path, body_for(method, path))
+                self.request(cluster, leader, method, path, body_for(method, path))
         for i in cluster.ids:
             if i != leader:
                 cluster.kill(i, signal.SIGCONT)
@@ -143,11 +143,11 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             ({"force": 1}, 400),
             ({"drop": []}, 400),
         ):
-            found = self.ask(cluster, leader, "POST", "/v1/cluster/nodes", body)
+            found = self.request(cluster, leader, "POST", "/v1/cluster/nodes", body)
             self.assertEqual(found.status, status, body)
         self.wait(
             lambda: (
-                self.ask(
+                self.request(
                     cluster, cluster.wait_leader(), "POST", "/v1/cluster/leader", {"node": follower}
                 ).status
                 == 200
@@ -164,10 +164,10 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
 
         def lose(method, path):
             try:
-                answer = self.ask(
+                response = self.request(
                     cluster, leader, method, path, body_for(method, path, "new"), group="idle"
                 )
-                self.assertEqual(answer.status, 504, (method, path, answer))
+                self.assertEqual(response.status, 504, (method, path, response))
             except Exception as e:  # pylint: disable=broad-except
                 problems.append(e)
 
@@ -205,7 +205,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             self.addCleanup(member.close)
             member.send_heartbeat()
             consumers.settle([member], partitions)
-            found = self.ask(
+            found = self.request(
                 cluster,
                 leader,
                 "POST",
@@ -216,8 +216,8 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             self.assertEqual(found.status, status, found)
 
     def policies(self, cluster, leader):
-        def ask(method, route, body, group="steered"):
-            return self.ask(
+        def send_request(method, route, body, group="steered"):
+            return self.request(
                 cluster,
                 leader,
                 method,
@@ -245,16 +245,18 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             ("POST", "pause", {"all": True}, 202),
             ("POST", "drain", named, 202),
         ):
-            self.assertEqual((ask(*request), ask(*request, "streams")), (status, 409), request)
+            self.assertEqual(
+                (send_request(*request), send_request(*request, "streams")), (status, 409), request
+            )
         seek = body_for("POST", "/offsets", "old")
         self.assertEqual(
             [
-                ask("POST", "offsets", seek),
-                ask("GET", "seek", None),
-                ask("DELETE", "seek", None),
-                ask("POST", "offsets", seek, "streams"),
-                ask("POST", "offsets", seek, "seeded"),
-                ask("DELETE", "seek", None, "seeded"),
+                send_request("POST", "offsets", seek),
+                send_request("GET", "seek", None),
+                send_request("DELETE", "seek", None),
+                send_request("POST", "offsets", seek, "streams"),
+                send_request("POST", "offsets", seek, "seeded"),
+                send_request("DELETE", "seek", None, "seeded"),
             ],
             [202, 200, 200, 409, 200, 409],
         )
@@ -270,7 +272,9 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             ("POST", "undrain", named, 204),
             ("DELETE", pin, None, 204),
         ):
-            self.wait(lambda: (member.send_heartbeat(), ask(*request))[1] == status, 20, request)
+            self.wait(
+                lambda: (member.send_heartbeat(), send_request(*request))[1] == status, 20, request
+            )
 
     def names(self, cluster, leader):
         ends = [{"name": name, "end": 1} for name in "ab"]
@@ -284,7 +288,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             ("DELETE", "/{name}", None, "", 204),
             ("GET", "", None, "", 200),
         ):
-            found = self.ask(
+            found = self.request(
                 cluster,
                 leader,
                 method,
@@ -298,11 +302,11 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
     def successes(self, cluster, leader):
         for method, path, _, _ in operations(self.api):
             if method == "GET":
-                found = self.ask(cluster, leader, method, path)
+                found = self.request(cluster, leader, method, path)
                 errors = {"/node/backup": 409, "/v1/groups/{group}/seek": 404}
                 self.assertEqual(found.status, errors.get(path, 200))
-                self.ask(cluster, leader, method, path, group="idle", topic="old")
-                self.ask(cluster, leader, method, path, group="assigned")
+                self.request(cluster, leader, method, path, group="idle", topic="old")
+                self.request(cluster, leader, method, path, group="assigned")
         for change, shards in (
             ("end", [(0, 1), (1, 2), (2, 3)]),
             ("split", [(0, 100)]),
@@ -312,7 +316,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             shards = [
                 {"partition": p, **({} if end is None else {"end": end})} for p, end in shards
             ]
-            found = self.ask(
+            found = self.request(
                 cluster,
                 leader,
                 "POST",
@@ -322,11 +326,11 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             )
             self.assertEqual(found.status, 200, found)
         for path in ("/v1/topics/{topic}/shards", "/v1/topics/{topic}/shards/{partition}/holders"):
-            self.assertEqual(self.ask(cluster, leader, "GET", path, topic="story").status, 200)
-        self.ask(cluster, leader, "POST", "/v1/groups/{group}/plan", {}, group="assigned")
+            self.assertEqual(self.request(cluster, leader, "GET", path, topic="story").status, 200)
+        self.request(cluster, leader, "POST", "/v1/groups/{group}/plan", {}, group="assigned")
         path = "/v1/groups/{group}/offsets"
-        self.ask(cluster, leader, "GET", path, query="?at=0")
-        self.ask(
+        self.request(cluster, leader, "GET", path, query="?at=0")
+        self.request(
             cluster, leader, "POST", path, {**body_for("POST", path), "dry_run": True}, group="idle"
         )
         for method, path, status, names in (
@@ -344,7 +348,9 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             ("PUT", "/v1/groups/{group}/start", 204, {"group": "to come"}),
             ("DELETE", "/v1/groups/{group}", 204, {"group": "gone"}),
         ):
-            found = self.ask(cluster, leader, method, path, body_for(method, path, "new"), **names)
+            found = self.request(
+                cluster, leader, method, path, body_for(method, path, "new"), **names
+            )
             self.assertEqual(found.status, status, found)
 
 

@@ -8,14 +8,14 @@ import worker_api
 
 
 class Policy(worker_api.Case):
-    def ask(self, method, path, body=None, status=(200, 202, 204)):
+    def request(self, method, path, body=None, status=(200, 202, 204)):
         path = path if path.startswith("/") else "/v1/groups/g/" + path
-        answer = http_api.send(self.cluster.admin_ports[1], method, path, body)
-        self.assertIn(answer.status, status if isinstance(status, tuple) else [status], answer)
-        return answer.json
+        response = http_api.send(self.cluster.admin_ports[1], method, path, body)
+        self.assertIn(response.status, status if isinstance(status, tuple) else [status], response)
+        return response.json
 
     def rules(self, kind, field="shard"):
-        return [rule[field] for rule in self.ask("GET", "policy")[kind]]
+        return [rule[field] for rule in self.request("GET", "policy")[kind]]
 
     def join(self, name="a", **about):
         member = worker_api.Member(self.cluster, name=name, **about)
@@ -30,13 +30,13 @@ class Policy(worker_api.Case):
             {"crash_backoff": 1},
             {"max_shards": 1, "other": 1},
         ):
-            self.ask("PUT", "settings", body, 400)
-        self.ask("PUT", "settings", {"max_shards": None})
-        self.ask("POST", "pause", {"all": True}, 404)
-        self.ask("PUT", "settings", {"rebalance_delay_ms": 3_600_000, "max_shards": 3})
-        self.ask("PUT", "settings", {"max_shards": None, "crash_backoff": False})
+            self.request("PUT", "settings", body, 400)
+        self.request("PUT", "settings", {"max_shards": None})
+        self.request("POST", "pause", {"all": True}, 404)
+        self.request("PUT", "settings", {"rebalance_delay_ms": 3_600_000, "max_shards": 3})
+        self.request("PUT", "settings", {"max_shards": None, "crash_backoff": False})
         self.assertEqual(
-            self.ask("GET", "policy")["settings"],
+            self.request("GET", "policy")["settings"],
             {
                 "rebalance_delay_ms": 3_600_000,
                 "max_shards": None,
@@ -49,7 +49,7 @@ class Policy(worker_api.Case):
     def test_a_rejected_request_changes_nothing(self):
         self.begin()
         self.join()
-        before = self.ask("GET", "policy")
+        before = self.request("GET", "policy")
         for path, body, status in (
             ("pause", {"shards": ["jobs/0", "jobs/4"]}, 404),
             ("pause", {"shards": [""]}, 404),
@@ -62,9 +62,9 @@ class Policy(worker_api.Case):
             ("drain", {"host": "127.0.0"}, 404),
             ("undrain", {"rack": "r"}, 404),
         ):
-            self.ask("POST", path, body, status)
-        self.ask("PUT", "pins/jobs/0", {"member": "b"}, 404)
-        self.assertEqual(self.ask("GET", "policy"), before)
+            self.request("POST", path, body, status)
+        self.request("PUT", "pins/jobs/0", {"member": "b"}, 404)
+        self.assertEqual(self.request("GET", "policy"), before)
 
     def test_each_change_is_in_the_history_once(self):
         self.begin()
@@ -78,37 +78,37 @@ class Policy(worker_api.Case):
             ("drain", "POST", "drain", {"host": "127.0.0.1"}),
             ("undrain", "POST", "undrain", {"member": "a"}),
         ):
-            self.ask(*request)
-            self.ask(*request)
-            causes = [entry["cause"] for entry in self.ask("GET", "history")["rebalances"]]
+            self.request(*request)
+            self.request(*request)
+            causes = [entry["cause"] for entry in self.request("GET", "history")["rebalances"]]
             self.assertEqual(causes.count(cause), 1, causes)
 
     def test_limits_and_restart(self):
         self.begin(shards=1001, settings={"group.consumer.assignment.interval.ms": 15_000})
         self.join()
         for p in range(1001):
-            self.ask("PUT", f"pins/jobs/{p}", {"member": "a"}, 204 if p < 1000 else 409)
-        self.ask(
+            self.request("PUT", f"pins/jobs/{p}", {"member": "a"}, 204 if p < 1000 else 409)
+        self.request(
             "POST", "pause", {"shards": [f"jobs/{p}" for p in range(1000)], "reason": "r" * 256}
         )
-        self.ask("POST", "pause", {"shards": ["jobs/1000"]}, 409)
-        before = self.ask("GET", "policy")
+        self.request("POST", "pause", {"shards": ["jobs/1000"]}, 409)
+        before = self.request("GET", "policy")
         self.cluster.kill(1)
         self.cluster.start()
-        self.assertEqual(self.ask("GET", "policy"), before)
+        self.assertEqual(self.request("GET", "policy"), before)
 
     def test_rules_end_with_their_subjects(self):
         self.begin()
-        self.ask("POST", "/v1/topics/bots/shards", {"create": ["x", "y"]})
+        self.request("POST", "/v1/topics/bots/shards", {"create": ["x", "y"]})
         member = self.join()
-        self.ask("POST", "pause", {"shards": ["bots/x", "bots/y", "jobs/0"]})
-        self.ask("PUT", "pins/bots/x", {"member": "a"})
-        self.ask("POST", "drain", {"member": "a"})
+        self.request("POST", "pause", {"shards": ["bots/x", "bots/y", "jobs/0"]})
+        self.request("PUT", "pins/bots/x", {"member": "a"})
+        self.request("POST", "drain", {"member": "a"})
         member.leave()
         self.join()
         self.assertEqual((self.rules("drains", "member"), self.rules("pins")), ([], ["bots/x"]))
-        self.ask("DELETE", "/v1/topics/bots/shards/x")
-        self.ask("DELETE", "/v1/topics/jobs")
+        self.request("DELETE", "/v1/topics/bots/shards/x")
+        self.request("DELETE", "/v1/topics/jobs")
         self.cluster.create_topic("jobs", 4)
         self.assertEqual((self.rules("pauses"), self.rules("pins")), (["bots/y"], []))
 
@@ -117,9 +117,11 @@ class Policy(worker_api.Case):
         self.cluster.create_topic("more", 4)
         member = self.member(self.cluster, "g", "m", topics=("jobs", "more"), session_ms=600_000)
         groups.rebalance([member], [("jobs", 0)])
-        self.ask("PUT", "settings", {"crash_backoff": True})
-        self.wait(lambda: self.ask("GET", "/v1/groups/g")["assignor"] == "range", 20, "no range")
-        self.assertEqual(self.ask("GET", "/v1/groups/g")["type"], "consumer")
+        self.request("PUT", "settings", {"crash_backoff": True})
+        self.wait(
+            lambda: self.request("GET", "/v1/groups/g")["assignor"] == "range", 20, "no range"
+        )
+        self.assertEqual(self.request("GET", "/v1/groups/g")["type"], "consumer")
 
 
 if __name__ == "__main__":

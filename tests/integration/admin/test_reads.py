@@ -21,9 +21,9 @@ class Reads(http_api.AdminTest):
         self.leader = self.cluster.wait_leader()
 
     def get(self, target, status=200, node=None):
-        answer = http_api.get(self.cluster, node or self.leader, target)
-        self.assertEqual(answer.status, status, answer)
-        return answer.json
+        response = http_api.get(self.cluster, node or self.leader, target)
+        self.assertEqual(response.status, status, response)
+        return response.json
 
     def test_the_cluster(self):
         self.cluster.create_topic("jobs", 6)
@@ -196,13 +196,13 @@ class Reads(http_api.AdminTest):
         consumers.settle([one, two], 6)
         after = self.owners("team")
         for partition, (who, number) in after.items():
-            owner, told = next(
+            owner, response = next(
                 (m, n)
                 for m in (one, two)
                 for (_, p), n in m.numbers.items()
                 if p == partition[1] and p in {q for _, q in m.owned}
             )
-            self.assertEqual((who, number), (owner.id, told))
+            self.assertEqual((who, number), (owner.id, response))
             if owner is one:
                 self.assertEqual(number, before[partition][1])
             else:

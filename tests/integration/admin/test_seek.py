@@ -51,9 +51,9 @@ class Seek(http_api.AdminTest):
             consumer.stop()
         super().tearDown()
 
-    def ctl(self, verb, *words, status=OK):
+    def ctl(self, verb, *args, status=OK):
         done = rosterctl(
-            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g", *words
+            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g", *args
         )
         self.assertEqual(done.returncode, status, done)
         return done.stderr + done.stdout
@@ -120,10 +120,10 @@ class Seek(http_api.AdminTest):
         )
 
     def test_consumers_that_use_assign_must_be_stopped(self):
-        def is_rejected(verb, *words):
+        def is_rejected(verb, *args):
             consumer.commit()
             done = rosterctl(
-                "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g", *words
+                "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g", *args
             )
             return done.returncode == REJECTED and "must be stopped" in done.stderr
 
@@ -136,9 +136,9 @@ class Seek(http_api.AdminTest):
         )
         consumer.assign([kafka.TopicPartition("jobs", 0)])
         consumer.seek(kafka.TopicPartition("jobs", 0), 50)
-        for words in ("seek", 7, "jobs", "--execute"), ("pause", "jobs"):
-            self.wait(lambda: is_rejected(*words), WAIT_S, f"{words[0]} is accepted")
-            self.ctl(*words, "--force")
+        for arguments in ("seek", 7, "jobs", "--execute"), ("pause", "jobs"):
+            self.wait(lambda: is_rejected(*arguments), WAIT_S, f"{arguments[0]} is accepted")
+            self.ctl(*arguments, "--force")
         consumer.close()
 
     def test_mistakes_pause_nothing(self):

@@ -19,8 +19,8 @@ class ShardList(LifecycleTest):
         return self.all("groups/g/shards?" + query, "shards", "shard", limit)
 
     def post(self, target, body):
-        answer = http_api.post(self.cluster, 1, "/v1/" + target, body)
-        self.assertLess(answer.status, 300, answer.body)
+        response = http_api.post(self.cluster, 1, "/v1/" + target, body)
+        self.assertLess(response.status, 300, response.body)
 
     def test_each_order_lists_each_shard_once(self):
         self.start(1)

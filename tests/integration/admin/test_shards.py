@@ -34,13 +34,13 @@ class Shards(http_api.AdminTest):
         return sorted((len(member.owned) for member in members), reverse=True)
 
     def split(self, partition, end):
-        answer = http_api.post(
+        response = http_api.post(
             self.cluster,
             self.cluster.wait_leader(),
             "/v1/topics/jobs/shards/split",
             {"shards": [{"partition": partition, "end": end}]},
         )
-        self.assertEqual(answer.status, 200, answer)
+        self.assertEqual(response.status, 200, response)
 
     def finish_shard(self, member, partition, end):
         self.assertEqual(member.commit({("jobs", partition): end}), {("jobs", partition): 0})

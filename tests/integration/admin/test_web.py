@@ -32,9 +32,9 @@ class Web(LifecycleTest):
                 rows = get(f"/v1/groups/g/{name}?stale=true&shard={shard}").json[name]
                 self.assertEqual([row["partition"] for row in rows], found)
         for file in (ROOT / "server/admin/web").iterdir():
-            answer = get("/" if file.name == "index.html" else f"/web/{file.name}")
-            self.assertEqual(answer.body, file.read_bytes())
-            self.assertIn("default-src 'none'", answer.headers["Content-Security-Policy"])
+            response = get("/" if file.name == "index.html" else f"/web/{file.name}")
+            self.assertEqual(response.body, file.read_bytes())
+            self.assertIn("default-src 'none'", response.headers["Content-Security-Policy"])
 
     def test_a_node_that_has_not_caught_up_does_not_say_that_a_group_is_missing(self):
         cluster = self.start(3)
@@ -45,9 +45,9 @@ class Web(LifecycleTest):
         cluster.spawn(1)
         self.wait_probe(1, "/livez", 200)
         for target in "/v1/groups", "/v1/groups/g":
-            answer = http_api.get(cluster, 1, target + "?stale=true")
-            self.assertEqual(answer.status, 503, answer.body)
-            self.assertIn(b"has not caught up", answer.body)
+            response = http_api.get(cluster, 1, target + "?stale=true")
+            self.assertEqual(response.status, 503, response.body)
+            self.assertIn(b"has not caught up", response.body)
 
 
 if __name__ == "__main__":

@@ -18,15 +18,15 @@ class Writes(http_api.AdminTest):
         self.leader = self.cluster.wait_leader()
 
     def send(self, method, target, status, body=None, node=None):
-        answer = http_api.send(
+        response = http_api.send(
             self.cluster.admin_ports[node or self.leader],
             method,
             target,
             body,
             headers={"User-Agent": "the-test"},
         )
-        self.assertEqual(answer.status, status, answer)
-        return answer.json
+        self.assertEqual(response.status, status, response)
+        return response.json
 
     def rejected(self, method, target, status, error, phrase, body=None):
         found = self.send(method, target, status, body)
@@ -233,8 +233,8 @@ class Writes(http_api.AdminTest):
     def test_followers_forward(self):
         base.settled(self.cluster)
         follower = next(i for i in self.cluster.ids if i != self.leader)
-        answer = http_api.post(self.cluster, follower, "/v1/topics", {"topic": "t"})
-        self.assertEqual(answer.status, 201, answer)
+        response = http_api.post(self.cluster, follower, "/v1/topics", {"topic": "t"})
+        self.assertEqual(response.status, 201, response)
         self.send("GET", "/v1/topics/t", 200)
         self.assertEqual(http_api.delete(self.cluster, follower, "/v1/topics/t").status, 204)
         self.assertEqual(self.send("GET", "/v1/topics", 200)["topics"], [])
@@ -246,10 +246,10 @@ class Writes(http_api.AdminTest):
         others = [i for i in self.cluster.ids if i != self.leader]
         for i in others:
             self.cluster.kill(i, signal.SIGSTOP)
-        answers = []
+        responses = []
 
         def create(i):
-            answers.append(
+            responses.append(
                 http_api.post(self.cluster, self.leader, "/v1/topics", {"topic": f"t-{i}"})
             )
 
@@ -258,9 +258,9 @@ class Writes(http_api.AdminTest):
             thread.start()
         for thread in threads:
             thread.join()
-        for answer in answers:
-            self.assertEqual((answer.status, answer.json["code"]), (504, 7), answer)
-            self.assertIn("look before you repeat it", answer.json["message"])
+        for response in responses:
+            self.assertEqual((response.status, response.json["code"]), (504, 7), response)
+            self.assertIn("look before you repeat it", response.json["message"])
         for i in others:
             self.cluster.kill(i, signal.SIGCONT)
         self.cluster.wait_leader()

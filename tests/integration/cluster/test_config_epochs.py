@@ -44,7 +44,7 @@ class ConfigEpochs(base.ClusterTest):
                 rows = {place: n + place[1] for place in PARTITIONS}
                 self.wait(
                     lambda g=f"g{n}", o=rows: (
-                        groups.error_of(coordinator.ask(lambda c: c.commit(g, o))) == 0
+                        groups.error_of(coordinator.request(lambda c: c.commit(g, o))) == 0
                     ),
                     15,
                     "no commit",
@@ -55,7 +55,7 @@ class ConfigEpochs(base.ClusterTest):
         self.commit()
         with groups.Coordinator(self.cluster) as coordinator:
             for group, rows in self.committed.items():
-                self.assertEqual(coordinator.ask(lambda c, g=group: c.fetch(g)), (0, rows))
+                self.assertEqual(coordinator.request(lambda c, g=group: c.fetch(g)), (0, rows))
 
     def assert_nodes(self, ids):
         """They vote, have equal states, and are the brokers that clients are told."""
@@ -77,13 +77,13 @@ class ConfigEpochs(base.ClusterTest):
         self.cluster.kill(i)
         self.cluster.wipe(i)
 
-    def assert_no_start(self, i, words, **more):
+    def assert_no_start(self, i, phrase, **more):
         self.launch(i, **more)
         self.wait(lambda: not self.cluster.is_alive(i), 10, "the node runs")
-        self.assertIn(words, base.log_text(self.cluster, i).splitlines()[-1])
+        self.assertIn(phrase, base.log_text(self.cluster, i).splitlines()[-1])
 
-    def assert_rejected(self, words, *command):
-        self.assertIn(words, self.cluster.ctl(*command, status=1)[1])
+    def assert_rejected(self, phrase, *command):
+        self.assertIn(phrase, self.cluster.ctl(*command, status=1)[1])
 
     def test_one_node_grows_to_three_and_loses_its_disk(self):
         cluster = self.form(1, count=170)

@@ -35,7 +35,7 @@ class ConsumerGroupsTest(base.ClusterTest):
         self.members, self.runners = [], []
         self.operator = groups.Coordinator(self.cluster, "operator", consumers.Client)
         self.addCleanup(self.operator.close)
-        self.ids = self.operator.ask(lambda c: (0, c.topic_ids(["jobs"])))[1]
+        self.ids = self.operator.request(lambda c: (0, c.topic_ids(["jobs"])))[1]
 
     def join(self, name, **kwargs):
         member = consumers.Member(self.cluster, "g", name, asks_owner_epochs=True, **kwargs)
@@ -61,7 +61,7 @@ class ConsumerGroupsTest(base.ClusterTest):
             group = client.describe("g")[0]
             return group["error"], group
 
-        error, group = self.operator.ask(describe)
+        error, group = self.operator.request(describe)
         self.assertEqual(error, 0)
         return group
 
@@ -159,7 +159,7 @@ class ConsumerGroups(ConsumerGroupsTest):
             one.commit({kept: 4}, epoch=one.epoch + 1), {kept: consumers.STALE_MEMBER_EPOCH}
         )
         self.assertEqual(two.commit({given: 5}), {given: 0})
-        self.assertEqual(self.operator.ask(lambda c: c.fetch("g")), (0, {kept: 2, given: 5}))
+        self.assertEqual(self.operator.request(lambda c: c.fetch("g")), (0, {kept: 2, given: 5}))
         self.finish()
 
     def test_a_static_member_comes_back(self):
@@ -276,14 +276,14 @@ class ConsumerGroups(ConsumerGroupsTest):
         for member in old:
             where = min(member.owned)
             self.assertEqual(
-                self.operator.ask(lambda c, m=member, w=where: m.commit({w: 3}, c)), {where: 0}
+                self.operator.request(lambda c, m=member, w=where: m.commit({w: 3}, c)), {where: 0}
             )
         runner.stop()
         self.runners.remove(runner)
         self.assertEqual(new.leave(), 0)
         self.wait(lambda: assignments(6, 6), 20, "not downgraded")
         self.wait(
-            lambda: self.operator.ask(lambda c: c.describe_group("g"))[1] == "Stable",
+            lambda: self.operator.request(lambda c: c.describe_group("g"))[1] == "Stable",
             10,
             "not a stable classic group",
         )
@@ -311,20 +311,20 @@ class Worker(consumers.Member):
     commits what the member held earlier, under the epoch of that time. No commit may ever
     replace one of a later owner."""
 
-    def __init__(self, *args, dice, **kwargs):
+    def __init__(self, *args, rng, **kwargs):
         super().__init__(*args, asks_owner_epochs=True, **kwargs)
-        self.dice, self.past = dice, {}
+        self.rng, self.past = rng, {}
         self.committed, self.rejected = 0, 0
 
     def send_heartbeat(self):
         error = super().send_heartbeat()
         try:
             if error == 0 and self.owned:
-                partition = self.dice.choice(sorted(self.owned))
+                partition = self.rng.choice(sorted(self.owned))
                 self.past[partition] = self.id, self.epoch, self.numbers[partition]
                 self.commit_again(partition)
-            if self.past and self.dice.random() < 0.2:
-                self.commit_again(self.dice.choice(sorted(self.past)))
+            if self.past and self.rng.random() < 0.2:
+                self.commit_again(self.rng.choice(sorted(self.past)))
         except OSError:
             self.coordinator.close()
             self.reported = None
@@ -346,18 +346,18 @@ class Churn(ConsumerGroupsTest):
         """For 15 seconds (ROSTER_CHURN_S) members join, leave, fall silent and return, and the
         leader is killed. Then all must settle. ROSTER_SEED is the seed of the random choices."""
         seconds = float(os.environ.get("ROSTER_CHURN_S", "15"))
-        dice = random.Random(int(os.environ.get("ROSTER_SEED", "1")))
+        rng = random.Random(int(os.environ.get("ROSTER_SEED", "1")))
         self.begin(**{"group.consumer.session.timeout.ms": timing.SESSION_MS})
         alive, latest, names = {}, {}, itertools.count()
 
         def start(instance=None):
             name = f"w{next(names)}"
-            worker = Worker(self.cluster, "g", name, instance=instance, dice=random.Random(name))
+            worker = Worker(self.cluster, "g", name, instance=instance, rng=random.Random(name))
             self.members.append(worker)
             alive[name] = self.run_members([worker])[0]
 
         def end():
-            name = dice.choice(sorted(alive))
+            name = rng.choice(sorted(alive))
             runner = alive.pop(name)
             runner.stop()
             self.runners.remove(runner)
@@ -383,21 +383,21 @@ class Churn(ConsumerGroupsTest):
         def kill():
             leader = self.cluster.wait_leader()
             self.cluster.kill(leader)
-            self.look(latest)
+            self.check_offsets(latest)
             self.cluster.restart(leader)
 
         for n in range(3):
             start(f"i{n}")
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
-            deeds = [start] if len(alive) < 3 else [start, leave, move, move, kill]
-            dice.choice(deeds if len(alive) < 8 else deeds[1:])()
-            for _ in range(dice.randrange(8)):
-                self.look(latest)
+            actions = [start] if len(alive) < 3 else [start, leave, move, move, kill]
+            rng.choice(actions if len(alive) < 8 else actions[1:])()
+            for _ in range(rng.randrange(8)):
+                self.check_offsets(latest)
                 time.sleep(0.1)
         members = [runner.member for runner in alive.values()]
         self.wait_settled(members, timeout_s=30)
-        self.look(latest)
+        self.check_offsets(latest)
         self.end_runners()
         self.speak_after_leaving(*members)
         total = sum(m.committed for m in self.members), sum(m.rejected for m in self.members)
@@ -420,9 +420,9 @@ class Churn(ConsumerGroupsTest):
         self.assertEqual((gone.committed, gone.rejected), (taken, rejected + len(held)))
         gone.close()
 
-    def look(self, latest):
+    def check_offsets(self, latest):
         """No commit of an earlier owner replaces one of a later owner."""
-        _, offsets = self.operator.ask(lambda c: c.fetch("g"), again=(*groups.RETRIABLE, 69))
+        _, offsets = self.operator.request(lambda c: c.fetch("g"), again=(*groups.RETRIABLE, 69))
         for partition, number in offsets.items():
             self.assertGreaterEqual(number, latest.get(partition, 0), partition)
             latest[partition] = number

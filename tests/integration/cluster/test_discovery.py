@@ -250,7 +250,7 @@ class NoQuorum(base.ClusterTest):
         for i in cluster.ids:
             cluster.spawn(i)
         with groups.Coordinator(cluster) as coordinator:
-            self.assertEqual(coordinator.ask(member.send_heartbeat), 0)
+            self.assertEqual(coordinator.request(member.send_heartbeat), 0)
 
     def test_a_quorum_of_none_at_the_start(self):
         """A node that was started alone, without the others, answers and names no nodes."""

@@ -317,7 +317,7 @@ class Damage(base.ClusterTest):
         with groups.Coordinator(cluster) as coordinator:
             for n in range(120):
                 rows = {("jobs", p): n + p for p in range(100)}
-                errors = coordinator.ask(lambda c, o=rows, g=f"g{n % 40}": c.commit(g, o))
+                errors = coordinator.request(lambda c, o=rows, g=f"g{n % 40}": c.commit(g, o))
                 self.assertEqual(groups.error_of(errors), 0)
         base.settled(cluster)
         leader = cluster.wait_leader()
@@ -331,9 +331,9 @@ class Damage(base.ClusterTest):
         start = len(base.log_text(cluster, i))
         cluster.spawn(i)
         self.assertIn(cluster.processes[i].wait(20), (EXIT_CANNOT_START, EXIT_LOG_FAILED))
-        said = base.log_text(cluster, i)[start:]
+        output = base.log_text(cluster, i)[start:]
         for phrase in (remedy, *phrases):
-            self.assertIn(phrase, said)
+            self.assertIn(phrase, output)
         cluster.wipe(i)
         cluster.restart(i)
         self.assert_equal_replicas(cluster)
@@ -477,7 +477,7 @@ class FullDisk(base.ClusterTest):
             self.fill(filler, leave=0)
             for offset in range(3, 40):
                 self.commit(coordinator, offset, size=4096)
-                self.assertEqual(coordinator.ask(member.send_heartbeat), 0)
+                self.assertEqual(coordinator.request(member.send_heartbeat), 0)
             # the node may have ended because the disk was full
             cluster.expected_exits.add(EXIT_LOG_FAILED)
             filler.unlink()
@@ -485,14 +485,14 @@ class FullDisk(base.ClusterTest):
                 cluster.restart(leader)
             self.wait(lambda: base.status(cluster, leader)["rejoining"] == "0", 10, "no rejoin")
             self.commit(coordinator, 41)
-            self.assertEqual(coordinator.ask(lambda c: c.fetch("g")), (0, {("jobs", 0): 41}))
+            self.assertEqual(coordinator.request(lambda c: c.fetch("g")), (0, {("jobs", 0): 41}))
         self.assertEqual(len(set(base.settled(cluster).values())), 1)
         self.assertEqual(set(coordinator.seen) - {0, 15, 16, "broken"}, set())
 
     def commit(self, coordinator, offset, size=1):
         rows = {("jobs", 0): offset}
         for _ in range(max(1, size // 100)):
-            errors = coordinator.ask(lambda c: c.commit("g", rows))
+            errors = coordinator.request(lambda c: c.commit("g", rows))
             self.assertEqual(errors, {("jobs", 0): 0})
 
     @staticmethod

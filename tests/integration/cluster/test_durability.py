@@ -53,7 +53,7 @@ def lost(cluster, committers):
     wrong = []
     with groups.Coordinator(cluster) as coordinator:
         for committer in committers:
-            error, found = coordinator.ask(lambda c, g=committer.group: c.fetch(g))
+            error, found = coordinator.request(lambda c, g=committer.group: c.fetch(g))
             assert error == 0, error
             for where, acked in committer.acked.items():
                 if not acked <= found.get(where, -1) <= committer.sent[where]:
@@ -102,10 +102,12 @@ class Durability(base.ClusterTest):
                     cluster.kill(i)
                 cluster.start()
                 with groups.Coordinator(cluster) as coordinator:
-                    self.assertEqual(coordinator.ask(lambda c: c.fetch("g")), (0, {("jobs", 0): 7}))
+                    self.assertEqual(
+                        coordinator.request(lambda c: c.fetch("g")), (0, {("jobs", 0): 7})
+                    )
                     # The member and its generation survive as well.
-                    self.assertEqual(coordinator.ask(member.send_heartbeat), 0)
-                    self.assertEqual(coordinator.ask(lambda c: c.create_topic("jobs", 1)), 36)
+                    self.assertEqual(coordinator.request(member.send_heartbeat), 0)
+                    self.assertEqual(coordinator.request(lambda c: c.create_topic("jobs", 1)), 36)
                 for i in cluster.ids:
                     self.assertEqual(cluster.kill(i, signal.SIGTERM), 0)
 
@@ -144,7 +146,7 @@ class OrderlyEnd(base.ClusterTest):
                 client.commit_begin("g", {("jobs", 0): offset})
             began = time.monotonic()
             cluster.processes[leader].send_signal(signal.SIGTERM)
-            answered = self.read_commits(client, 40)
+            responded = self.read_commits(client, 40)
         self.assertIn(joining.join_end(), groups.RETRIABLE)
         self.assertIn(syncing.sync_end(), groups.RETRIABLE)
         following = cluster.wait_leader(5, other_than=leader)
@@ -155,20 +157,20 @@ class OrderlyEnd(base.ClusterTest):
         with groups.connect(cluster, following) as client:
             error, found = client.fetch("g")
         self.assertEqual(error, 0)
-        acked = [offset for offset, error in answered if error == 0]
+        acked = [offset for offset, error in responded if error == 0]
         self.assertGreaterEqual(found.get(("jobs", 0), 0), max(acked, default=0))
-        self.assertEqual({error for _, error in answered} - {0, *groups.RETRIABLE}, set())
+        self.assertEqual({error for _, error in responded} - {0, *groups.RETRIABLE}, set())
 
     @staticmethod
     def read_commits(client, count):
         """Returns (offset, error) for each response that came before the connection ended."""
-        answered = []
+        responded = []
         try:
             for offset in range(1, count + 1):
-                answered.append((offset, client.commit_end()["jobs", 0]))
+                responded.append((offset, client.commit_end()["jobs", 0]))
         except OSError:
             pass
-        return answered
+        return responded
 
     def test_term_of_a_lone_node(self):
         """There is no other node that could lead. The node answers waiting calls and ends with

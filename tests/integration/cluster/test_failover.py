@@ -34,7 +34,7 @@ class Heartbeater(threading.Thread):
             while not self.stopping.is_set():
                 began = time.monotonic()
                 for member in self.members:
-                    error = coordinator.ask(member.send_heartbeat)
+                    error = coordinator.request(member.send_heartbeat)
                     if error != 0:
                         self.wrong.append((member.group, member.name, error))
                 self.stopping.wait(max(0.0, self.every_s - (time.monotonic() - began)))
@@ -55,7 +55,9 @@ class Committer(threading.Thread):
             while not self.stopping.wait(0.01):
                 began = time.monotonic()
                 self.count += 1
-                errors = coordinator.ask(lambda c: self.member.commit({("jobs", 0): self.count}, c))
+                errors = coordinator.request(
+                    lambda c: self.member.commit({("jobs", 0): self.count}, c)
+                )
                 self.slowest_s = max(self.slowest_s, time.monotonic() - began)
                 if groups.error_of(errors) != 0:
                     self.wrong.append(errors)
@@ -82,7 +84,7 @@ def form(cluster, count, size, partitions, **join):
 def describe(cluster, group):
     """Asks the leader for the group. Returns (error, state, protocol, members)."""
     with groups.Coordinator(cluster) as coordinator:
-        return coordinator.ask(lambda client: client.describe_group(group))
+        return coordinator.request(lambda client: client.describe_group(group))
 
 
 class Heartbeating(base.ClusterTest):
@@ -118,7 +120,7 @@ class Heartbeating(base.ClusterTest):
         # the old generation is still the current one
         with groups.Coordinator(cluster) as coordinator:
             for member in everybody[:10]:
-                errors = coordinator.ask(lambda c, m=member: m.commit({("jobs", 0): 1}, c))
+                errors = coordinator.request(lambda c, m=member: m.commit({("jobs", 0): 1}, c))
                 self.assertEqual(errors, {("jobs", 0): 0})
         heartbeater.stopping.set()
         heartbeater.join()
@@ -252,9 +254,9 @@ class Rounds(base.ClusterTest):
         self.kill_leader(cluster)
         with groups.Coordinator(cluster) as coordinator:
             for member in members:
-                self.assertEqual(coordinator.ask(member.send_heartbeat), 0)
+                self.assertEqual(coordinator.request(member.send_heartbeat), 0)
             self.assertEqual(
-                coordinator.ask(lambda c: c.heartbeat("g", members[1].generation, old, "i1")),
+                coordinator.request(lambda c: c.heartbeat("g", members[1].generation, old, "i1")),
                 groups.FENCED_INSTANCE_ID,
             )
         self.assertEqual(describe(cluster, "g"), before)
@@ -316,10 +318,10 @@ class Discovery(base.ClusterTest):
                     for offset in range(deaths + 1):
                         for name in names:
                             commit = {("jobs", 0): 100 + offset}
-                            errors = coordinator.ask(lambda c, g=name, o=commit: c.commit(g, o))
+                            errors = coordinator.request(lambda c, g=name, o=commit: c.commit(g, o))
                             self.assertEqual(errors, {("jobs", 0): 0})
                             self.assertEqual(
-                                coordinator.ask(lambda c, g=name: c.fetch(g)), (0, commit)
+                                coordinator.request(lambda c, g=name: c.fetch(g)), (0, commit)
                             )
                         if offset < deaths:
                             cluster.kill(cluster.wait_leader())
@@ -354,14 +356,14 @@ class Failover(base.ClusterTest):
                 for offset in range(self.COMMITS):
                     for n in range(load):
                         rows = {("jobs", p): offset for p in range(self.PARTITIONS)}
-                        errors = coordinator.ask(lambda c, g=f"g{n}", o=rows: c.commit(g, o))
+                        errors = coordinator.request(lambda c, g=f"g{n}", o=rows: c.commit(g, o))
                         self.assertEqual(groups.error_of(errors), 0)
             base.settled(cluster)
             leader = cluster.wait_leader()
             cluster.kill(leader)
             killed = time.monotonic()
             with groups.Coordinator(cluster) as coordinator:
-                errors = coordinator.ask(lambda c: c.commit("after", {("jobs", 0): 1}))
+                errors = coordinator.request(lambda c: c.commit("after", {("jobs", 0): 1}))
                 self.assertEqual(errors, {("jobs", 0): 0})
                 following = cluster.wait_leader()
             won = times_of(cluster, following, "raftlog_election_won")[-1]

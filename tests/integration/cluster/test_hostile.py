@@ -97,15 +97,15 @@ def golden_frames():
     known = apis()
     for path in sorted(GOLDEN.glob("*.hex")):
         for line in path.read_text().splitlines():
-            words = line.split(" ")
-            name = words[0].removesuffix("_request")
-            if line.startswith("{") or name == words[0] or name not in known:
+            fields = line.split(" ")
+            name = fields[0].removesuffix("_request")
+            if line.startswith("{") or name == fields[0] or name not in known:
                 continue
             key, flexible = known[name]
-            version = int(words[1])
+            version = int(fields[1])
             head = struct.pack(">hhih", key, version, 7, 6) + b"client"
             head += b"\0" if version >= flexible else b""
-            frames.append(head + bytes.fromhex(words[3] if len(words) > 3 else ""))
+            frames.append(head + bytes.fromhex(fields[3] if len(fields) > 3 else ""))
     return frames
 
 
@@ -174,7 +174,7 @@ class Heartbeats(threading.Thread):
         with groups.Coordinator(self.cluster) as coordinator:
             while not self.stopping.wait(0.05):
                 began = time.monotonic()
-                self.errors.add(coordinator.ask(self.member.send_heartbeat))
+                self.errors.add(coordinator.request(self.member.send_heartbeat))
                 self.slowest_s = max(self.slowest_s, time.monotonic() - began)
 
 

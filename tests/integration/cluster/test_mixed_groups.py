@@ -82,7 +82,7 @@ class NewWorker:
 
     @property
     def is_settled(self):
-        return self.member.is_told()
+        return self.member.is_reported()
 
     def end(self):
         self.runner.stop()
@@ -98,13 +98,13 @@ class MixedGroups(ConsumerGroupsTest):
         """Runs for twenty seconds (ROSTER_CHURN_S). ROSTER_SEED is the seed of the random
         choices."""
         seconds = float(os.environ.get("ROSTER_CHURN_S", "20"))
-        dice = random.Random(int(os.environ.get("ROSTER_SEED", "1")))
+        rng = random.Random(int(os.environ.get("ROSTER_SEED", "1")))
         self.begin()
         self.alive, self.classics, self.kinds = [], [], collections.Counter()
         self.names = itertools.count()
         for _ in range(2):
             self.start_classic()
-        deeds = [
+        actions = [
             self.start_classic,
             self.start_new,
             self.start_new,
@@ -116,10 +116,10 @@ class MixedGroups(ConsumerGroupsTest):
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
             few, many = len(self.alive) < 2, len(self.alive) > 6
-            deed = dice.choice(deeds[:3] if few else deeds[3:] if many else deeds)
-            deed(dice)
+            action = rng.choice(actions[:3] if few else actions[3:] if many else actions)
+            action(rng)
             self.kinds[self.kind()] += 1
-            time.sleep(dice.random() * 2)
+            time.sleep(rng.random() * 2)
         for kind in ("consumer", "classic"):
             self.become(kind)
             self.kinds[kind] += 1
@@ -141,8 +141,8 @@ class MixedGroups(ConsumerGroupsTest):
     def start_new(self, _dice=None):
         self.alive.append(NewWorker(self, f"new{next(self.names)}"))
 
-    def end_any(self, dice):
-        self.alive.pop(dice.randrange(len(self.alive))).end()
+    def end_any(self, rng):
+        self.alive.pop(rng.randrange(len(self.alive))).end()
 
     def end_new(self, _dice=None):
         """When the last member of the new protocol leaves, the group becomes classic again."""
@@ -162,7 +162,7 @@ class MixedGroups(ConsumerGroupsTest):
             row = client.describe("g")[0]
             return row["error"], row
 
-        error, _ = self.operator.ask(describe)
+        error, _ = self.operator.request(describe)
         return {0: "consumer", consumers.GROUP_ID_NOT_FOUND: "classic"}[error]
 
     def become(self, kind):

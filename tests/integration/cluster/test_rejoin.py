@@ -17,7 +17,7 @@ EAGER = {"raft.election.timeout.ms": timing.SHIPPED_ELECTION_MS}
 class Rejoin(base.ClusterTest):
     def commit(self, cluster, group, offset):
         with groups.Coordinator(cluster) as coordinator:
-            errors = coordinator.ask(lambda c: c.commit(group, {("jobs", 0): offset}))
+            errors = coordinator.request(lambda c: c.commit(group, {("jobs", 0): offset}))
         self.assertEqual(errors, {("jobs", 0): 0})
 
     def fill(self, cluster, count):
@@ -25,7 +25,7 @@ class Rejoin(base.ClusterTest):
         with groups.Coordinator(cluster) as coordinator:
             for n in range(count):
                 rows = {("jobs", p): n + p for p in range(100)}
-                errors = coordinator.ask(lambda c, g=f"g{n}", o=rows: c.commit(g, o))
+                errors = coordinator.request(lambda c, g=f"g{n}", o=rows: c.commit(g, o))
                 self.assertEqual(groups.error_of(errors), 0)
         member = self.member(cluster, "members", "m")
         groups.rebalance([member], [("jobs", 0)])
@@ -35,7 +35,9 @@ class Rejoin(base.ClusterTest):
         snapshots. Any node may be the leader when an emptied one returns."""
         rows = {("jobs", 0): (1, -1, os.urandom(2000).hex())}
         with groups.Coordinator(cluster) as coordinator:
-            self.assertEqual(coordinator.ask(lambda c: c.commit("filler", rows)), {("jobs", 0): 0})
+            self.assertEqual(
+                coordinator.request(lambda c: c.commit("filler", rows)), {("jobs", 0): 0}
+            )
         return all(
             base.log_text(cluster, i).count("raftlog_snapshot_taken") >= 2 for i in cluster.ids
         )
@@ -104,7 +106,9 @@ class Rejoin(base.ClusterTest):
         cluster.spawn(leader)
         cluster.wait_leader()
         with groups.Coordinator(cluster) as coordinator:
-            self.assertEqual(coordinator.ask(lambda c: c.fetch("precious")), (0, {("jobs", 0): 42}))
+            self.assertEqual(
+                coordinator.request(lambda c: c.fetch("precious")), (0, {("jobs", 0): 42})
+            )
         self.assert_equal_replicas(cluster)
         self.assert_one_bootstrap_each(cluster)
 
@@ -144,7 +148,7 @@ class Rejoin(base.ClusterTest):
             self.commit(cluster, "after", i)
             with groups.Coordinator(cluster) as coordinator:
                 self.assertEqual(
-                    coordinator.ask(lambda c: c.fetch("before")), (0, {("jobs", 0): 1})
+                    coordinator.request(lambda c: c.fetch("before")), (0, {("jobs", 0): 1})
                 )
         self.assert_equal_replicas(cluster)
         self.assert_one_bootstrap_each(cluster)

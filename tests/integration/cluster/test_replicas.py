@@ -35,7 +35,7 @@ class Operator(threading.Thread):
             while not self.stopping.is_set():
                 name, call = self.choose()
                 try:
-                    coordinator.ask(call, timeout_s=5.0, again=(*groups.RETRIABLE, 41))
+                    coordinator.request(call, timeout_s=5.0, again=(*groups.RETRIABLE, 41))
                     self.done[name] = self.done.get(name, 0) + 1
                 except OSError:
                     continue

@@ -127,7 +127,7 @@ class Work(Copies, base.ClusterTest):
             for shard, history in runs.items()
         }
         with groups.Coordinator(self.cluster) as coordinator:
-            error, offsets = coordinator.ask(lambda client: client.fetch("g"))
+            error, offsets = coordinator.request(lambda client: client.fetch("g"))
         self.assertEqual((error, offsets), (0, done))
 
     def test_joins_and_leaves_lose_nothing(self):
@@ -151,7 +151,7 @@ class Work(Copies, base.ClusterTest):
         removed = self.start_copy("--name", "i", "--stop-timeout", "200000")
         other, linger = self.start_copy(), self.place / f"linger.{removed}"
         for count in (1, 2):
-            self.wait(lambda: self.said(removed).count(" joined ") == count, 10, "no join")
+            self.wait(lambda: self.output(removed).count(" joined ") == count, 10, "no join")
             self.wait_shared()
             self.wait(
                 lambda: self.running(removed) == self.running(other) == SHARDS // 2,
@@ -159,11 +159,11 @@ class Work(Copies, base.ClusterTest):
                 "shards still move",
             )
             linger.touch()
-            member = re.findall(r" joined .* member=(\S+)", self.said(removed))[-1]
+            member = re.findall(r" joined .* member=(\S+)", self.output(removed))[-1]
             who = ("", "i") if count == 1 else (member, None)
             with groups.Coordinator(self.cluster) as coordinator:
-                coordinator.ask(lambda client: client.leave("g", [who]))
-            self.wait(lambda: self.said(removed).count(" fenced ") == count, 10, "not removed")
+                coordinator.request(lambda client: client.leave("g", [who]))
+            self.wait(lambda: self.output(removed).count(" fenced ") == count, 10, "not removed")
             if count == 2:
                 self.kill_leader()
                 self.cluster.wait_leader()
@@ -171,19 +171,19 @@ class Work(Copies, base.ClusterTest):
             taken = self.running(other)
             linger.unlink()
             self.assertEqual(taken, SHARDS // 2, self.logs())
-        self.wait(lambda: self.said(removed).count(" joined ") == 3, 10, "no join")
+        self.wait(lambda: self.output(removed).count(" joined ") == 3, 10, "no join")
         self.wait_shared()
         self.end()
 
     def running(self, name):
-        return self.said(name).count(" started ") - self.said(name).count(" stopped ")
+        return self.output(name).count(" started ") - self.output(name).count(" stopped ")
 
     def start_single(self, script, *options):
         self.cluster = self.start(1)
         self.prepare(0)
         (self.place / "shard").write_text(f"#!/bin/sh\n{script}\n")
         name = self.start_copy(*options, work=("--single", "one"))
-        self.wait(lambda: " started " in self.said(name), 10, "no start")
+        self.wait(lambda: " started " in self.output(name), 10, "no start")
         return name
 
     def test_failing_work_moves(self):
@@ -195,7 +195,7 @@ class Work(Copies, base.ClusterTest):
         first = self.start_single("exec sleep 600", "--instance-id=i")
         second = self.start_copy("--instance-id=i", work=("--single", "one"))
         self.wait(lambda: self.copies[first].poll() == 1, 10, "the first worker goes on")
-        self.assertIn("ERROR name_taken", self.said(first))
+        self.assertIn("ERROR name_taken", self.output(first))
         self.wait(lambda: self.running(second), 10, "no takeover")
 
     def test_single(self):
@@ -206,7 +206,7 @@ class Work(Copies, base.ClusterTest):
         (self.place / "shard").write_text(SINGLE)
         for count in (1, 2, 3):
             name = self.start_copy(work=("--single", "one"))
-            self.wait(lambda: " joined " in self.said(name), 10, "no join")
+            self.wait(lambda: " joined " in self.output(name), 10, "no join")
             if owner := self.copies.pop(f"w{count - 1}", None):
                 self.assertEqual(self.running(name), 0)
                 owner.terminate()

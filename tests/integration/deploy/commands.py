@@ -64,7 +64,7 @@ def wait_for(command):
     wait(f"this succeeds: {command}", lambda: attempt(command).returncode == 0)
 
 
-def say(text):
+def log_progress(text):
     print(f"{time.monotonic() - BEGAN:4.0f} s  {text}", flush=True)
 
 
@@ -103,7 +103,7 @@ def main(description, prepare, play, cgroups):
     if options.inside:
         run("ip link set lo up; mount -t tmpfs tmpfs /run")
         play()
-        say("all is well")
+        log_progress("all is well")
         return
     if os.geteuid() != 0:
         sys.exit("This test must run as root: it makes namespaces.")
@@ -113,7 +113,7 @@ def main(description, prepare, play, cgroups):
     run(f"{ROOT}/deploy/need iproute2 python3-confluent-kafka tini")
     work = tempfile.mkdtemp(prefix="roster-deploy.", dir="/var/tmp")
     os.chdir(work)
-    say(f"files and logs are in {work}")
+    log_progress(f"files and logs are in {work}")
     prepare(build)
     status = subprocess.call(
         "unshare --mount --net --pid --ipc --uts --fork --kill-child --mount-proc tini --".split()

@@ -5,7 +5,7 @@ default length."""
 import json
 import threading
 
-from commands import attempt, run, say, spawn, wait
+from commands import attempt, run, log_progress, spawn, wait
 
 MEMBERS, PARTITIONS = 3, 6
 GROUPS = ("classic", "assigned")
@@ -102,7 +102,9 @@ class Members:
         )
         assert self.member_list() == self.first, (what, self.first, self.member_list())
         assert not self.lost, (what, self.lost)
-        say(f"{what}; same members and generations, {sum(self.acknowledged.values())} commits kept")
+        log_progress(
+            f"{what}; same members and generations, {sum(self.acknowledged.values())} commits kept"
+        )
 
     def stop(self):
         self.stopping.set()

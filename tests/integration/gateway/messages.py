@@ -150,7 +150,7 @@ def call(connection, api, version, fields, fill=None):
     return Message(f"{api}Response", version).read(reader)
 
 
-def ask(addresses, api, version, fields, fill=None):
+def send_request(addresses, api, version, fields, fill=None):
     """Asks one of these addresses, which commas separate, that takes a connection."""
     *others, last = addresses.split(",")
     host, port = last.split(":")
@@ -159,6 +159,6 @@ def ask(addresses, api, version, fields, fill=None):
     except ConnectionRefusedError:
         if not others:
             raise
-        return ask(",".join(others), api, version, fields, fill)
+        return send_request(",".join(others), api, version, fields, fill)
     with connection:
         return call(connection, api, version, fields, fill)

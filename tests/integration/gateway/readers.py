@@ -74,7 +74,7 @@ class Group:
     def __init__(self, testbed, client, feed, session_ms=45_000, heartbeat_ms=1_000):
         self.testbed, self.client, self.feed = testbed, client, feed
         self.name = f"{feed.topic}-{client.name}"
-        self.words = {
+        self.args = {
             "bootstrap": feed.bootstrap,
             "group": self.name,
             "topics": feed.topic,
@@ -84,16 +84,16 @@ class Group:
             "set.auto.offset.reset": "earliest",
         }
         if client.name == "franz-go-new":  # as docs/guides/gateway.md advises, under "Limits"
-            self.words["metadata_ms"] = 10_000
+            self.args["metadata_ms"] = 10_000
         self.members, self.owners, self.events, self.lock = {}, Owners(), [], threading.Lock()
         self.reads, self.ends = collections.Counter(), {}
         self.calls, self.responses = itertools.count(1), collections.defaultdict(threading.Event)
 
     def join(self, member):
-        words = {**self.words, "client": member}
+        args = {**self.args, "client": member}
         self.members[member] = process = self.feed.spawn(
             f"{self.name}-{member}",
-            [*self.client.command, *(f"{key}={value}" for key, value in words.items())],
+            [*self.client.command, *(f"{key}={value}" for key, value in args.items())],
             self.client.environment,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -116,14 +116,14 @@ class Group:
             partition = event["partition"]
             self.ends[partition] = max(self.ends.get(partition, 0), event["offset"] + 1)
         if "id" in event:
-            self.responses[event["id"]].answer = event
+            self.responses[event["id"]].response = event
             self.responses[event["id"]].set()
 
-    def _tell(self, member, *words):
-        print(*words, file=self.members[member].stdin, flush=True)
+    def _send_command(self, member, *args):
+        print(*args, file=self.members[member].stdin, flush=True)
 
     def leave(self, member):
-        self._tell(member, "leave")
+        self._send_command(member, "leave")
         self.testbed.until(lambda: self.members[member].poll() is not None, f"{self} has left")
         del self.members[member]
         with self.lock:
@@ -133,12 +133,12 @@ class Group:
         return self.client.name
 
     def _until(self, probe, what):
-        def look():
+        def poll():
             for member, process in self.members.items():
                 expect(process.poll() is None, f"{self}: the member {member} has ended.")
             return probe()
 
-        self.testbed.until(look, f"{self} {what}")
+        self.testbed.until(poll, f"{self} {what}")
 
     def is_shared(self):
         with self.lock:
@@ -165,17 +165,17 @@ class Group:
             ]
         if not offsets:
             return False
-        self._tell(member, "commit", call, *offsets)
-        return response.wait(120) and "error" not in response.answer
+        self._send_command(member, "commit", call, *offsets)
+        return response.wait(120) and "error" not in response.response
 
     def stored(self):
         """The group's offsets, as its coordinator tells them."""
-        (found,) = self.testbed.ask(
+        (found,) = self.testbed.request(
             "FindCoordinator", 4, {"CoordinatorKeys": [self.name]}, self.feed.bootstrap
         )["Coordinators"]
         if found["ErrorCode"]:
             return None
-        (group,) = messages.ask(
+        (group,) = messages.send_request(
             f"{found['Host']}:{found['Port']}",
             "OffsetFetch",
             8,

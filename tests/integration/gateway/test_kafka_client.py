@@ -25,8 +25,8 @@ LOGIN = {
 }
 
 
-def broker(number, certificate=None, asks_certificate=False, users=None, host=HOST, **hooks):
-    kafka = FakeKafka(1, KAFKA_PORT + number - 1, certificate, asks_certificate, users, host)
+def broker(number, certificate=None, requests_certificate=False, users=None, host=HOST, **hooks):
+    kafka = FakeKafka(1, KAFKA_PORT + number - 1, certificate, requests_certificate, users, host)
     kafka.hooks = hooks
     return kafka
 
@@ -80,8 +80,8 @@ class Upstream(unittest.TestCase):
                     FakeKafka(0, 0), {**settings, "gateway.bootstrap.servers": ",".join(addresses)}
                 )
             )
-            for address, (_, *words) in zip(addresses, cases):
-                node.wait_logged(1, "upstream_error", f"broker={address} ", *words)
+            for address, (_, *phrases) in zip(addresses, cases):
+                node.wait_logged(1, "upstream_error", f"broker={address} ", *phrases)
 
     def assert_served(self, kafka, settings):
         settings = {"gateway.metadata.timeout.ms": 30_000, **settings}
@@ -90,16 +90,16 @@ class Upstream(unittest.TestCase):
             self.assertEqual(node.logged(1, "upstream_error"), [])
 
     def test_errors_without_tls(self):
-        def says(data):
+        def sends(data):
             return lambda call: call.socket.sendall(data) or SILENCE
 
         old = broker(4)
         old.versions[18] = (0, 2)
         self.assert_errors(
             {"gateway.socket.connection.setup.timeout.ms": 300},
-            (broker(1, ApiVersions=says(b"\x15\3\3\0\2\2\x50")), "kind=protocol", "speaks TLS"),
+            (broker(1, ApiVersions=sends(b"\x15\3\3\0\2\2\x50")), "kind=protocol", "speaks TLS"),
             (broker(2, ApiVersions=lambda call: SILENCE), "kind=timeout"),
-            (broker(3, ApiVersions=says(b"\0\0\0\4junk")), "kind=protocol", "invalid response to"),
+            (broker(3, ApiVersions=sends(b"\0\0\0\4junk")), "kind=protocol", "invalid response to"),
             (old, "kind=version"),
             ("nobody.invalid:9092", "kind=dns"),
         )
@@ -109,20 +109,20 @@ class Upstream(unittest.TestCase):
             self.assert_errors({}, (f"127.0.0.1:{other.ports[1]}", "kind=roster"))
 
     def test_errors_with_tls(self):
-        stranger = Authority(self.directory.name, "Other CA").node(hosts=(HOST,))
+        untrusted = Authority(self.directory.name, "Other CA").node(hosts=(HOST,))
         self.assert_errors(
             self.tls,
-            (broker(1, self.certificate, asks_certificate=True), "tls", "certificate required"),
+            (broker(1, self.certificate, requests_certificate=True), "tls", "certificate required"),
             (broker(2, self.local), "kind=tls", "IP address mismatch"),
             (broker(3, self.certificate, host="localhost"), "kind=tls", "hostname mismatch"),
-            (broker(4, stranger), "kind=tls", "certificate verify failed"),
+            (broker(4, untrusted), "kind=tls", "certificate verify failed"),
             (broker(5), "kind=protocol", "in the TLS handshake"),
         )
 
     def test_errors_with_its_login(self):
         def forged(old, new):
             def hook(call):
-                response = call.broker.kafka.answer(call)
+                response = call.broker.kafka.respond(call)
                 return {**response, "auth_bytes": response["auth_bytes"].replace(old, new)}
 
             return hook
@@ -142,14 +142,14 @@ class Upstream(unittest.TestCase):
         )
 
     def test_errors_with_requests(self):
-        for kafka, *words in (
+        for kafka, *phrases in (
             (f"{HOST}:{KAFKA_PORT}", "kind=connect", "Connection refused"),
             (broker(1, users=USERS), "kind=closed"),
             (
                 broker(
                     1,
                     Metadata=lambda call: {
-                        **call.broker.kafka.answer(call),
+                        **call.broker.kafka.respond(call),
                         "topics": [{"name": "secret", "error_code": 29}],
                     },
                 ),
@@ -157,11 +157,11 @@ class Upstream(unittest.TestCase):
                 "TOPIC_AUTHORIZATION",
             ),
         ):
-            self.assert_errors({}, (kafka, *words))
+            self.assert_errors({}, (kafka, *phrases))
 
     def test_tls_by_name_and_with_a_certificate_of_its_own(self):
         self.assert_served(
-            broker(1, self.local, asks_certificate=True, host="localhost"),
+            broker(1, self.local, requests_certificate=True, host="localhost"),
             {**self.tls, **self.ca.client("gateway").settings("gateway.")},
         )
         self.assert_served(
@@ -274,7 +274,7 @@ class Upstream(unittest.TestCase):
         """gateway.response.max.bytes. Bytes behind a response do not count for its fields."""
 
         def padded(call):
-            body = call.api.encode_response(call.version, kafka.answer(call))
+            body = call.api.encode_response(call.version, kafka.respond(call))
             frame = call.frame(body + bytes(size + 4 - len(call.frame(body))))
             for piece in (frame[:1], frame[1:3], frame[3:70_000], frame[70_000:]):
                 call.socket.sendall(piece)

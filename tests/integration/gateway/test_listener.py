@@ -47,19 +47,19 @@ def metadata(connection, *names):
 
 def addresses(cluster, i):
     with cluster.connect(i) as connection:
-        told = apis.call(connection, "Metadata", 12, topics=[])
-    return {broker["node_id"]: broker["port"] for broker in told["brokers"]}
+        response = apis.call(connection, "Metadata", 12, topics=[])
+    return {broker["node_id"]: broker["port"] for broker in response["brokers"]}
 
 
 def commit(connection, topic):
     topics = [{"name": topic, "partitions": [{"committed_offset": 1}]}]
-    told = apis.call(connection, "OffsetCommit", 8, group_id="g", topics=topics)
-    return told["topics"][0]["partitions"][0]["error_code"]
+    response = apis.call(connection, "OffsetCommit", 8, group_id="g", topics=topics)
+    return response["topics"][0]["partitions"][0]["error_code"]
 
 
 def versions(connection):
-    told = apis.call(connection, "ApiVersions", 2)
-    return {row["api_key"]: row["max_version"] for row in told["api_keys"]}
+    response = apis.call(connection, "ApiVersions", 2)
+    return {row["api_key"]: row["max_version"] for row in response["api_keys"]}
 
 
 class Listener(unittest.TestCase):
@@ -81,13 +81,13 @@ class Listener(unittest.TestCase):
                     self.assertEqual(own.create_topic("jobs", 3), 0)
                     wait(lambda: commit(client, "orders") == 0, node.tails)
                     self.assertEqual([t["name"] for t in metadata(own)["topics"]], ["jobs"])
-                told = metadata(client, "jobs", "orders")
+                response = metadata(client, "jobs", "orders")
                 self.assertEqual(
-                    [(t["name"], t["partitions"][0]["leader_id"]) for t in told["topics"]],
+                    [(t["name"], t["partitions"][0]["leader_id"]) for t in response["topics"]],
                     [("orders", 1), ("jobs", BASE + 1)],
                 )
-                self.assertEqual(told["cluster_id"], self.kafka.cluster_id)
-                self.assertNotIn(HOST, str(told))
+                self.assertEqual(response["cluster_id"], self.kafka.cluster_id)
+                self.assertNotIn(HOST, str(response))
 
             with self.subTest("an API that Roster cannot read keeps its place among group calls"):
                 client.send(ELECT_LEADERS, 1, b"abc")
@@ -129,9 +129,9 @@ class Listener(unittest.TestCase):
     def assert_groups_go_on(self, node):
         with node.connect(1) as client:
             self.assertEqual(versions(client)[ELECT_LEADERS], 1)
-            told = metadata(client, "orders", "unknown")["topics"]
-            self.assertEqual([p["leader_id"] for p in told[0]["partitions"]], [-1, -1])
-            self.assertEqual([t["error_code"] for t in told], [0, LEADER_NOT_AVAILABLE])
+            response = metadata(client, "orders", "unknown")["topics"]
+            self.assertEqual([p["leader_id"] for p in response[0]["partitions"]], [-1, -1])
+            self.assertEqual([t["error_code"] for t in response], [0, LEADER_NOT_AVAILABLE])
             self.assertEqual(apis.call(client, "FindCoordinator", 3, key="g")["node_id"], BASE + 1)
             self.assertEqual(commit(client, "orders"), 0)
 
@@ -141,9 +141,9 @@ class Listener(unittest.TestCase):
         with nodes_before(self.kafka, {"gateway.metadata.timeout.ms": 100}) as node:
             with node.connect(1) as early:
                 self.assertEqual(versions(early)[ELECT_LEADERS], 2)
-                told = metadata(early, "orders")
+                response = metadata(early, "orders")
                 self.assertEqual(
-                    (told["cluster_id"], told["topics"][0]["error_code"]),
+                    (response["cluster_id"], response["topics"][0]["error_code"]),
                     (None, LEADER_NOT_AVAILABLE),
                 )
                 for broker in self.kafka.brokers.values():
@@ -165,7 +165,7 @@ class Listener(unittest.TestCase):
         self.kafka.hooks["Metadata"] = lambda call: SILENCE
         with nodes_before(self.kafka, {}) as node, node.connect(1) as client:
             for node_id, is_accepted in (1000001, True), (1000002, False):
-                told = apis.call(
+                response = apis.call(
                     client,
                     "ApiVersions",
                     5,
@@ -174,7 +174,7 @@ class Listener(unittest.TestCase):
                     cluster_id="kafka",
                     node_id=node_id,
                 )
-                self.assertEqual(told["error_code"] == 0, is_accepted)
+                self.assertEqual(response["error_code"] == 0, is_accepted)
 
     def test_brokers_that_fail_a_client(self):
         settings = {
@@ -191,8 +191,8 @@ class Listener(unittest.TestCase):
             def leader(client):
                 return metadata(client, "orders")["topics"][0]["partitions"][0]["leader_id"]
 
-            def answer_with(api, answer):
-                self.kafka.hooks = {api: lambda c: answer(c) if c.client_id == "test" else None}
+            def respond_with(api, response):
+                self.kafka.hooks = {api: lambda c: response(c) if c.client_id == "test" else None}
 
             with self.subTest("a response counts as memory before it is whole"):
 
@@ -200,14 +200,14 @@ class Listener(unittest.TestCase):
                     call.socket.sendall(wire.int32(8 << 20) + bytes(2 << 20))
                     return SILENCE
 
-                answer_with(ELECT_LEADERS, begin)
+                respond_with(ELECT_LEADERS, begin)
                 with node.connect(1) as client:
                     client.send(ELECT_LEADERS, 0, b"")
                     self.assertRaises((wire.ClosedError, ConnectionError), client.receive)
                 node.wait_logged(1, "limit key=queued.max.bytes effect=closed")
 
             with self.subTest("only a member stays where it hears of no leader"):
-                answer_with("Metadata", lambda call: HANG_UP)
+                respond_with("Metadata", lambda call: HANG_UP)
                 with node.connect(1) as member, node.connect(1) as producer:
                     self.assertEqual(commit(member, "orders"), 0)
                     self.assertEqual([leader(member) for _ in range(3)], [-1] * 3)
@@ -226,7 +226,7 @@ class Listener(unittest.TestCase):
                         self.assertEqual(leader(client), 1)
 
             with self.subTest("nobody waits for a broker that the node has lost"):
-                answer_with("FindCoordinator", lambda call: SILENCE)
+                respond_with("FindCoordinator", lambda call: SILENCE)
                 with node.connect(1) as member:
                     apis.send(member, "FindCoordinator", 3, key="t", key_type=1)
                     apis.send(member, "Heartbeat", 0, group_id="g", member_id="m")
@@ -239,7 +239,7 @@ class Listener(unittest.TestCase):
         def slowly(call):
             if call.client_id != "test":
                 return None
-            frame = call.frame(self.kafka.answer(call))
+            frame = call.frame(self.kafka.respond(call))
             call.socket.sendall(frame[:10])
             time.sleep(0.2)
             call.socket.sendall(frame[10:])
@@ -247,8 +247,8 @@ class Listener(unittest.TestCase):
 
         def has_leader():
             with node.connect(1) as client:
-                told = metadata(client, "orders")["topics"][0]["partitions"]
-            return told and told[0]["leader_id"] == 1
+                response = metadata(client, "orders")["topics"][0]["partitions"]
+            return response and response[0]["leader_id"] == 1
 
         self.kafka.hooks["Metadata"] = slowly
         with nodes_before(self.kafka, {"gateway.metadata.timeout.ms": 100}) as node:
@@ -270,7 +270,7 @@ class Listener(unittest.TestCase):
             clients = [stack.enter_context(node.connect(1)) for _ in range(8)]
             wait(lambda: commit(clients[0], "wide") == 0, node.tails)
             looked = next(c for c in self.kafka.calls("Metadata") if c.request["topics"] is None)
-            listing = apis.APIS["Metadata"].encode_response(12, self.kafka.answer(looked))
+            listing = apis.APIS["Metadata"].encode_response(12, self.kafka.respond(looked))
 
             def hold_listings(call):
                 if call.request["topics"] is None:
@@ -329,8 +329,8 @@ class Listener(unittest.TestCase):
                     lambda: [c for c in self.kafka.calls("Metadata") if c.client_id == "far"],
                     "Metadata waits behind DescribeConfigs",
                 )
-                told = metadata(member, "wide")["topics"][0]["partitions"]
-                self.assertEqual([p["leader_id"] for p in told], [-1] * 7000)
+                response = metadata(member, "wide")["topics"][0]["partitions"]
+                self.assertEqual([p["leader_id"] for p in response], [-1] * 7000)
                 self.assertFalse([c for c in self.of_clients("Metadata") if c.request["topics"]])
 
     def test_endpoints_leave_memory_to_the_listeners(self):
@@ -369,14 +369,20 @@ class Listener(unittest.TestCase):
         with nodes_before(self.kafka, settings, 3) as cluster:
 
             def agreed(nodes):
-                told = [addresses(cluster, i) for i in nodes]
+                response = [addresses(cluster, i) for i in nodes]
                 hosts = {
                     i
                     for i in cluster.ids
                     for broker in (1, 2, 3)
-                    if 0 <= told[0].get(broker, 0) - cluster.first_ports[i] < GatewayCluster.SLOTS
+                    if 0
+                    <= response[0].get(broker, 0) - cluster.first_ports[i]
+                    < GatewayCluster.SLOTS
                 }
-                return all(one == told[0] for one in told) and hosts == set(nodes) and told[0]
+                return (
+                    all(one == response[0] for one in response)
+                    and hosts == set(nodes)
+                    and response[0]
+                )
 
             before = wait(lambda: agreed(cluster.ids), cluster.tails)
             cluster.kill(2)

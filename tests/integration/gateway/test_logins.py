@@ -90,13 +90,13 @@ class Logins(unittest.TestCase):
 
         return wait(attempt, self.node.tails)
 
-    def answer_clients(self, api, answer):
+    def respond_to_clients(self, api, response):
         """A hook for all but the gateway's own logins, which have SCRAM-SHA-512."""
         self.kafka.hooks = {
             api: lambda request: (
                 None
                 if SHA_512 in (request.login.mechanism, request.request.get("mechanism"))
-                else answer(request)
+                else response(request)
             )
         }
 
@@ -107,7 +107,7 @@ class Logins(unittest.TestCase):
         self.assertEqual(caught.exception.error, error)
         self.assertRaises(OSError, group_error, connection)
 
-    def asks_kafka_as(self, connection):
+    def upstream_identity(self, connection):
         name = os.urandom(4).hex()
         call(connection, "Metadata", 12, topics=[{"name": name}])
         return [
@@ -123,7 +123,7 @@ class Logins(unittest.TestCase):
                 with self.subTest(mechanism=mechanism, name=name):
                     connection = self.logged_in(name, mechanism=mechanism, version=version)
                     self.assertEqual(group_error(connection), error)
-                    self.assertEqual(self.asks_kafka_as(connection), [name])
+                    self.assertEqual(self.upstream_identity(connection), [name])
 
     def test_only_upstream_password_counts(self):
         for mechanism in MECHANISMS:
@@ -136,7 +136,7 @@ class Logins(unittest.TestCase):
         wait(is_audited, self.node.tails)
 
     def test_a_login_that_does_not_show_its_user_is_rejected_even_if_kafka_accepts_it(self):
-        def saying(mechanism, message):
+        def sending(mechanism, message):
             def act(connection):
                 logins.handshake(connection, mechanism)
                 if logins.step(connection, message)[0]:
@@ -146,17 +146,17 @@ class Logins(unittest.TestCase):
 
         def bearer(claims, header="n,,", more=""):
             payload = tokens.encode(claims.encode())
-            return saying(OAUTHBEARER, logins.bearer(f"e30.{payload}.x{more}", header))
+            return sending(OAUTHBEARER, logins.bearer(f"e30.{payload}.x{more}", header))
 
-        self.answer_clients("SaslAuthenticate", lambda _: {})
+        self.respond_to_clients("SaslAuthenticate", lambda _: {})
         bearer('{"sub":"ann"}')(connection := self.connect())
         for _ in range(2):  # without a login, the first request would end the connection
             call(connection, "ListOffsets", 1)
         for act in (
-            saying(PLAIN, "ann\0eve\0e"),
-            saying(PLAIN, "\0ANONYMOUS\0x"),
-            saying(PLAIN, "\0kafka:ann\0a"),
-            saying(OAUTHBEARER, logins.bearer("opaque")),
+            sending(PLAIN, "ann\0eve\0e"),
+            sending(PLAIN, "\0ANONYMOUS\0x"),
+            sending(PLAIN, "\0kafka:ann\0a"),
+            sending(OAUTHBEARER, logins.bearer("opaque")),
             bearer('{"sub":"eve","sub":"ann"}'),
             bearer('{"sub":["ann"]}'),
             bearer('{"sub":"ann\\u0000"}'),
@@ -194,10 +194,10 @@ class Logins(unittest.TestCase):
             ("SaslAuthenticate", {"auth_bytes": b"more"}, PLAIN),
         ):
             with self.subTest(api=api, response=response):
-                self.answer_clients(api, lambda _, response=response: response)
+                self.respond_to_clients(api, lambda _, response=response: response)
                 self.assertRaises(OSError, log_in, self.connect(), "ann", mechanism)
-        self.answer_clients(
-            "SaslAuthenticate", lambda request: {**self.kafka.answer(request), "error_code": 0}
+        self.respond_to_clients(
+            "SaslAuthenticate", lambda request: {**self.kafka.respond(request), "error_code": 0}
         )
         self.assertRaises(OSError, log_in, self.connect(), "ann", SHA_256, "wrong")
 
@@ -217,7 +217,7 @@ class Logins(unittest.TestCase):
         for broker in self.kafka.brokers.values():
             broker.hang_up()
         self.assertAlmostEqual(log_in(connection, "ann"), 3_600_000, delta=60_000)
-        self.assertEqual(self.asks_kafka_as(connection), ["ann"])
+        self.assertEqual(self.upstream_identity(connection), ["ann"])
         self.assert_rejected(lambda c: (log_in(c, "eve"), log_in(c, "ann")))
 
     def test_no_request_rides_behind_a_renewal_by_another_user(self):
@@ -243,7 +243,9 @@ class Logins(unittest.TestCase):
         self.logged_in()
         self.assertEqual(group_error(connection), 0)
         with self.assertRaises(OSError):
-            wait(lambda: self.asks_kafka_as(connection), "the connection stays without its login")
+            wait(
+                lambda: self.upstream_identity(connection), "the connection stays without its login"
+            )
 
 
 class SetUps(unittest.TestCase):
@@ -280,7 +282,7 @@ class SetUps(unittest.TestCase):
             )
 
         self.assertEqual(check(sasl, safe, "false").returncode, 0)
-        for protocol, settings, words in (
+        for protocol, settings, phrase in (
             (
                 "PLAINTEXT",
                 {"gateway.security.protocol": "SSL", **own.settings("gateway.")},
@@ -300,10 +302,10 @@ class SetUps(unittest.TestCase):
             ),
             (sasl, {**safe, "listeners": two, "advertised.listeners": two}, "a listener"),
         ):
-            with self.subTest(words):
+            with self.subTest(phrase):
                 done = check(protocol, settings, "false")
                 self.assertEqual(done.returncode, 78)
-                self.assertRegex(done.stderr, f"would widen access.*{words}")
+                self.assertRegex(done.stderr, f"would widen access.*{phrase}")
                 self.assertEqual(check(protocol, settings, "true").returncode, 0)
 
     def test_logins_take_only_the_open_files_that_are_theirs(self):

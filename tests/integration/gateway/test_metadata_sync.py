@@ -53,7 +53,7 @@ class MetadataSync(unittest.TestCase):
 
     def get(self, target, path=None):
         """Compares the answer with its schema."""
-        answer = self.until(
+        response = self.until(
             lambda: (
                 (a := http_api.get(self.cluster, self.cluster.alive()[0], target)).status != 503
                 and a
@@ -61,8 +61,8 @@ class MetadataSync(unittest.TestCase):
         )
         described = API["paths"][path or target.split("?")[0]]["get"]["responses"]["200"]
         schema = described["content"]["application/json"]["schema"]
-        self.assertEqual(list(Schemas(API).errors(schema, answer.json)), [])
-        return answer.json
+        self.assertEqual(list(Schemas(API).errors(schema, response.json)), [])
+        return response.json
 
     def topics(self):
         return {row["topic"]: row for row in self.get("/v1/topics")["topics"]}
@@ -77,17 +77,17 @@ class MetadataSync(unittest.TestCase):
         rows = self.get("/v1/groups/g/offsets", "/v1/groups/{group}/offsets")["offsets"]
         return [row[member] for row in rows if row["topic"] == "jobs"]
 
-    def ctl(self, *words, status=0):
+    def ctl(self, *args, status=0):
         nodes = ",".join(f"127.0.0.1:{port}" for port in self.cluster.admin_ports.values())
         done = subprocess.run(
-            [ROSTERCTL, "-b", nodes, *words], text=True, capture_output=True, check=False
+            [ROSTERCTL, "-b", nodes, *args], text=True, capture_output=True, check=False
         )
         self.assertIn(status, (done.returncode, None), done)
         return done.stdout + done.stderr
 
     def commit(self, offsets):
         with groups.Coordinator(self.cluster) as coordinator:
-            return set(coordinator.ask(lambda client: client.commit("g", offsets)).values())
+            return set(coordinator.request(lambda client: client.commit("g", offsets)).values())
 
     def refresh_again(self, times=6):
         def looks():
@@ -114,16 +114,16 @@ class MetadataSync(unittest.TestCase):
     def test_missing_topics_are_probed_while_refreshes_fail(self):
         """Else a time without Kafka would count as one in which all brokers lack the topic."""
 
-        def inquiries():
+        def queries():
             return sum(bool(call.request["topics"]) for call in self.kafka.calls("Metadata"))
 
         self.begin({"gateway.topic.drop.delay.ms": NEVER})
         self.kafka.topics = {}
-        self.until(inquiries)
+        self.until(queries)
         self.kafka.cluster_id = "another"
         self.cluster.wait_logged(1, "kafka_rejected", "other_cluster")
-        before = inquiries()
-        self.until(lambda: inquiries() > before + 2 * len(self.kafka.brokers))
+        before = queries()
+        self.until(lambda: queries() > before + 2 * len(self.kafka.brokers))
 
     def test_failed_refreshes_need_no_timer(self):
         """More of them fail than one trigger causes."""
@@ -167,14 +167,14 @@ class MetadataSync(unittest.TestCase):
     def test_what_does_not_fit_is_named_and_costs_no_entry(self):
         self.begin({"coordinator.max.topics": 260, "coordinator.max.percent.per.ip": 100})
         self.ctl("topic", "create", "own")
-        for words in (
+        for args in (
             ("topic", "create", "jobs"),
             ("topic", "delete", "--execute", "jobs"),
             ("topic", "split", "jobs", "0=5"),
             ("topic", "end", "jobs", "0=5"),
             ("shard", "create", "jobs", "a"),
         ):
-            self.assertIn("Kafka", self.ctl(*words, status=1))
+            self.assertIn("Kafka", self.ctl(*args, status=1))
         for name in ("own", *map(str, range(259))):
             self.kafka.create_topic(name, 1)
         self.until(lambda: self.hidden() == {"own": "own_topic", "258": "over_limit"})
@@ -224,11 +224,11 @@ class MetadataSync(unittest.TestCase):
 
     def test_lag_and_seek_come_from_the_brokers(self):
         def list_offsets(call):
-            response = self.kafka.answer(call)
-            for asked, told in zip(call.request["topics"], response["topics"]):
-                for part, answer in zip(asked["partitions"], told["partitions"]):
+            response = self.kafka.respond(call)
+            for requested, reported in zip(call.request["topics"], response["topics"]):
+                for part, received in zip(requested["partitions"], reported["partitions"]):
                     at_time = 5 if part["partition_index"] == 0 else -1
-                    answer["offset"] = {-2: 2, -1: 9}.get(part["timestamp"], at_time)
+                    received["offset"] = {-2: 2, -1: 9}.get(part["timestamp"], at_time)
             return response
 
         self.begin({"gateway.metadata.timeout.ms": 1500})
@@ -271,14 +271,14 @@ class MetadataSync(unittest.TestCase):
 
     def test_an_offset_outside_the_log_is_rejected(self):
         def list_offsets(call):
-            response = self.kafka.answer(call)
-            for asked, told in zip(call.request["topics"], response["topics"]):
-                for part, answer in zip(asked["partitions"], told["partitions"]):
+            response = self.kafka.respond(call)
+            for requested, reported in zip(call.request["topics"], response["topics"]):
+                for part, received in zip(requested["partitions"], reported["partitions"]):
                     is_end = part["timestamp"] == -1
-                    answer["offset"] = 3000 if is_end else 100 + part["partition_index"]
+                    received["offset"] = 3000 if is_end else 100 + part["partition_index"]
             return response
 
-        def seek(offset, *words, status=0):
+        def seek(offset, *args, status=0):
             return self.ctl(
                 "group",
                 "seek",
@@ -287,7 +287,7 @@ class MetadataSync(unittest.TestCase):
                 "jobs/2",
                 "jobs/0",
                 "--execute",
-                *words,
+                *args,
                 status=status,
             )
 
@@ -307,11 +307,11 @@ class MetadataSync(unittest.TestCase):
 
     def test_expired_records_and_a_group_that_moved_out_give_no_finding(self):
         def list_offsets(call):
-            response = self.kafka.answer(call)
-            for asked, told in zip(call.request["topics"], response["topics"]):
-                for part, answer in zip(asked["partitions"], told["partitions"]):
+            response = self.kafka.respond(call)
+            for requested, reported in zip(call.request["topics"], response["topics"]):
+                for part, received in zip(requested["partitions"], reported["partitions"]):
                     has_records = part["partition_index"] == 0
-                    answer["offset"] = 7 if has_records and part["timestamp"] == -2 else 9
+                    received["offset"] = 7 if has_records and part["timestamp"] == -2 else 9
             return response
 
         def findings():

@@ -36,9 +36,9 @@ class Moves(Case):
 
     def assert_rejected(self, to, why, **more):
         def is_rejected():
-            answer = self.step(to, **more)
-            self.assertNotEqual(answer.status, 200)
-            return answer.status == 409 and why in answer.json["message"]
+            response = self.step(to, **more)
+            self.assertNotEqual(response.status, 200)
+            return response.status == 409 and why in response.json["message"]
 
         wait(is_rejected, self.cluster.tails)
 
@@ -53,10 +53,10 @@ class Moves(Case):
         }
         self.assertEqual(errors, {NOT_COORDINATOR})
 
-    def ctl(self, *words):
+    def ctl(self, *args):
         node = f"127.0.0.1:{self.cluster.admin_ports[self.cluster.wait_leader()]}"
         return subprocess.run(
-            [ROSTERCTL, "-b", node, "--timeout", "100", *words],
+            [ROSTERCTL, "-b", node, "--timeout", "100", *args],
             text=True,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -223,11 +223,11 @@ class SlowKafka(Moves):
     def test_a_rejection_between_two_requests_is_reported_once(self):
         self.kafka.members[self.group] = DIRECT_MEMBER
 
-        def ask_slowly():
-            answer = self.step("roster")
-            return time.sleep(1) if answer.status == 202 else answer
+        def request_slowly():
+            response = self.step("roster")
+            return time.sleep(1) if response.status == 202 else response
 
-        self.assertIn("old-billing", wait(ask_slowly, self.cluster.tails).json["message"])
+        self.assertIn("old-billing", wait(request_slowly, self.cluster.tails).json["message"])
         del self.kafka.members[self.group], self.kafka.hooks["DescribeGroups"]
         self.move("roster")
 

@@ -82,19 +82,19 @@ class Kafka(FakeKafka):
             ]
         }
 
-    def _offsets_of(self, call, asked):
-        pending = dict(self.pending.get(asked["group_id"], {}))
-        answer = super()._offsets_of(call, asked)
-        for topic in answer["topics"] if call.request["require_stable"] else []:
+    def _offsets_of(self, call, requested):
+        pending = dict(self.pending.get(requested["group_id"], {}))
+        response = super()._offsets_of(call, requested)
+        for topic in response["topics"] if call.request["require_stable"] else []:
             for part in topic["partitions"]:
                 if (topic["name"], part["partition_index"]) in pending:
                     part.update(error_code=UNSTABLE, committed_offset=-1)
-        for topic in [t for t in answer.get("topics", []) if t["name"] in self.denied]:
-            if asked["topics"] is None:
-                answer["topics"].remove(topic)
+        for topic in [t for t in response.get("topics", []) if t["name"] in self.denied]:
+            if requested["topics"] is None:
+                response["topics"].remove(topic)
             for part in topic["partitions"]:
                 part.update(error_code=NO_TOPIC_RIGHT, committed_offset=-1)
-        return answer
+        return response
 
     def _delete_topics(self, call, request):
         def delete(name):
@@ -308,12 +308,12 @@ class NoCoordinator(Case):
     MORE = {"gateway.request.timeout.ms": 3600000}
 
     def test_groups_without_a_coordinator_keep_no_other_out(self):
-        sick = [f"sick-{i}" for i in range(32)]
+        failing = [f"sick-{i}" for i in range(32)]
         self.kafka.hooks["DescribeGroups"] = lambda call: (
-            {"groups": [{"error_code": LOADING}]} if call.request["groups"][0] in sick else None
+            {"groups": [{"error_code": LOADING}]} if call.request["groups"][0] in failing else None
         )
         self.client().fetched()
-        for name in sick:
+        for name in failing:
             apis.send(
                 self.client().connection,
                 "OffsetCommit",
@@ -323,7 +323,7 @@ class NoCoordinator(Case):
             )
         wait(
             lambda: (
-                {c.request["groups"][0] for c in self.kafka.calls("DescribeGroups")} >= set(sick)
+                {c.request["groups"][0] for c in self.kafka.calls("DescribeGroups")} >= set(failing)
             ),
             self.cluster.tails,
         )
@@ -384,9 +384,9 @@ class ManyGroups(Case):
         first = self.client()
         first.fetched()
         connections = [self.enterContext(self.cluster.connect(1)) for _ in range(100)]
-        asked = {}
+        requested = {}
         self.kafka.hooks["FindCoordinator"] = lambda call: (
-            asked.setdefault(call.request["key"], time.monotonic()) and None
+            requested.setdefault(call.request["key"], time.monotonic()) and None
         )
         began = time.monotonic()
         for i, connection in enumerate(connections):
@@ -399,7 +399,7 @@ class ManyGroups(Case):
             )
         for i in range(100):
             Client(first.connection, f"{self.group}-{i}").commit(1)
-        self.assertGreater(max(asked.values()) - began, 0.48)  # A stall only adds to the time.
+        self.assertGreater(max(requested.values()) - began, 0.48)  # A stall only adds to the time.
 
 
 class IndependentGroups(Case):
@@ -493,12 +493,12 @@ class OneNode(Case):
         client = self.client(names[1])
         self.assertEqual(client.fetched(), 5)  # This copy must not be told later.
         self.kafka.members[names[1]] = DIRECT_MEMBER
-        asked = [{"group_id": name, "topics": None} for name in names]
+        requested = [{"group_id": name, "topics": None} for name in names]
         wait(
             lambda: (
                 [
                     (group["error_code"], len(group["topics"]))
-                    for group in client.call("OffsetFetch", 8, groups=asked)["groups"]
+                    for group in client.call("OffsetFetch", 8, groups=requested)["groups"]
                 ]
                 == [(0, 1), (LOADING, 0), (0, 1)]
             ),
@@ -583,10 +583,10 @@ class OneNode(Case):
             wait(lambda: held, self.cluster.tails)
             self.assertEqual(client.transact({0: offset + 5}), 0)
             if is_open:
-                self.kafka.answer(held[0])
+                self.kafka.respond(held[0])
             with self.mirror_rejected():
                 self.kafka.end(self.group, commits=True)
-                self.kafka.answer(held[0])
+                self.kafka.respond(held[0])
                 self.assertEqual(client.fetched(), offset + 5)
 
     def test_a_late_deletion_undoes_no_transaction(self):
@@ -597,7 +597,7 @@ class OneNode(Case):
         self.assertEqual(client.transact({0: 3}), 0)
         self.kafka.pending[self.group].clear()
         self.kafka.end(self.group, commits=True)
-        self.kafka.answer(held[0])
+        self.kafka.respond(held[0])
         self.assertEqual(client.fetched(), 3)
 
     def test_an_abort_brings_back_no_earlier_series(self):

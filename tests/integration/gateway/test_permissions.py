@@ -67,13 +67,13 @@ class Case(unittest.TestCase):
 
     def setUp(self):
         self.group = self._testMethodName
-        self.rights = {
+        self.permissions = {
             (operation, *resource)
             for operation in (READ, DESCRIBE)
             for resource in ((GROUP, self.group), (TOPIC, "open"))
         }
         self.kafka.hooks = {}
-        self.kafka.allows = lambda user, *right: user == "root" or right in self.rights
+        self.kafka.allows = lambda user, *right: user == "root" or right in self.permissions
         self.client = self.log_in()
 
     def log_in(self, user="admin"):
@@ -157,7 +157,7 @@ class Decisions(Case):
         for group in (self.group, "secret"):
             self.commit("open", group=group, client=self.log_in("root"))
         self.assertEqual((listed(), delete()), ({self.group}, GROUP_DENIED))
-        self.rights |= {(DESCRIBE, CLUSTER, ""), (DELETE, GROUP, self.group)}
+        self.permissions |= {(DESCRIBE, CLUSTER, ""), (DELETE, GROUP, self.group)}
         self.assertIn("secret", listed())
         self.assertEqual(delete(), 0)
 
@@ -193,13 +193,13 @@ class Decisions(Case):
         self.kafka.lifetime_ms = 3_600_000
         self.client = self.log_in()
         self.assertEqual(self.heartbeat(), UNKNOWN_MEMBER)
-        self.rights.clear()
+        self.permissions.clear()
         logins.login(self.client, "admin", "x", "PLAIN")
         self.assertEqual(self.heartbeat(), GROUP_DENIED)
 
     def test_an_unclear_answer_allows_nothing(self):
-        for answer in ({"error_code": -1}, b""):
-            self.kafka.hooks["Heartbeat"] = lambda _, answer=answer: answer
+        for response in ({"error_code": -1}, b""):
+            self.kafka.hooks["Heartbeat"] = lambda _, received=response: received
             self.client = self.log_in()
             self.assertRaises(OSError, self.heartbeat)
 
@@ -224,7 +224,7 @@ class Expiry(Case):
 
     def test_a_change_reaches_an_open_connection(self):
         self.assertEqual(self.heartbeat(), UNKNOWN_MEMBER)
-        self.rights.clear()
+        self.permissions.clear()
         wait(lambda: self.heartbeat() == GROUP_DENIED, "the right stays")
 
     def test_expired_decisions_make_room(self):
@@ -254,12 +254,12 @@ class Expiry(Case):
             }
 
         wait(lambda: owns("open"), lambda: member)
-        self.rights ^= {(READ, TOPIC, "open"), *((DESCRIBE, TOPIC, name) for name in self.ids)}
+        self.permissions ^= {(READ, TOPIC, "open"), *((DESCRIBE, TOPIC, name) for name in self.ids)}
         wait(lambda: owns("closed"), lambda: member)
         for error in (0, TOPIC_DENIED):
             response = call(self.log_in(), "ConsumerGroupDescribe", 1, group_ids=[self.group])
             self.assertEqual(response["groups"][0]["error_code"], error)
-            self.rights.discard((DESCRIBE, TOPIC, "closed"))
+            self.permissions.discard((DESCRIBE, TOPIC, "closed"))
 
     def test_without_kafka_the_last_decisions_stay(self):
         self.assertEqual(self.commit("open", "closed"), [0, TOPIC_DENIED])

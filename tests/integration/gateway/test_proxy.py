@@ -173,9 +173,9 @@ class Case(unittest.TestCase):
         wait(lambda: is_quick(60_000), "an end that is too short to gather waits for the timer")
         wait(lambda: is_quick(100_000), "a gathered end waits for the timer")
 
-    def assert_closed(self, client, *words):
+    def assert_closed(self, client, *phrases):
         self.assertTrue(is_closed(client))
-        self.node.wait_logged(1, *words)
+        self.node.wait_logged(1, *phrases)
 
     def assert_reset(self, broker):
         """Reads below TLS, since Python's ssl takes a reset for an orderly end."""
@@ -313,14 +313,14 @@ class Plain(Case):
             )
             return call.frame({"responses": [topic], "node_endpoints": brokers})
 
-        def answer(call):
+        def respond(call):
             frame = response(call, 2 * size + 4 - len(response(call, size)) if size else 0)
             self.assertTrue(size in (0, len(frame) - 4))
             for part in [frame[i : i + 1] for i in range(len(frame))] if is_torn else [frame]:
                 call.socket.sendall(part)
             return SILENCE
 
-        self.kafka.hooks[name] = answer
+        self.kafka.hooks[name] = respond
         client = self.connect()
         apis.send(client, name, version, **(self.fetch() if name == "Fetch" else self.produce(b"")))
         reader = client.receive(True)
@@ -377,11 +377,11 @@ class Plain(Case):
         self.kafka.hooks["Fetch"] = lambda call: seen.append(call) or SILENCE
         for _ in range(AWAITED + 2):
             apis.send(client, "Fetch", 11)
-        for answered in range(2):
-            wait(lambda: len(seen) >= AWAITED + answered, "requests do not pass")
+        for responded in range(2):
+            wait(lambda: len(seen) >= AWAITED + responded, "requests do not pass")
             apis.call(self.connect(), "ListOffsets", 1)  # by now a further one would have come
-            self.assertEqual(len(seen), AWAITED + answered)
-            seen[answered].socket.sendall(seen[answered].frame({}))
+            self.assertEqual(len(seen), AWAITED + responded)
+            seen[responded].socket.sendall(seen[responded].frame({}))
             apis.receive(client, "Fetch", 11)
 
     def test_what_has_no_route_does_not_pass(self):
@@ -407,11 +407,11 @@ class Plain(Case):
             (False, lambda call: long_response(call, TAIL_MAX + 1)),
         ):
 
-            def answer(call, frame=frame):
+            def respond(call, frame=frame):
                 call.socket.sendall(frame(call))
                 return HANG_UP
 
-            self.kafka.hooks["Fetch"] = answer
+            self.kafka.hooks["Fetch"] = respond
             with contextlib.nullcontext() if is_good else self.assertRaises(wire.WireError):
                 apis.call(self.connect(), "Fetch", 16)
         self.node.wait_logged(1, "upstream_error kind=protocol", "the oldest request")
@@ -525,7 +525,7 @@ class IdleTimeout(Case):
         cls.open({"connections.max.idle.ms": 300, "log.level": "debug"})
 
     def test_an_idle_connection_is_closed_unless_it_awaits_a_response(self):
-        def ask():  # a stall may let the connection idle before its request
+        def request():  # a stall may let the connection idle before its request
             client = self.connect()
             apis.send(client, "Fetch", 11)
             wait(lambda: seen or select.select([client.socket], [], [], 0)[0], "nothing passes")
@@ -533,7 +533,7 @@ class IdleTimeout(Case):
 
         seen = []
         self.kafka.hooks["Fetch"] = lambda call: seen.append(call) or SILENCE
-        waiting = wait(ask, "the request does not pass")
+        waiting = wait(request, "the request does not pass")
         self.assert_closed(self.connect(), "endpoint_connection_closed", "idle for")
         seen[0].socket.sendall(seen[0].frame({}))
         apis.receive(waiting, "Fetch", 11)
@@ -686,7 +686,7 @@ class Secured(Case):
         self.assert_ends_pass_at_once(self.logged_in(), self.logged_in())
 
     def test_logins_are_in_the_audit_log(self):
-        def told():
+        def audited():
             events = map(json.loads, self.audit.read_text().split("\n")[:-1])
             return {
                 (e["user"]["name"], e["auth_protocol"], e["status"], e["src_endpoint"]["ip"])
@@ -709,7 +709,7 @@ class Secured(Case):
                 ("ANONYMOUS", "TLS", "Failure"),
             )
         }
-        wait(lambda: wanted <= told(), told)
+        wait(lambda: wanted <= audited(), audited)
 
     def test_a_login_that_shows_no_user_is_rejected(self):
         self.kafka.hooks["SaslAuthenticate"] = lambda call: (
@@ -727,7 +727,7 @@ class Secured(Case):
                 return True
 
         self.kafka.hooks["SaslAuthenticate"] = lambda call: (
-            {**self.kafka.answer(call), "session_lifetime_ms": 1}
+            {**self.kafka.respond(call), "session_lifetime_ms": 1}
             if b"\0ann" in call.request["auth_bytes"]
             else None
         )
@@ -785,8 +785,8 @@ class Secured(Case):
         member = self.logged_in()
         other = self.enterContext(wire.Connection.__new__(wire.Connection))
         other.socket = socket.create_connection(("127.0.0.1", self.port(1)), 20, ("127.0.0.9", 0))
-        crowd = [Case.connect(self) for _ in range(self.UNAUTHENTICATED)]
-        self.assert_closed(crowd[0], "client=/127.0.0.1 ", "evicted because")
+        flood = [Case.connect(self) for _ in range(self.UNAUTHENTICATED)]
+        self.assert_closed(flood[0], "client=/127.0.0.1 ", "evicted because")
         self.logged_in()
         self.ca.context().wrap_socket(other.socket, server_hostname="localhost").close()
         self.assert_carries(member, [10])
@@ -910,13 +910,13 @@ class ThreeNodes(unittest.TestCase):
             cluster.kill(i)
 
     def test_another_node_is_named_when_a_port_is_taken_or_a_node_stops(self):
-        def hosts(asked):
+        def hosts(requested):
             """The nodes that [asked] names for the new brokers; None: it does not name all yet."""
-            with cluster.connect(asked) as client:
-                told = apis.call(client, "Metadata", 12, topics=[])["brokers"]
+            with cluster.connect(requested) as client:
+                audited = apis.call(client, "Metadata", 12, topics=[])["brokers"]
             found = [
                 i
-                for broker in told
+                for broker in audited
                 for i, first in cluster.first_ports.items()
                 if broker["node_id"] in new and 0 <= broker["port"] - first < GatewayCluster.SLOTS
             ]

@@ -164,7 +164,7 @@ class Testbed(contextlib.ExitStack):
         if firewall.is_possible(self.kafka_host):
             self.enter_context(self._guarded())
         else:
-            self.say(
+            self.log_progress(
                 "Nothing keeps the clients from Kafka: this needs root, and a Kafka that is"
                 " not on 127.0.0.1."
             )
@@ -193,7 +193,7 @@ class Testbed(contextlib.ExitStack):
             expect(not (count := barrier.count()), f"Clients have sent {count} packets to Kafka.")
         expect(not scan.found, f"A response names Kafka's host: {scan.found[:1]}")
         expect(scan.bytes, "The scan has seen no response.")
-        self.say(
+        self.log_progress(
             f"no packet went to Kafka, and {scan.bytes:,} bytes of responses do not name it"
             + (f"; the scan has missed {scan.missed} packets" if scan.missed else "")
         )
@@ -206,7 +206,7 @@ class Testbed(contextlib.ExitStack):
                 f"Node {i} has ended with {status}.\n{self.roster.tails()}",
             )
 
-    def say(self, text):
+    def log_progress(self, text):
         print(f"{self.scenario}: {text}\n", end="")
 
     def name(self, what):
@@ -252,35 +252,35 @@ class Testbed(contextlib.ExitStack):
         expect(process.returncode == 0, f"{name} has ended with {process.returncode}: {output}")
         return output
 
-    def tool(self, name, *words, text=""):
+    def tool(self, name, *args, text=""):
         """Runs kafka-NAME.sh, and returns its lines, in which several blanks count as one."""
-        command = brokers.java(brokers.TOOLS[name], "--bootstrap-server", self.bootstrap, *words)
+        command = brokers.java(brokers.TOOLS[name], "--bootstrap-server", self.bootstrap, *args)
         return [" ".join(line.split()) for line in self.run(name, command, text).splitlines()]
 
-    def rosterctl(self, *words):
+    def rosterctl(self, *args):
         admin = ",".join(f"127.0.0.1:{port}" for port in self.roster.admin_ports.values())
         program = pathlib.Path(self.options.binary).with_name("rosterctl")
-        return self.run("rosterctl", [program, "--bootstrap", admin, *words])
+        return self.run("rosterctl", [program, "--bootstrap", admin, *args])
 
     # Topics and records
 
-    def ask(self, api, version, fields, address=None):
+    def request(self, api, version, fields, address=None):
         """Sends a request to one of these addresses, and returns the response."""
         return self.until(
-            lambda: messages.ask(address or self.bootstrap, api, version, fields),
+            lambda: messages.send_request(address or self.bootstrap, api, version, fields),
             f"{api} is answered",
         )
 
     def partitions(self, topic, address=None):
         """The rows of Metadata for this topic."""
-        return self.ask(
+        return self.request(
             "Metadata", 12, {"Topics": [{"Name": topic}], "AllowAutoTopicCreation": False}, address
         )["Topics"][0]["Partitions"]
 
     def create_topic(self, what, partitions, replicas=1):
         """Makes a topic, waits until all brokers know its leaders, and returns its name."""
         topic = self.name(what)
-        (made,) = self.ask(
+        (made,) = self.request(
             "CreateTopics",
             7,
             {

@@ -18,7 +18,7 @@ PAGE = (ROOT / "docs/reference/workers.md").read_text()
 VARYING = {"version", "owner_epoch", "behind_ms", "member"}
 
 
-def essence(text):
+def normalize(text):
     return json.loads(
         text or "{}",
         object_hook=lambda fields: {
@@ -46,6 +46,9 @@ with (
     for entry in re.split(r"^\$ ", session, flags=re.M)[1:]:
         command, shown = entry.split("\n", 1)
         print(f"EPOCH={epoch}; {command}; echo; echo end", file=shell.stdin, flush=True)
-        said = "".join(iter(lambda: next(shell.stdout), "end\n")).strip()
-        epoch = essence(said).get("release", {}).get("bots/bob")
-        assert essence(said) == essence(shown.replace("$EPOCH", str(epoch))), (command, said)
+        output = "".join(iter(lambda: next(shell.stdout), "end\n")).strip()
+        epoch = normalize(output).get("release", {}).get("bots/bob")
+        assert normalize(output) == normalize(shown.replace("$EPOCH", str(epoch))), (
+            command,
+            output,
+        )

@@ -49,8 +49,8 @@ class Prometheus:
         """Returns (labels, number) pairs; none while Prometheus starts."""
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
-            with opener.open(self.url + urllib.parse.quote(expression)) as answer:
-                rows = json.load(answer)["data"]["result"]
+            with opener.open(self.url + urllib.parse.quote(expression)) as response:
+                rows = json.load(response)["data"]["result"]
         except OSError as error:
             if getattr(error, "code", 503) != 503:
                 raise AssertionError(f"{expression}: {error.read()}") from None

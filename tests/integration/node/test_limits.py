@@ -121,7 +121,7 @@ class Limits(NodeTest):
         with node.client() as client:
             self.assertEqual(client.create_topic("wide", 20000), 0)
         flood = 200
-        with contextlib.ExitStack() as stack, select.epoll() as answers:
+        with contextlib.ExitStack() as stack, select.epoll() as responses:
             clients = [
                 stack.enter_context(
                     socket.create_connection(
@@ -133,14 +133,14 @@ class Limits(NodeTest):
             for client in clients:
                 client.sendall(heartbeat_v1(1))
                 client.recv(14, socket.MSG_WAITALL)
-                answers.register(client, select.EPOLLIN | select.EPOLLONESHOT)
+                responses.register(client, select.EPOLLIN | select.EPOLLONESHOT)
             node.process.send_signal(signal.SIGSTOP)
             for client in clients:
                 client.sendall(request(3, 1, 2, struct.pack(">i", -1)))  # Metadata of all topics
             node.process.send_signal(signal.SIGCONT)
             others, order = {client.fileno() for client in clients[flood:]}, []
             while others.isdisjoint(order):
-                order += [fd for fd, _ in answers.poll(SECONDS) or self.fail("no answer")]
+                order += [fd for fd, _ in responses.poll(SECONDS) or self.fail("no answer")]
         self.assertLess(min(i for i, fd in enumerate(order) if fd in others), flood // 2)
 
     def test_pipelined_requests(self):

@@ -171,7 +171,7 @@ class Protocol(NodeTest):
         with node.client() as client:
             self.assertEqual(client.create_topic("jobs", 1), 0)
             pipelined = []
-            client.send = lambda *asked: pipelined.append(client.frame(*asked))
+            client.send = lambda *requested: pipelined.append(client.frame(*requested))
             client.commit_begin("g", {("jobs", 0): 5})
             # is rejected at once, while the first commit needs a disk write
             client.commit_begin("g", {("none", 0): 6})
@@ -192,7 +192,7 @@ class Protocol(NodeTest):
             joined = client.join("g", version=2)
             self.assertEqual(client.sync("g", joined.generation, joined.member), (0, b""))
             last = []
-            leaver.send = lambda *asked: last.append(leaver.frame(*asked))
+            leaver.send = lambda *requested: last.append(leaver.frame(*requested))
             leaver.commit_begin("g", {("jobs", 0): 5}, joined.generation, joined.member)
             leaver.commit_begin("g", {("jobs", 0): 6}, joined.generation, joined.member)
             leaver.heartbeat_begin("g", joined.generation, joined.member)

@@ -36,11 +36,11 @@ class Reload(ServiceTest):
             **settings,
         )
 
-    def reload(self, node, text, answer="INFO reloaded"):
-        before = node.text().count(answer)
+    def reload(self, node, text, response="INFO reloaded"):
+        before = node.text().count(response)
         self.file("roster.properties", text)
         node.process.send_signal(signal.SIGHUP)
-        node.wait_for(answer, before + 1)
+        node.wait_for(response, before + 1)
 
     def test_a_limit_of_the_coordinator(self):
         node = self.make_with("coordinator.max.partitions=4").start()

@@ -35,7 +35,7 @@ class Case(unittest.TestCase):
 
     def commit(self, nodes, number):
         """Proposes [number], and waits until all running nodes have applied it."""
-        nodes.wait_leader().ask(f"propose {number}", "proposed 0")
+        nodes.wait_leader().request(f"propose {number}", "proposed 0")
         wait_until(lambda: all(number in node.ids() for node in nodes.alive()), "it on all nodes")
 
     def check_all_there(self, nodes):

@@ -81,19 +81,19 @@ class Node:
                 if left <= 0 or not self.changed.wait(left):
                     raise NodesError(f"node {self.number}: no line like {pattern!r}")
 
-    def ask(self, text, pattern, timeout_s=15.0):
+    def request(self, text, pattern, timeout_s=15.0):
         since = len(self.lines)
         self.send(text)
         return self.wait_line(pattern, since, timeout_s)[1]
 
     def status(self, timeout_s=15.0):
-        match = self.ask("status", r"^status (.*)", timeout_s)
+        match = self.request("status", r"^status (.*)", timeout_s)
         pairs = dict(item.split("=") for item in match.group(1).split())
         return {name: value if name == "hash" else int(value) for name, value in pairs.items()}
 
     def ids(self):
         path = os.path.join(self.directory, f"dump{self.number}")
-        self.ask(f"dump {path}", r"^dumped ")
+        self.request(f"dump {path}", r"^dumped ")
         with open(path) as file:
             return [int(line) for line in file]
 

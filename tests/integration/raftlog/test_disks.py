@@ -102,7 +102,7 @@ class DisksTest(Case):
             nodes.start()
             leader = nodes.wait_leader()
             victim = nodes[leader.number % 3 + 1]
-            victim.ask("status", "^status")
+            victim.request("status", "^status")
             backup = victim.data + ".old"
             self.commit(nodes, 1)
             victim.kill()
@@ -154,7 +154,7 @@ class DisksTest(Case):
                 "leadership with the one that has room",
                 40,
             )
-            nodes[1].ask("propose 1", "proposed 0")
+            nodes[1].request("propose 1", "proposed 0")
             nodes.wait_equal(count=3)
             wait_until(
                 lambda: all("raftlog_disk_low" in nodes[n].log() for n in (2, 3)), "the warnings"
@@ -163,7 +163,7 @@ class DisksTest(Case):
             # The other nodes reject leadership, which does not go to and fro.
             leader = nodes.wait_leader(other_than=1)
             term = leader.status()["term"]
-            leader.ask("propose 2", "proposed -2")
+            leader.request("propose 2", "proposed -2")
             time.sleep(3)
             self.assertEqual(leader.status()["term"], term)
 

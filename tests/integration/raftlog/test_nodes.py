@@ -156,7 +156,7 @@ class NodesTest(Case):
             self.commit(nodes, 1)
             away.kill()
             for number in range(2, 41):
-                first.ask(f"propose {number}", "proposed 0")
+                first.request(f"propose {number}", "proposed 0")
             wait_until(lambda: 40 in second.ids(), "12 MB of entries")
             first.kill()
             away.start()
@@ -173,7 +173,7 @@ class NodesTest(Case):
             nodes[3].start("diverge_at=100")
             leader = nodes.wait_leader()
             if leader.number == 3:
-                leader.ask("transfer 30000", "transferred 1")
+                leader.request("transfer 30000", "transferred 1")
             nodes.wait_leader(other_than=3).send("load 1 100")
             self.assertEqual(nodes[3].wait_end(), 70)
             self.assertIn("raftlog_state_diverged", nodes[3].log())
@@ -185,7 +185,7 @@ class NodesTest(Case):
             for _ in range(5):
                 leader = nodes.wait_leader()
                 time.sleep(0.5)
-                leader.ask("transfer 30000", "transferred 1")
+                leader.request("transfer 30000", "transferred 1")
                 nodes.wait_leader(other_than=leader.number)
             self.check_all_there(nodes)
             self.check_logs(nodes, 3)
@@ -195,7 +195,7 @@ class NodesTest(Case):
         opened at all."""
         with self.nodes(3, "load=20", "size=100", EAGER) as nodes:
             nodes[1].start()
-            nodes[1].ask("status", "^status")
+            nodes[1].request("status", "^status")
             nodes[1].send("quit")
             self.assertEqual(nodes[1].wait_end(), 0)
             nodes.start()

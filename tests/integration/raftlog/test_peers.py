@@ -109,7 +109,7 @@ class PeersTest(Case):
                 self.assertTrue(leader.is_alive())
             self.assertIn("raftlog_peer_ended node=3 reason='bad-", leader.log())
             nodes.start()
-            leader.ask("propose 1", "proposed 0")
+            leader.request("propose 1", "proposed 0")
             self.check_all_there(nodes)
             self.check_logs(nodes, 3)
 

@@ -19,12 +19,13 @@ def take(connection, count):
 
 
 class Tap:
-    """Passes connections on to [target]. meddle(dialer, acceptor) may begin each, and returns the
-    two ends. .heard has a pair of byte arrays for each: from the dialer, and from the acceptor."""
+    """Passes connections on to [target]. tamper(dialer, acceptor) may begin each, and returns the
+    two ends. .captured has a pair of byte arrays for each: from the dialer, and from the
+    acceptor."""
 
-    def __init__(self, port, target, meddle=None):
-        self.port, self.target, self.meddle = port, target, meddle
-        self.heard = []
+    def __init__(self, port, target, tamper=None):
+        self.port, self.target, self.tamper = port, target, tamper
+        self.captured = []
         self.flips = False  # the last bit of all that passes
         self.listener = socket.create_server(("127.0.0.1", port))
         self.thread = threading.Thread(target=self.accept, daemon=True)
@@ -50,22 +51,22 @@ class Tap:
         ):
             for end in dialer, acceptor:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            ends = self.meddle(dialer, acceptor) if self.meddle else (dialer, acceptor)
-            heard = bytearray(), bytearray()
-            self.heard.append(heard)
+            ends = self.tamper(dialer, acceptor) if self.tamper else (dialer, acceptor)
+            captured = bytearray(), bytearray()
+            self.captured.append(captured)
             with ends[0], ends[1]:
                 while True:
                     for end in select.select(ends, [], [])[0]:
                         data = end.recv(65536)
                         if not data:
                             return
-                        heard[ends.index(end)].extend(data)
+                        captured[ends.index(end)].extend(data)
                         ends[1 - ends.index(end)].sendall(
                             data[:-1] + bytes([data[-1] ^ self.flips])
                         )
 
-    def has_heard(self, text):
-        return any(text in side for pair in list(self.heard) for side in pair)
+    def has_captured(self, text):
+        return any(text in side for pair in list(self.captured) for side in pair)
 
 
 def strip_offers(dialer, acceptor):
@@ -80,7 +81,7 @@ def strip_offers(dialer, acceptor):
 def between_sessions(authority, certificate):
     """Has a certificate that both nodes accept, and a TLS session with each of them."""
 
-    def meddle(dialer, acceptor):
+    def tamper(dialer, acceptor):
         acceptor.sendall(take(dialer, OPENING))
         dialer.sendall(take(acceptor, OPENING))
         acceptor.sendall(take(dialer, KNOCK))
@@ -91,17 +92,17 @@ def between_sessions(authority, certificate):
             authority.context(certificate).wrap_socket(acceptor, server_hostname="127.0.0.1"),
         )
 
-    return meddle
+    return tamper
 
 
-def server_hello(said):
+def server_hello(data):
     """The numbers of the extensions with which an acceptor has begun TLS."""
     at = OPENING + 5 + 4 + 2 + 32
-    at += 1 + said[at] + 2 + 1
-    end = at + 2 + struct.unpack_from(">H", said, at)[0]
+    at += 1 + data[at] + 2 + 1
+    end = at + 2 + struct.unpack_from(">H", data, at)[0]
     found, at = set(), at + 2
     while at < end:
-        number, length = struct.unpack_from(">HH", said, at)
+        number, length = struct.unpack_from(">HH", data, at)
         found.add(number)
         at += 4 + length
     return found

@@ -313,13 +313,13 @@ class Nodes(RulesTest):
 
 
 class Commands(http_api.AdminTest):
-    def ctl(self, *words, status=0):
-        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", *words)
+    def ctl(self, *args, status=0):
+        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", *args)
         self.assertEqual(done.returncode, status, done)
         return done
 
-    def acl(self, *words):
-        rows = json.loads(self.ctl("acl", *words, "-o", "json").stdout)["acls"]
+    def acl(self, *args):
+        rows = json.loads(self.ctl("acl", *args, "-o", "json").stdout)["acls"]
         return [" ".join(row.values()) for row in rows]
 
     def test_acls_are_written_before_the_rules_are_on(self):
@@ -345,7 +345,7 @@ class Commands(http_api.AdminTest):
         self.acl("add", "bob", "--role", "monitor")
         self.assertEqual(self.acl("list", "ann"), worker + denials)
         self.assertIn("not enforced", self.ctl("acl", "list").stderr)
-        for words, problem in [
+        for args, problem in [
             ("--role boss", "worker, operator or monitor"),
             ("--role worker", "Name the groups"),
             ("--allow read", "Name groups"),
@@ -355,7 +355,7 @@ class Commands(http_api.AdminTest):
             ("--role monitor --deny read", "only with"),
             ("--role monitor --host localhost", "never match"),
         ]:
-            self.assertIn(problem, self.ctl("acl", "add", "ann", *words.split(), status=1).stderr)
+            self.assertIn(problem, self.ctl("acl", "add", "ann", *args.split(), status=1).stderr)
         self.ctl("acl", "add", *role, "--topic", "u", status=2)
         self.assertEqual(self.acl("remove", "--execute", *role), worker)
         self.ctl("acl", "remove", "--execute", "ann", status=1)

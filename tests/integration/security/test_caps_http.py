@@ -14,9 +14,9 @@ class Caps(https_api.Case):
         self.cluster.create_topic("jobs", 1)
 
     def assert_rejected(self, link, user, key):
-        answer = link.put("GET", "/v1/groups", who=bearer(user)).answer()
-        self.assertEqual(answer.status, 429, answer)
-        self.assertIn(f"{key} allows", answer.json["message"])
+        response = link.put("GET", "/v1/groups", who=bearer(user)).read_response()
+        self.assertEqual(response.status, 429, response)
+        self.assertIn(f"{key} allows", response.json["message"])
         self.assertIsNone(link.sock)  # the answer has said that the connection ends
         self.assertIn(
             f'limit key={key} effect=closed user="{user}" client=/127.0.0.1',
@@ -24,7 +24,7 @@ class Caps(https_api.Case):
         )
 
     def status(self, link, user, target="/v1/groups"):
-        return link.put("GET", target, who=bearer(user)).answer().status
+        return link.put("GET", target, who=bearer(user)).read_response().status
 
     def send_heartbeat(self, link, user):
         return (
@@ -34,7 +34,7 @@ class Caps(https_api.Case):
                 {"version": 0, "topics": ["jobs"], "wait_ms": 0},
                 bearer(user),
             )
-            .answer()
+            .read_response()
             .status
         )
 
@@ -63,13 +63,13 @@ class Caps(https_api.Case):
         began = time.monotonic()
         first, served = self.link(), 1
         self.assertEqual(self.status(first, "ann"), 200)
-        while (answer := self.send("GET", "/v1/groups", who=bearer("ann"))).status == 200:
+        while (response := self.send("GET", "/v1/groups", who=bearer("ann"))).status == 200:
             served += 1
             self.assertLessEqual(served, 2 + 2 * (time.monotonic() - began))
             self.assertLess(served, 100)
         self.assertGreaterEqual(served, 2)
-        self.assertEqual(answer.status, 429, answer)
-        self.assertIn(f"{key} allows", answer.json["message"])
+        self.assertEqual(response.status, 429, response)
+        self.assertIn(f"{key} allows", response.json["message"])
         self.assertEqual([self.status(first, user) for user in ("ann", "root", "ann")], [200] * 3)
         self.assertEqual(
             [self.send_heartbeat(self.link("workers"), "ann") for _ in range(3)], [200] * 3

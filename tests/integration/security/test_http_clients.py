@@ -31,7 +31,7 @@ class DecoyServer(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        self.server.asked.append(self.path)
+        self.server.requested.append(self.path)
         self.send_response(307)
         self.send_header("Location", self.server.to + self.path)
         self.send_header("Content-Length", len(self.server.body))
@@ -62,7 +62,7 @@ class Case(https_api.Case):
 
     def decoy(self, certificate, to="", body=None):
         server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), DecoyServer)
-        server.asked, server.to, server.body = [], to, json.dumps(body or {}).encode()
+        server.requested, server.to, server.body = [], to, json.dumps(body or {}).encode()
         server.url = f"http{'s' if certificate else ''}://127.0.0.1:{server.server_port}"
         if certificate:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -111,16 +111,18 @@ class Workers:
         self.prepare()
         node, foreign = self.ca.node(), certificates.Authority(self.files / "other").node()
         traps = self.decoy(None), self.decoy(node), self.decoy(foreign)
-        lures = [
+        redirectors = [
             self.decoy(node, trap.url, body)
             for trap, body in zip(traps, ({"code": 41}, {"of": "a gateway"}, {"code": 41}))
         ]
         self.run_worker(
-            self.command(",".join(decoy.url for decoy in lures), "2000"),
+            self.command(",".join(decoy.url for decoy in redirectors), "2000"),
             ROSTER_TOKEN_FILE=self.file("token", "x"),
         )
-        self.wait(lambda: all(len(decoy.asked) > 2 for decoy in lures), 30, "they are not asked")
-        self.assertEqual([trap.asked for trap in traps], [[], [], []])
+        self.wait(
+            lambda: all(len(decoy.requested) > 2 for decoy in redirectors), 30, "they are not asked"
+        )
+        self.assertEqual([trap.requested for trap in traps], [[], [], []])
 
 
 class Library(Workers, Case):
@@ -152,9 +154,9 @@ class Library(Workers, Case):
             worker = self.run_worker(
                 self.command(f"{host}:{wrong.server_port},{host}:{right.server_port}", "2000")
             )
-            self.wait(lambda: len(right.asked) > 2, 30, "the matching node is not asked")
+            self.wait(lambda: len(right.requested) > 2, 30, "the matching node is not asked")
             worker.kill()
-            self.assertEqual(wrong.asked, [])
+            self.assertEqual(wrong.requested, [])
 
     def test_a_file_that_cannot_be_read_is_named_and_ends_the_worker(self):
         self.prepare()
@@ -184,7 +186,7 @@ class Library(Workers, Case):
             self.assertEqual(ended.returncode, 1, ended)
             self.assertRegex(ended.stderr, f"401: unreadable credentials: .*{re.escape(path)}")
             self.assertNotRegex(ended.stderr, r"no leader|Answer\[")
-        self.assertEqual(decoy.asked, [])
+        self.assertEqual(decoy.requested, [])
 
 
 class Work(Workers, Case):
@@ -215,7 +217,7 @@ class Rosterctl(Case):
         ca = "--ca-file", self.ca.ca
         bob = *ca, "--user", "bob", "--password-file", self.file("password", PASSWORDS["bob"])
         at = f"127.0.0.1:{self.port()}"
-        for words, nodes, status, phrase in (
+        for args, nodes, status, phrase in (
             (ca, at, REJECTED, "--password-file"),
             ((*ca, "--token-file", self.files / "password"), at, REJECTED, "login has failed"),
             (bob, at, REJECTED, '"bob" lacks the permission "describe" on the topic "t". A super'),
@@ -226,7 +228,7 @@ class Rosterctl(Case):
             (("--ca-file", "/no/file"), at, USAGE, "/no/file: No such file"),
         ):
             self.assertIn(
-                phrase, self.ctl("topic", "describe", "t", *words, nodes=nodes, status=status)
+                phrase, self.ctl("topic", "describe", "t", *args, nodes=nodes, status=status)
             )
 
     def test_a_node_that_is_down_hides_no_tls_error(self):
@@ -252,8 +254,8 @@ class Rosterctl(Case):
         ):
             pem = subprocess.check_output(["openssl", "pkey", "-in", root.key, *form])
             key.write_bytes(pem.replace(b"\n", b"\r\n"))
-            said = self.ctl(*topics, "--cert-file", root.cert, "--key-file", key, status=status)
-        self.assertIn("without a passphrase", said)
+            output = self.ctl(*topics, "--cert-file", root.cert, "--key-file", key, status=status)
+        self.assertIn("without a passphrase", output)
         for size, status in (32768, REJECTED), (32769, USAGE):
             self.ctl(*topics, "--token-file", self.file("large", "x" * size), status=status)
 
@@ -312,8 +314,8 @@ class Rosterctl(Case):
             "the rules or the users are not back",
         )
         for topic, status in ("t", 201), ("u", 403):
-            answer = self.send("POST", "/v1/topics", {"topic": topic}, https_api.basic("bob"))
-            self.assertEqual(answer.status, status, answer)
+            response = self.send("POST", "/v1/topics", {"topic": topic}, https_api.basic("bob"))
+            self.assertEqual(response.status, status, response)
 
     def test_a_restore_into_empty_nodes(self):
         """They know no user, so it takes a token. Afterwards all is as in the backup."""
@@ -375,8 +377,8 @@ class Rosterctl(Case):
         )
         self.assertEqual(lists(), saved)
         for user, topic, status in ("bob", "t", 201), ("bob", "taboo", 403), ("root", "u", 401):
-            answer = self.send("POST", "/v1/topics", {"topic": topic}, https_api.basic(user))
-            self.assertEqual(answer.status, status, answer)
+            response = self.send("POST", "/v1/topics", {"topic": topic}, https_api.basic(user))
+            self.assertEqual(response.status, status, response)
 
 
 if __name__ == "__main__":

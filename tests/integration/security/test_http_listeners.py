@@ -47,7 +47,9 @@ class Logins(https_api.Case):
             (None, 401),
             ("bASIC" + basic("root")[5:], 200),
         ):
-            self.assertEqual(link.put("GET", "/v1/backup", None, who).answer().status, status)
+            self.assertEqual(
+                link.put("GET", "/v1/backup", None, who).read_response().status, status
+            )
 
         def checks():
             return base.status(self.cluster, 1)["login_checks"]
@@ -65,7 +67,7 @@ class Logins(https_api.Case):
     def test_a_connection_does_not_keep_an_old_password_or_a_deleted_user(self):
         def statuses():
             return [
-                link.put("GET", "/v1/backup", None, who).answer().status
+                link.put("GET", "/v1/backup", None, who).read_response().status
                 for who in (basic("bob"), basic("bob", "another"))
             ]
 
@@ -100,7 +102,7 @@ class Logins(https_api.Case):
         self.begin()
         for who, status in (None, 401), (basic("root", "wrong"), 401), (basic("bob"), 403):
             link = self.link().put("PUT", "/node/backup", None, who, {"Content-Length": "1000000"})
-            self.assertEqual(link.answer().status, status)
+            self.assertEqual(link.read_response().status, status)
 
     def test_certificates(self):
         """The admin port requires one and has no SASL. For the other port it is one way in."""
@@ -215,9 +217,11 @@ class Connections(https_api.Case):
             (moved.status, moved.headers["Location"]),
             (307, f"https://127.0.0.1:{self.port()}/v1/topics?limit=1"),
         )
-        told = http_api.send(self.port(), "GET", "/node", headers={"Authorization": bearer("root")})
-        self.assertEqual(told.status, 400)
-        self.assertIn("sent in the clear", told.json["message"])
+        response = http_api.send(
+            self.port(), "GET", "/node", headers={"Authorization": bearer("root")}
+        )
+        self.assertEqual(response.status, 400)
+        self.assertIn("sent in the clear", response.json["message"])
         self.wait_log(self.cluster, 1, "request_without_tls listener=admin")
 
     def test_a_slow_reader_gets_everything(self):
@@ -227,11 +231,13 @@ class Connections(https_api.Case):
         head = f"GET /openapi.json HTTP/1.1\r\nHost: x\r\nAuthorization: {bearer('root')}\r\n"
         one.sendall((f"{head}\r\n" * 99 + f"{head}Connection: close\r\n\r\n").encode())
 
-        def answered():
+        def request_count():
             return int(base.status(self.cluster, 1)["admin_requests"])
 
-        self.wait(lambda: 10 < answered() == answered(), 20, "the node does not come to rest")
-        self.assertLess(answered(), 100, "the node has kept answers that nobody reads")
+        self.wait(
+            lambda: 10 < request_count() == request_count(), 20, "the node does not come to rest"
+        )
+        self.assertLess(request_count(), 100, "the node has kept answers that nobody reads")
         with one, one.makefile("rb") as stream:
             self.assertEqual(stream.read().count(whole), 100)
 
@@ -302,16 +308,20 @@ class Connections(https_api.Case):
     def occupy(self, path, headers, source="127.0.0.1"):
         """Asks for more than the kernel's buffers take, and reads nothing."""
 
-        def answered():
+        def request_count():
             return int(base.status(self.cluster, 1)["admin_requests"])
 
-        before, one = answered(), self.enterContext(socket.socket())
+        before, one = request_count(), self.enterContext(socket.socket())
         one.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 500)  # keeps these buffers small
         one.bind((source, 0))
         one.connect(("127.0.0.1", self.port()))
         one = self.enterContext(self.context.wrap_socket(one, server_hostname="localhost"))
         one.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\n{headers}\r\n".encode() * 100)
-        self.wait(lambda: before < answered() == answered(), 20, "the node does not come to rest")
+        self.wait(
+            lambda: before < request_count() == request_count(),
+            20,
+            "the node does not come to rest",
+        )
         return one
 
     def test_requests_under_way_are_limited_and_probes_are_not(self):

@@ -33,7 +33,7 @@ NEEDS = (
     (r"DELETE /v1/topics/{topic}", "delete topic"),
     (r".* /v1/topics/.*", "alter topic"),
 )
-RIGHTS = sorted({right for _, right in NEEDS} - {"nothing", "login"})
+PERMISSIONS = sorted({right for _, right in NEEDS} - {"nothing", "login"})
 IMPLIES = {
     "read": "describe",
     "delete": "describe",
@@ -51,10 +51,10 @@ def gives(held, needed):
 class Routes(https_api.Case):
     def test_every_route(self):
         """Each user has the one right that is its name, and may read the topic "other"."""
-        self.begin(tokens=["none", *RIGHTS])
+        self.begin(tokens=["none", *PERMISSIONS])
         self.grant(
-            *((right, *right.split(), NAMES[right.split()[1]]) for right in RIGHTS),
-            *((right, "read", "topic", "other") for right in RIGHTS),
+            *((right, *right.split(), NAMES[right.split()[1]]) for right in PERMISSIONS),
+            *((right, "read", "topic", "other") for right in PERMISSIONS),
         )
         for listener in "admin", "workers":
             link = self.link(listener)
@@ -80,13 +80,13 @@ class Routes(https_api.Case):
         self.assertEqual("401" in statuses, needed != "nothing")
         self.assertTrue("403" in statuses or needed in ("nothing", "login"))
         for who in None, basic("root", "wrong"), bearer("stranger"):
-            answer = link.put(method, target, body, who).answer()
-            self.assertEqual(answer.status, 200 if needed == "nothing" else 401, answer)
-        for user in "none", *RIGHTS:
-            answer = link.put(method, target, body, bearer(user)).answer()
-            self.assertNotIn(answer.status, (401, 503), answer)
-            is_denied = answer.status == 403 and "AUTHORIZATION" in answer.json["error"]
-            self.assertEqual(is_denied, not gives(user, needed), (user, answer))
+            response = link.put(method, target, body, who).read_response()
+            self.assertEqual(response.status, 200 if needed == "nothing" else 401, response)
+        for user in "none", *PERMISSIONS:
+            response = link.put(method, target, body, bearer(user)).read_response()
+            self.assertNotIn(response.status, (401, 503), response)
+            is_denied = response.status == 403 and "AUTHORIZATION" in response.json["error"]
+            self.assertEqual(is_denied, not gives(user, needed), (user, response))
 
 
 class Visibility(https_api.Case):
@@ -95,13 +95,13 @@ class Visibility(https_api.Case):
         heartbeat = {"version": 0, "topics": topics, "session_ms": 600_000, "wait_ms": 0}
 
         def shards():
-            told = self.send("PUT", path, heartbeat, bearer(who), listener="workers").json
-            return len(told["shards"]) == len(topics) and told
+            response = self.send("PUT", path, heartbeat, bearer(who), listener="workers").json
+            return len(response["shards"]) == len(topics) and response
 
-        told = self.wait(shards, 10, "it gets no shards")
+        reported = self.wait(shards, 10, "it gets no shards")
         progress = {
             shard: {"owner_epoch": at["owner_epoch"], "offset": 1}
-            for shard, at in told["shards"].items()
+            for shard, at in reported["shards"].items()
         }
         saved = self.send(
             "PUT", path, {**heartbeat, "offsets": progress}, bearer(who), listener="workers"
@@ -131,10 +131,10 @@ class Visibility(https_api.Case):
             ("POST", "pause", {"all": True}, 202),
             ("GET", "policy", None, 200),
         ):
-            answer = self.send(method, "/v1/groups/g/" + route, body, bearer("ann"))
-            self.assertEqual(answer.status, status, answer)
-            self.assertNotIn(b"hidden-", answer.body)
-        self.assertEqual([pause["user"] for pause in answer.json["pauses"]], ["ann"])
+            response = self.send(method, "/v1/groups/g/" + route, body, bearer("ann"))
+            self.assertEqual(response.status, status, response)
+            self.assertNotIn(b"hidden-", response.body)
+        self.assertEqual([pause["user"] for pause in response.json["pauses"]], ["ann"])
 
     def test_a_drain_waits_for_hidden_shards(self):
         self.begin(tokens=["ann"])
@@ -263,11 +263,11 @@ class Visibility(https_api.Case):
                 for group in ("own", "hidden-group")
             ]
         }
-        answers = self.send("PUT", "/v1/heartbeats", listed, ann, listener="workers").json[
+        responses = self.send("PUT", "/v1/heartbeats", listed, ann, listener="workers").json[
             "responses"
         ]
-        self.assertEqual([answer["status"] for answer in answers], [200, 403])
-        self.assertIn('"read" on the group "hidden-group"', answers[1]["message"])
+        self.assertEqual([response["status"] for response in responses], [200, 403])
+        self.assertIn('"read" on the group "hidden-group"', responses[1]["message"])
         self.grant(("ann", "describe", "topic", "hidden-topic"))
         owners = self.send("GET", "/v1/groups/large/owners", who=ann, listener="workers").json[
             "owners"
@@ -292,7 +292,7 @@ class Visibility(https_api.Case):
             for who in (bearer("ann"), basic("bob"), bearer("eve"), bearer("root"))
         )
         self.as_root("POST", "/v1/acls/delete", {"user": "ann"})
-        self.assertEqual(ann.answer().status, 403)
+        self.assertEqual(ann.read_response().status, 403)
         self.as_root("DELETE", "/v1/users/bob")
         self.list_tokens("ann")
         self.wait(
@@ -301,7 +301,9 @@ class Visibility(https_api.Case):
             "the token still counts",
         )
         self.as_root("DELETE", member, listener="workers")
-        self.assertEqual([link.answer().status for link in (bob, eve, root)], [401, 401, 200])
+        self.assertEqual(
+            [link.read_response().status for link in (bob, eve, root)], [401, 401, 200]
+        )
 
     def test_a_login_must_last_until_the_body_has_come(self):
         """Otherwise a user who is being deleted could hold back a request that adds him again."""
@@ -318,22 +320,22 @@ class Visibility(https_api.Case):
         self.assertIn(b" 100 ", link.sock.recv(100))
         self.as_root("DELETE", "/v1/users/bob")
         link.send(body)
-        self.assertEqual(link.answer().status, 401)
+        self.assertEqual(link.read_response().status, 401)
 
     def test_create_is_enough_for_all_first_shards(self):
         """The coordinator decides about 250 names at a time."""
         self.begin(tokens=["ann"])
         self.grant(("ann", "create", "topic", "t"))
         for count, status in (251, 200), (251, 200), (252, 403):  # a worker may start again
-            answer = self.send(
+            response = self.send(
                 "POST",
                 "/v1/topics/t/shards",
                 {"create": [f"shard-{i}" for i in range(count)]},
                 bearer("ann"),
             )
-            self.assertEqual(answer.status, status, answer)
-        answer = self.send("POST", "/v1/topics", {"topic": "u", "partitions": 1}, bearer("ann"))
-        self.assertIn('"create" on the topic "u"', answer.json["message"])
+            self.assertEqual(response.status, status, response)
+        response = self.send("POST", "/v1/topics", {"topic": "u", "partitions": 1}, bearer("ann"))
+        self.assertIn('"create" on the topic "u"', response.json["message"])
 
     def test_the_audit_log(self):
         self.begin()
@@ -342,14 +344,14 @@ class Visibility(https_api.Case):
         self.send("GET", "/v1/backup", who=basic("root"))
         self.cluster.stop()
         text = (self.files / "audit").read_text()
-        for words in (
+        for args in (
             ("Basic", "bob", "wrong-password"),
             ("bob", "alter", "kafka-cluster"),
             ("root", "GET /v1/backup", "Success"),
         ):
             lines = [json.dumps(json.loads(line)).lower() for line in text.splitlines()]
             self.assertTrue(
-                any(all(word.lower() in line for word in words) for line in lines), (words, text)
+                any(all(word.lower() in line for word in args) for line in lines), (args, text)
             )
         self.assertNotRegex(text + self.cluster.log(1).read_text(), "hunter2|a secret|a colon")
 

@@ -51,11 +51,11 @@ class Members(https_api.Case):
                 (403, "PUT", self.path, HEARTBEAT),
                 (409, "PUT", f"{GROUP}/members/{uuid.uuid4()}", HEARTBEAT),
             ):
-                answer = self.call(user, *request)
-                self.assertEqual(answer.status, status, answer)
-                self.assertIn("another user", answer.json["message"])
-            answers = self.call(user, "PUT", "/v1/heartbeats", self.batch).json["responses"]
-            self.assertEqual(answers[0]["status"], 403)
+                response = self.call(user, *request)
+                self.assertEqual(response.status, status, response)
+                self.assertIn("another user", response.json["message"])
+            responses = self.call(user, "PUT", "/v1/heartbeats", self.batch).json["responses"]
+            self.assertEqual(responses[0]["status"], 403)
         self.assertIn('lacks the permission "delete"', self.remove("eve").json["message"])
         with groups.connect(self.cluster, self.node) as client:
             for named in (self.listed, None), ("", "n"):
@@ -91,8 +91,8 @@ class Members(https_api.Case):
 
     def test_nothing_shows_the_secret(self):
         self.join(1, {"log.level": "debug"})
-        answers = [self.as_root("GET", GROUP + view) for view in ("", "/owners", "/history")]
-        answers += [
+        responses = [self.as_root("GET", GROUP + view) for view in ("", "/owners", "/history")]
+        responses += [
             self.call("ann", "GET", f"{GROUP}/owners"),
             self.as_root("GET", "/v1/backup"),
             self.send("PUT", self.path, HEARTBEAT, bearer("ann"), listener="admin"),
@@ -107,7 +107,7 @@ class Members(https_api.Case):
         ]
         self.cluster.stop()
         logs = [path.read_bytes() for path in (self.files / "audit", self.cluster.log(1))]
-        for text in logs + [answer.body for answer in answers]:
+        for text in logs + [response.body for response in responses]:
             self.assertNotIn(self.secret[-12:].encode(), text)
         for text in logs:
             self.assertIn(f"{GROUP}/members/{self.listed}".encode(), text)

@@ -60,10 +60,10 @@ class PeersTest(LifecycleTest):
             self.cluster.node_dir(i) / "secret", "\n--- next secret ---\n".join(secrets) + "\n"
         )
 
-    def put_taps(self, meddle=None):
+    def put_taps(self, tamper=None):
         """Each node reaches each other one through a tap."""
         ports = self.cluster.peer_ports
-        taps = {i: tap.Tap(port + TAP_PORTS, port, meddle) for i, port in ports.items()}
+        taps = {i: tap.Tap(port + TAP_PORTS, port, tamper) for i, port in ports.items()}
         for i in ports:
             self.addCleanup(taps[i].close)
             self.set(
@@ -150,7 +150,7 @@ class Running(PeersTest):
     def test_tls_is_turned_on_and_secrets_rotate_under_commits(self):
         def is_overheard():
             mark = self.replicate()
-            return any(one.has_heard(mark) for one in taps)
+            return any(one.has_captured(mark) for one in taps)
 
         cluster = self.make(3, {"peer.tls": "accept"})
         taps = self.put_taps()
@@ -169,14 +169,14 @@ class Running(PeersTest):
             self.wait_all("secret")
             self.assertFalse(is_overheard())
             for one in taps:
-                one.heard.clear()
+                one.captured.clear()
             self.set_all("require")
             self.rotate(NEW, THIRD)
             self.assertFalse(is_overheard())
-            self.assertFalse(any(one.has_heard(b"roster-test") for one in taps), "a hello")
-            said = next(said for one in taps for _, said in one.heard if len(said) > 200)
+            self.assertFalse(any(one.has_captured(b"roster-test") for one in taps), "a hello")
+            data = next(data for one in taps for _, data in one.captured if len(data) > 200)
             self.assertEqual(
-                tap.server_hello(said), {PRE_SHARED_KEY, SUPPORTED_VERSIONS, KEY_SHARE}
+                tap.server_hello(data), {PRE_SHARED_KEY, SUPPORTED_VERSIONS, KEY_SHARE}
             )
             with self.logs(1, "peer_secrets_rejected"):
                 self.give_secrets(1, THIRD, "short")
@@ -306,7 +306,7 @@ class Attackers(PeersTest):
         for i in 1, 2:
             self.set(i, node.settings("peer."))
         self.check_rejected()
-        self.assertTrue(any(one.has_heard(b"roster-test") for one in taps), "TLS was not broken")
+        self.assertTrue(any(one.has_captured(b"roster-test") for one in taps), "TLS was not broken")
 
     def test_a_dropped_secret_ends_its_connections_and_require_rejects_plain_ones(self):
         def dial(secret):

@@ -33,9 +33,9 @@ def throttle_of(client):
 
 
 class Storage(http_api.AdminTest):
-    def ctl(self, cluster, *words):
+    def ctl(self, cluster, *args):
         done = subprocess.run(
-            [ROSTERCTL, "--bootstrap", f"127.0.0.1:{cluster.admin_ports[1]}", *words],
+            [ROSTERCTL, "--bootstrap", f"127.0.0.1:{cluster.admin_ports[1]}", *args],
             capture_output=True,
             text=True,
             check=False,
@@ -209,8 +209,8 @@ class Effects(http_api.AdminTest):
         self.cluster.create_topic("jobs", 1)
         self.set({"user": None}, PERCENT, TINY)
         self.assertEqual(http_api.get(self.cluster, 1, "/v1/topics").status, 200)
-        answer = http_api.get(self.cluster, 1, "/v1/topics")
-        self.assertEqual((answer.status, answer.headers["Retry-After"]), (429, "1"))
+        response = http_api.get(self.cluster, 1, "/v1/topics")
+        self.assertEqual((response.status, response.headers["Retry-After"]), (429, "1"))
         self.assertEqual(throttle_of(self.connect("any")), 1000)
         self.assertEqual(self.send_heartbeat(), 200)
         self.assertEqual(
@@ -222,15 +222,17 @@ class Effects(http_api.AdminTest):
         self.begin()
         self.set({"user": None}, MUTATIONS, 0.1)  # each partition is a debt of 10 s, of 11 allowed
         body = array(string(name) + int32(1) + int16(-1) + int32(0) + int32(0) for name in "abc")
-        answers = [http_api.post(self.cluster, 1, "/v1/topics", {"topic": name}) for name in "xyz"]
-        self.assertEqual([answer.status for answer in answers], [201, 201, 429])
-        self.assertIn(int(answers[2].headers["Retry-After"]), range(2, 11))
+        responses = [
+            http_api.post(self.cluster, 1, "/v1/topics", {"topic": name}) for name in "xyz"
+        ]
+        self.assertEqual([response.status for response in responses], [201, 201, 429])
+        self.assertIn(int(responses[2].headers["Retry-After"]), range(2, 11))
         for method, target, change in (
             ("PUT", "/v1/topics/x/partitions", {"partitions": 2}),
             ("DELETE", "/v1/topics/x", None),
         ):
-            answer = http_api.send(self.cluster.admin_ports[1], method, target, change)
-            self.assertEqual(answer.json["code"], THROTTLED)
+            received = http_api.send(self.cluster.admin_ports[1], method, target, change)
+            self.assertEqual(received.json["code"], THROTTLED)
         response = self.connect("old").call(wire.CREATE_TOPICS, 2, body + int32(5000) + b"\0")
         self.assertGreater(response.int32(), 30_000)
         self.assertEqual(

@@ -112,9 +112,9 @@ class Roles(https_api.Case):
         ):
             self.run_as("monitor", line)
         for path in "/", "/metrics":
-            answer = self.send("GET", path, who=https_api.bearer("monitor"))
-            self.assertEqual(answer.status, 200, answer)
-        self.assertIn(b'group="crawl-1"', answer.body)
+            response = self.send("GET", path, who=https_api.bearer("monitor"))
+            self.assertEqual(response.status, 200, response)
+        self.assertIn(b'group="crawl-1"', response.body)
 
         for line in (
             "acl add operator --allow alter --cluster",

@@ -257,9 +257,9 @@ class Mechanisms(sasl.SaslTest):
             lambda f: f.replace(",p=", ",x=y,p="),
         ):
             self.assertEqual(self.exchange(alice(), change=change), FAILED)
-        heard = []
-        self.assertEqual(self.exchange(alice(), change=lambda f: heard.append(f) or f), 0)
-        self.assertEqual(self.exchange(alice(), change=lambda _: heard[0]), FAILED)
+        received = []
+        self.assertEqual(self.exchange(alice(), change=lambda f: received.append(f) or f), 0)
+        self.assertEqual(self.exchange(alice(), change=lambda _: received[0]), FAILED)
 
     def plain(self):
         self.assertEqual(self.first_step("alice\0alice\0secret", PLAIN), 0)

@@ -48,13 +48,13 @@ class Traffic(TlsTest):
                 manual.socket.sendall(data[i : i + 1])
 
         drip(manual.hello())
-        manual.shake().tls.write(API_VERSIONS)
+        manual.handshake().tls.write(API_VERSIONS)
         drip(manual.take())
         self.assertTrue(manual.response())
 
     def test_requests_that_wait_behind_a_limit_need_no_further_byte(self):
         self.start(connection_max_pipelined_requests=1)
-        manual = self.manual().shake()
+        manual = self.manual().handshake()
         manual.tls.write(API_VERSIONS * 3000)  # three records, right behind the handshake
         for _ in range(3000):
             self.assertTrue(manual.response())
@@ -81,7 +81,7 @@ class Traffic(TlsTest):
 
     def test_the_budget_counts_half_a_record(self):
         self.start()
-        manual = self.manual().shake()
+        manual = self.manual().handshake()
         self.assertTrue(manual.is_served())
         manual.tls.write(node.request(18, 0, 1, bytes(16000)))
         manual.socket.sendall(manual.take()[:-1])
@@ -93,7 +93,7 @@ class Traffic(TlsTest):
         self.start()
         self.plain().create_topic("jobs", 1)
         for offset, (notifies, shuts) in enumerate([(True, False), (False, True), (True, True)]):
-            manual, writer = self.manual().shake(), self.plain()
+            manual, writer = self.manual().handshake(), self.plain()
             writer.socket.close()
             writer.socket = type("Pen", (), {"sendall": staticmethod(manual.tls.write)})
             writer.commit_begin("g", {("jobs", 0): offset})
@@ -118,7 +118,7 @@ class Traffic(TlsTest):
 
     def test_a_forged_record_ends_the_connection(self):
         self.start()
-        manual = self.manual().shake()
+        manual = self.manual().handshake()
         self.assertTrue(manual.is_served())
         manual.tls.write(API_VERSIONS)
         record = manual.take()
@@ -198,7 +198,7 @@ class Principals(TlsTest):
 
     def assert_rejected(self, certificate, alert):
         with self.assertRaisesRegex(ssl.SSLError, alert):
-            self.manual(self.ca.context(certificate)).shake().is_served()
+            self.manual(self.ca.context(certificate)).handshake().is_served()
 
     def test_required(self):
         self.begin(ssl_client_auth="required")
@@ -229,10 +229,12 @@ class Principals(TlsTest):
         self.assertEqual(self.user_of(self.client(alice)), "alice")
         self.assertEqual(self.user_of(self.client()), "ANONYMOUS")
         self.assert_rejected(self.ca.client("old", days=-1), "CERTIFICATE_EXPIRED")
-        self.assertFalse(self.manual(self.ca.context(self.ca.client("Alice"))).shake().is_served())
+        self.assertFalse(
+            self.manual(self.ca.context(self.ca.client("Alice"))).handshake().is_served()
+        )
         self.node.wait_for('rules give no name to this subject: CN=Alice"')
         reserved = self.ca.context(self.ca.client("/OU=workers/CN=kafka:ann"))
-        self.assertFalse(self.manual(reserved).shake().is_served())
+        self.assertFalse(self.manual(reserved).handshake().is_served())
 
     def test_a_certificate_that_nobody_has_asked_for_counts_for_nothing(self):
         self.begin()

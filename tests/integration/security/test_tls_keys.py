@@ -130,8 +130,8 @@ class Stores(TlsTest):
                 }
             )
             self.assertEqual(status, 78, text)
-            for i, (_, words) in enumerate(some):
-                self.assertIn(words, text.partition(f"TLS of L{i}: ")[2].partition("\n")[0], text)
+            for i, (_, phrase) in enumerate(some):
+                self.assertIn(phrase, text.partition(f"TLS of L{i}: ")[2].partition("\n")[0], text)
         self.assertEqual(
             self.check(**{"ssl.keystore.location": file("full", full)}),
             (0, "the configuration is valid\n"),
@@ -181,14 +181,14 @@ class Renewal(TlsTest):
             time.time() + 365 * DAY,
             delta=3600,
         )
-        old, shaking = self.client(), self.manual().shake()
+        old, handshaking = self.client(), self.manual().handshake()
         below = certificates.Authority(self.keys, "Below", days=20, issuer=self.ca)
         new = below.node(days=30)
         write(path, read(new.pem))
         self.wait_metric("roster_tls_reloads_total", 1)
         self.assertEqual(self.shown(), new.der())
         self.assertAlmostEqual(self.metric(EXPIRY), time.time() + 20 * DAY, delta=3600)
-        self.assertTrue(old.metadata() and shaking.is_served())
+        self.assertTrue(old.metadata() and handshaking.is_served())
         broken = [
             read(self.own.pem)[:-99],
             read(self.ca.node(days=-1).pem),

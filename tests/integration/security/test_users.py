@@ -136,14 +136,14 @@ class Nodes(sasl.SaslTest):
         self.assertIn(b"carol", backup)
 
     def a_deletion_closes_connections(self):
-        doomed = [self.logged_in("bob", "next", node=i) for i in self.cluster.ids]
+        victims = [self.logged_in("bob", "next", node=i) for i in self.cluster.ids]
         others = [self.logged_in(node=i) for i in self.cluster.ids]
         logins.set_user(self.tool, "alice", "secret")
         self.assertEqual(
-            alter(doomed[self.cluster.wait_leader() - 1], [], [deletion("bob")]), {"bob": 0}
+            alter(victims[self.cluster.wait_leader() - 1], [], [deletion("bob")]), {"bob": 0}
         )
         logins.set_user(self.tool, "bob", "next")
-        for client in doomed:
+        for client in victims:
             self.assert_closed(client)
         for client in others:
             client.metadata([])
@@ -175,9 +175,9 @@ class Nodes(sasl.SaslTest):
 
 
 class Tools(sasl.SaslTest):
-    def ctl(self, *words, stdin=""):
+    def ctl(self, *args, stdin=""):
         done = subprocess.run(
-            [ROSTERCTL, "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "user", *map(str, words)],
+            [ROSTERCTL, "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "user", *map(str, args)],
             input=stdin,
             text=True,
             capture_output=True,
@@ -198,8 +198,8 @@ class Tools(sasl.SaslTest):
         self.assertEqual((status, self.outcome("c", password.rstrip("\n"))), (0, 0))
         self.assertEqual(
             [
-                self.ctl(*words)[0]
-                for words in (
+                self.ctl(*args)[0]
+                for args in (
                     ("add", "d"),
                     ("add", "d", "password"),
                     ("passwd", "d", "--generate"),
@@ -282,7 +282,7 @@ class FirstUsers(sasl.SaslTest):
     def test_mistakes_are_named_without_the_password(self):
         self.prepare("")
         many = "".join(f"SCRAM-SHA-256=[name={i},password=p]\n" for i in range(20))
-        for text, words in (
+        for text, phrases in (
             ("", "names no user"),
             ("\nthe-password", "users:2: write NAME"),
             ("a:", "a password has"),
@@ -297,7 +297,7 @@ class FirstUsers(sasl.SaslTest):
         ):
             self.file.write_text(text)
             found = self.problem()
-            self.assertTrue(words in found if words else found == "", (text, found))
+            self.assertTrue(phrases in found if phrases else found == "", (text, found))
             self.assertNotIn("the-password", found)
         self.file.chmod(0o644)
         self.assertIn("chmod 600", self.problem())

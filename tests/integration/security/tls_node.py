@@ -47,7 +47,7 @@ class ManualTls:
                 else:
                     self.incoming.write_eof()
 
-    def shake(self):
+    def handshake(self):
         """With TLS 1.3, the client's last bytes of the handshake are still to be taken."""
         self.until(self.tls.do_handshake)
         return self

@@ -62,10 +62,10 @@ class Browser:
                 return message["result"]
             self.events.append(message)
 
-    def processor_s(self):
+    def cpu_s(self):
         return sum(one["cpuTime"] for one in self.call("SystemInfo.getProcessInfo")["processInfo"])
 
-    def heard(self, method):
+    def captured(self, method):
         return [event["params"] for event in self.events if event["method"] == method]
 
     def value(self, script):
@@ -81,7 +81,7 @@ class Browser:
         while not holds():
             assert time.monotonic() < deadline, (
                 self.value("document.body.innerText"),
-                self.heard("Runtime.consoleAPICalled")[-1:],
+                self.captured("Runtime.consoleAPICalled")[-1:],
             )
             time.sleep(0.02)
 

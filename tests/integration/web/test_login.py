@@ -44,7 +44,7 @@ class Login(https_api.Case):
         self.assertEqual(tab.texts(".groups a.name"), ["mine"])
         visit(f"https://{site}/#view=group&group=theirs", "lacks the permission")
         visit(f"https://{site}/#view=nodes", "serves this page")
-        self.assertEqual(tab.heard("Runtime.exceptionThrown"), [])
+        self.assertEqual(tab.captured("Runtime.exceptionThrown"), [])
         visit(f"http://localhost:{self.port('workers')}/readyz", "ready")
         tab.value(f"""{{
             const form = document.body.appendChild(document.createElement('form'))

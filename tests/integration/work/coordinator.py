@@ -22,14 +22,14 @@ HOLD_S = 0.3
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_PUT(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"] or 0)) or "{}")
-        status, answer = self.server.answer(self.command, self.path, body)
+        status, response = self.server.respond(self.command, self.path, body)
         if status:
             self.send_response(status)
             if status == 307:
                 self.send_header("Location", f"http://{self.server.leader}{self.path}")
-                answer = {"error": "NOT_CONTROLLER", "code": 41}
+                response = {"error": "NOT_CONTROLLER", "code": 41}
             self.end_headers()
-            self.wfile.write(json.dumps(answer).encode() if answer else b"")
+            self.wfile.write(json.dumps(response).encode() if response else b"")
 
     do_DELETE = do_PUT
 
@@ -63,7 +63,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
         with self.lock:
             self.assignment, self.version = assignment, self.version + 1
 
-    def answer(self, method, url, body):
+    def respond(self, method, url, body):
         if self.mute or self.closed:
             while self.mute:
                 time.sleep(0.01)
@@ -93,7 +93,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
         ):
             time.sleep(0.01)
         with self.lock:
-            return 200, {**self.news(body["version"]), "refused": rejected}
+            return 200, {**self.update(body["version"]), "refused": rejected}
 
     def store(self, body):
         rejected = {}
@@ -109,7 +109,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
                 self.assign({**self.assignment, shard: epoch + 1})
         return rejected
 
-    def news(self, version):
+    def update(self, version):
         self.held.update(self.assignment)
         response = {
             "version": self.version,

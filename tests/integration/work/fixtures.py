@@ -108,9 +108,9 @@ class Worker:
         """The watchdog's process id, or None."""
         for path in os.listdir("/proc"):
             with contextlib.suppress(OSError):
-                words = pathlib.Path("/proc", path, "stat").read_bytes().split()
-                if words[1:2] == [b"(roster-watchdog)"] and int(words[3]) == self.process.pid:
-                    return int(words[0])
+                fields = pathlib.Path("/proc", path, "stat").read_bytes().split()
+                if fields[1:2] == [b"(roster-watchdog)"] and int(fields[3]) == self.process.pid:
+                    return int(fields[0])
         return None
 
     def signal(self, number):

@@ -6,9 +6,9 @@ import worker_api
 
 class CrashBackoff(worker_api.Case):
     def admin(self, method, route, body=None):
-        answer = http_api.send(self.cluster.admin_ports[1], method, f"/v1/groups/g/{route}", body)
-        self.assertLess(answer.status, 300, answer)
-        return answer
+        response = http_api.send(self.cluster.admin_ports[1], method, f"/v1/groups/g/{route}", body)
+        self.assertLess(response.status, 300, response)
+        return response
 
     def crash(self, times, shards=1):
         for _ in range(times):

@@ -57,7 +57,7 @@ class ConsumerPod(KafkaPod):
         self.thread.start()
 
     def is_ready(self):
-        return self.member.is_told()
+        return self.member.is_reported()
 
     def stop(self):
         self.thread.stop()
@@ -119,9 +119,9 @@ class Deploys(worker_api.Case):
 
 class Members(worker_api.Case):
     def admin(self, method, path="", body=None):
-        answer = http_api.send(self.cluster.admin_ports[1], method, f"/v1/groups/g{path}", body)
-        self.assertLess(answer.status, 300, answer)
-        return answer.json
+        response = http_api.send(self.cluster.admin_ports[1], method, f"/v1/groups/g{path}", body)
+        self.assertLess(response.status, 300, response)
+        return response.json
 
     def roles(self):
         return [member["role"] for member in self.admin("GET")["members"]]

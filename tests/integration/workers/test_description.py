@@ -16,15 +16,15 @@ DRAIN = "/v1/groups/{group}/drain"
 class Conformance(OpenApiChecks, worker_api.Case):
     DOCUMENT, TABLE = "docs/workers.openapi.json", "server/workers/routes.def"
 
-    def ask(self, status, method, path, body=None, query="", headers=None, **names):
+    def request(self, status, method, path, body=None, query="", headers=None, **names):
         """[status] None: any that the document has."""
         names = {"group": "g", "member": uuid.uuid4(), "topic": "bots", "name": "a", **names}
-        answer = http_api.send(self.port, method, path.format(**names) + query, body, headers)
-        self.assertIn(status, (None, answer.status), answer)
-        if body and answer.status < 300:
+        response = http_api.send(self.port, method, path.format(**names) + query, body, headers)
+        self.assertIn(status, (None, response.status), response)
+        if body and response.status < 300:
             content = self.api["paths"][path][method.lower()]["requestBody"]["content"]
             self.assertFalse([*self.schemas.errors(content["application/json"]["schema"], body)])
-        return self.check(answer, method, path)
+        return self.check(response, method, path)
 
     def having(self, status):
         return [
@@ -35,11 +35,11 @@ class Conformance(OpenApiChecks, worker_api.Case):
 
     def test_all(self):
         self.begin(settings={"group.consumer.migration.policy": "disabled"}, shards=8)
-        self.ask_of_members()
-        self.ask_of_shards()
-        self.ask_wrongly()
-        self.ask_throwaway()
-        self.ask_follower()
+        self.request_members()
+        self.request_shards()
+        self.request_invalid()
+        self.request_throwaway()
+        self.request_follower()
         described = {
             (method, path, int(status))
             for method, path, operation, _ in operations(self.api)
@@ -56,9 +56,9 @@ class Conformance(OpenApiChecks, worker_api.Case):
             [],
         )
 
-    def ask_of_members(self):
+    def request_members(self):
         for status in 201, 200:
-            self.ask(status, "PUT", SHARDS + "/{name}")
+            self.request(status, "PUT", SHARDS + "/{name}")
         about = {
             "topics": ["bots"],
             "address": "h:80",
@@ -73,7 +73,7 @@ class Conformance(OpenApiChecks, worker_api.Case):
         one = worker_api.Member(self.cluster, **about)
         self.settle([one], [1])
         at = {**one.shards["bots/a"], "offset": 1, "time": 2}
-        self.ask(
+        self.request(
             200,
             "PUT",
             MEMBER,
@@ -82,11 +82,13 @@ class Conformance(OpenApiChecks, worker_api.Case):
             ),
             member=one.secret,
         )
-        version = self.ask(200, "GET", OWNERS).json["version"]
-        self.ask(200, "GET", OWNERS + "/{topic}/{name}")
-        self.ask(202, "DELETE", SHARDS + "/{name}", query="?wait_ms=0")
-        self.assertIn("release", self.ask(200, "PUT", MEMBER, one.body(), member=one.secret).json)
-        self.ask(
+        version = self.request(200, "GET", OWNERS).json["version"]
+        self.request(200, "GET", OWNERS + "/{topic}/{name}")
+        self.request(202, "DELETE", SHARDS + "/{name}", query="?wait_ms=0")
+        self.assertIn(
+            "release", self.request(200, "PUT", MEMBER, one.body(), member=one.secret).json
+        )
+        self.request(
             200,
             "PUT",
             "/v1/heartbeats",
@@ -96,25 +98,25 @@ class Conformance(OpenApiChecks, worker_api.Case):
                 ]
             },
         )
-        self.ask(204, "DELETE", MEMBER, query="?back_ms=0", member=one.secret)
-        self.ask(200, "GET", OWNERS, query=f"?version={version}")
-        self.ask(410, "PUT", MEMBER, one.body(), member=one.secret)
-        self.ask(404, "PUT", MEMBER, {"topics": ["none"]})
+        self.request(204, "DELETE", MEMBER, query="?back_ms=0", member=one.secret)
+        self.request(200, "GET", OWNERS, query=f"?version={version}")
+        self.request(410, "PUT", MEMBER, one.body(), member=one.secret)
+        self.request(404, "PUT", MEMBER, {"topics": ["none"]})
         groups.rebalance([self.member(self.cluster, "classic", "c", session_ms=600_000)], [])
-        self.ask(409, "PUT", MEMBER, {"topics": ["jobs"]}, group="classic")
+        self.request(409, "PUT", MEMBER, {"topics": ["jobs"]}, group="classic")
         last = worker_api.Member(self.cluster, "draining")
         self.settle([last], [8])
-        self.ask(202, "POST", DRAIN, {"member": last.id}, group="draining")
+        self.request(202, "POST", DRAIN, {"member": last.id}, group="draining")
         idle = worker_api.Member(self.cluster, "idle", topics=["bots"])
         idle.send_heartbeat()
-        self.ask(200, "POST", DRAIN, {"host": "127.0.0.1"}, group="idle")
+        self.request(200, "POST", DRAIN, {"host": "127.0.0.1"}, group="idle")
 
-    def ask_of_shards(self):
-        self.ask(204, "DELETE", SHARDS + "/{name}", name="unknown")
-        self.ask(200, "POST", SHARDS, {"create": ["b"]})
-        self.assertIn("b", [s.get("name") for s in self.ask(200, "GET", SHARDS).json["shards"]])
+    def request_shards(self):
+        self.request(204, "DELETE", SHARDS + "/{name}", name="unknown")
+        self.request(200, "POST", SHARDS, {"create": ["b"]})
+        self.assertIn("b", [s.get("name") for s in self.request(200, "GET", SHARDS).json["shards"]])
         for change, numbers in ("split", [0]), ("merge", [1, 2]), ("seal", [3]), ("end", [4]):
-            self.ask(
+            self.request(
                 200,
                 "POST",
                 f"{SHARDS}/{change}",
@@ -122,7 +124,7 @@ class Conformance(OpenApiChecks, worker_api.Case):
                 topic="jobs",
             )
 
-    def ask_wrongly(self):
+    def request_invalid(self):
         for status, how in (
             (400, {"query": "?what=1"}),
             (403, {"headers": {"Origin": "null"}}),
@@ -131,36 +133,36 @@ class Conformance(OpenApiChecks, worker_api.Case):
             (415, {"headers": {"Content-Length": 2}}),
         ):
             for method, path in self.having(status):
-                self.ask(status, method, path, **how)
+                self.request(status, method, path, **how)
         for path in "/leaderz", "/readyz":
-            self.ask(200, "GET", path)
-        self.assertEqual(self.ask(200, "GET", "/openapi.json").json, self.api)
+            self.request(200, "GET", path)
+        self.assertEqual(self.request(200, "GET", "/openapi.json").json, self.api)
 
-    def ask_throwaway(self):
+    def request_throwaway(self):
         flags = [f"--{key}={value}" for key, value in worker_api.ALONE.items()]
         with worker_api.Throwaway("--workers.max.connections.per.ip=8", *flags) as self.cluster:
             self.port = self.cluster.workers_ports[1]
-            self.ask(201, "PUT", SHARDS + "/{name}", topic="jobs")
+            self.request(201, "PUT", SHARDS + "/{name}", topic="jobs")
             one = worker_api.Member(self.cluster)
             one.send_heartbeat()
             for status in 204, 404:
-                self.ask(status, "POST", "/v1/expire/{member}", member=one.id)
+                self.request(status, "POST", "/v1/expire/{member}", member=one.id)
             kept = []
 
             def is_full():
                 kept.append(worker_api.Held(self.port, "GET", "/leaderz"))
-                if kept[-1].answer().status == 429:
+                if kept[-1].read_response().status == 429:
                     kept.pop()
                 return len(kept) == 8
 
             self.wait(is_full, 5, "the address does not get its connections")
             for method, path in self.having(429):
-                self.ask(429, method, path)
+                self.request(429, method, path)
 
-    def ask_follower(self):
+    def request_follower(self):
         cluster = self.make(3)
         cluster.spawn(1)
         self.wait_log(cluster, 1, "listener=workers")
         self.port = cluster.workers_ports[1]
         for method, path in self.having(503):
-            self.ask(503, method, path)
+            self.request(503, method, path)

@@ -27,8 +27,8 @@ class EndToEnd(worker_api.Case):
             "the split is not confirmed",
         )
         self.assert_nothing_moves(members, [4, 3, 3])
-        told = most.send_heartbeat(finished={parent: most.shards[parent]["owner_epoch"]})
-        self.assertNotIn("refused", told)
+        response = most.send_heartbeat(finished={parent: most.shards[parent]["owner_epoch"]})
+        self.assertNotIn("refused", response)
         self.wait(
             lambda: most.send_heartbeat() and parent not in most.shards, 10, "the parent stays"
         )
@@ -44,7 +44,7 @@ class EndToEnd(worker_api.Case):
             cluster.workers_ports[leader], "GET", "/leaderz"
         )  # the node has read the heartbeat
         cluster.kill(leader, signal.SIGTERM)
-        self.assertEqual(held.answer().status, 503)
+        self.assertEqual(held.read_response().status, 503)
         self.assert_nothing_moves(members, [4, 4, 3])
 
         members.sort(key=lambda member: len(member.shards))

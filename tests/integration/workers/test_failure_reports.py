@@ -51,7 +51,7 @@ class FailureReports(worker_api.Case):
         one = worker_api.Member(self.begin(shards=1), process="bad:1")
         other = worker_api.Member(self.cluster, process="good:2")
         self.settle([one, other], [1, 0])
-        one.take(one.hold(failures=failures(one, 3)).answer().json)
+        one.take(one.hold(failures=failures(one, 3)).read_response().json)
         other.send_heartbeat()
         self.assertEqual((list(one.release), other.shards), (["jobs/0"], {}))
         self.settle([one, other], [0, 1])
@@ -63,8 +63,8 @@ class FailureReports(worker_api.Case):
             one = worker_api.Member(self.cluster, process="web-1:42")
             self.settle([one], [1])
             for given, status in ("other", 400), (cause, 204), (cause, 204):
-                answer = worker_api.call(self.cluster, "DELETE", f"{one.path}?cause={given}")
-                self.assertEqual(answer.status, status)
+                response = worker_api.call(self.cluster, "DELETE", f"{one.path}?cause={given}")
+                self.assertEqual(response.status, status)
             self.assertRegex(self.show("history"), rf" {cause} +web-1:42 .* 1->0 ")
             scraped = Metrics(self.cluster, 1)
             self.assertEqual(scraped(f"roster_workers_{metric}_total"), 1)
@@ -81,8 +81,8 @@ class FailureReports(worker_api.Case):
             ({"process": "b:1"}, 409, "UNRELEASED_INSTANCE_ID"),
             ({"process": "b:1", "version": 1}, 410, "UNKNOWN_MEMBER_ID"),
         ):
-            answer = former.send(**fields)
-            self.assertEqual((answer.status, answer.json.get("error")), (status, error))
+            response = former.send(**fields)
+            self.assertEqual((response.status, response.json.get("error")), (status, error))
         holder.send_heartbeat(version=0, rejoin=True)
         # A fenced member does not hold the name, although it still owns its shard.
         last = worker_api.Member(self.cluster, name="n")
@@ -91,8 +91,10 @@ class FailureReports(worker_api.Case):
         former.send_heartbeat()
 
     def test_a_replaced_worker_is_told_so_by_any_leader(self):
-        def assert_fenced(answer):
-            self.assertEqual((answer.status, answer.json.get("error")), (410, "FENCED_INSTANCE_ID"))
+        def assert_fenced(response):
+            self.assertEqual(
+                (response.status, response.json.get("error")), (410, "FENCED_INSTANCE_ID")
+            )
 
         self.begin(3, shards=1)
         owner, idle, last = (worker_api.Member(self.cluster, name="n") for _ in range(3))

@@ -49,20 +49,20 @@ class Forwarding(Case):
         cluster = self.serve()
         members = [self.join(group=f"g{i}") for i in range(4)]
         held = [member.hold(self.follower) for member in members[:3]]
-        doomed = members[3].hold(self.other)
+        victims = members[3].hold(self.other)
         self.wait_held(4, self.leader)
         held[0].close()
         self.wait_held(3, self.leader)
         worker_api.Member(cluster, "g1").send_heartbeat()
-        self.assertEqual(len(held[1].answer().json["release"]), 2)
+        self.assertEqual(len(held[1].read_response().json["release"]), 2)
         cluster.kill(self.other)
-        doomed.close()
+        victims.close()
         self.wait_held(1, self.leader)
         cluster.restart(self.other)
         base.settled(cluster)
         self.assertEqual(cluster.kill(self.follower, signal.SIGTERM), 0)
-        answer = held[2].answer()
-        self.assertEqual((answer.status, answer.headers["Connection"]), (200, "close"))
+        response = held[2].read_response()
+        self.assertEqual((response.status, response.headers["Connection"]), (200, "close"))
 
     def test_a_failover_while_names_do_not_resolve(self):
         if subprocess.run(["unshare", "-rm", "true"], check=False).returncode != 0:
@@ -118,11 +118,11 @@ class Forwarding(Case):
                 name: {**member.shards[name], "offset": 1, "text": text}
                 for name in names[i : i + 200]
             }
-            answer = member.hold(self.follower, offsets=offsets, wait_ms=0).answer()
-            self.assertEqual((answer.status, answer.json.get("refused")), (200, None))
+            response = member.hold(self.follower, offsets=offsets, wait_ms=0).read_response()
+            self.assertEqual((response.status, response.json.get("refused")), (200, None))
         unread = member.hold(self.follower, version=0)
         unread.sock.recv(1, socket.MSG_PEEK)
-        shards = member.hold(self.follower, version=0).answer().json["shards"]
+        shards = member.hold(self.follower, version=0).read_response().json["shards"]
         self.assertEqual([at["text"] for at in shards.values()], [text] * 2000)
         unread.close()
         self.wait_held(0, self.leader)
@@ -140,7 +140,7 @@ class Forwarding(Case):
         self.assert_rejected(
             http_api.delete(cluster, self.follower, "/v1/topics/jobs"), 504, "may have happened"
         )
-        self.assertEqual((unsent.answer().status, held.answer().status), (503, 503))
+        self.assertEqual((unsent.read_response().status, held.read_response().status), (503, 503))
         cluster.kill(self.leader)
         self.wait(
             lambda: http_api.get(cluster, self.follower, "/v1/topics/jobs").status == 200,
@@ -155,7 +155,7 @@ class Forwarding(Case):
         held = worker_api.Held(cluster.admin_ports[self.follower], "DELETE", "/v1/topics/jobs")
         held.sock.shutdown(socket.SHUT_WR)
         cluster.kill(self.follower, signal.SIGCONT)
-        self.assertEqual(held.answer().status, 503)
+        self.assertEqual(held.read_response().status, 503)
         self.assertEqual(http_api.get(cluster, self.leader, "/v1/topics/jobs").status, 200)
 
     def test_the_leader_limits_the_original_address(self):
@@ -172,7 +172,7 @@ class Forwarding(Case):
         self.wait_held(4, self.leader)
         for source, status in ("127.0.0.2", 429), ("127.0.0.3", 200):
             self.assertEqual(
-                send(self.other, source, members[4], wait_ms=0).answer().status, status
+                send(self.other, source, members[4], wait_ms=0).read_response().status, status
             )
 
 
@@ -211,8 +211,8 @@ class Identity(https_api.Case):
             (None, 401),
         ):
             body = {"topics": ["jobs"], "wait_ms": 0, "session_ms": 600_000}
-            answer = link.put("PUT", path, body, who, {"X-Forwarded-User": "bob"}).answer()
-            self.assertEqual(answer.status, status, answer)
+            response = link.put("PUT", path, body, who, {"X-Forwarded-User": "bob"}).read_response()
+            self.assertEqual(response.status, status, response)
         self.assertEqual(['"root"' in line for line in events()], [True])
 
     def test_an_open_follower_does_not_bypass_authentication(self):
@@ -260,7 +260,7 @@ class LoadBalancer(Case):
         def save(offsets):
             """No request needs a retry."""
             for offset in offsets:
-                answer = http_api.send(
+                response = http_api.send(
                     workers,
                     "PUT",
                     member.path,
@@ -268,9 +268,9 @@ class LoadBalancer(Case):
                         wait_ms=0, offsets={"jobs/0": {**member.shards["jobs/0"], "offset": offset}}
                     ),
                 )
-                self.assertEqual(answer.status, 200, answer)
-                answer = http_api.send(admin, "GET", "/v1/groups/g/offsets")
-                self.assertEqual(answer.json["offsets"][0]["committed"], offset)
+                self.assertEqual(response.status, 200, response)
+                response = http_api.send(admin, "GET", "/v1/groups/g/offsets")
+                self.assertEqual(response.json["offsets"][0]["committed"], offset)
 
         save(range(1, 7))
         for node in self.follower, self.other:

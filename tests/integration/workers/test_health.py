@@ -44,10 +44,8 @@ class Case(worker_api.Case):
         counts = Metrics(self.cluster, 1).by("roster_group_unowned_shards", "reason")
         return {reason: count for reason, count in counts.items() if count}
 
-    def doctor(self, *words):
-        return rosterctl(
-            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "doctor", *words
-        )
+    def doctor(self, *args):
+        return rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "doctor", *args)
 
     def report_ends(self, end, partitions=(0,)):
         body = {"shards": [{"partition": partition, "end": end} for partition in partitions]}
@@ -95,8 +93,8 @@ class Consumers(Case):
         member.commit(dict.fromkeys(JOBS, 5))
         member.leave()
         self.until("at_end")
-        said = self.doctor("g")
-        self.assertEqual((said.returncode, said.stdout.split("\n")[0]), (0, "g: info: at_end"))
+        output = self.doctor("g")
+        self.assertEqual((output.returncode, output.stdout.split("\n")[0]), (0, "g: info: at_end"))
         self.assertEqual(self.doctor().stdout, "No group is unhealthy (1 checked).\n")
         self.assertIn("There is no group", self.doctor("other").stderr)
         self.assertEqual(self.get("/v1/groups?healthy=false")["groups"], [])

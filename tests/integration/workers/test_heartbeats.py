@@ -42,7 +42,7 @@ class Alone(worker_api.Case):
         self.wait_held(1)
         two = worker_api.Member(self.cluster)
         two.send_heartbeat()
-        ((name, epoch),) = self.one.take(held.answer().json)["release"].items()
+        ((name, epoch),) = self.one.take(held.read_response().json)["release"].items()
         at = {"offset": 2**62, "time": 1234, "text": 'page "5"\\\n\u00e4\U0001f600'}
         self.assertNotIn(
             "refused", self.one.send_heartbeat(offsets={name: {"owner_epoch": epoch, **at}})
@@ -93,13 +93,13 @@ class Alone(worker_api.Case):
             name: {**at, "offset": offset}
             for (name, at), offset in zip(sorted(self.one.shards.items()), ("7", 8))
         }
-        told = self.one.send_heartbeat(
+        response = self.one.send_heartbeat(
             offsets=progress,
             address=None,
             finished=[],
             load={"jobs/0": None, "jobs/1": 1e300, "jobs/2": -1},
         )
-        self.assertEqual(list(told["refused"]), ["jobs/0"])
+        self.assertEqual(list(response["refused"]), ["jobs/0"])
         self.assertEqual(self.one.send_heartbeat(version=0)["shards"]["jobs/1"]["offset"], 8)
 
     def test_a_client_that_hangs_up_keeps_its_shards_but_no_connection(self):
@@ -129,19 +129,19 @@ class Alone(worker_api.Case):
         self.wait_held(1)
         worker_api.Member(self.cluster).send_heartbeat()
         self.wait_held(0)
-        quiet, news = held.answer().json["responses"]
+        quiet, update = held.read_response().json["responses"]
         self.assertEqual((quiet["status"], quiet["version"]), (200, other.version))
-        self.assertEqual(len(news["release"]), 1)
+        self.assertEqual(len(update["release"]), 1)
         self.one.leave()
-        answers = self.listed([self.one, other, other]).answer().json["responses"]
-        self.assertEqual([answers[0]["status"], answers[2]["status"]], [410, 200])
+        responses = self.listed([self.one, other, other]).read_response().json["responses"]
+        self.assertEqual([responses[0]["status"], responses[2]["status"]], [410, 200])
 
     def test_the_length_of_a_list(self):
         members = [worker_api.Member(self.cluster, f"g{n}") for n in range(101)]
-        answers = self.listed(members[:100]).answer().json["responses"]
-        self.assertEqual([answer["status"] for answer in answers], [200] * 100)
+        responses = self.listed(members[:100]).read_response().json["responses"]
+        self.assertEqual([response["status"] for response in responses], [200] * 100)
         for wrong in members, []:
-            self.assert_rejected(self.listed(wrong).answer(), 400, "1 to 100")
+            self.assert_rejected(self.listed(wrong).read_response(), 400, "1 to 100")
 
     def test_no_client_can_spin(self):
         began = time.monotonic()
@@ -156,4 +156,4 @@ class Alone(worker_api.Case):
         held = [self.listed(members[:2])] + [member.hold() for member in members[2:]]
         self.wait_held(len(held))
         self.cluster.kill(1, signal.SIGTERM)
-        self.assertEqual({one.answer().status for one in held}, {503})
+        self.assertEqual({one.read_response().status for one in held}, {503})

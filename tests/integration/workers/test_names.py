@@ -11,14 +11,14 @@ BOTS = "/v1/topics/bots/shards"
 
 
 class Case(worker_api.Case):
-    def ask(self, status, method, target, body=None):
-        answer = worker_api.call(self.cluster, method, target, body)
-        self.assertEqual(answer.status, status, answer)
-        return answer.json
+    def request(self, status, method, target, body=None):
+        response = worker_api.call(self.cluster, method, target, body)
+        self.assertEqual(response.status, status, response)
+        return response.json
 
-    def ctl(self, *words, status=0):
+    def ctl(self, *args, status=0):
         done = rosterctl(
-            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "--timeout", 150, *words, timeout=400
+            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "--timeout", 150, *args, timeout=400
         )
         self.assertEqual(done.returncode, status, done)
         return done.stdout + done.stderr
@@ -41,8 +41,8 @@ class Case(worker_api.Case):
 class Names(Case):
     def test_a_shard_is_deleted_while_it_is_worked_on(self):
         cluster = self.begin()
-        self.ask(201, "PUT", BOTS + "/alice")
-        self.ask(200, "PUT", BOTS + "/alice")
+        self.request(201, "PUT", BOTS + "/alice")
+        self.request(200, "PUT", BOTS + "/alice")
         member = worker_api.Member(cluster, topics=["bots"])
         self.settle([member], [1])
         epoch = member.shards["bots/alice"]["owner_epoch"]
@@ -51,8 +51,8 @@ class Names(Case):
         held = member.hold()
         self.addCleanup(held.close)
         self.wait_held(1)
-        self.ask(202, "DELETE", BOTS + "/alice?wait_ms=0")
-        self.assertEqual(member.take(held.answer().json)["release"], {"bots/alice": epoch})
+        self.request(202, "DELETE", BOTS + "/alice?wait_ms=0")
+        self.assertEqual(member.take(held.read_response().json)["release"], {"bots/alice": epoch})
         member.send_heartbeat(offsets=last, released={})
         self.assertRegex(self.ctl("group", "describe", "g"), r"g +bots +alice +17 ")
         self.assertRegex(
@@ -61,14 +61,14 @@ class Names(Case):
         )
         cluster.kill(1)
         cluster.spawn(1)
-        self.assertIn("may still work", self.ask(409, "PUT", BOTS + "/alice")["message"])
+        self.assertIn("may still work", self.request(409, "PUT", BOTS + "/alice")["message"])
         self.assertEqual(
             rows(self.ctl("shard", "list", "bots"))[2][:4], ["alice", "-", "0", "ending"]
         )
 
         member.send_heartbeat()
-        self.ask(204, "DELETE", BOTS + "/alice?wait_ms=25000")
-        self.assertEqual(self.ask(201, "PUT", BOTS + "/alice")["partition"], 1)
+        self.request(204, "DELETE", BOTS + "/alice?wait_ms=25000")
+        self.assertEqual(self.request(201, "PUT", BOTS + "/alice")["partition"], 1)
         self.settle([member], [1])
         self.assertIn("bots/alice", member.send_heartbeat(offsets=last)["refused"])
         self.assertEqual(member.shards["bots/alice"]["offset"], 0)
@@ -88,11 +88,13 @@ class Names(Case):
             {"weight": -1},
             {"make": []},
         ):
-            self.ask(400, "POST", BOTS, body)
-        self.assertEqual(self.ask(200, "POST", BOTS, {"create": names})["created"], 10_000)
-        self.assertIn("coordinator.max.partitions", self.ask(429, "PUT", BOTS + "/x")["message"])
+            self.request(400, "POST", BOTS, body)
+        self.assertEqual(self.request(200, "POST", BOTS, {"create": names})["created"], 10_000)
+        self.assertIn(
+            "coordinator.max.partitions", self.request(429, "PUT", BOTS + "/x")["message"]
+        )
         for status, count in ((200, 5000), (400, 5001)):
-            self.ask(
+            self.request(
                 status,
                 "POST",
                 BOTS + "/end",
@@ -102,7 +104,7 @@ class Names(Case):
             "450 shards deleted, 1 unknown",
             self.ctl("shard", "delete", "--execute", "bots", "x", *names[:450]),
         )
-        self.assertEqual(self.ask(200, "POST", BOTS, {"delete": names})["deleted"], 9550)
+        self.assertEqual(self.request(200, "POST", BOTS, {"delete": names})["deleted"], 9550)
 
     def test_lineage_export_and_import(self):
         self.begin()

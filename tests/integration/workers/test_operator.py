@@ -30,16 +30,16 @@ class Operator(worker_api.Case):
         self.settle([member], [0])
         self.wait(lambda: post("offsets", {**seek, "id": "once"}) == 200, 10, "the seek waits")
         self.assertEqual(post("resume", {"all": True}), 204)
-        told = member.send_heartbeat(offsets={"jobs/0": {"owner_epoch": epoch, "offset": 50}})
-        self.assertEqual(list(told["refused"]), ["jobs/0"])
+        response = member.send_heartbeat(offsets={"jobs/0": {"owner_epoch": epoch, "offset": 50}})
+        self.assertEqual(list(response["refused"]), ["jobs/0"])
         self.settle([member], [1])
         self.assertEqual(member.shards["jobs/0"]["offset"], 7)
         self.assertGreater(member.shards["jobs/0"]["owner_epoch"], epoch)
 
     def test_rosterctl_names_the_mistake_if_it_gets_the_port_for_workers(self):
         port = self.begin(shards=1).workers(1)
-        for words in (("cluster", "status"), ("group", "list"), ("topic", "create", "t")):
-            done = rosterctl("-b", port, *words)
+        for args in (("cluster", "status"), ("group", "list"), ("topic", "create", "t")):
+            done = rosterctl("-b", port, *args)
             self.assertEqual(done.returncode, USAGE, done)
             self.assertIn(f"{port} is a port for workers", done.stderr)
 

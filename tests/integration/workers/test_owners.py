@@ -23,19 +23,19 @@ class Router:
     def hold(self, port, wait_ms=25_000):
         return worker_api.Held(port, "GET", f"{OWNERS}?version={self.version}&wait_ms={wait_ms}")
 
-    def take(self, answer):
-        assert answer.status == 200, answer
-        told = answer.json
-        assert told["version"] >= self.version == told.get("since", self.version), told
-        owners = {**(self.owners if "since" in told else {}), **told["owners"]}
-        self.version, self.owners = told["version"], {k: v for k, v in owners.items() if v}
+    def take(self, response):
+        assert response.status == 200, response
+        reported = response.json
+        assert reported["version"] >= self.version == reported.get("since", self.version), reported
+        owners = {**(self.owners if "since" in reported else {}), **reported["owners"]}
+        self.version, self.owners = reported["version"], {k: v for k, v in owners.items() if v}
         assert self.seen.setdefault(self.version, self.owners) == self.owners, self.version
-        return told
+        return reported
 
-    def look(self, port):
+    def poll(self, port):
         """Returns None if the node is behind."""
-        answer = self.hold(port, 0).answer()
-        return None if answer.status == 503 else self.take(answer)
+        response = self.hold(port, 0).read_response()
+        return None if response.status == 503 else self.take(response)
 
 
 def owners_of(members):
@@ -55,41 +55,45 @@ class Alone(worker_api.Case):
     def test_watchers_share_the_news_of_their_own_group(self):
         self.begin()
         router, one = Router(), worker_api.Member(self.cluster, name="a", address='["::1"]:80')
-        self.assertEqual(router.look(self.port)["owners"], {})
+        self.assertEqual(router.poll(self.port)["owners"], {})
         began, held = time.monotonic(), router.hold(self.port)
         self.settle([one], [4])
-        router.take(held.answer())
+        router.take(held.read_response())
         self.assertGreater(time.monotonic() - began, 0.05, "WORKERS_WATCH_PAUSE_MS")
         self.assertEqual(router.owners, owners_of([one]))
         for shard, missing in ("jobs/1", None), ("jobs/4", True), ("other/1", True):
-            told = http_api.send(self.port, "GET", f"{OWNERS}/{shard}").json
-            self.assertEqual(told["owners"], {k: v for k, v in router.owners.items() if k == shard})
-            self.assertIs(told.get("missing"), missing)
-        told = http_api.send(self.port, "GET", "/v1/groups/idle/owners/jobs/1").json
-        self.assertEqual((told["owners"], "missing" in told), ({}, False))
+            response = http_api.send(self.port, "GET", f"{OWNERS}/{shard}").json
+            self.assertEqual(
+                response["owners"], {k: v for k, v in router.owners.items() if k == shard}
+            )
+            self.assertIs(response.get("missing"), missing)
+        response = http_api.send(self.port, "GET", "/v1/groups/idle/owners/jobs/1").json
+        self.assertEqual((response["owners"], "missing" in response), ({}, False))
 
         held = [router.hold(self.port) for _ in range(200)]
         self.settle([worker_api.Member(self.cluster, "other")], [4])
         one.send_heartbeat(offsets={"jobs/0": {**one.shards["jobs/0"], "offset": 5}})
-        self.assertEqual(Router().look(self.port)["version"], router.version)
+        self.assertEqual(Router().poll(self.port)["version"], router.version)
         held.pop().close()
         self.wait_held(199)
         before = Metrics(self.cluster, 1)("roster_workers_listings_total")
         one.leave()
         for watch in held:
-            self.assertEqual(watch.answer().json["owners"], dict.fromkeys(one.shards))
+            self.assertEqual(watch.read_response().json["owners"], dict.fromkeys(one.shards))
         self.assertLess(Metrics(self.cluster, 1)("roster_workers_listings_total") - before, 10)
 
         self.assertEqual(http_api.delete(self.cluster, 1, "/v1/groups/g").status, 204)
-        router.look(self.port)
+        router.poll(self.port)
         held = router.hold(self.port)
         self.wait_held(1)
         self.cluster.kill(1, signal.SIGTERM)
-        self.assert_rejected(held.answer(), 503, "Ask another")
+        self.assert_rejected(held.read_response(), 503, "Ask another")
         self.cluster.start()
-        self.assertGreaterEqual(Router().look(self.port)["version"], router.version)
+        self.assertGreaterEqual(Router().poll(self.port)["version"], router.version)
         router.version += 1000
-        self.assert_rejected(router.hold(self.port, 1).answer(), 503, "not reached your version")
+        self.assert_rejected(
+            router.hold(self.port, 1).read_response(), 503, "not reached your version"
+        )
 
     def test_names_and_topics_that_are_gone(self):
         self.begin()
@@ -98,26 +102,26 @@ class Alone(worker_api.Case):
         )
         router, one = Router(), worker_api.Member(self.cluster, topics=["bots"])
         self.settle([one], [2])
-        router.look(self.port)
+        router.poll(self.port)
         held = worker_api.Held(self.port, "DELETE", "/v1/topics/bots/shards/bob?wait_ms=25000")
         self.settle([one], [1])
-        self.assertEqual(held.answer().status, 204)
-        self.assertEqual(router.look(self.port)["owners"], {"bots/bob": None})
+        self.assertEqual(held.read_response().status, 204)
+        self.assertEqual(router.poll(self.port)["owners"], {"bots/bob": None})
         self.assertEqual(http_api.delete(self.cluster, 1, "/v1/topics/jobs").status, 204)
-        self.assertEqual(Router().look(self.port)["version"], router.version, "not its topic")
+        self.assertEqual(Router().poll(self.port)["version"], router.version, "not its topic")
 
         held = router.hold(self.port)
         self.wait_held(1)
         began = time.monotonic()
         self.assertEqual(http_api.delete(self.cluster, 1, "/v1/topics/bots").status, 204)
-        router.take(held.answer())
+        router.take(held.read_response())
         self.assertLess(time.monotonic() - began, 20, "its wait has run out")
         self.assertEqual(router.owners, {})
         self.cluster.kill(1)
         self.cluster.start()
-        self.assertGreaterEqual(Router().look(self.port)["version"], router.version)
+        self.assertGreaterEqual(Router().poll(self.port)["version"], router.version)
         one.leave()
-        router.look(self.port)
+        router.poll(self.port)
         self.assertEqual(router.owners, {})
 
     def test_a_group_of_many_topics_is_not_searched(self):
@@ -129,9 +133,9 @@ class Alone(worker_api.Case):
             self.cluster.create_topic("other", 1)
             router, one = Router(), worker_api.Member(self.cluster, topics=names[:count])
             self.settle([one], [count])
-            router.look(self.port)
+            router.poll(self.port)
             self.assertEqual(http_api.delete(self.cluster, 1, "/v1/topics/other").status, 204)
-            self.assertEqual("since" in router.look(self.port), count == 200)
+            self.assertEqual("since" in router.poll(self.port), count == 200)
             self.assertEqual(router.owners, owners_of([one]))
             one.leave()
 
@@ -139,21 +143,21 @@ class Alone(worker_api.Case):
         self.begin(shards=CHANGES)
         self.cluster.create_topic("more", 1)
         first, router = Router(), Router()
-        first.look(self.port)
+        first.poll(self.port)
         for topics in ["jobs"], ["jobs", "more"]:
             one = worker_api.Member(self.cluster, topics=topics, delta=True)
             self.settle([one], [CHANGES + len(topics) - 1])
-            router.look(self.port)
+            router.poll(self.port)
             self.assertTrue(router.owners == owners_of([one]))
             one.leave()
-            self.assertEqual("since" in router.look(self.port), len(topics) == 1)
+            self.assertEqual("since" in router.poll(self.port), len(topics) == 1)
             self.assertEqual(router.owners, {})
-            self.assertNotIn("since", first.look(self.port))
+            self.assertNotIn("since", first.poll(self.port))
 
     def test_a_group_that_nobody_asks_for_is_forgotten(self):
         self.begin()
         other = worker_api.Held(self.port, "GET", "/leaderz")
-        other.answer()
+        other.read_response()
         for group, others in ("a", 999), ("b", 1000):  # WORKERS_IDLE_GROUPS
             one, path = worker_api.Member(self.cluster, group), f"/v1/groups/{group}/owners"
             self.settle([one], [4])
@@ -161,18 +165,18 @@ class Alone(worker_api.Case):
             one.leave()
             for n in range(others):
                 other.request("GET", f"/v1/groups/{n}/owners/jobs/0")
-                other.answer()
+                other.read_response()
             other.request("GET", f"{path}?version={version}")
-            self.assertEqual("since" in other.answer().json, others == 999)
+            self.assertEqual("since" in other.read_response().json, others == 999)
 
     def test_a_member_that_loses_its_name_is_news(self):
         self.begin(shards=1)
         router, one = Router(), worker_api.Member(self.cluster, name="a")
         self.settle([one], [1])
-        router.look(self.port)
+        router.poll(self.port)
         worker_api.Member(self.cluster, name="a").send_heartbeat()
         self.assertEqual(
-            router.look(self.port)["owners"],
+            router.poll(self.port)["owners"],
             {"jobs/0": {**owners_of([one])["jobs/0"], "name": None}},
         )
 
@@ -184,7 +188,7 @@ class Alone(worker_api.Case):
             worker_api.Member(self.cluster),
         )
         self.settle([other], [1])
-        first = Router().look(self.port)["version"]
+        first = Router().poll(self.port)["version"]
         for offset in range(200):  # Each version from which somebody asks needs another list.
             other.send_heartbeat(offsets={"few/0": {**other.shards["few/0"], "offset": offset + 1}})
         self.settle([one], [1000])
@@ -199,24 +203,24 @@ class Alone(worker_api.Case):
             worker_api.Held(self.port, "GET", "/v1/groups/other/owners"),
         ]
         self.assertLess(self.wake_and_count(lists, others), 100)
-        self.assertEqual([held.answer().status for held in others], [400, 200])
+        self.assertEqual([held.read_response().status for held in others], [400, 200])
         for held in lists:
-            self.assertEqual(held.answer().json["owners"], dict.fromkeys(one.shards))
+            self.assertEqual(held.read_response().json["owners"], dict.fromkeys(one.shards))
 
     def test_a_long_list_shows_one_moment(self):
         self.begin(shards=20_000)
         router, one = Router(), worker_api.Member(self.cluster, delta=True)
         self.settle([one], [20_000])
         for _ in range(3):
-            router.look(self.port)
+            router.poll(self.port)
             late = Router()
             held = late.hold(self.port)
             one.send_heartbeat(released={"jobs/0": one.shards.pop("jobs/0")["owner_epoch"]})
             self.settle([one], [20_000])
-            late.take(held.answer())
-            late.look(self.port)
+            late.take(held.read_response())
+            late.poll(self.port)
             self.assertTrue(late.owners == owners_of([one]))
-            self.assertEqual(list(router.look(self.port)["owners"]), ["jobs/0"])
+            self.assertEqual(list(router.poll(self.port)["owners"]), ["jobs/0"])
             one.send_heartbeat(released={"jobs/1": one.shards.pop("jobs/1")["owner_epoch"]})
             self.settle([one], [20_000])
 
@@ -238,7 +242,7 @@ class Three(worker_api.Case):
                 members.pop(rng.randrange(3)).leave()
             rng.choice(members).send_heartbeat()
             for router in Router(seen), rng.choice(routers):
-                router.look(rng.choice(ports))
+                router.poll(rng.choice(ports))
         self.assertGreater(len(seen), 10)
 
         away = cluster.wait_leader() % 3 + 1
@@ -272,13 +276,13 @@ class Three(worker_api.Case):
             cluster.kill(i, signal.SIGSTOP)
         cluster.spawn(away)
         self.wait_log(cluster, away, "listener=workers", 2)
-        self.assertIsNone(Router().look(ports[away - 1]), "it has not caught up")
+        self.assertIsNone(Router().poll(ports[away - 1]), "it has not caught up")
         for i in others:
             cluster.kill(i, signal.SIGCONT)
         cluster.start()
         for router, port in zip(routers, ports):
             self.wait(
-                lambda: router.look(port) and router.owners == owners_of([last]),
+                lambda: router.poll(port) and router.owners == owners_of([last]),
                 10,
                 "a router does not learn the owners",
             )
@@ -287,7 +291,7 @@ class Three(worker_api.Case):
 
         for port in ports:
             self.wait(
-                lambda: (told := routers[0].look(port)) and told["behind_ms"] < 200,
+                lambda: (response := routers[0].poll(port)) and response["behind_ms"] < 200,
                 10,
                 "a node stays behind",
             )
@@ -296,16 +300,16 @@ class Three(worker_api.Case):
         cluster = self.begin(3, {"raft.election.timeout.ms": 300})
         self.settle([worker_api.Member(cluster)], [4])
         router = Router()
-        self.wait(lambda: router.look(self.port) and router.owners, 10, "there are no owners")
+        self.wait(lambda: router.poll(self.port) and router.owners, 10, "there are no owners")
         held = router.hold(self.port)
         cluster.kill(2)
         cluster.kill(3)
         self.wait(
-            lambda: not (told := router.look(self.port)) or told["behind_ms"] > 500,
+            lambda: not (response := router.poll(self.port)) or response["behind_ms"] > 500,
             10,
             "a node that is cut off does not say so",
         )
-        self.assert_rejected(held.answer(), 503, "out of touch")
+        self.assert_rejected(held.read_response(), 503, "out of touch")
         self.assert_rejected(http_api.send(self.port, "GET", OWNERS + "/jobs/0"), 503, "stale")
         cluster.restart(2)
-        self.wait(lambda: router.look(self.port), 10, "the node does not recover")
+        self.wait(lambda: router.poll(self.port), 10, "the node does not recover")

@@ -74,7 +74,7 @@ class Port(worker_api.Case):
         self.begin(settings={"workers.max.connections": 80})
         held = [self.watch() for _ in range(40)]
         self.wait_held(40)
-        self.assert_rejected(self.watch().answer(), 429, "workers.max.connections.per.ip")
+        self.assert_rejected(self.watch().read_response(), 429, "workers.max.connections.per.ip")
         held += [self.watch(source="127.0.0.2") for _ in range(39)]
         self.wait_held(79)
         self.cluster.kill(1, signal.SIGSTOP)  # so that none of these seems silent
@@ -84,7 +84,7 @@ class Port(worker_api.Case):
         self.wait_held(80)
         self.assertEqual(Metrics(self.cluster, 1)("roster_workers_connections_total"), 81)
         held.pop().close()
-        self.assertEqual(late.answer().status, 200)
+        self.assertEqual(late.read_response().status, 200)
 
     def test_it_serves_in_a_burst_and_afterwards(self):
         _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -92,10 +92,10 @@ class Port(worker_api.Case):
         self.begin(settings={"max.connections": 100, "workers.max.connections.per.ip": 3000})
         # Ten watches in a row, so that each connection is held for longer than any stall.
         watch = b"GET /v1/groups/g/owners?version=%d&wait_ms=25000 HTTP/1.1\r\nHost: x\r\n\r\n"
-        crowd = [self.connect(10 * (watch % 2**52)) for _ in range(2001)]
+        flood = [self.connect(10 * (watch % 2**52)) for _ in range(2001)]
         self.wait_held(2001)
         self.assertEqual(http_api.send(self.port, "GET", "/leaderz").status, 200)
-        for client in crowd:
+        for client in flood:
             client.close()
         self.wait_held(0)
         self.assertEqual(http_api.send(self.port, "GET", "/leaderz").status, 200)
@@ -129,7 +129,7 @@ class Port(worker_api.Case):
         with socket.create_connection(("127.0.0.1", self.port), timing.RESPONSE_S) as silent:
             self.assertEqual(silent.recv(1), b"")
         self.cluster.kill(1, signal.SIGTERM)
-        self.assert_rejected(held.answer(), 503, "Ask another")
+        self.assert_rejected(held.read_response(), 503, "Ask another")
 
     def test_memory(self):
         one = worker_api.Member(
@@ -140,12 +140,12 @@ class Port(worker_api.Case):
         with socket.create_connection(("127.0.0.1", self.port)) as slow:
             slow.sendall(UPLOAD % 200_000 + b" " * 100_000)
             self.wait(lambda: self.queued() > 65536, 5, "the body does not count")
-            for answer in (
+            for response in (
                 one.send(offsets=one.shards),
                 one.send(version=0),
                 http_api.send(self.port, "GET", "/v1/groups/g/owners"),
             ):
-                self.assert_rejected(answer, 429, "workers.queued.max.bytes")
+                self.assert_rejected(response, 429, "workers.queued.max.bytes")
             one.send_heartbeat()
         self.wait(lambda: self.queued() == 0, 5, "the memory stays in use")
         one.send_heartbeat(offsets=one.shards)
@@ -179,13 +179,13 @@ class Port(worker_api.Case):
     def test_long_bodies_of_one_address_keep_no_other_waiting(self):
         self.begin()
         self.cluster.kill(1, signal.SIGSTOP)
-        *crowd, other = (
+        *flood, other = (
             worker_api.Held(self.port, "PUT", "/v1/heartbeats", {"unknown": [0] * 2400}, source)
             for source in ["127.0.0.2"] * 200 + ["127.0.0.1"]
         )
-        self.assertLess(self.wake_and_count(crowd, [other]), 120)
-        for held in *crowd, other:
-            self.assert_rejected(held.answer(), 400, "unknown")
+        self.assertLess(self.wake_and_count(flood, [other]), 120)
+        for held in *flood, other:
+            self.assert_rejected(held.read_response(), 400, "unknown")
 
     def test_one_silent_address_does_not_fill_the_port(self):
         self.begin(settings={"workers.max.connections": 16, "workers.request.timeout.ms": 3600_000})

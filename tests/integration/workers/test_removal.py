@@ -109,10 +109,10 @@ class Removal(worker_api.Case):
             groups.rebalance([member], [("jobs", 0)])
             if is_mixed:
                 worker_api.Member(self.cluster).send_heartbeat()
-            answer = http_api.post(
+            response = http_api.post(
                 self.cluster, 1, "/v1/groups/g/remove-member", {"member": member.id}
             )
-            self.assertEqual(answer.json, {"member_id": member.id, "is_done": not is_mixed})
+            self.assertEqual(response.json, {"member_id": member.id, "is_done": not is_mixed})
             self.assertEqual(member.send_heartbeat(), UNKNOWN_MEMBER_ID)
         self.assertEqual(self.owners(), [member.id])
 

@@ -42,8 +42,8 @@ class Retention(worker_api.Case):
         with self.faked():
             self.cluster.start()
 
-    def ctl(self, *words):
-        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "--timeout", 60, *words)
+    def ctl(self, *args):
+        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "--timeout", 60, *args)
         self.assertEqual(done.returncode, 0, done)
         return done.stdout
 

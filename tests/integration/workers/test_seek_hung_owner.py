@@ -29,12 +29,12 @@ roster.Worker(roster.Client(sys.argv[1:]), "g", ["jobs"], work, name="w", sessio
 
 
 class HungOwner(worker_api.Case):
-    def seek_words(self, *words):
+    def seek_args(self, *args):
         nodes = ",".join(f"127.0.0.1:{port}" for port in self.cluster.admin_ports.values())
-        return ["-b", nodes, "group", "seek", "g", *words]
+        return ["-b", nodes, "group", "seek", "g", *args]
 
-    def seek(self, *words, status=OK):
-        done = rosterctl(*self.seek_words(*words))
+    def seek(self, *args, status=OK):
+        done = rosterctl(*self.seek_args(*args))
         self.assertEqual(done.returncode, status, done)
         return done.stdout + done.stderr
 
@@ -51,9 +51,9 @@ class HungOwner(worker_api.Case):
         self.addCleanup(process.kill)
         return process
 
-    def interrupt_seek(self, *words):
+    def interrupt_seek(self, *args):
         """Returns what the command has said about its wait."""
-        caller = self.spawn(ROSTERCTL, *self.seek_words("6", "jobs/0", "--execute", *words))
+        caller = self.spawn(ROSTERCTL, *self.seek_args("6", "jobs/0", "--execute", *args))
         line = caller.stderr.readline()
         caller.kill()
         return line
@@ -92,7 +92,7 @@ class HungOwner(worker_api.Case):
         self.seek("5", "idle", "jobs", "--execute")
         self.settle([worker_api.Member(self.cluster, session_ms=600_000)], [1])
         caller = self.spawn(
-            ROSTERCTL, *self.seek_words("6", "idle", "jobs", "--execute", "-o", "json")
+            ROSTERCTL, *self.seek_args("6", "idle", "jobs", "--execute", "-o", "json")
         )
         self.wait(
             lambda: [pause["shard"] for pause in self.pauses()] == ["jobs/0"],

@@ -14,7 +14,7 @@ from programs import ROSTERD
 
 A_TEST = """import json, sys, worker_api
 node = worker_api.Throwaway()
-print(json.dumps(node.told), flush=True)
+print(json.dumps(node.info), flush=True)
 sys.stdin.read()"""
 
 
@@ -23,8 +23,8 @@ class Throwaway(worker_api.Case):
         began = time.monotonic()
         with worker_api.Throwaway(env={**os.environ, "ROSTER_NODE_ID": "not read"}) as node:
             timing.at_most(self, "ready", time.monotonic() - began, 0.1)
-            self.assertEqual(node.told["pid"], node.pid)
-            self.assertTrue(os.listdir(node.told["data_dir"]))
+            self.assertEqual(node.info["pid"], node.pid)
+            self.assertTrue(os.listdir(node.info["data_dir"]))
             self.wait(
                 lambda: (
                     http_api.post(node, 1, "/v1/topics", {"topic": "jobs", "partitions": 2}).status
@@ -45,7 +45,7 @@ class Throwaway(worker_api.Case):
             self.assertEqual(one.send().status, 410)
             self.settle([two], [2])
         self.assertEqual(node.returncode, 0)
-        self.assertFalse(os.path.exists(node.told["data_dir"]))
+        self.assertFalse(os.path.exists(node.info["data_dir"]))
 
     def test_nothing_is_left_when_the_test_is_killed(self):
         for kill in os.kill, os.killpg:
@@ -57,11 +57,11 @@ class Throwaway(worker_api.Case):
                 stderr=subprocess.PIPE,
                 cwd=os.path.dirname(__file__),
             ) as test:
-                told = json.loads(test.stdout.readline())
+                info = json.loads(test.stdout.readline())
                 kill(test.pid, signal.SIGKILL)
                 # The standard error ends with the last process that has inherited it.
                 test.communicate(timeout=timing.RESPONSE_S)
-            self.assertFalse(os.path.exists(told["data_dir"]))
+            self.assertFalse(os.path.exists(info["data_dir"]))
 
     def test_it_never_takes_a_real_directory(self):
         ended = subprocess.run(

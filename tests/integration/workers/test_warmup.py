@@ -44,9 +44,9 @@ class Warmup(worker_api.Case):
     def test_max_shards_goes_before_a_warmup(self):
         old, new = self.pair(6)
         self.prepare(new)
-        answer = http_api.send(
+        response = http_api.send(
             self.cluster.admin_ports[1], "PUT", "/v1/groups/g/settings", {"max_shards": 4}
         )
-        self.assertLess(answer.status, 300, answer)
+        self.assertLess(response.status, 300, response)
         self.settle([old, new], [4, 2])
         self.assertEqual((len(old.shards), len(self.prepare(new))), (4, 1))

@@ -40,7 +40,7 @@ class Kcat:
             settings["group.instance.id"] = args["instance"]
         if "metadata_ms" in args:
             settings["topic.metadata.refresh.interval.ms"] = args["metadata_ms"]
-        options = [word for name, value in settings.items() for word in ("-X", f"{name}={value}")]
+        options = [arg for name, value in settings.items() for arg in ("-X", f"{name}={value}")]
         topics = [args["pattern"]] if "pattern" in args else args["topics"].split(",")
         self.owned, self.lines = [], 0
         self.process = subprocess.Popen(
@@ -100,12 +100,12 @@ def main():
     emit("ready", library=f"kcat {own}, librdkafka {library}")
     lines = commands()
     while True:
-        command, *words = lines.get()
+        command, *args = lines.get()
         if command == "leave":
             kcat.leave()
             emit("left")
             return
-        emit("status", id=int(words[0]), owned=kcat.owned, polls=kcat.lines, records=0)
+        emit("status", id=int(args[0]), owned=kcat.owned, polls=kcat.lines, records=0)
 
 
 main()

@@ -123,25 +123,25 @@ def texts(value):
 def probe(address, brokers, fill):
     """Yields the API and the response of each request. The response is None if the port has
     closed."""
-    for row in messages.ask(address, "ApiVersions", 0, {})["ApiKeys"]:
+    for row in messages.send_request(address, "ApiVersions", 0, {})["ApiKeys"]:
         api = messages.name_of(row["ApiKey"])
         known = messages.definitions()[f"{api}Request"]["validVersions"]
         for version in range(row["MinVersion"], row["MaxVersion"] + 1):
             for fields in variants(api, brokers) if messages.has(known, version) else []:
                 try:
-                    yield api, messages.ask(address, api, version, fields, fill)
+                    yield api, messages.send_request(address, api, version, fields, fill)
                 except (wire.ClosedError, ConnectionResetError):
                     yield api, None
 
 
 def play(testbed):
     topic = testbed.create_topic("lone", 1)
-    real = testbed.ask("Metadata", 12, {"Topics": [{"Name": topic}]}, testbed.upstream)
+    real = testbed.request("Metadata", 12, {"Topics": [{"Name": topic}]}, testbed.upstream)
     secrets = {str(row["Port"]) for row in real["Brokers"]}
     brokers = [row["NodeId"] for row in real["Brokers"]]
     fill = filler(testbed, topic, real["Topics"][0]["TopicId"])
-    telling, closing, count, moved = collections.defaultdict(set), set(), 0, set()
-    for port in testbed.ask("Metadata", 12, {"Topics": []})["Brokers"]:
+    advertised, closing, count, moved = collections.defaultdict(set), set(), 0, set()
+    for port in testbed.request("Metadata", 12, {"Topics": []})["Brokers"]:
         for api, response in probe(f"{port['Host']}:{port['Port']}", brokers, fill):
             count += 1
             if response is None:
@@ -151,11 +151,14 @@ def play(testbed):
             if found := {
                 text for text in texts(response) if testbed.kafka_host in text or text in secrets
             }:
-                telling[api] |= found
-    testbed.say(f"{count} requests; a connection was closed after {sorted(closing)}")
+                advertised[api] |= found
+    testbed.log_progress(f"{count} requests; a connection was closed after {sorted(closing)}")
     expect(moved == {"Produce", "Fetch"}, f"Only responses to {moved} have named another leader.")
     if testbed.roster:
-        expect(not telling, f"These responses name Kafka's addresses: {dict(telling)}")
+        expect(not advertised, f"These responses name Kafka's addresses: {dict(advertised)}")
     else:
-        testbed.say(f"Kafka tells its addresses in responses to {sorted(telling)}")
-        expect(KNOWN <= set(telling), f"The scenario does not see those of {KNOWN - set(telling)}.")
+        testbed.log_progress(f"Kafka tells its addresses in responses to {sorted(advertised)}")
+        expect(
+            KNOWN <= set(advertised),
+            f"The scenario does not see those of {KNOWN - set(advertised)}.",
+        )

@@ -67,7 +67,7 @@ def through_a_kill(testbed, feed, groups):
         readers.work(feed, groups)
     readers.work(feed, groups)
     for group in groups:
-        testbed.say(
+        testbed.log_progress(
             f"{group} has read all {feed.count} records; after the kill {group.twice()}"
             f" twice, and {len(group.rebalanced(began))} of 2 members have rebalanced"
         )

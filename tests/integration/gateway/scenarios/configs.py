@@ -14,8 +14,8 @@ KAFKAS = "share.auto.offset.reset=earliest"
 def play(testbed):
     group, share = testbed.name("group"), testbed.name("share")
 
-    def alter(name, *words):
-        return ["--entity-type", "groups", "--entity-name", name, "--alter", *words]
+    def alter(name, *args):
+        return ["--entity-type", "groups", "--entity-name", name, "--alter", *args]
 
     def described(name):
         lines = testbed.tool(
@@ -27,7 +27,7 @@ def play(testbed):
     testbed.tool("configs", *alter(share, "--add-config", KAFKAS))
     testbed.until(lambda: described(group) == OWN, "Roster's settings are described")
     testbed.until(lambda: described(share) == [KAFKAS], "Kafka's setting is described")
-    listed = testbed.ask("ListConfigResources", 1, {"ResourceTypes": [32]})["ConfigResources"]
+    listed = testbed.request("ListConfigResources", 1, {"ResourceTypes": [32]})["ConfigResources"]
     expect({group, share} <= {row["ResourceName"] for row in listed}, f"Only {listed} are listed.")
 
     testbed.tool("configs", *alter(group, "--delete-config", "roster.max.shards"))

@@ -56,24 +56,24 @@ class Connect:
             ),
         )
 
-    def ask(self, path, body=None, worker=None):
+    def request(self, path, body=None, worker=None):
         request = urllib.request.Request(
             f"http://{worker or min(self.workers)}/{path}",
             body and json.dumps(body).encode(),
             {"Content-Type": "application/json"},
             method="PUT" if body else "GET",
         )
-        with HTTP.open(request, timeout=60) as answer:
-            return json.load(answer)
+        with HTTP.open(request, timeout=60) as response:
+            return json.load(response)
 
     def create(self, name, kind, **settings):
         settings["connector.class"] = f"org.apache.kafka.connect.file.FileStream{kind}Connector"
         self.testbed.until(
-            lambda: self.ask(f"connectors/{name}/config", settings), f"{name} exists"
+            lambda: self.request(f"connectors/{name}/config", settings), f"{name} exists"
         )
 
     def committed(self, name, field):
-        rows = self.ask(f"connectors/{name}/offsets")["offsets"]
+        rows = self.request(f"connectors/{name}/offsets")["offsets"]
         return sum(row["offset"][field] for row in rows)
 
     def copy(self, source, sink):
@@ -100,13 +100,15 @@ def play(testbed):
     sink = testbed.name("sink")
     connect = Connect(testbed)
     for worker in connect.workers:
-        testbed.until(lambda at=worker: connect.ask("health", worker=at), f"{worker} has joined")
+        testbed.until(
+            lambda at=worker: connect.request("health", worker=at), f"{worker} has joined"
+        )
     connect.create(source, "Source", file=str(connect.source), topic=topic)
     connect.create(sink, "Sink", file=str(connect.sink), topics=topic)
     connect.copy(source, sink)
     with testbed.leader_killed():
         connect.copy(source, sink)
-    (task,) = connect.ask(f"connectors/{sink}/status")["tasks"]
+    (task,) = connect.request(f"connectors/{sink}/status")["tasks"]
     testbed.kill(connect.workers.pop(task["worker_id"]))
     connect.copy(source, sink)
     arrived = connect.sink.read_text().splitlines()
@@ -114,4 +116,4 @@ def play(testbed):
         sorted(arrived) == sorted(connect.written),
         f"{len(connect.written)} lines were written, and {len(arrived)} have arrived.",
     )
-    testbed.say(f"{len(arrived)} lines have arrived, each once")
+    testbed.log_progress(f"{len(arrived)} lines have arrived, each once")

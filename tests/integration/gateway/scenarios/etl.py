@@ -111,4 +111,4 @@ def play(testbed, name="TestGroupETL"):
     expect(test.returncode == 0 and len(passed) == 6, "\n".join(problems[:20] or lines[-20:]))
     expect(kills, "The test has ended before the first kill.")
     faults = "leaders killed" if testbed.roster else "brokers cut off"
-    testbed.say(f"6 variants with {records:,} records each; {faults}: {kills}")
+    testbed.log_progress(f"6 variants with {records:,} records each; {faults}: {kills}")

@@ -51,7 +51,7 @@ class Failures:
                 self.testbed.partitions(self.feed.topic), key=lambda r: r["PartitionIndex"]
             )
             if [row["ReplicaNodes"] for row in rows] != wanted:
-                self.testbed.ask(
+                self.testbed.request(
                     "AlterPartitionReassignments",
                     0,
                     {
@@ -66,7 +66,7 @@ class Failures:
                         ]
                     },
                 )
-            self.testbed.ask("ElectLeaders", 2, {"TopicPartitions": None})
+            self.testbed.request("ElectLeaders", 2, {"TopicPartitions": None})
             time.sleep(0.5)
             return [(row["LeaderId"], len(row["IsrNodes"])) for row in rows] == [
                 (ids[0], 2) for ids in wanted
@@ -96,7 +96,7 @@ class Failures:
         self.place(1, 2, 3)
         self.kafka.kill(ADDED, signal.SIGTERM)
         self.kafka.ids.remove(ADDED)
-        self.testbed.ask("UnregisterBroker", 0, {"BrokerId": ADDED})
+        self.testbed.request("UnregisterBroker", 0, {"BrokerId": ADDED})
 
     def broker_killed(self):
         self.kafka.kill(2)
@@ -182,4 +182,4 @@ def play(testbed):
         for group in ends.groups:
             expect(not group.twice(), f"{what}: {group} has read {group.twice()} records twice.")
             expect(not group.rebalanced(began), f"{what}: {group} has rebalanced.")
-        testbed.say(f"{what}: all is well after {time.monotonic() - began:.0f} s")
+        testbed.log_progress(f"{what}: all is well after {time.monotonic() - began:.0f} s")

@@ -75,7 +75,7 @@ def install(_):
     )
 
 
-def kcat(testbed, mechanism, *words, password=None):
+def kcat(testbed, mechanism, *args, password=None):
     """Kafka 4 rejects the SCRAM of Debian's librdkafka, so Java's consumer tries that."""
     user = MECHANISMS[mechanism]
     settings = {
@@ -90,7 +90,7 @@ def kcat(testbed, mechanism, *words, password=None):
         }
     else:
         settings |= {"sasl.username": user, "sasl.password": password or f"{user}-secret"}
-    return ["kcat", "-b", testbed.bootstrap, *(f"-X{k}={v}" for k, v in settings.items()), *words]
+    return ["kcat", "-b", testbed.bootstrap, *(f"-X{k}={v}" for k, v in settings.items()), *args]
 
 
 def java_consumer(testbed, mechanism, topic, count):
@@ -131,9 +131,9 @@ def expect_error(testbed, name, command, problem):
     testbed.kill(process)
 
 
-def give_rights(testbed):
+def grant_permissions(testbed):
     """Returns a topic that all users may use."""
-    made = testbed.ask(
+    made = testbed.request(
         "CreateTopics",
         7,
         {
@@ -197,7 +197,7 @@ def each_mechanism(testbed, topic):
     expect(read.split()[-2:] == ["pam", "oli"], f"sam has read {read}.")
 
     def is_mirrored():
-        (group,) = testbed.ask(
+        (group,) = testbed.request(
             "OffsetFetch",
             8,
             {
@@ -210,7 +210,7 @@ def each_mechanism(testbed, topic):
         return any(row["Partitions"][0]["CommittedOffset"] == 1 for row in group["Topics"])
 
     testbed.until(is_mirrored, "the gateway's user has copied an offset to Kafka")
-    testbed.say("read in groups with PLAIN, OAUTHBEARER and SCRAM-SHA-256")
+    testbed.log_progress("read in groups with PLAIN, OAUTHBEARER and SCRAM-SHA-256")
 
 
 def rejections(testbed, topic):
@@ -232,7 +232,7 @@ def rejections(testbed, topic):
         kcat(testbed, "PLAIN", "-G", "sam-group", topic),
         "Group authorization failed",
     )
-    testbed.say("a wrong password, and a topic and a group that Kafka denies, fail")
+    testbed.log_progress("a wrong password, and a topic and a group that Kafka denies, fail")
 
 
 def connect(testbed, node=1):
@@ -276,9 +276,9 @@ def transactional_ids(testbed, topic):
 
     def error_of(name):
         """Kafka's own port knows no logins, so the producer begins there."""
-        testbed.ask("FindCoordinator", 3, {"Key": name, "KeyType": 1}, testbed.upstream)
+        testbed.request("FindCoordinator", 3, {"Key": name, "KeyType": 1}, testbed.upstream)
         who = {"TransactionalId": name}
-        made = testbed.ask(
+        made = testbed.request(
             "InitProducerId", 4, {**who, "TransactionTimeoutMs": 60_000}, testbed.upstream
         )
         if made["ErrorCode"]:
@@ -300,7 +300,9 @@ def transactional_ids(testbed, topic):
 
     testbed.until(lambda: error_of("sams") == 0, "sam commits in his own transaction")
     expect(error_of("sues") == 53, "Sam has committed in another's transaction.")
-    testbed.say("a client commits offsets only for a transactional id that Kafka lets him use")
+    testbed.log_progress(
+        "a client commits offsets only for a transactional id that Kafka lets him use"
+    )
 
 
 def renewals(testbed, topic):
@@ -328,11 +330,13 @@ def renewals(testbed, topic):
     testbed.run("last", kcat(testbed, "PLAIN", "-P", "-t", topic), "last\n")
     read = consumer.communicate(timeout=WAIT_S)[0].split()
     expect(read[-3:] == ["pam", "oli", "last"], f"The consumer has read {read}.")
-    testbed.say(f"Java's consumer renewed SCRAM-SHA-512 sessions of {SESSION_MS} ms in place")
+    testbed.log_progress(
+        f"Java's consumer renewed SCRAM-SHA-512 sessions of {SESSION_MS} ms in place"
+    )
 
 
 def play(testbed):
-    topic = give_rights(testbed)
+    topic = grant_permissions(testbed)
     each_mechanism(testbed, topic)
     rejections(testbed, topic)
     bare_logins(testbed)

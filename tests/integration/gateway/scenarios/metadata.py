@@ -30,8 +30,8 @@ class MetadataSync:
         self.testbed, self.kafka, self.group = testbed, testbed.kafka, testbed.name("readers")
         self.first = testbed.upstream.split(",")[0]
 
-    def shown(self, *words):
-        return json.loads(self.testbed.rosterctl("-o", "json", *words))
+    def shown(self, *args):
+        return json.loads(self.testbed.rosterctl("-o", "json", *args))
 
     def ids(self):
         return {row["topic"]: row["id"] for row in self.shown("topic", "list")["topics"]}
@@ -46,7 +46,7 @@ class MetadataSync:
         """Its one partition is on the first broker."""
 
         def is_made():
-            (made,) = self.testbed.ask(
+            (made,) = self.testbed.request(
                 "CreateTopics",
                 7,
                 {
@@ -66,7 +66,7 @@ class MetadataSync:
         self.testbed.until(is_made, f"{topic} is made")
 
     def delete(self, topic):
-        self.testbed.ask(
+        self.testbed.request(
             "DeleteTopics", 5, {"TopicNames": [topic], "TimeoutMs": 60_000}, self.first
         )
 
@@ -75,7 +75,7 @@ class MetadataSync:
             self.testbed.until(
                 lambda: (
                     set(
-                        coordinator.ask(
+                        coordinator.request(
                             lambda client: client.commit(self.group, {(topic, 0): offset})
                         ).values()
                     )
@@ -130,7 +130,7 @@ class MetadataSync:
         time.sleep(61 - time.time() % 60)
         minute = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%MZ")
         self.testbed.produce("timed", [("k", i) for i in range(2)])
-        self.testbed.ask(
+        self.testbed.request(
             "DeleteRecords",
             2,
             {
@@ -149,4 +149,4 @@ def play(testbed):
     learning = MetadataSync(testbed)
     for event in learning.broker_stopped, learning.broker_added_and_removed, learning.seek:
         event()
-        testbed.say(event.__name__.replace("_", " ") + ": all is well")
+        testbed.log_progress(event.__name__.replace("_", " ") + ": all is well")

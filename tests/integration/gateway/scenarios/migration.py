@@ -18,7 +18,7 @@ class Migration:
         self.testbed, self.group = testbed, testbed.name("group")
         self.topic, self.written = testbed.create_topic("records", PARTITIONS), 0
 
-    def consumer(self, bootstrap, name, *words):
+    def consumer(self, bootstrap, name, *args):
         return [
             "kcat",
             "-b",
@@ -31,13 +31,13 @@ class Migration:
             f"client.id={name}",
             "-X",
             "auto.offset.reset=earliest",
-            *words,
+            *args,
             self.topic,
         ]
 
-    def reads_only_news(self, at_kafka):
-        news = list(range(self.written, self.written + BATCH))
-        self.testbed.produce(self.topic, [(value, value) for value in news])
+    def reads_only_new_records(self, at_kafka):
+        new_records = list(range(self.written, self.written + BATCH))
+        self.testbed.produce(self.topic, [(value, value) for value in new_records])
         self.written += BATCH
         if at_kafka:
             output = subprocess.check_output(
@@ -48,7 +48,9 @@ class Migration:
                 "reader", self.consumer(self.testbed.bootstrap, "moved", "-e")
             )
         read = sorted(map(int, output.split()))
-        expect(read == news, f"The group should have read {news}, and has read {read}.")
+        expect(
+            read == new_records, f"The group should have read {new_records}, and has read {read}."
+        )
 
     def stays_at_kafka(self, name):
         """Starts a member there that commits nothing."""
@@ -58,32 +60,34 @@ class Migration:
             process_group=0,
         )
         self.testbed.callback(self.testbed.kill, process)
-        asked = {"Groups": [self.group]}
-        self.testbed.until(lambda: self.kafkas("DescribeGroups", 5, asked)["Members"], "it joins")
+        requested = {"Groups": [self.group]}
+        self.testbed.until(
+            lambda: self.kafkas("DescribeGroups", 5, requested)["Members"], "it joins"
+        )
         return process
 
     def kafkas(self, api, version, fields):
-        (found,) = self.testbed.ask(
+        (found,) = self.testbed.request(
             "FindCoordinator", 4, {"CoordinatorKeys": [self.group]}, self.testbed.upstream
         )["Coordinators"]
-        return self.testbed.ask(api, version, fields, f"{found['Host']}:{found['Port']}")["Groups"][
-            0
-        ]
+        return self.testbed.request(api, version, fields, f"{found['Host']}:{found['Port']}")[
+            "Groups"
+        ][0]
 
     def mirrored(self):
         group = self.kafkas("OffsetFetch", 8, {"Groups": [{"GroupId": self.group, "Topics": None}]})
         return sum(part["CommittedOffset"] for t in group["Topics"] for part in t["Partitions"])
 
-    def logged(self, *words):
+    def logged(self, *args):
         nodes = self.testbed.roster
         return self.testbed.until(
             lambda: [
                 line
                 for i in nodes.ids
                 for line in nodes.log(i).read_text().splitlines()
-                if all(word in line for word in (self.group, *words))
+                if all(word in line for word in (self.group, *args))
             ],
-            f"a node logs {words}",
+            f"a node logs {args}",
         )
 
 
@@ -94,10 +98,10 @@ def stop(process):
 
 def play(testbed):
     migration = Migration(testbed)
-    migration.reads_only_news(at_kafka=True)
+    migration.reads_only_new_records(at_kafka=True)
     old = migration.stays_at_kafka("not-yet-moved")
     member = testbed.spawn("member", migration.consumer(testbed.bootstrap, "moved"))
-    testbed.say(migration.logged("import_blocked", "not-yet-moved")[0])
+    testbed.log_progress(migration.logged("import_blocked", "not-yet-moved")[0])
     stop(old)
     migration.logged("group_imported", f"offsets={PARTITIONS}")
 
@@ -105,16 +109,16 @@ def play(testbed):
         lambda: "moved" in testbed.rosterctl("group", "describe", migration.group), "it joins"
     )
     stray = migration.stays_at_kafka("forgotten")
-    testbed.say(migration.logged("group_bypasses_gateway", "forgotten")[0])
+    testbed.log_progress(migration.logged("group_bypasses_gateway", "forgotten")[0])
     stop(stray)
     stop(member)
 
-    migration.reads_only_news(at_kafka=False)
+    migration.reads_only_new_records(at_kafka=False)
     with testbed.leader_killed():
         testbed.until(lambda: migration.mirrored() == migration.written, "the mirror is complete")
-    migration.reads_only_news(at_kafka=True)
-    migration.reads_only_news(at_kafka=False)
-    testbed.say(migration.logged("group_released")[0])
+    migration.reads_only_new_records(at_kafka=True)
+    migration.reads_only_new_records(at_kafka=False)
+    testbed.log_progress(migration.logged("group_released")[0])
 
     testbed.until(lambda: migration.mirrored() == migration.written, "the mirror is complete")
     testbed.rosterctl("group", "delete", "--execute", migration.group, "--force")

@@ -36,7 +36,7 @@ def commit(testbed, address, topic, offset, partition=0):
     }
     testbed.until(
         lambda: (
-            not testbed.ask("OffsetCommit", 8, request, address)["Topics"][0]["Partitions"][0][
+            not testbed.request("OffsetCommit", 8, request, address)["Topics"][0]["Partitions"][0][
                 "ErrorCode"
             ]
         ),
@@ -46,7 +46,7 @@ def commit(testbed, address, topic, offset, partition=0):
 
 def fetch(testbed, address, topic):
     """The offsets of both partitions; none after an error."""
-    response = testbed.ask(
+    response = testbed.request(
         "OffsetFetch",
         7,
         {"GroupId": GROUP, "Topics": [{"Name": topic, "PartitionIndexes": [0, 1]}]},
@@ -66,7 +66,7 @@ def expect_offsets(testbed, topic, offsets):
 
 
 def denied_topic(testbed, topic, other):
-    testbed.ask("FindCoordinator", 3, {"Key": GROUP}, testbed.upstream)
+    testbed.request("FindCoordinator", 3, {"Key": GROUP}, testbed.upstream)
     commit(testbed, testbed.upstream, topic, 5)
     rule = acls.deny("ANONYMOUS", acls.DESCRIBE, acls.TOPIC, topic)
     with wire.Connection(testbed.kafka_host, testbed.kafka.port(1)) as kafka:
@@ -77,7 +77,7 @@ def denied_topic(testbed, topic, other):
         testbed.roster.wait_logged(testbed.roster.wait_leader(), "topic-denied", topic)
         acls.delete(kafka, [rule])
     expect_offsets(testbed, topic, [5, -1])
-    testbed.say("a denied topic's offsets were rejected, and imported once it was allowed")
+    testbed.log_progress("a denied topic's offsets were rejected, and imported once it was allowed")
 
 
 def restore(testbed, topic):
@@ -89,19 +89,19 @@ def restore(testbed, topic):
     commit(testbed, leader(testbed), topic, 7, partition=1)
     expect_offsets(testbed, topic, [900, 7])
     testbed.until(lambda: fetch(testbed, testbed.upstream, topic) == [900, 7], "Kafka has both")
-    testbed.say("a restore kept Kafka's newer offset")
+    testbed.log_progress("a restore kept Kafka's newer offset")
 
 
 def deletion(testbed, topic):
     follower = next(i for i in testbed.roster.ids if i != testbed.roster.wait_leader())
-    testbed.ask(
+    testbed.request(
         "DeleteTopics",
         6,
         {"Topics": [{"Name": topic}], "TimeoutMs": 60_000},
         f"127.0.0.1:{testbed.roster.first_ports[follower]}",
     )
     testbed.until(lambda: fetch(testbed, leader(testbed), topic) == [-1, -1], "its offsets go")
-    testbed.say("offsets went with a topic that was deleted at a follower's endpoint")
+    testbed.log_progress("offsets went with a topic that was deleted at a follower's endpoint")
 
 
 def play(testbed):

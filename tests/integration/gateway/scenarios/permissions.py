@@ -131,7 +131,7 @@ def outcome(api, response, group):
 def outcomes(testbed, address_of, user, group, ids):
     """Each call has a new connection, so that no decision is cached."""
 
-    def ask(who, api, version, request):
+    def send_request(who, api, version, request):
         def attempt():
             with wire.Connection(*address_of(group)) as connection:
                 logins.login(connection, who, "secret", logins.SHA_512)
@@ -140,8 +140,10 @@ def outcomes(testbed, address_of, user, group, ids):
 
         return testbed.until(attempt, f"{who} gets an answer to {api}")
 
-    ask("root", *calls(group, ids)[0])
-    return [(each[:2], outcome(each[0], ask(user, *each), group)) for each in calls(group, ids)]
+    send_request("root", *calls(group, ids)[0])
+    return [
+        (each[:2], outcome(each[0], send_request(user, *each), group)) for each in calls(group, ids)
+    ]
 
 
 def play(testbed):
@@ -185,4 +187,4 @@ def play(testbed):
         expect(not differences, f"For {user}, Kafka and Roster differ: {differences}")
         seen.append(direct)
     expect(seen[0] != seen[-1], "Kafka's ACLs have no effect.")
-    testbed.say(f"{len(USERS)} users got the same decisions on {len(direct)} calls each")
+    testbed.log_progress(f"{len(USERS)} users got the same decisions on {len(direct)} calls each")

@@ -16,11 +16,9 @@ class Group:
         self.testbed, self.name, self.topic, self.shard = testbed, name, topic, f"{topic}/0"
         self.seen = 0
 
-    def ctl(self, verb, *words):
+    def ctl(self, verb, *args):
         return json.loads(
-            self.testbed.rosterctl(
-                "group", verb, self.name, *words, "-o", "json", "--timeout", "60"
-            )
+            self.testbed.rosterctl("group", verb, self.name, *args, "-o", "json", "--timeout", "60")
         )
 
     def read(self):

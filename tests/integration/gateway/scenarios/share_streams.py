@@ -36,7 +36,7 @@ LOGIN = [
 DENIED = 30
 
 
-def reject_stranger(testbed):
+def reject_unauthorized(testbed):
     """Also checks Roster's error responses against Kafka's definitions."""
     fields = {
         "GroupId": "g",
@@ -86,4 +86,4 @@ def play(testbed):
         )
         testbed.until(lambda process=client: process.poll() is not None, f"the {way} run ends")
         expect(client.returncode == 0, f"See {way}.log.")
-    reject_stranger(testbed)
+    reject_unauthorized(testbed)

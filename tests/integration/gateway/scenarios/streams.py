@@ -75,12 +75,12 @@ class Application:
     def end(self):
         self.write()  # what was counted twice before would show now at the latest
         self.check()
-        self.testbed.say(f"{self.guarantee}: all {self.counts.total()} counts are exact")
+        self.testbed.log_progress(f"{self.guarantee}: all {self.counts.total()} counts are exact")
         for instance in self.instances:
             self.testbed.kill(instance)
 
 
-def ask(testbed, method, path, body=None):
+def send_request(testbed, method, path, body=None):
     return http_api.send(
         testbed.roster.admin_ports[testbed.roster.wait_leader()],
         method,
@@ -91,8 +91,8 @@ def ask(testbed, method, path, body=None):
 
 def set_policy(testbed):
     return [
-        ask(testbed, "PUT", "/settings", {"rebalance_delay_ms": 60_000}).status,
-        ask(testbed, "POST", "/pause", {"all": True}).status,
+        send_request(testbed, "PUT", "/settings", {"rebalance_delay_ms": 60_000}).status,
+        send_request(testbed, "POST", "/pause", {"all": True}).status,
     ]
 
 
@@ -100,11 +100,13 @@ def check_stopped(testbed):
     testbed.until(
         lambda: any(
             finding["code"] == "policy_ignored"
-            for finding in ask(testbed, "GET", "/health").json["findings"]
+            for finding in send_request(testbed, "GET", "/health").json["findings"]
         ),
         "the doctor reports the policy",
     )
-    testbed.until(lambda: ask(testbed, "GET", "").json["state"] == "Empty", "the group is empty")
+    testbed.until(
+        lambda: send_request(testbed, "GET", "").json["state"] == "Empty", "the group is empty"
+    )
     expect(set_policy(testbed) == [409, 409], "The stopped group accepts a policy.")
 
 

@@ -23,18 +23,18 @@ class Producer:
         self.testbed, self.group = testbed, testbed.name("group")
         self.topic = testbed.create_topic("t", 1)
         self.who = {"TransactionalId": testbed.name("id")}
-        made = self.ask(1, "InitProducerId", 4, {**self.who, "TransactionTimeoutMs": 600_000})
+        made = self.request(1, "InitProducerId", 4, {**self.who, "TransactionTimeoutMs": 600_000})
         self.who |= {key: made[key] for key in ("ProducerId", "ProducerEpoch")}
 
-    def ask(self, kind, api, version, fields, errors=(0,)):
+    def request(self, kind, api, version, fields, errors=(0,)):
         """Asks the coordinator of the group (0) or of the transaction (1), until it agrees."""
 
         def attempt():
             key = self.who["TransactionalId"] if kind else self.group
-            at = self.testbed.ask("FindCoordinator", 3, {"Key": key, "KeyType": kind})
+            at = self.testbed.request("FindCoordinator", 3, {"Key": key, "KeyType": kind})
             if at["ErrorCode"]:
                 return None
-            response = messages.ask(f"{at['Host']}:{at['Port']}", api, version, fields)
+            response = messages.send_request(f"{at['Host']}:{at['Port']}", api, version, fields)
             response = (
                 response["Topics"][0]["Partitions"][0] if response.get("Topics") else response
             )
@@ -54,7 +54,7 @@ class Producer:
         }
 
     def fetch(self, errors=(0,)):
-        return self.ask(
+        return self.request(
             0,
             "OffsetFetch",
             7,
@@ -68,8 +68,8 @@ class Producer:
 
     def write_late(self, offset):
         """Does at Kafka itself what a write of the mirror does that has been held up."""
-        at = self.testbed.ask("FindCoordinator", 3, {"Key": self.group}, self.testbed.upstream)
-        response = self.testbed.ask(
+        at = self.testbed.request("FindCoordinator", 3, {"Key": self.group}, self.testbed.upstream)
+        response = self.testbed.request(
             "OffsetCommit", 8, self.offsets(offset), f"{at['Host']}:{at['Port']}"
         )
         expect(
@@ -77,21 +77,21 @@ class Producer:
         )
 
     def transact(self, offset, commits, reset=None, late=None):
-        self.ask(1, "AddOffsetsToTxn", 3, {**self.who, "GroupId": self.group})
-        self.ask(0, "TxnOffsetCommit", 3, {**self.who, **self.offsets(offset)})
+        self.request(1, "AddOffsetsToTxn", 3, {**self.who, "GroupId": self.group})
+        self.request(0, "TxnOffsetCommit", 3, {**self.who, **self.offsets(offset)})
         expect(self.fetch((0, 88))["ErrorCode"] == 88, "An open transaction is not pending.")
         if reset:
-            self.ask(0, "OffsetCommit", 8, self.offsets(reset))
+            self.request(0, "OffsetCommit", 8, self.offsets(reset))
         if late:
             self.write_late(late)
-        self.ask(1, "EndTxn", 3, {**self.who, "Committed": commits})
+        self.request(1, "EndTxn", 3, {**self.who, "Committed": commits})
         return self.fetch()["CommittedOffset"]
 
 
 def by_hand(testbed):
     producer = Producer(testbed)
     seen = [producer.transact(10, False), producer.transact(20, True), producer.transact(30, False)]
-    producer.ask(0, "OffsetCommit", 8, producer.offsets(5))
+    producer.request(0, "OffsetCommit", 8, producer.offsets(5))
     seen += [
         producer.transact(20, False),
         producer.transact(40, True, reset=7),

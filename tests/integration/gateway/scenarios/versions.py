@@ -35,7 +35,7 @@ OBSOLETE = {
 def versions(testbed, address):
     return {
         (messages.name_of(row["ApiKey"]), version)
-        for row in testbed.ask("ApiVersions", 0, {}, address)["ApiKeys"]
+        for row in testbed.request("ApiVersions", 0, {}, address)["ApiKeys"]
         for version in range(row["MinVersion"], row["MaxVersion"] + 1)
     }
 
@@ -47,7 +47,7 @@ def play(testbed):
         for api, version in kafkas
         if (api, version) in OBSOLETE or api in MISSING and version >= MISSING[api][0]
     }
-    for port in testbed.ask("Metadata", 12, {"Topics": []})["Brokers"]:
+    for port in testbed.request("Metadata", 12, {"Topics": []})["Brokers"]:
         ours = versions(testbed, f"{port['Host']}:{port['Port']}")
         expect(
             kafkas - ours == explained,
