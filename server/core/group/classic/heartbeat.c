@@ -28,6 +28,8 @@ void heartbeat(struct coordinator *c, struct group_slot *slot, struct request *r
     } else if (request->generation_id != slot->committed->generation) {
         request_reject(c, req, KAFKA_ILLEGAL_GENERATION);
     } else {
+        /* The session is renewed during a rebalance too. A member may take up to its rebalance
+         * timeout to finish its work and rejoin (KIP-62), and the error below tells it to do so. */
         if (session->kind == SESSION_MEMBER) {
             session_touch(c, session, session_timeout_ms(slot->committed, session));
         }

@@ -168,6 +168,7 @@ bool join_check_group_rejects(struct coordinator *c, struct group_slot *slot, st
             c, is_over ? &c->counters.limit_group_size : &c->counters.limit_group_metadata,
             is_over ? "group.max.size" : "group.max.metadata.bytes", request->group_id, req);
         join_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
+        /* The error is fatal to the client, so the rebalance should not wait for it (KIP-389). */
         if (is_over && own != NULL && own->kind != SESSION_CANDIDATE) {
             session_schedule_removal(c, own, CAUSE_SIZE);
         }

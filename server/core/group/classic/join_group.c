@@ -46,6 +46,8 @@ static void join_without_id(struct coordinator *c, struct group_slot *slot, stru
     }
     const struct member *old = group_member_by_instance(slot->committed, instance_id);
     struct member_session *candidate = session_find_candidate(runtime_of(c, slot), instance_id);
+    /* A known instance id without a member id means that the client has restarted (KIP-345). The
+     * latest request wins the instance id, and its previous holder is fenced. */
     if (old != NULL) {
         join_replace(c, slot, old, req);
     } else if (candidate != NULL) {
@@ -55,6 +57,12 @@ static void join_without_id(struct coordinator *c, struct group_slot *slot, stru
     }
 }
 
+/* Handles a committed member's JoinGroup. Unchanged protocols usually mean a retry after a lost
+ * response or a failover, which should not make the whole group rebalance. Any Raft leader can
+ * recognize one: R2 (whole generation record).
+ *
+ * The exception is the group leader of a stable group. It watches the topics' metadata for the
+ * group, and an unchanged JoinGroup is how it asks to assign new partitions. */
 static void rejoin(struct coordinator *c,
                    struct group_slot *slot,
                    const struct member *member,
@@ -119,6 +127,8 @@ static void join_with_id(struct coordinator *c, struct group_slot *slot, struct 
     struct member_session *session = session_find(runtime_of(c, slot), request->member_id);
     bool is_leaving = session != NULL && session->removal != CAUSE_NONE;
     if (is_leaving) {
+        /* Accepting the join would answer a member that is about to be removed, and rejecting it
+         * would report a removal that is not committed: R6 (removal in flight). */
         pending_write_wait(c, slot->runtime, req);
     } else if (member != NULL) {
         rejoin(c, slot, member, req);
@@ -129,7 +139,8 @@ static void join_with_id(struct coordinator *c, struct group_slot *slot, struct 
     }
 }
 
-/* Renews the session, since the delay is not the member's fault. */
+/* Renews the session, since the delay is not the member's fault. A client with the wrong instance
+ * id must not keep another's session alive. */
 static void wait_for_write(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
     const struct join_group_request *request = req->body;
@@ -141,7 +152,8 @@ static void wait_for_write(struct coordinator *c, struct group_slot *slot, struc
     pending_write_wait(c, slot->runtime, req);
 }
 
-/* Limits a client before it gets an id, since rebalances wait for pending members. */
+/* Limits a client before it gets an id, since rebalances wait for pending members. A restarted
+ * static member is known by its instance id; a new client only by its address. */
 static bool is_rate_limited_without_id(struct coordinator *c,
                                        struct group_runtime *runtime,
                                        struct request *req)
@@ -155,18 +167,33 @@ static bool is_rate_limited_without_id(struct coordinator *c,
                        : rebalance_limiter_delays(c, runtime, NULL, req);
 }
 
+/* A JoinGroup is one of three kinds:
+ * - A new dynamic member, from v4 on, only gets an id, and joins with its next request (KIP-394).
+ *   Otherwise each retry after a client-side timeout would add a member that nobody runs.
+ * - A request with a member id is that second request, or an existing member's rejoin.
+ * - Any other request joins in one step. An old client does not know MEMBER_ID_REQUIRED, and a
+ *   static member's retries are recognized by its instance id (KIP-345).
+ *
+ * A request that waits for a write or for the rate limiter is later dispatched from the start, so
+ * all checks see the state of that time. */
 void join_group(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
     const struct join_group_request *request = req->body;
     bool is_dynamic = span_is_null(request->group_instance_id);
     bool has_id = request->member_id.len > 0;
+    /* After a failover the runtime may not exist yet, and the checks need its sessions. */
     runtime_of(c, slot);
     bool gets_id = !has_id && is_dynamic && req->api_version >= 4;
     bool is_replacement = !has_id && !is_dynamic && runtime_phase(slot) == GROUP_STABLE;
+    /* Handlers see only applied state, so a join that is decided during a membership write would be
+     * based on members that are about to change. There are two exceptions. Issuing an id changes no
+     * member. Replacements of different static members in a stable group are independent, so a mass
+     * restart need not take one Raft round trip per member. */
     if (!gets_id && pending_write_blocks(slot, is_replacement ? req : NULL)) {
         wait_for_write(c, slot, req);
         return;
     }
+    /* A request with an id is limited in rejoin(), once it is known to cause a rebalance. */
     if (join_check_group_rejects(c, slot, req) ||
         (!has_id && is_rate_limited_without_id(c, slot->runtime, req))) {
         return;

@@ -77,6 +77,7 @@ static void issue_done(struct coordinator *c,
     free(issued_id);
     struct request *req = proposal->req;
     if (req != NULL && apply_result->error == KAFKA_NONE) {
+        /* member_id_make() is deterministic for a request, so this is the committed id. */
         join_respond_error(c, req, KAFKA_MEMBER_ID_REQUIRED, member_id_make(req, req->client_id));
     } else if (req != NULL) {
         request_dispatch(c, req); /* the group was deleted in the meantime */
@@ -89,6 +90,7 @@ static void issue_failed(struct coordinator *c,
                          bool is_rejected)
 {
     (void)error;
+    /* After a timeout the record may still be applied, and issue_done() then counts it. */
     if (is_rejected) {
         count_down(c, proposal->data);
     }
@@ -148,6 +150,7 @@ void join_missing_group(struct coordinator *c, struct request *req)
 {
     const struct join_group_request *request = req->body;
     if (request->member_id.len > 0) {
+        /* The id is from a deleted group. This error makes the client join again without it. */
         request_reject(c, req, KAFKA_UNKNOWN_MEMBER_ID);
         return;
     }
@@ -171,6 +174,7 @@ void join_missing_group(struct coordinator *c, struct request *req)
                                            .creator = state_quota_creator(c, req)};
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_GROUP_CREATED, &created);
+    /* One proposal creates the group and issues the id, which saves a Raft round trip. */
     if (req->api_version >= 4 && span_is_null(request->group_instance_id)) {
         propose_member_id(c, 0, req, &records);
     } else {

@@ -36,6 +36,7 @@ static struct member_session *replace_session(struct coordinator *c,
 {
     struct group_runtime *runtime = runtime_of(c, slot);
     struct member_session *old = session_find(runtime, old_id);
+    /* The successor inherits an outstanding SyncGroup, so restarting does not evade sync_due(). */
     bool has_synced = true;
     if (old != NULL) {
         has_synced = old->has_synced;
@@ -124,6 +125,7 @@ static void complete_replacement(struct coordinator *c,
     struct group_runtime *runtime = session->runtime;
     runtime->vote_is_known = runtime->vote_is_known && replacement->has_same_names;
     runtime_mark_dirty(c, runtime);
+    /* The request has timed out. The client's retry will replace this member in turn. */
     if (req == NULL) {
         return;
     }
@@ -182,6 +184,8 @@ void join_replace(struct coordinator *c,
     struct group_runtime *runtime = runtime_of(c, slot);
     struct member_session *session = session_of(runtime, old);
     ensure(session != NULL);
+    /* The record names the old member, so apply would reject it behind a removal or another
+     * replacement of the same instance. */
     if (session->removal != CAUSE_NONE || session->is_replaced) {
         pending_write_wait(c, runtime, req);
         return;
@@ -203,10 +207,13 @@ void join_replace(struct coordinator *c,
     proposal->data =
         replacement_new(old->member_id, new_id, join_request_has_same_names(request, old));
     proposal->drop = free;
+    /* Outside a stable group the request goes on to join a rebalance, so it is not independent of
+     * other joins. */
     runtime->is_shared = is_shared && runtime_phase(slot) == GROUP_STABLE;
     session->is_replaced = true;
 }
 
+/* A candidate is not in the state, so replacing it needs no record. */
 void join_replace_candidate(struct coordinator *c, struct member_session *old, struct request *req)
 {
     struct group_runtime *runtime = old->runtime;

@@ -116,7 +116,8 @@ static bool must_wait(struct coordinator *c, struct group_slot *slot, struct req
 }
 
 /* Delays the request for a read barrier and returns true if a member is unknown or fenced. This
- * must precede all removals. */
+ * must precede all removals: the handler runs again, and would then report the members that it had
+ * removed itself as unknown. */
 static bool waits_for_read_barrier(struct coordinator *c,
                                    struct group_slot *slot,
                                    struct request *req)
@@ -178,6 +179,8 @@ static bool remove_member(struct coordinator *c,
 {
     bool is_classic = session->runtime->slot->committed->consumer == NULL;
     const struct member *member = is_classic ? NULL : session_member(session);
+    /* A fenced member is kept only because it may still be working on its partitions. Repeating the
+     * removal must not free them (guarantee 3). */
     if (member != NULL && consumer_is_fenced(member)) {
         return false;
     }

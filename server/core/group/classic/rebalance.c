@@ -142,6 +142,8 @@ static void join_due(void *ctx, struct deadline *deadline)
     struct coordinator *c = ctx;
     struct group_runtime *runtime = container_of(deadline, struct group_runtime, join_due);
     bool expects_more = runtime->pending + runtime->pending_proposed > 0; /* KIP-394 */
+    /* A client that has been issued an id is about to join. Starting without it would cost a second
+     * rebalance. */
     if (runtime->stage == REBALANCE_DELAYED && expects_more && c->now_ms < runtime->delay_end_ms) {
         await_quiet(c, runtime);
         return;
@@ -161,6 +163,7 @@ void rebalance_expect_joins(struct coordinator *c,
 void rebalance_restart(struct coordinator *c, struct group_runtime *runtime)
 {
     runtime->is_overdue = false;
+    /* With no previous members, there is no way to know when all have joined (KIP-134). */
     if (runtime->slot->committed->members_count == 0) {
         runtime->stage = REBALANCE_DELAYED;
         runtime->delay_end_ms = c->now_ms + c->limits.initial_rebalance_delay_ms;
@@ -200,6 +203,9 @@ void rebalance_begin(struct coordinator *c,
                 effect_text(&c->effects, buf_span(&runtime->cause_client)));
 }
 
+/* Removes the members that have sent no SyncGroup. Clients send heartbeats from a background
+ * thread, so the session of a stuck group leader never expires, and the others would wait for its
+ * assignment forever. */
 static void sync_due(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
@@ -235,6 +241,17 @@ void rebalance_arm_sync(struct coordinator *c, struct group_runtime *runtime)
     deadline_set(&c->deadlines, &runtime->sync_due, c->now_ms + longest_ms);
 }
 
+/* Churn is a rebalance that a member starts on its own account, and is what the rate limiter counts
+ * and delays. A JoinGroup during a rebalance is never churn: the group is waiting for it.
+ *
+ * A cooperative rebalance (KIP-429) takes two rounds. The first only takes partitions from their
+ * owners, which then rejoin so that the second can assign them. Delaying that JoinGroup would leave
+ * the partitions unowned, and penalize a member for another client's change. It is recognized from
+ * the circumstances, without parsing the protocol:
+ * - The generation has its assignment. Before that, no member can know of anything to revoke.
+ * - The last rebalance was not itself a second round. Otherwise two members that take turns would
+ *   never be charged.
+ * - This member did not start the last rebalance. If it did, both rounds are its own doing. */
 bool rebalance_is_churn(const struct group_runtime *runtime, const struct member *member)
 {
     bool is_second_round = runtime->slot->committed->has_assignment && !runtime->is_second_round &&
@@ -250,6 +267,7 @@ void rebalance_join(struct coordinator *c,
     struct group_runtime *runtime = session->runtime;
     const struct join_group_request *request = req->body;
     bool is_initiator = session->kind == SESSION_MEMBER && runtime->stage == REBALANCE_IDLE;
+    /* Decided first, since rebalance_begin() resets what is known about the last rebalance. */
     bool is_churn = is_initiator && rebalance_is_churn(runtime, session_member(session));
     if (is_churn) {
         rebalance_limiter_count_change(c, runtime, session_member(session));
@@ -261,6 +279,7 @@ void rebalance_join(struct coordinator *c,
     } else {
         bool is_new = session->join == NULL;
         session_become_candidate(c, session, req);
+        /* Only another client extends the initial delay, not a retry. */
         if (is_new && runtime->stage == REBALANCE_DELAYED) {
             await_quiet(c, runtime);
         }

@@ -46,6 +46,9 @@ static void advance_stage(struct coordinator *c, struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
     bool is_changed = group->is_changed;
+    /* Removals start their rebalance here, from the committed flag, so a failover right after one
+     * cannot lose it: R1 (state implies action). The cause given here counts only if this leader
+     * knows of no other. */
     if (runtime->stage == REBALANCE_IDLE && group->members_count > 0 && is_changed) {
         rebalance_begin(c, runtime, CAUSE_FAILOVER, SPAN_EMPTY, SPAN_EMPTY);
     }
@@ -70,6 +73,9 @@ static void advance_stage(struct coordinator *c, struct group_runtime *runtime)
 
 void rebalance_advance(struct coordinator *c, struct group_runtime *runtime)
 {
+    /* Each step may start a write, after which the next must wait. Queued requests go first, so
+     * that a JoinGroup that arrived in time is not taken for missing. Removals precede the
+     * generation, which would otherwise wait for departed members, or include them. */
     if (runtime->pending_writes == 0) {
         resume_waiting(c, runtime);
     }

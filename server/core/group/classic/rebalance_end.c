@@ -18,7 +18,9 @@
 
 /* Determines the members, the leader and the protocol of a classic group's next generation. */
 
-/* The first client of the highest rank leads the generation. */
+/* The first client of the highest rank leads the generation. An absent static member gets no
+ * response, so it cannot assign. A rate-limited one is likely to rejoin instead of assigning.
+ * Otherwise the leader stays, as in Kafka. */
 enum leader_rank { RANK_ABSENT, RANK_RATE_LIMITED, RANK_JOINED, RANK_LAST_LEADER };
 
 /* Whether a client stays: it has joined, or it is a static member (KIP-345), which may be away. */
@@ -44,6 +46,8 @@ static enum leader_rank rank_of(const struct coordinator *c,
 
 static struct record_member record_of(const struct session_view *view)
 {
+    /* An unchanged member is named by id, so that its metadata is not replicated with every
+     * generation. */
     if (view->request == NULL ||
         (view->member != NULL && join_request_keeps_member(view->session->join, view->member))) {
         return (struct record_member){.id = view->member->id, .is_kept = true};
@@ -153,6 +157,8 @@ static struct member_session *promote_session(struct coordinator *c,
 {
     struct member_session *session = session_of(runtime, member);
     ensure(session != NULL);
+    /* An absent static member's session is not renewed. Otherwise repeated rebalances would keep a
+     * dead instance in the group. */
     if (session->kind == SESSION_CANDIDATE || session->join != NULL) {
         session_become_member(c, session, member);
     }
@@ -198,6 +204,7 @@ static void generation_done(struct coordinator *c,
                             const struct write_result *outcome)
 {
     const struct group *group = runtime->slot->committed;
+    /* No other membership write was in flight, so the record cannot be stale (guarantee 2). */
     ensure(outcome->error == KAFKA_NONE);
     c->counters.generations++;
     durations_add(&c->counters.join_phases, (c->now_ms - runtime->started_ms) * 1000);
@@ -215,7 +222,9 @@ static void generation_done(struct coordinator *c,
     rebalance_arm_sync(c, runtime);
 }
 
-/* Fails all JoinGroups. If the log has rejected the generation, the join phase restarts. */
+/* Fails all JoinGroups. If the log has rejected the generation, the join phase restarts. After a
+ * timeout the generation may still be applied, so the candidates keep the sessions that
+ * promote_session() will need. */
 static void generation_failed(struct coordinator *c,
                               struct group_runtime *runtime,
                               const struct write_result *outcome)
@@ -260,7 +269,8 @@ static void propose(struct coordinator *c, struct group_runtime *runtime, bool h
 }
 
 /* No client has joined. If there are static members, removes the dynamic ones, waits for another
- * rebalance timeout and returns true. */
+ * rebalance timeout and returns true. Static members stay until their sessions expire (KIP-345),
+ * but a generation of absent members would have no leader to assign. */
 static bool wait_for_static(struct coordinator *c, struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;

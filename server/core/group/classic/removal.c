@@ -23,6 +23,7 @@ static void removal_done(struct coordinator *c,
     for (int32_t n = 0; next != NULL && n < LIMIT_REMOVED_SESSIONS; n++) {
         struct member_session *session = next;
         next = session->next_removal;
+        /* The list may have grown while the record was in flight. */
         if (!is_still_there(session)) {
             session_fail_requests(c, session, KAFKA_UNKNOWN_MEMBER_ID);
             session_free(c, session);
@@ -86,6 +87,8 @@ void removal_propose(struct coordinator *c, struct group_runtime *runtime)
     if (pending.member_ids_count > 0) {
         record_append(&records, RECORD_PENDING_REMOVED, &pending);
     }
+    /* Nobody is left to rebalance, so the empty generation begins at once. As in Kafka, becoming
+     * Empty takes a generation number. */
     if (members.members_count > 0 && members.members_count == group->members_count) {
         struct record_generation empty = {
             .group = group->id,

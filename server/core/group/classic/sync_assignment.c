@@ -123,6 +123,8 @@ void sync_assignment_propose(struct coordinator *c, struct member_session *leade
     if (bytes < 0 ||
         state_quota_reserve(c, leader->sync, STATE_QUOTA_ASSIGNMENTS, group->name, bytes).error !=
             KAFKA_NONE) {
+        /* Kafka responds in the same way to an assignment that is too large to store. The rebalance
+         * releases the members that are waiting for it. */
         response_send_error(c, session_take_sync(leader), KAFKA_UNKNOWN_SERVER_ERROR);
         rebalance_begin(c, runtime, CAUSE_SYNC, session_id(leader), SPAN_EMPTY);
         return;

@@ -71,6 +71,8 @@ static void wait_for_write(struct coordinator *c, struct group_slot *slot, struc
 void sync_group(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
     const struct sync_group_request *request = req->body;
+    /* The write may be this generation's assignment. A retry by the group leader must get that one,
+     * instead of proposing a second (guarantee 2). */
     if (pending_write_blocks(slot, NULL)) {
         wait_for_write(c, slot, req);
         return;

@@ -112,6 +112,8 @@ struct record_member join_request_record(struct request *req, struct span member
 bool join_request_keeps_member(const struct request *req, const struct member *member)
 {
     const struct join_group_request *request = req->body;
+    /* A member that rejoins has evidently learned its id. Its row is written again to clear
+     * joined_without_id: R3 (unlearned member ids). */
     return !member->joined_without_id && join_request_is_unchanged(request, member) &&
            request->session_timeout_ms == member->session_timeout_ms &&
            join_request_timeout_ms(req) == member->rebalance_timeout_ms &&

@@ -44,6 +44,8 @@ static void update(struct coordinator *c,
 {
     const struct group_slot *slot = state_group(c->state, group_id);
     struct principal **stored = slot == NULL ? NULL : find(slot, member_id);
+    /* A denied request must not change the principal, or any client could make a member count as
+     * unauthorized by naming its id. */
     if (stored != NULL && *stored != req->principal && authorize_allows_api(c, req) &&
         !is_worker(slot, member_id)) {
         replace(stored, req->principal);

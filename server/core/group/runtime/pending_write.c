@@ -13,6 +13,8 @@ bool pending_write_blocks(const struct group_slot *slot, const struct request *r
         return false;
     }
     const struct request *first = runtime->waiting.first;
+    /* A replacement must not overtake a queued request. Otherwise a stream of replacements could
+     * keep writes in flight, and starve the queue. */
     bool is_next =
         replacement != NULL && (first == NULL || replacement->sequence < first->sequence);
     return !(is_next && runtime->is_shared);
@@ -37,6 +39,8 @@ void pending_write_wait(struct coordinator *c, struct group_runtime *runtime, st
         response_send_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
+    /* A request that queues again keeps its first deadline, so its total wait is bounded: R11
+     * (deadlines). */
     if (req->deadline_ms == INT64_MAX) {
         req->deadline_ms = c->now_ms + LIMIT_PROPOSAL_TIMEOUT_MS;
     }
@@ -114,6 +118,8 @@ static void write_failed(struct coordinator *c,
     if (runtime == NULL) {
         return;
     }
+    /* A write that has merely timed out may still be applied. It keeps blocking the group, or the
+     * next write would be decided without knowing its effect. */
     if (is_rejected) {
         end_write(c, runtime);
     }

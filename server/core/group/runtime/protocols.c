@@ -142,6 +142,8 @@ void protocols_changed(struct group_runtime *runtime,
     }
     const struct join_group_request *request = req->body;
     bool is_first = runtime->candidates + runtime->slot->committed->members_count == 1;
+    /* A new client can only narrow the intersection, which is cheap to update. Replacing a client's
+     * protocols can widen it, which takes a pass over all members. */
     if (had_join || is_first || (member != NULL && !join_request_has_same_names(request, member))) {
         runtime->common_is_known = false;
     } else if (member == NULL) {

@@ -158,6 +158,7 @@ static void count(struct coordinator *c,
     struct limited_client *client = find(limiter_of(runtime), key);
     int32_t generation = runtime->slot->committed->generation;
     bool is_known = client->key == key;
+    /* Changes that share a generation disturb the group only once. */
     if (c->now_ms < client->backoff_end_ms || runtime->limiter->generation == generation) {
         return;
     }
@@ -171,6 +172,7 @@ static void count(struct coordinator *c,
         client->backoff_end_ms =
             was_limited_recently(c, client) ? c->now_ms : client->backoff_end_ms;
     } else if (is_known && was_limited_recently(c, client)) {
+        /* The client has caused another rebalance right after its backoff. */
         start_backoff(c, client, 2 * client->backoff_ms);
     } else if (level_ms + leak_ms(c) > MINUTE_MS) {
         start_backoff(c, client, LIMIT_BACKOFF_INITIAL_MS);
@@ -198,6 +200,8 @@ void rebalance_limiter_record_join(const struct coordinator *c,
 
 void rebalance_limiter_count_leave(struct coordinator *c, struct member_session *session)
 {
+    /* Only short-lived members count, so that scaling down is not limited. A static member that is
+     * replaced has not left. */
     if (session->joined_from != 0 && !session->is_replaced &&
         now_s(c) - session->joined_s < MINUTE_S) {
         count(c, session->runtime, session->joined_from, session->joined_s);
@@ -269,6 +273,7 @@ bool rebalance_limiter_delays(struct coordinator *c,
                               const struct member *member,
                               struct request *req)
 {
+    /* An empty group has no members to protect. */
     if (runtime->limiter == NULL || runtime->slot->committed->members_count == 0) {
         return false;
     }
@@ -284,6 +289,8 @@ bool rebalance_limiter_delays(struct coordinator *c,
     }
     if (member != NULL) {
         struct member_session *session = session_of(runtime, member);
+        /* The member cannot be expected to send heartbeats while its request is held, and its
+         * expiry would cause the rebalance that the delay is meant to prevent. */
         extend(c, &session->expiry, c->now_ms + LIMIT_BACKOFF_WAIT_MS + member->session_timeout_ms);
         if (session->consumer != NULL && !session->consumer->is_revoke_extended) {
             session->consumer->is_revoke_extended = true;

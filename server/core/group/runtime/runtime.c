@@ -61,6 +61,8 @@ struct group_runtime *runtime_of(struct coordinator *c, struct group_slot *slot)
         return slot->runtime;
     }
     struct group_runtime *runtime = add_runtime(c, slot);
+    /* Heartbeats are not replicated, so a new leader cannot know when a member was last heard. Each
+     * gets a full session timeout, so that a failover removes nobody (guarantee 5). */
     for (int32_t i = 0; i < slot->committed->members_count; i++) {
         const struct member *member = slot->committed->members[i];
         struct member_session *session = session_add(runtime, member->member_id, SESSION_MEMBER);

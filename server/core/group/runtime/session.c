@@ -165,6 +165,7 @@ void session_free(struct coordinator *c, struct member_session *session)
     if (session->is_unconfirmed) {
         runtime->members_unconfirmed--;
     }
+    /* The client may have been the only one that lacked some protocol. */
     runtime->common_is_known = false;
     release(c, session);
 }
@@ -189,15 +190,23 @@ void session_become_candidate(struct coordinator *c,
     deadline_set(&c->deadlines, &session->expiry, c->now_ms + LIMIT_NEW_MEMBER_JOIN_MS);
 }
 
+/* Called for those members of a new generation that took part in its join phase, before their
+ * JoinGroups are answered. The runtime counts sessions and delayed JoinGroups by kind, and decides
+ * from these counts when everybody has joined, so they must follow the change of kind. */
 void session_become_member(struct coordinator *c,
                            struct member_session *session,
                            const struct member *member)
 {
     struct group_runtime *runtime = session->runtime;
     if (session->kind == SESSION_CANDIDATE) {
+        /* The JoinGroup is gone if the proposal timed out and was committed after all: R11
+         * (deadlines). Otherwise it now counts as a member's, which is how session_take_join() will
+         * subtract it. */
         if (session->join != NULL) {
             runtime->members_joined++;
             runtime->candidates_joined--;
+            /* From now on the state indexes the instance id. The entry's key is in the JoinGroup,
+             * and must not outlive it. generation_done() empties the whole table beforehand. */
             if (runtime->by_instance.count > 0 && !span_is_null(instance_of(session))) {
                 table_remove(&runtime->by_instance, key_hash(instance_of(session)), session);
             }
@@ -207,8 +216,11 @@ void session_become_member(struct coordinator *c,
         runtime->pending--;
     }
     session->kind = SESSION_MEMBER;
+    /* Apply has removed the pending id from the state. */
     session->was_pending = false;
     session->member = member->id;
+    /* A candidate's timer limited its wait for a generation. The session timeout starts only now,
+     * since a client sends no heartbeats while it waits for the JoinGroup response. */
     session_touch(c, session, member->session_timeout_ms);
 }
 
@@ -233,6 +245,8 @@ void session_delay_join(struct coordinator *c, struct member_session *session, s
     struct group_runtime *runtime = session->runtime;
     const struct join_group_request *request = req->body;
     struct request *old = session_take_join(session);
+    /* The client has retried. The old request still needs a response, or it would block the later
+     * ones on its connection: R12 (order on a connection). */
     if (old != NULL) {
         response_send_error(c, old, KAFKA_REBALANCE_IN_PROGRESS);
     }

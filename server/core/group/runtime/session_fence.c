@@ -41,6 +41,7 @@ int16_t session_check_instance(struct coordinator *c,
     if (span_equal(session_id(session), member_id)) {
         return KAFKA_NONE;
     }
+    /* The handler runs again after the read barrier; count and log only that run. */
     if (!read_barrier_is_needed(c)) {
         c->counters.members_fenced++;
         log_fenced(c, slot, instance_id, member_id, holder, session);
@@ -54,6 +55,8 @@ int16_t session_identify(struct coordinator *c,
                          struct span member_id,
                          struct member_session **session)
 {
+    /* The instance id is checked first. A replaced client that got UNKNOWN_MEMBER_ID would rejoin
+     * and replace its successor, and the two would fence each other forever. */
     if (!span_is_null(instance_id)) {
         int16_t error = session_check_instance(c, slot, instance_id, member_id);
         if (error != KAFKA_NONE) {

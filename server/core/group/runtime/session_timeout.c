@@ -50,6 +50,8 @@ void session_reject(struct coordinator *c,
     struct group_runtime *runtime = session->runtime;
     ensure(session->kind == SESSION_CANDIDATE);
     session_fail_requests(c, session, error);
+    /* An id that is in the state can only be removed by a record, and needs a session whose expiry
+     * proposes one. */
     if (!session->was_pending) {
         session_free(c, session);
     } else {
@@ -123,6 +125,8 @@ void session_expire(struct coordinator *c, struct member_session *session)
             session_schedule_removal(c, session, CAUSE_SESSION);
             break;
         case SESSION_CANDIDATE:
+            /* The generation in flight includes the candidate, and needs its session when
+             * applied. */
             if (session->runtime->stage == REBALANCE_GENERATING) {
                 deadline_set(&c->deadlines, &session->expiry, c->now_ms + RECHECK_MS);
                 break;
@@ -145,6 +149,9 @@ void session_disconnected(struct coordinator *c,
 {
     const struct member *member = session_member(session);
     const struct join_group_request *join = session->join == NULL ? NULL : session->join->body;
+    /* Such a client retries as a new member, so this one would be assigned partitions that nobody
+     * consumes: R3 (unlearned member ids). If the generation is already in flight, complete_joins()
+     * removes the member afterwards. */
     bool is_id_lost = session->join == req && session->kind == SESSION_CANDIDATE &&
                       req->api_version < 4 && !session->was_pending &&
                       session->runtime->stage != REBALANCE_GENERATING;
