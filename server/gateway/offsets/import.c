@@ -167,7 +167,7 @@ static bool is_empty_in_kafka(struct sync_task *task)
                       "leave it to Kafka, which alone coordinates such groups");
     }
     if (group_sync->direct_members > 0) {
-        task->sync->counters.leader_terms_rejected++;
+        task->sync->counters.imports_rejected++;
         group_sync_warn_of_direct_members(
             task, "import_blocked",
             "stop the members that Kafka coordinates, or wait until their sessions expire");
@@ -245,7 +245,7 @@ bool import_group(struct sync_task *task, bool takes)
     if (ok && takes) {
         struct log_text name;
         task->group_sync->error = NULL;
-        task->sync->counters.leader_terms++;
+        task->sync->counters.imports++;
         log_event(LOG_LEVEL_INFO, "group_imported group=%s offsets=%d",
                   log_text(&name, task->group_sync->name), copy.offsets);
     }
