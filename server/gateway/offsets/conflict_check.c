@@ -13,6 +13,8 @@ bool conflict_check_release(struct sync_task *task, int64_t index, bool deletes)
         .group_id = task->group_sync->name, .index = index, .deletes = deletes};
     int64_t until_ms = sync_tasks_now_ms(task->sync) + LIMIT_IMPORT_MS;
     int16_t error;
+    /* CONCURRENT_TRANSACTIONS has nothing to do with transactions here. The coordinator releases
+     * one group at a time, and returns it while another release is in flight. */
     do {
         error = sync_task_call(task, REQUEST_OFFSET_SYNC_RELEASE, &request).error_code;
     } while (error == KAFKA_CONCURRENT_TRANSACTIONS && sync_tasks_now_ms(task->sync) < until_ms &&
@@ -23,6 +25,7 @@ bool conflict_check_release(struct sync_task *task, int64_t index, bool deletes)
     return error == KAFKA_NONE;
 }
 
+/* Without imports, a released group could not get its offsets back, so none counts as empty. */
 static bool is_empty(const struct sync_task *task)
 {
     const struct group *group = sync_task_owned_group(task);
@@ -47,6 +50,7 @@ static bool is_none(const void *ctx, const struct group *group, const struct off
 /* Also deletes the group in Roster, unless it has data that Kafka does not. */
 static bool hand_back(struct sync_task *task, int64_t index, const char *why)
 {
+    /* The scan collects no offsets. It only finds out whether any is of one of Roster's topics. */
     struct offset_batch_cursor cursor = {.filter = is_none};
     struct offset_batch nothing = {0};
     do {
@@ -90,7 +94,8 @@ static bool is_dirty(const void *ctx, const struct group *group, const struct of
     return group_cutover_needs_mirror(group, row);
 }
 
-/* Whether Kafka is at or past all these offsets, and none was committed recently. */
+/* Whether Kafka is at or past all these offsets, and none was committed recently. A client that
+ * commits without joining leaves the group empty while it is still using Roster. */
 static bool are_reached(struct sync_task *task, struct offset_batch *dirty)
 {
     int64_t quiet_ms = state_totals(offset_sync_state(task->sync))->stamp_ms -
@@ -117,6 +122,7 @@ static bool are_reached(struct sync_task *task, struct offset_batch *dirty)
 static bool hand_back_dirty(struct sync_task *task, const char *why)
 {
     int64_t index = sync_task_read_barrier(task);
+    /* An unmirrored deletion rules out the release: the deleted offset would come back. */
     bool ok = index >= 0 && is_empty(task) &&
               !group_cutover_needs_mirror(sync_task_owned_group(task), NULL);
     struct offset_batch dirty;
@@ -139,6 +145,8 @@ bool conflict_check_run(struct sync_task *task, bool repairs)
     /* Any later change makes the release fail. */
     int64_t index = (int64_t)group_cutover_of(group)->mirrored;
     bool is_ahead = false;
+    /* Transactions advance Kafka's offsets before Roster's. Their outcomes are read first, or the
+     * gateway's own commits would look like direct use. */
     if ((group_cutover_of(group)->transacts && !txn_outcome_resolve(task, TXN_OUTCOME_ALL)) ||
         !kafka_group_describe(task)) {
         return false;
@@ -155,6 +163,8 @@ bool conflict_check_run(struct sync_task *task, bool repairs)
         }
         return true;
     }
+    /* After a reset that is not mirrored yet, Kafka is expected to be ahead. Releasing the group
+     * then would undo the reset. */
     if (is_empty(task) &&
         !group_cutover_must_overwrite(group_cutover_of(sync_task_owned_group(task))) &&
         !check_ahead(task, &is_ahead)) {

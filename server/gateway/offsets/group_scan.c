@@ -7,6 +7,8 @@ static int64_t interval_ms(const struct sync_task *task)
     return task->sync->server->config->gateway_mirror_ms;
 }
 
+/* The work queue is not replicated. A new leader rebuilds it from the groups' state: R1 (state
+ * implies action). */
 static bool find_unfinished(struct sync_task *task)
 {
     const struct group_slot *slot;
@@ -74,6 +76,8 @@ void group_scan_local(struct sync_task *task)
     }
 }
 
+/* The mirror never joins, so Kafka's copy of an imported group is Empty. If it is listed in an
+ * active state, some clients bypass the gateway. */
 static void list_groups(struct sync_task *task, int32_t broker_id)
 {
     struct span states[] = {SPAN_LITERAL("Stable"), SPAN_LITERAL("PreparingRebalance"),

@@ -54,6 +54,8 @@ void group_sync_queue(struct offset_sync *sync, struct group_sync *group_sync, u
     if ((needs & GROUP_SYNC_WRITE) != 0 && group_sync->dirty_ms < 0) {
         group_sync_set_dirty(sync, group_sync, sync_tasks_now_ms(sync));
     }
+    /* The first change sets the time and later ones keep it, so a group that commits constantly is
+     * still mirrored once per interval. */
     if (!group_sync->is_queued) {
         group_sync->is_queued = true;
         group_sync->refs++;
@@ -96,6 +98,8 @@ bool group_sync_lock(struct sync_task *task)
     int64_t until_ms = sync_tasks_now_ms(task->sync) + LIMIT_IMPORT_MS;
     while (task->group_sync->is_locked) {
         int64_t now_ms = sync_tasks_now_ms(task->sync);
+        /* If the holder has been stuck for that long, waiters fail at once instead of occupying
+         * slots that other groups need. */
         if (now_ms >= until_ms || now_ms >= task->group_sync->locked_ms + LIMIT_IMPORT_MS ||
             !sync_task_sleep(task, LOCK_POLL_MS)) {
             return false;

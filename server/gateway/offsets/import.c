@@ -78,7 +78,8 @@ static bool is_authoritative(const struct sync_task *task, const struct kafka_gr
            !sync_task_is_restored(task);
 }
 
-/* Nothing is written unless all of Kafka's offsets can be. */
+/* Nothing is written unless all of Kafka's offsets can be. A partition that was left out would have
+ * no offset, and its consumer would skip or repeat records by auto.offset.reset. */
 static bool are_usable(struct sync_task *task, struct kafka_group_offsets offsets)
 {
     for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
@@ -154,6 +155,7 @@ static bool drop_unseen(struct copy *copy)
 static bool is_empty_in_kafka(struct sync_task *task)
 {
     struct group_sync *group_sync = task->group_sync;
+    /* Blocked clients retry rapidly, and not every retry should reach Kafka. */
     if (group_sync->direct_members > 0 &&
         sync_tasks_now_ms(task->sync) < group_sync->direct_members_ms + OFFSET_SYNC_REJECTED_MS) {
         return false;
@@ -171,6 +173,7 @@ static bool is_empty_in_kafka(struct sync_task *task)
         group_sync_warn_of_direct_members(
             task, "import_blocked",
             "stop the members that Kafka coordinates, or wait until their sessions expire");
+        /* This queues no work. The reference keeps the member count for the check above. */
         group_sync_queue(task->sync, group_sync, 0);
     }
     return group_sync->direct_members == 0;
@@ -181,6 +184,8 @@ static bool reject_unread(struct sync_task *task)
     return reject(task, task->group_sync->error, "check that the gateway can read its offsets");
 }
 
+/* The fetch is stable (KIP-447). An open transaction could otherwise commit a newer offset in Kafka
+ * after the import. */
 static bool fetch_all(struct sync_task *task, struct kafka_group_offsets *offsets)
 {
     return kafka_group_fetch(task, NULL, true, offsets) ? are_usable(task, *offsets)
@@ -192,6 +197,7 @@ static bool fetch(struct sync_task *task, struct kafka_group_offsets *offsets)
     if (!task->sync->server->config->gateway.imports) {
         return true;
     }
+    /* In this order, the offsets include the last member's final commit. */
     return is_empty_in_kafka(task) && fetch_all(task, offsets);
 }
 
@@ -216,17 +222,21 @@ bool import_is_possible(struct sync_task *task)
     return ok;
 }
 
+/* A read passes [takes] = false, so that merely looking at a group's offsets does not move the
+ * group away from Kafka. */
 bool import_group(struct sync_task *task, bool takes)
 {
     if (sync_task_is_upstream(task)) {
         return false;
     }
+    /* Roster's offsets are now the authoritative ones, and Kafka's copy may lag behind them. */
     if (sync_task_owned_group(task) != NULL) {
         return sync_task_read_barrier(task) >= 0; /* waits for any pending release */
     }
     if (!takes && !task->sync->server->config->gateway.imports) {
         return true;
     }
+    /* The mirror must never write to a ledger: R30 (transactions). */
     if (ledger_is_name(task->group_sync->name)) {
         return !takes || reject(task, "reserved-name", "give the group another name");
     }
@@ -237,9 +247,11 @@ bool import_group(struct sync_task *task, bool takes)
     struct copy copy = {.task = task};
     offset_batch_init(&copy.batch);
     bool ok = fetch(task, &offsets);
+    /* Looked up after the fetch, during which the group may have been created or deleted. */
     const struct group *group = sync_task_group(task);
     bool had_offsets = group != NULL && group->offsets.count > 0;
     copy.group = group == NULL ? 0 : (int64_t)group->id;
+    /* The last batch marks the group as imported, so with [takes] it is written even if empty. */
     ok = ok && copy_offsets(&copy, &offsets, had_offsets) && (!had_offsets || drop_unseen(&copy)) &&
          ((!takes && copy.batch.count == 0) || write_batch(&copy, takes));
     if (ok && takes) {
@@ -284,6 +296,8 @@ bool import_for_deletion(struct sync_task *task)
 
 /* ---- Offsets that the import could not see ---- */
 
+/* A fetch of all offsets silently omits the topics that the gateway may not describe, which would
+ * look like "no offset". Naming the topics makes Kafka report the denial. */
 bool import_covers(struct sync_task *task, struct span topics)
 {
     if (topics.len == 0 || !task->sync->server->config->gateway.imports) {
@@ -316,6 +330,8 @@ static bool is_newer(const struct sync_task *task, const struct kafka_group_offs
         return false;
     }
     if (row == NULL) {
+        /* While a deletion is not mirrored, an offset that only Kafka has may be the deleted
+         * one. */
         return sync_task_is_restored(task) || !group_cutover_needs_mirror(group, NULL);
     }
     return group_cutover_needs_mirror(group, row) ? offset->item.value.offset > row->offset
@@ -334,6 +350,9 @@ bool import_merge(struct sync_task *task)
     struct kafka_group_offsets offsets = {0};
     struct copy copy = {.task = task, .group = (int64_t)group->id, .merges = true};
     offset_batch_init(&copy.batch);
+    /* After a restore, Kafka may have what the old cluster mirrored since the backup: R29 (mirror).
+     * Clients may also have moved back meanwhile, so it is checked for members, as for an
+     * import. */
     bool ok = is_restored
                   ? !config->mirrors || ((is_empty_in_kafka(task) || task->is_share_or_streams) &&
                                          fetch_all(task, &offsets))

@@ -21,6 +21,8 @@ static bool finish(struct sync_task *task,
     return response != NULL && error == KAFKA_NONE;
 }
 
+/* A group or topic that Kafka does not have has no members, and nothing to delete or mirror.
+ * Treating that as a failure would retry forever. */
 static int16_t unless_missing(int16_t error)
 {
     bool is_missing = error == KAFKA_GROUP_ID_NOT_FOUND || error == KAFKA_UNKNOWN_TOPIC_ID ||
@@ -139,6 +141,7 @@ static bool send_fetch(struct sync_task *task,
     struct offset_fetch_request *request = req->request;
     struct offset_fetch_request_group *group =
         codec_new(&req->arena, offset_fetch_request_group_schema(), 1);
+    /* The first version with RequireStable. */
     req->min_version = 7;
     request->groups = group;
     request->groups_count = 1;
@@ -274,10 +277,14 @@ void kafka_group_offsets_close(struct kafka_group_offsets *offsets)
 
 /* ---- Writing ---- */
 
+/* Kafka cannot fence a deposed Roster leader, whose write would replace its successor's newer
+ * offsets. So a write is sent only shortly after a read barrier, and has a short timeout. That
+ * narrows the window without closing it; see the known gap of R29 (mirror). */
 static const void *send_write(struct sync_task *task, struct kafka_request *req)
 {
     req->timeout_ms = OFFSET_SYNC_WRITE_MS;
     const void *response = sync_task_is_fresh(task) ? sync_task_send(task, req) : NULL;
+    /* An unanswered write may still take effect, which move_out() has to wait for. */
     if (response == NULL) {
         task->sync->writes_settle_ms =
             sync_tasks_now_ms(task->sync) + OFFSET_SYNC_FRESH_MS + OFFSET_SYNC_WRITE_MS;
@@ -289,6 +296,7 @@ bool kafka_group_commit(struct sync_task *task, const struct offset_batch *batch
 {
     struct kafka_request *req = kafka_request_new(task->sync->kafka, API_OffsetCommit);
     struct offset_commit_request *request = req->request;
+    /* The first version with the offset's leader epoch (KIP-320). */
     req->min_version = 6;
     request->group_id = task->group_sync->name;
     request->topics_count = batch->topics_count;
@@ -314,6 +322,8 @@ bool kafka_group_commit(struct sync_task *task, const struct offset_batch *batch
         const struct offset_commit_response_topic *topic = &response->topics[i];
         for (int32_t k = 0; k < topic->partitions_count && error == KAFKA_NONE; k++) {
             int16_t code = topic->partitions[k].error_code;
+            /* A commit without a member creates its group, so here that error means that Kafka has
+             * not stored the offset. */
             error = code == KAFKA_GROUP_ID_NOT_FOUND ? code : unless_missing(code);
         }
     }

@@ -24,7 +24,8 @@ static bool delete_batch(struct sync_task *task, struct offset_batch *batch)
     return ok;
 }
 
-/* Deletes the offsets that exist only in Kafka. One that is committed meanwhile stays dirty. */
+/* Deletes the offsets that exist only in Kafka. One that is committed meanwhile stays dirty. The
+ * state records only that some offset was deleted, not which, so they are found by comparison. */
 static bool prune(struct sync_task *task, struct offset_batch *batch)
 {
     struct kafka_group_offsets offsets;
@@ -43,6 +44,8 @@ static bool prune(struct sync_task *task, struct offset_batch *batch)
 static bool is_due(const void *ctx, const struct group *group, const struct offset_row *row)
 {
     const struct pass *pass = ctx;
+    /* A pending row has the offset from before its transaction. Writing that could replace the
+     * transaction's offset in Kafka: R30 (transactions). */
     bool is_settled = offset_row_authority(row) != AUTHORITY_PENDING && row->offset >= 0;
     return group_cutover_of(group)->stage == CUTOVER_TAKEN &&
            (group_cutover_needs_mirror(group, row) || (pass->refreshes && is_settled));
@@ -75,6 +78,7 @@ static bool skip_overtaken(struct sync_task *task, struct offset_batch *batch, s
         }
     }
     kafka_group_offsets_close(&offsets);
+    /* The fetch may have been slow, and the write needs a recent read barrier. */
     return ok && sync_task_read_barrier(task) >= 0;
 }
 
@@ -111,6 +115,8 @@ static bool write_rows(struct sync_task *task, struct offset_batch *batch, struc
  * written nothing above the current rows, so a higher offset is another writer's. */
 static bool write_all(struct sync_task *task, enum mirror_scope scope, bool had_failed)
 {
+    /* Taken before any row is read. A commit during the pass has a higher index, and so stays dirty
+     * even if the cursor has already passed its row. */
     int64_t index = sync_task_read_barrier(task);
     const struct group *group = sync_task_owned_group(task);
     if (index < 0 || group == NULL) {
@@ -128,6 +134,7 @@ static bool write_all(struct sync_task *task, enum mirror_scope scope, bool had_
     bool ok = (!group_cutover_needs_mirror(group, NULL) || prune(task, &batch)) &&
               write_rows(task, &batch, &pass);
     offset_batch_close(&batch);
+    /* The index covers the whole group, so it must not advance past a skipped row. */
     if (ok && pass.has_skipped) {
         task->group_sync->error = AHEAD;
         return false;
@@ -164,12 +171,14 @@ bool mirror_write(struct sync_task *task, enum mirror_scope scope)
     }
     const char *error = group_sync->error;
     group_sync->error = NULL;
+    /* A backup's offsets are old. Mirroring them before the merge would rewind Kafka's. */
     bool ok = (!sync_task_is_restored(task) || import_merge(task)) &&
               write_all(task, scope, error != NULL);
     group_sync->is_writing = false;
     if (!ok && group_sync->error != NULL) {
         report_failure(task);
     } else if (!ok) {
+        /* The next pass must still know of the earlier failure, so that it reads before writing. */
         group_sync->error = error;
     }
     const struct group *group = sync_task_owned_group(task);

@@ -118,10 +118,13 @@ bool move_import(struct sync_task *task)
     if (route_of(task) != GROUP_ROUTE_MOVING_IN) {
         return import_group(task, true);
     }
+    /* Kafka's offsets are final only when no node passes commits on any more, and Kafka has handled
+     * those already passed on. An earlier import would lose them. */
     if (await_nodes(task) && sync_task_sleep(task, OFFSET_SYNC_DRAIN_MS) &&
         are_all_partitions_stable(task) && import_group(task, true)) {
         return true;
     }
+    /* Roster has accepted nothing for the group, so Kafka's offsets are still complete. */
     set_route(task, GROUP_ROUTE_KAFKA, 0);
     return false;
 }
@@ -212,11 +215,14 @@ bool move_out(struct sync_task *task, enum group_route_kind kind, bool is_dry_ru
         !conflict_check_run(task, true)) {
         return false;
     }
+    /* Apply rejects the route if a commit follows this index, since Kafka would not have it. */
     uint64_t index = mirrored_index(sync_task_owned_group(task));
     return task->group_sync->direct_members == 0 && can_mirror_all(task) &&
            set_route(task, kind, index);
 }
 
+/* A mark routes a share or streams group to Kafka. It stays while Kafka has anything under that
+ * name, since dropping it may move the name to Roster. */
 void move_unmark(struct sync_task *task)
 {
     struct kafka_group_offsets offsets = {0};

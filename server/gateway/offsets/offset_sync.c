@@ -69,6 +69,8 @@ static void run_import(struct sync_task *task)
         done.has_failed =
             !import_covers(task, import_job->topics) || !execute(task, import_job->kind);
         done.rejection = task->warning;
+        /* The import has found a kind of group that only Kafka coordinates. The mark sends the
+         * client's retry there. */
         if (task->is_share_or_streams && import_job->kind < IMPORT_MARK &&
             !sync_task_is_upstream(task)) {
             move_out(task, GROUP_ROUTE_MARKED, false);
@@ -115,6 +117,7 @@ static void run_round(struct sync_task *task)
     struct group_sync *group_sync = task->group_sync;
     if (group_sync_lock(task)) {
         unsigned needs = group_sync->needs;
+        /* Cleared before the first wait, so that needs that arise during the round get another. */
         group_sync->needs = 0;
         if ((needs & GROUP_SYNC_UNMARK) != 0) {
             move_unmark(task);
@@ -175,6 +178,7 @@ static void follow_leadership(struct offset_sync *sync)
     }
     if (sync->term == 0 && driver_is_leading(driver)) {
         sync->term = term;
+        /* The previous leader's last mirror write may still be on its way to Kafka: R32 (moves). */
         sync->writes_settle_ms =
             sync_tasks_now_ms(sync) + OFFSET_SYNC_FRESH_MS + OFFSET_SYNC_WRITE_MS;
         sync->term_index = totals->index;

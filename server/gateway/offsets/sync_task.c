@@ -166,8 +166,10 @@ bool sync_task_is_fresh(const struct sync_task *task)
     return clock_monotonic_us() / 1000 - task->called_ms <= OFFSET_SYNC_FRESH_MS;
 }
 
-/* Retries once, so that one disk stall does not fail a write. The last entry may be partly
- * applied. */
+/* Retries once, so that one disk stall does not fail a write.
+ *
+ * The result excludes the last entry, which may be only partly applied. Its remaining commits get
+ * the same index, and would otherwise count as mirrored without having been read. */
 int64_t sync_task_read_barrier(struct sync_task *task)
 {
     const struct read_response *response = call(task, REQUEST_READ, NULL);

@@ -109,6 +109,8 @@ static int16_t relay(struct sync_task *task,
     struct kafka_request *sent = kafka_request_new(task->sync->kafka, API_TxnOffsetCommit);
     struct txn_offset_commit_request *request = sent->request;
     *request = *(const struct txn_offset_commit_request *)req->body;
+    /* Kafka does not know Roster's members, and would reject them. The member is fenced in step 5
+     * instead. */
     request->generation_id_or_member_epoch = -1;
     request->member_id = SPAN_EMPTY;
     request->group_instance_id = SPAN_NULL;
@@ -133,6 +135,8 @@ static int16_t relay_and_mark(struct sync_task *task,
                               const struct request *req,
                               const struct offset_commit_request *plain)
 {
+    /* Until the rows are marked, the mirror cannot tell that it must skip them. It waits while this
+     * count is above zero. */
     task->group_sync->relays++;
     int16_t error = relay(task, req, plain);
     if (error == KAFKA_GROUP_AUTHORIZATION_FAILED) { /* the gateway's ACLs, not the client's */
@@ -142,6 +146,8 @@ static int16_t relay_and_mark(struct sync_task *task,
     if (error == KAFKA_NONE) {
         error = relay(task, req, NULL);
     }
+    /* The mark comes last. If it came first, Kafka could be asked in between and report no open
+     * transaction. That would clear the mark, and the next owner would read the old offset. */
     if (error == KAFKA_NONE) {
         error = sync_task_call(task, REQUEST_OFFSET_SYNC_TXN_MARK, plain).error_code;
     }
@@ -159,6 +165,9 @@ static bool flush(struct sync_task *task)
     return ok;
 }
 
+/* Each iteration removes one blocker or does steps 4 and 5. It then starts over, since the member,
+ * the rows and the group's coordinator may all change during a wait. The result after a timeout is
+ * retriable. */
 static int16_t commit_offsets(struct sync_task *task, const struct request *req)
 {
     struct offset_commit_request *plain = plain_of(task, req->body);
@@ -170,6 +179,9 @@ static int16_t commit_offsets(struct sync_task *task, const struct request *req)
         if (error != KAFKA_NONE) {
             return error;
         }
+        /* A mirror write in flight could reach Kafka after the transaction's offsets, and replace
+         * them. Nothing yields between this check and relay_and_mark(), which keeps the mirror
+         * out. */
         if (group == NULL || task->group_sync->is_writing) {
             continues = sync_task_sleep(task, WAIT_POLL_MS);
             continue;
@@ -182,7 +194,8 @@ static int16_t commit_offsets(struct sync_task *task, const struct request *req)
         error = blocker == BLOCKER_NONE
                     ? relay_and_mark(task, req, plain)
                     : sync_task_call(task, REQUEST_OFFSET_SYNC_TXN_MARK, plain).error_code;
-        /* UNSTABLE_OFFSET_COMMIT means that a plain commit intervened. */
+        /* A successful mark without a relay was only step 3. UNSTABLE_OFFSET_COMMIT means that a
+         * plain commit intervened and ended the series, so the offsets must be sent again. */
         if (error == KAFKA_NONE ? blocker == BLOCKER_NONE : error != KAFKA_UNSTABLE_OFFSET_COMMIT) {
             return error;
         }

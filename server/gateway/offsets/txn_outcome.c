@@ -18,6 +18,7 @@ static void add_if_changed(struct offset_batch *changes,
                            const struct kafka_group_offset *offset,
                            bool is_stable)
 {
+    /* An abort changes no offset, but the row still needs a record to stop being pending. */
     if ((is_stable && offset_row_authority(offset->row) == AUTHORITY_PENDING) ||
         (offset->item.value.offset >= 0 && !kafka_group_offset_matches(offset))) {
         offset_batch_add(changes, offset->item);
@@ -87,6 +88,8 @@ bool txn_outcome_resolve(struct sync_task *task, enum txn_outcome_scope scope)
             continue;
         }
         ok = resolve_batch(task, &requested, index, true);
+        /* A stable fetch returns no offset while a transaction is open, and a busy producer nearly
+         * always has one. A plain fetch gets the last committed offset; the rows stay pending. */
         if (ok && requested.count > 0) {
             is_open = true;
             ok = resolve_batch(task, &requested, index, false);
