@@ -10,6 +10,9 @@ bool apply_consumer_can_raise(struct apply *apply,
                               int32_t epoch,
                               bool changes_members)
 {
+    /* An epoch names one set of members (guarantee 2), and only a higher one makes a new target
+     * due. The records of one proposal may share an epoch, since no client sees the state between
+     * them. */
     bool is_new = epoch > group->generation || apply->bumped_group == group->id;
     if (epoch < group->generation || (changes_members && !is_new)) {
         apply->result.error = KAFKA_ILLEGAL_GENERATION;
@@ -51,6 +54,7 @@ void apply_owner_epoch(struct apply *apply, const void *body)
     const struct record_owner_epoch *record = body;
     struct state_totals *totals = &apply->state->totals;
     int64_t latest_ms = totals->stamp_ms + LIMIT_EPOCH_AHEAD_DAYS * INT64_C(24) * 3600 * 1000;
+    /* The mark never falls, so a mistaken huge value could not be undone: R15 (owner epochs). */
     if (record->owner_epoch > owner_epoch_base(latest_ms, 0)) {
         apply->result.error = KAFKA_POLICY_VIOLATION;
     } else if (record->owner_epoch > totals->owner_epoch) {

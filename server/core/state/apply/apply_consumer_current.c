@@ -74,6 +74,9 @@ static int32_t grant_part(struct grant *grant,
     int32_t end = min_i32(range->first + range->count, owner.end);
     const struct assigned_range *kept = NULL;
     if (owner.member == grant->member->id) {
+        /* A partition keeps its epochs while it stays owned or becomes revoking, so the member's
+         * final commit is accepted. One that returns from revoking to owned is a new grant: the
+         * client may have dropped it, or be a new incarnation. See R15 (owner epochs). */
         kept = assigned_ranges_seek(&grant->owned, range->topic, at);
         const struct assigned_range *given_up =
             kept != NULL ? NULL : assigned_ranges_seek(&grant->revoking, range->topic, at);
@@ -82,6 +85,7 @@ static int32_t grant_part(struct grant *grant,
         grant->apply->result.error = KAFKA_REBALANCE_IN_PROGRESS;
         return -1;
     }
+    /* Only new grants must exist. A member may still hold partitions of a deleted topic. */
     if (kept == NULL && !exists(grant, range->topic, at, end)) {
         grant->apply->result.error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         return -1;
@@ -157,6 +161,8 @@ static bool is_valid(struct apply *apply,
         apply->result.error = KAFKA_INVALID_REQUEST;
         return false;
     }
+    /* Commits are fenced by the member epoch, so it must not fall. It names the target that the
+     * member has reached, so it cannot exceed the assignment epoch (KIP-848). */
     if (record->epoch < 1 || record->epoch < member->consumer->epoch ||
         record->epoch > group->consumer->assignment_epoch) {
         apply->result.error = KAFKA_ILLEGAL_GENERATION;
@@ -219,6 +225,7 @@ static void apply_lists(struct apply *apply,
     };
     struct range_list owns = {NULL, 0, 0};
     struct range_list revokes = {NULL, 0, 0};
+    /* Both lists are checked before anything is stored, since a failed record changes nothing. */
     bool is_given = grant_ranges(&grant, owned, record->owned_count, &owns);
     grant.is_revoking = true;
     if (is_given && grant_ranges(&grant, revoking, record->revoking_count, &revokes)) {

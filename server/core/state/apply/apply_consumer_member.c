@@ -85,6 +85,8 @@ static void put(struct apply *apply,
                                        .is_classic = record->is_classic};
     struct member_state fields = state_of(record);
     fields.consumer = &consumer;
+    /* A rejoin gets a new numeric id even under the same member id. Commits of the old incarnation
+     * that follow in the log then find no member: R13 (lost responses). */
     fields.id = old == NULL || record->is_rejoin ? state->next_id++ : old->id;
     apply->result.id = fields.id;
     apply->last_member = fields.id;
@@ -111,6 +113,7 @@ void apply_consumer_member(struct apply *apply, const void *body)
 {
     const struct record_consumer_member *record = body;
     struct state *state = apply->state;
+    /* If this record fails, a following consumer_current must not refer to an earlier member. */
     apply->last_member = 0;
     struct group_slot *slot = apply_find_consumer(apply, record->group);
     if (slot == NULL) {
@@ -184,7 +187,8 @@ void apply_consumer_fenced(struct apply *apply, const void *body)
                                 &fields);
         consumer_fence_member(&apply->state->cow, group, old, record->cause == CAUSE_JOIN);
     }
-    /* A fenced member subscribes to nothing, yet keeps the group from being empty. */
+    /* A fenced member subscribes to nothing, yet keeps the group from being empty. Retention
+     * restarts, or the offsets of its topics could expire at once as unsubscribed. */
     group_edit_ext(group)->retained_since_ms = apply->state->totals.stamp_ms;
     apply_consumer_raise(apply, group, record->epoch);
     state_update_group(apply->state, group, group->members_count);

@@ -28,6 +28,8 @@ static void resolve(struct apply *apply,
             topics[count++] = pattern->topics[at];
         }
     }
+    /* Only the last range advances the pattern's version. After a failover in between, the next
+     * leader sees that the matches are incomplete. */
     consumer_resolve(&apply->state->cow, group, record->regex,
                      record->to == 0 ? topics_version : pattern->topics_version, topics, count);
 }

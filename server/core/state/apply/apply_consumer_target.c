@@ -19,6 +19,8 @@ static bool read_targets(struct apply *apply, const struct group *group, struct 
     targets->former = arena_alloc(arena, (size_t)targets->count * sizeof(struct range *));
     for (int32_t i = 0; i < targets->count; i++) {
         const struct record_member_target *target = &targets->at[i];
+        /* A static member can be replaced without a new group epoch, so the epoch alone does not
+         * show that the target is current. */
         if (group_member_by_id(group, target->member) == NULL) {
             apply->result.error = KAFKA_REBALANCE_IN_PROGRESS;
             return false;
@@ -69,7 +71,9 @@ static void set_retained(struct state *state, struct group *group, const struct 
     }
 }
 
-/* Whether to install a target of [epoch]. A stale epoch is an error; a duplicate is not. */
+/* Whether to install a target of [epoch]. A stale epoch is an error; a duplicate is not. An epoch
+ * keeps its first target (guarantee 2), since members that have reached the epoch would not
+ * reconcile again. */
 static bool can_install(struct apply *apply, const struct group *group, int32_t epoch)
 {
     bool is_current = epoch == group->generation;

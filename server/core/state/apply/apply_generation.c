@@ -16,6 +16,7 @@ static void add_members(struct apply *apply,
     for (int32_t i = 0; i < record->members_count; i++) {
         const struct record_member *from = &record->members[i];
         const struct member *old = from->id == 0 ? NULL : group_member_by_id(group, from->id);
+        /* A record must not bring back a member that was removed before it: R7 (interned ids). */
         bool is_dead = old == NULL && (from->id != 0 || from->is_kept);
         uint64_t id = from->id == 0 ? state->next_id : from->id;
         if (is_dead || group_member_by_id(next, id) != NULL) {
@@ -67,6 +68,7 @@ void apply_generation(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
+    /* Commits and SyncGroups are fenced by this number, so it must never name two member lists. */
     if (record->generation <= slot->committed->generation) {
         apply->result.error = KAFKA_ILLEGAL_GENERATION;
         return;
@@ -93,6 +95,7 @@ static void assign(struct state *state, struct group *group, const struct record
                                 given->assignment);
         }
     }
+    /* As in Kafka, a member that the group leader has left out gets an empty assignment. */
     for (int32_t i = 0; i < group->members_count; i++) {
         if (span_is_null(member_assignment(group->members[i]))) {
             group_assign_member(&state->cow, group, group->members[i], SPAN_EMPTY);
@@ -117,6 +120,7 @@ void apply_assignment(struct apply *apply, const void *body)
     } else if (record->generation != group->generation) {
         apply->result.error = KAFKA_ILLEGAL_GENERATION;
     } else if (group->is_changed) {
+        /* The members have changed since the group leader computed this assignment. */
         apply->result.error = KAFKA_REBALANCE_IN_PROGRESS;
     } else if (!group->has_assignment) {
         assign(state, state_edit_group(state, slot), record);

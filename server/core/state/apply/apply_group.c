@@ -9,6 +9,7 @@ void apply_group_created(struct apply *apply, const void *body)
     const struct record_group_created *record = body;
     struct state *state = apply->state;
     struct group_slot *slot = state_group(state, record->name);
+    /* Two first requests may both propose the group. The second continues with the existing one. */
     apply->group_existed = slot != NULL;
     if (slot == NULL) {
         struct group *group = group_new(&state->cow, state->next_id++, record->name);
@@ -84,6 +85,8 @@ void apply_members_removed(struct apply *apply, const void *body)
     if (group->members_count == 0) {
         apply_empty(apply, group, before);
     } else {
+        /* The generation stays, so the others can still commit before they rejoin. The flag makes
+         * any leader start the rebalance: R1 (state implies action). */
         group->is_changed = true;
         if (group_member_by_id(group, group_ext(group)->leader) == NULL) {
             group_edit_ext(group)->leader = 0;
@@ -115,6 +118,8 @@ void apply_members_late(struct apply *apply, const void *body)
             group_replace_member(cow, group, old, member_new(cow, group, &fields));
         }
     }
+    /* If a JoinGroup began this rebalance, nothing else in the state shows it to the next
+     * leader. */
     group->is_changed = true;
     state_update_group(apply->state, group, group->members_count);
 }
@@ -164,6 +169,8 @@ void apply_member_replaced(struct apply *apply, const void *body)
         return;
     }
     struct group *group = state_edit_group(state, slot);
+    /* The new numeric id fences the old instance's commits that follow in the log, although the
+     * generation stays the same: R4 (checked commits). */
     struct member_state fields = apply_member_state(&record->members[0], state->next_id++);
     fields.place = old->place;
     fields.assignment = member_assignment(old);
@@ -189,6 +196,9 @@ void apply_group_deleted(struct apply *apply, const void *body)
         return;
     }
     const struct group *group = slot->committed;
+    /* A join or a commit may have entered the log since the deletion was decided: R5 (conditional
+     * decisions). Automatic deletion also spares a group whose deleted offsets Kafka still has,
+     * since they would be imported again: R29 (mirror). */
     bool is_in_use =
         group->members_count > 0 || group->pending_count > 0 ||
         (record->only_without_offsets &&

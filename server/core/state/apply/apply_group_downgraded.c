@@ -32,6 +32,7 @@ static void convert_members(struct state *state, const struct group *group, stru
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
         struct member_state fields = member_state_of(member);
+        /* The version of the member's own subscription is one that its client can parse. */
         fields.assignment = consumer_assignment_write(
             state, consumer_owned(member),
             consumer_protocol_version(group_member_metadata(group, member)), &arena);

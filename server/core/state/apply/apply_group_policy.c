@@ -28,7 +28,9 @@ static void track(struct state *state, struct group *group, const struct policy_
                             member == NULL ? NULL : &trigger);
 }
 
-/* While shards are paused or backing off, a new drain retains its member until the next target. */
+/* While shards are paused or backing off, a new drain retains its member until the next target.
+ * They may need the member when they resume, so it must not be reported as drained before placement
+ * has decided that. */
 static bool is_retained(const struct group *group, const struct policy_rule *change)
 {
     if (change->kind != POLICY_DRAIN) {
@@ -70,9 +72,11 @@ void apply_group_policy(struct apply *apply, const void *body)
     struct group *group = state_edit_group(state, slot);
     group_policy_set(&state->cow, group, merged);
     group_policy_prune(state, group); /* a resume may end the seek rules of an empty group */
+    /* Nobody commits to a paused shard, so its offset could otherwise expire at the resume. */
     if (changes.at->kind == POLICY_PAUSE && changes.at->is_removed) {
         group_edit_ext(group)->retained_since_ms = state->totals.stamp_ms;
     }
+    /* Keeps the group's version, since a new one would discard a running subscription scan. */
     if (!rebalances) { /* keeps the version, on which a membership write in flight depends */
         state_account_group(state, group, group->members_count);
         return;

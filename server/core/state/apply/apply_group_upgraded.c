@@ -68,6 +68,7 @@ void apply_group_upgraded(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
+    /* The conversion can fail at any member, and must then leave the group unchanged. */
     struct group next = {.id = slot->committed->id};
     consumer_begin(&state->cow, &next, record->epoch);
     if (member_upgrade_all(state, slot->committed, &next)) {

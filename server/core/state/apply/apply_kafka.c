@@ -11,6 +11,7 @@ void apply_kafka_cluster(struct apply *apply, const void *body)
     if (!kafka_cluster_is_valid(record)) {
         apply->result.error = KAFKA_INVALID_REQUEST;
     } else if (known != NULL && !span_equal(known->record.cluster_id, record->cluster_id)) {
+        /* The stored topics and offsets would be meaningless in another cluster. */
         apply->result.error = KAFKA_INCONSISTENT_CLUSTER_ID;
     } else {
         kafka_cluster_set(apply->state, record);
@@ -41,6 +42,7 @@ void apply_kafka_forgotten(struct apply *apply, const void *body)
         return;
     }
     uint64_t at = 0;
+    /* Apply cannot yield, so one record deletes a bounded number of topics. */
     for (int left = LIMIT_KAFKA_BATCH; left > 0 && apply->state->totals.kafka_topics > 0;) {
         const struct topic *topic = state_next_topic(apply->state, &at);
         if (topic->is_upstream) {

@@ -130,6 +130,7 @@ static enum group_route_kind stored_kind(const struct state *state,
 
 static void release_to_kafka(struct apply *apply, const struct group *group, uint64_t index)
 {
+    /* The move has verified Kafka's copy up to [index]. It knows nothing of a later import. */
     if (group->members_count > 0 || group_routes_is_native(group) ||
         group_cutover_of(group)->since > index) {
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
@@ -192,6 +193,8 @@ static bool copy_item(const struct item *item)
     return true;
 }
 
+/* Checks the merge's choice again, since a commit or a deletion may have entered the log after
+ * Kafka was read, and must win. A restored group accepts neither until it is merged. */
 static bool merge_item(const struct item *item)
 {
     const struct group *group = item->slot->committed;
@@ -233,6 +236,7 @@ void apply_offsets_copied(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
+    /* A late copy must not replace offsets that were committed after the import. */
     if (group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN || state->kafka == NULL) {
         apply->result.error = KAFKA_DUPLICATE_RESOURCE;
         return;
@@ -257,7 +261,8 @@ void apply_group_released(struct apply *apply, const void *body)
         return;
     }
     const struct group *group = slot->committed;
-    /* A pending member id may survive a release, because its join triggers a new import. */
+    /* A pending member id may survive a release, because its join triggers a new import. A commit
+     * after [index] is missing in Kafka, and the release would lose it. */
     if (group->members_count > 0 || (group->pending_count > 0 && record->deletes) ||
         group_cutover_of(group)->changed > record->index) {
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
@@ -293,6 +298,8 @@ void apply_offset_sync_committed(struct state *state,
                                  const struct record_offsets *record)
 {
     struct group_cutover cutover = *group_cutover_of(slot->committed);
+    /* The mirror normally preserves a higher offset in Kafka. After a deliberate rewind it must
+     * not, or the rewind would be undone when the group is released. */
     if (!each_item((struct item){.state = state, .slot = slot, .record = record}, record->topics,
                    record->topics_count, advances_offset)) {
         cutover.reset = state->totals.index;
@@ -336,6 +343,8 @@ static bool mark_item(const struct item *item)
 {
     const struct state_totals *totals = &item->state->totals;
     struct offset_value value = renewed(item, AUTHORITY_PENDING);
+    /* The ledger outlives a deleted group and even this cluster, so the log index alone could
+     * repeat an old series. The low bit keeps it from being 0, which means none. */
     if (value.series == 0) {
         uint64_t hash = hash_word(hash_begin(totals->index), (uint64_t)totals->stamp_ms);
         value.series = hash_end(hash) >> (64 - OFFSET_SERIES_BITS) | 1;
@@ -361,6 +370,9 @@ void apply_offsets_pending(struct apply *apply, const void *body)
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
+    /* A plain commit or a deletion has intervened since the gateway's check. Marking an unmirrored
+     * row would keep it from Kafka, where an abort falls back to it. With another series, the
+     * outcome in the ledger would be ignored. The gateway starts over. */
     if (!each_item(item, record->topics, record->topics_count, is_mirrored) ||
         !each_item(item, record->topics, record->topics_count, is_of_series)) {
         apply->result.error = KAFKA_UNSTABLE_OFFSET_COMMIT;
@@ -381,10 +393,13 @@ static bool resolve_item(const struct item *item)
 {
     const struct record_offsets_resolved *record = item->record;
     const struct offset_row *row = item->row;
+    /* A plain commit or a deletion after the mark wins over the transaction. */
     if (row == NULL || offset_row_authority(row) == AUTHORITY_ROSTER) {
         return true;
     }
     enum offset_authority authority = offset_row_authority(row);
+    /* A row that was marked again after [index] may have a transaction that Kafka's response did
+     * not cover, so it stays pending. */
     bool is_settled = record->is_stable && offset_row_version(row) <= record->index;
     struct offset_value value = renewed(item, is_settled ? AUTHORITY_KAFKA : authority);
     value.commit_ms = offset_row_commit_ms(row);

@@ -54,6 +54,7 @@ static int16_t validate_commit(const struct state *state,
                                const struct group *group,
                                const struct record_offsets *record)
 {
+    /* A commit without a member must not race with an owner, whose next commit would undo it. */
     if (record->member == 0) {
         bool is_in_use = group->members_count > 0 &&
                          has_partition(group, record, group_pause_is_released, false);
@@ -73,6 +74,9 @@ int16_t apply_validate_transaction(const struct state *state,
                                    const struct group *group,
                                    const struct record_offsets *record)
 {
+    /* Producers that predate KIP-447 name no member even in an active group, and Kafka accepts
+     * that. Nor can single partitions be ignored as in without_foreign(), since Kafka commits all
+     * offsets of the transaction. */
     int16_t error = record->member == 0 ? KAFKA_NONE : validate_commit(state, group, record);
     if (error == KAFKA_NONE && group->consumer != NULL && group->members_count > 0 &&
         has_partition(group, record, group_pause_blocks_commit, true)) {
@@ -190,6 +194,8 @@ void apply_put_seek(struct state *state,
                     const struct record_offsets *record)
 {
     apply_put_offsets(state, slot, record);
+    /* After the resume, the shard has no owner for a while. Without this note, the former owner's
+     * commit could be accepted then, and undo the seek (R31). */
     if (group_policy_rules(slot->committed, POLICY_PAUSE).count > 0) {
         for (int32_t i = 0; i < record->topics_count; i++) {
             group_policy_note_seek(state, state_edit_group(state, slot), record->topics[i].topic);
@@ -268,6 +274,9 @@ static bool is_foreign(struct commit_filter *f, int32_t at, int32_t partition)
         return true;
     }
     struct ranges target = consumer_target_of(f->member);
+    /* No member holds it. During a rebalance it may be on its way to another member, which must
+     * start from the last owner's final commit. If no member is due to get it, the commit disturbs
+     * nobody and is stored, as in Kafka. */
     return f->group->members_count > 1 && consumer_phase(f->group) != CONSUMER_RECONCILED &&
            ranges_find(target.at, target.count, topic->id, partition) == NULL &&
            !lineage_is_withheld(f->group, topic, partition) &&
@@ -373,6 +382,8 @@ void apply_offsets_expired(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
+    /* Expiry was decided on earlier state. A member may have joined since, or an offset may have
+     * been committed again: R5 (conditional decisions). */
     if (slot->committed->version != record->version) {
         apply->result.error = KAFKA_REBALANCE_IN_PROGRESS;
         return;

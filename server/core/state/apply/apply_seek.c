@@ -148,6 +148,7 @@ void apply_seek_begun(struct apply *apply, const void *body)
         }
     } else if (group_seek_is_waiting(group) ||
                group_seek_progress(state, group, &seek) != SEEK_DONE) {
+        /* The leader saw no owner, but that may have changed before this record: R31 (seeks). */
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
     } else {
         complete(apply, slot, &seek);
@@ -177,5 +178,7 @@ void apply_seek_ended(struct apply *apply, const void *body)
         seek.status = progress == SEEK_CANCELLED ? SEEK_CANCELLED : SEEK_EXPIRED;
         apply_store_seek(state, slot, &seek);
     }
+    /* In the same record as the offsets, so no owner can start before they are stored, and no
+     * failover can leave the shards paused. */
     remove_pauses(apply, slot->committed, record->epoch);
 }

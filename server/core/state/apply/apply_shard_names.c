@@ -69,6 +69,8 @@ static struct topic *prepare(struct apply *apply, const struct record_shards_nam
     }
     int32_t missing =
         topic == NULL ? 0 : shard_names_partitions_needed(topic, count, now_of(apply->state));
+    /* The leader has checked its limits only for [growth] new partitions, and another record may
+     * since have taken the reusable ones that it counted on. */
     if (topic == NULL || missing > record->growth ||
         missing > LIMIT_PARTITIONS - topic->partitions_count) {
         apply->result.error = KAFKA_REBALANCE_IN_PROGRESS;
@@ -205,6 +207,8 @@ void apply_shards_freed(struct apply *apply, const void *body)
             continue;
         }
         int32_t partition = (int32_t)record->partitions[i];
+        /* Kafka clients commit by partition number. If it were reused at once, a late commit for
+         * the deleted shard would become the new shard's offset: R26 (names). */
         struct shard_label label = {.name = SPAN_EMPTY,
                                     .from_ms = now_of(state) + LIMIT_SHARD_REST_MS};
         if (!apply_shard_forgotten(state, topic, partition)) {
@@ -229,6 +233,8 @@ bool apply_named_commit(struct state *state,
 {
     int32_t partition = (int32_t)offset->partition;
     struct shard_label label = shard_names_label(*topic, partition);
+    /* The owner may checkpoint until it has released the shard. Any other commit could add an
+     * offset after the group's have been cleared, which the next shard would inherit. */
     if (label.phase == SHARD_ENDING && group->consumer != NULL) {
         const struct member *holder = consumer_owner(group, (*topic)->id, partition);
         return holder != NULL && holder->id == member;

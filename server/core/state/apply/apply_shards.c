@@ -120,6 +120,7 @@ void apply_shards_sealed(struct apply *apply, const void *body)
 {
     const struct record_shards_sealed *record = body;
     const struct topic *topic = apply_find_topic(apply, record->topic);
+    /* The children of named shards need names, which only shards_resharded has. */
     if (topic != NULL && topic->labels != NULL && record->children != 0) {
         apply->result.error = KAFKA_INVALID_REQUEST;
     } else if (topic != NULL) {
@@ -182,6 +183,8 @@ void apply_shards_retired(struct apply *apply, const void *body)
         }
         int32_t partition = (int32_t)seen->partition;
         struct shard shard = *lineage_shard(topic, partition);
+        /* A group may have been rewound since the leader found the shard consumed, and could not
+         * read it again once it is retired: R5 (conditional decisions). */
         bool is_as_seen = shard.version == seen->version;
         if (lineage_can_retire(topic, partition) && is_as_seen) {
             struct topic *edited = edit_topic(state, topic);

@@ -74,7 +74,9 @@ void apply_passed_forgotten(struct apply *apply,
 
 /* ---- shards_granted ---- */
 
-/* Appends to [set] those of the topic's [children] that are ready for the group. */
+/* Appends to [set] those of the topic's [children] that are ready for the group. A parent may have
+ * been rewound or assigned since the leader's scan. A grant is permanent, and an early one would
+ * let a key's records be processed out of order: R21 (lineage). */
 static void add_ready(struct range_set *set,
                       struct arena *arena,
                       const struct group *group,
@@ -188,6 +190,8 @@ void apply_shards_passed(struct apply *apply, const void *body)
             return;
         }
         const struct topic *topic = state_topic_by_id(state, record->topics[i]);
+        /* A group skips only on first seeing a topic. Shards sealed later have records that it must
+         * read. */
         if (topic != NULL && group_shards_is_new_to(slot->committed, topic->id)) {
             add_passed(&passed, arena, slot->committed, topic);
             range_set_push(&seen, arena, (struct range){topic->id, 0, 1});

@@ -6,6 +6,9 @@
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/topic/lineage.h"
 
+/* Heartbeats may be delayed or reordered: R25 (unordered heartbeats). The owner epoch excludes one
+ * from an earlier ownership of the same worker, and the comparison of offsets an older one from
+ * this ownership. */
 static void store(struct state *state,
                   struct group_slot *slot,
                   const struct member *member,
@@ -85,6 +88,7 @@ void apply_worker_heartbeat(struct apply *apply, const void *body)
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
+    /* Offsets precede the releases, or a shard's final offset would be ignored as a non-owner's. */
     for (int32_t i = 0; i < record->offsets_count; i++) {
         store(apply->state, slot, member, &record->offsets[i]);
     }

@@ -9,7 +9,8 @@
 
 enum { ARENA_RETAINED_BYTES = 64 << 10 };
 
-/* Returns the partitions of [named] that no member holds yet. */
+/* Returns the partitions of [named] that no member holds yet. A client-side assignor may have given
+ * a partition to two members, which a consumer group forbids (guarantee 3). */
 static struct assigned_ranges find_free(const struct state *state,
                                         const struct group *next,
                                         struct ranges named,
@@ -61,6 +62,8 @@ static bool convert_member(struct state *state,
     struct cow *cow = &state->cow;
     struct consumer_protocol_subscription subscription;
     struct consumer_protocol_assignment assignment;
+    /* A custom assignor may depend on its user data, which the server's assignors cannot
+     * produce. */
     if (!consumer_protocol_read_subscription(group_member_metadata(group, old), arena,
                                              &subscription) ||
         !consumer_protocol_read_assignment(member_assignment(old), arena, &assignment) ||
@@ -127,6 +130,8 @@ bool member_upgrade_all(struct state *state, const struct group *group, struct g
                                   (struct ranges){assigned.ranges, assigned.count}, &arena);
         arena_reset(&arena, ARENA_RETAINED_BYTES);
     }
+    /* A second pass, so that a member's outdated report cannot take a partition from the member to
+     * which it is assigned. */
     for (int32_t i = 0; is_valid && i < group->members_count; i++) {
         struct range_set owned =
             consumer_assignment_read(state, group, group->members[i], true, &arena);

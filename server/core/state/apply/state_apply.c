@@ -71,9 +71,12 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
 
 static void begin(struct state *state, uint64_t index, uint64_t term, int64_t stamp_ms)
 {
+    /* Only the leader that began a split proposal could finish it: R8 (large decisions). */
     if (term > state->totals.term) {
         state_drop_staged(state, 0);
     }
+    /* The first batch after a bootstrap or a restore. A base from its timestamp keeps owner epochs
+     * above those that an earlier cluster has left in external stores: R15 (owner epochs). */
     if (fence_batches(state->totals.index) == 0) {
         state->totals.epoch_base = owner_epoch_base(stamp_ms, state->totals.epoch_base);
         state->totals.owner_epoch = state->totals.epoch_base;

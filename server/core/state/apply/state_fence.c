@@ -63,6 +63,7 @@ bool state_fence(struct state *state, int32_t restores)
     ensure(increment > 0 && restores <= FENCE_RESTORES_MAX);
     state->totals.epoch_base = owner_epoch_next(&state->totals);
     state->totals.index = (uint64_t)restores << FENCE_INDEX_BITS;
+    /* The new cluster has a new Raft log, whose terms start again. */
     state->totals.term = 0;
     state_drop_staged(state, 0);
     forget_nodes(state);

@@ -51,6 +51,8 @@ static struct assigned_ranges cut(struct arena *arena,
 static uint64_t next_version(struct apply *apply, const struct member *member)
 {
     struct state_totals *totals = &apply->state->totals;
+    /* The shared value is unusable if another record has raised the mark since, or if this worker
+     * already has it and so would not notice the change: R15 (owner epochs). */
     if (apply->position != totals->owner_epoch ||
         member->consumer->worker->version >= apply->position) {
         apply->position = totals->owner_epoch = owner_epoch_next(totals);
