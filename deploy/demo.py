@@ -19,9 +19,7 @@ import time
 import types
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests/harness"))
-
-from cluster import Cluster  # noqa: E402
+from tests.harness.cluster import Cluster
 
 SHARDS = ["alice", "bob", "carol", "dave"]
 COUNT = 'n=$ROSTER_OFFSET; while sleep 0.2; do n=$((n + 1)); echo "offset $n"; done'
@@ -258,7 +256,8 @@ class Demo:
             self.start(
                 [
                     sys.executable,
-                    __file__,
+                    "-m",
+                    "deploy.demo",
                     "--consume",
                     addresses(self.cluster.ports),
                     f"consumer-{i}",

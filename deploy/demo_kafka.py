@@ -12,10 +12,9 @@ import shlex
 import signal
 import subprocess
 
-from demo import KAFKA, WAIT_S, addresses, free_base_port, run, until
-
-import brokers
-from fake_kafka import GatewayCluster
+from deploy.demo import KAFKA, WAIT_S, addresses, free_base_port, run, until
+from tests.harness import brokers
+from tests.harness.fake_kafka import GatewayCluster
 
 AT = "--bootstrap-server $ROSTER"
 WRITE = f"| kafka-console-producer.sh {AT} --topic greetings"

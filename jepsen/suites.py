@@ -2,11 +2,11 @@
 
 import dataclasses
 
-from lab.gateway import GatewayLab
-from lab.lab import Lab
-from lab.managed import ManagedLab
-from lab.proxy import ProxyLab
-from lab.secure import SecureLab
+from jepsen.lab.gateway import GatewayLab
+from jepsen.lab.lab import Lab
+from jepsen.lab.managed import ManagedLab
+from jepsen.lab.proxy import ProxyLab
+from jepsen.lab.secure import SecureLab
 
 TEST_CLIENT = ("probe", "commits", "churn", "idle", "static", "simple")
 

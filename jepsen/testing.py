@@ -1,8 +1,17 @@
-"""Names the programs that the lab's own tests use. jepsen/test sets the variable."""
+"""The programs and markers of the tests that need the lab."""
 
-import os
+import sys
 
-from lab.lab import Programs
+import pytest
 
-PROGRAMS = Programs(os.environ["ROSTER_JEPSEN_BUILD"])
+from jepsen.lab.lab import Programs
+from tests.harness.programs import BUILD
+
+PROGRAMS = Programs(BUILD)
 PROGRAMS.disk_writer = PROGRAMS.lossfs.with_name("disk_writer")
+
+IN_SANDBOX = [
+    pytest.mark.slow,
+    pytest.mark.root,
+    pytest.mark.namespace(sys.executable, "-m", "jepsen.lab.sandbox"),
+]

@@ -1,18 +1,21 @@
 # Each folder registers its tests with ctest. See README.md.
 
+# Registers a run of pytest. Further arguments are pytest's, with paths from the current folder.
+function(python_test name label)
+    add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -m pytest ${ARGN}
+        WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+    set_tests_properties(${name} PROPERTIES LABELS ${label})
+endfunction()
+
 # Registers each test_NAME.py of the current folder as PREFIX.NAME. These tests start real programs.
 # Further arguments are environment variables, as NAME=VALUE.
 function(integration_tests prefix)
-    set(environment ROSTERD=$<TARGET_FILE:rosterd> ROSTERCTL=$<TARGET_FILE:rosterctl>
-        PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness ${ARGN})
+    set(environment ROSTERD=$<TARGET_FILE:rosterd> ROSTERCTL=$<TARGET_FILE:rosterctl> ${ARGN})
     file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} test_*.py)
     foreach(file ${files})
         string(REGEX REPLACE "^test_(.*)[.]py$" "\\1" name ${file})
-        add_test(NAME ${prefix}.${name}
-            COMMAND /usr/bin/python3 -W ignore -m unittest -v test_${name}
-            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-        set_tests_properties(${prefix}.${name} PROPERTIES LABELS integration
-            ENVIRONMENT "${environment}")
+        python_test(${prefix}.${name} integration ${file})
+        set_tests_properties(${prefix}.${name} PROPERTIES ENVIRONMENT "${environment}")
     endforeach()
 endfunction()
 
@@ -48,4 +51,5 @@ add_subdirectory(integration/raftlog)
 add_subdirectory(integration/security)
 add_subdirectory(integration/work)
 add_subdirectory(integration/workers)
+add_subdirectory(compatibility/clients)
 add_subdirectory(compatibility/upgrade)

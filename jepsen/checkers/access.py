@@ -18,8 +18,8 @@ final phase all changes.
 import collections
 import json
 
-from ops import FOREVER
-from verdict import MS, Violation
+from jepsen.checkers.ops import FOREVER
+from jepsen.checkers.verdict import MS, Violation
 
 Operation = collections.namedtuple(
     "Operation",

@@ -14,12 +14,10 @@ import sys
 import tempfile
 import time
 
-import check
-import generate
-import porcupine
-from generations import Generations
-from ops import History
-from registers import Registers
+from jepsen.checkers import check, generate, porcupine
+from jepsen.checkers.generations import Generations
+from jepsen.checkers.ops import History
+from jepsen.checkers.registers import Registers
 
 OPERATIONS = 2000
 WINDOW, NARROW = 200, 3

@@ -13,10 +13,10 @@ The `log` checker finds those in the log.
 import bisect
 import collections
 
-import zones
-from ops import FOREVER
-from registers import describe
-from verdict import Violation
+from jepsen.checkers import zones
+from jepsen.checkers.ops import FOREVER
+from jepsen.checkers.registers import describe
+from jepsen.checkers.verdict import Violation
 
 
 def check_group(registers, origin=0):

@@ -10,31 +10,30 @@ import pathlib
 import sys
 import time
 
-import access
-import atomic
-import delivery
-import dumps as dumps_module
-import health
-import log as log_module
-import owners
-import porcupine
-import procedures
-import regress
-import replicas
-import search
-import vacuity
-import zones
-from generations import Generations
-from liveness import Liveness
-from ops import History, form
-from ownership import Ownership
-from registers import Registers
-from sessions import Sessions
-from verdict import MS, S, Violation
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "report"))
-
-import report  # noqa: E402
+from jepsen.checkers import (
+    access,
+    atomic,
+    delivery,
+    health,
+    owners,
+    porcupine,
+    procedures,
+    regress,
+    replicas,
+    search,
+    vacuity,
+    zones,
+)
+from jepsen.checkers import dumps as dumps_module
+from jepsen.checkers import log as log_module
+from jepsen.checkers.generations import Generations
+from jepsen.checkers.liveness import Liveness
+from jepsen.checkers.ops import History, form
+from jepsen.checkers.ownership import Ownership
+from jepsen.checkers.registers import Registers
+from jepsen.checkers.sessions import Sessions
+from jepsen.checkers.verdict import MS, S, Violation
+from jepsen.report import report
 
 VALID, VIOLATION, INVALID = 0, 1, 2
 VERDICTS = {VALID: "valid", VIOLATION: "violation", INVALID: "invalid"}

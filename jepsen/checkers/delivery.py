@@ -18,8 +18,8 @@ the input topic. Unused fields are - or 0.
 
 import collections
 
-from ops import FOREVER, Sweep
-from verdict import Violation
+from jepsen.checkers.ops import FOREVER, Sweep
+from jepsen.checkers.verdict import Violation
 
 Line = collections.namedtuple("Line", "time what group partition offset number")
 COUNTED = ("produced", "fetched", "aborted", "output", "moved_to_kafka", "moved_to_roster")

@@ -13,7 +13,7 @@ from a snapshot.
 import collections
 import json
 
-from verdict import Violation
+from jepsen.checkers.verdict import Violation
 
 
 class Dump:

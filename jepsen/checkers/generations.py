@@ -12,8 +12,8 @@ does not know it yet may say ok to an old generation. This does no harm, and is 
 import bisect
 import collections
 
-from ops import FOREVER, Sweep
-from verdict import Violation, seconds
+from jepsen.checkers.ops import FOREVER, Sweep
+from jepsen.checkers.verdict import Violation, seconds
 
 NEVER = -FOREVER
 UUID_CHARS = 36

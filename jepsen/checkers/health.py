@@ -8,8 +8,8 @@ listed here by the kind of fault. Nothing explains a broken invariant or a sanit
 
 import re
 
-from ops import FOREVER
-from verdict import S, Violation, seconds
+from jepsen.checkers.ops import FOREVER
+from jepsen.checkers.verdict import S, Violation, seconds
 
 NEVER = re.compile(
     r"Assertion|assertion failed|ensure failed|broken_invariant|raftlog_states_differ"

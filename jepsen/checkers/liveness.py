@@ -15,7 +15,7 @@ import bisect
 import collections
 import statistics
 
-from verdict import MS, S, Violation, seconds
+from jepsen.checkers.verdict import MS, S, Violation, seconds
 
 LEADER = 5 * S
 FIRST_COMMIT = 8 * S

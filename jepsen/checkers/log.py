@@ -13,9 +13,9 @@ Operations that lie before it are not checked (`coverage`).
 import bisect
 import collections
 
-from ops import FOREVER, Sweep
-from registers import NONE, identity
-from verdict import Violation, seconds
+from jepsen.checkers.ops import FOREVER, Sweep
+from jepsen.checkers.registers import NONE, identity
+from jepsen.checkers.verdict import Violation, seconds
 
 BEGINNING = (0, 0)
 END = (1 << 60, 0)

@@ -41,8 +41,8 @@ raw JSON            an event as it is; only the index is filled in
 import json
 import re
 
-from dumps import Dump
-from ops import History
+from jepsen.checkers.dumps import Dump
+from jepsen.checkers.ops import History
 
 MS = 1_000_000
 SINGLE = ("assigned", "revoked", "lost", "processed", "life", "observed", "phase")

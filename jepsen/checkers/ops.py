@@ -2,13 +2,9 @@
 
 import bisect
 import collections
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-
-import history as form  # noqa: E402
-from verdict import MS, S, Violation, seconds  # noqa: E402,F401
+from jepsen import history as form
+from jepsen.checkers.verdict import MS, S, Violation, seconds  # noqa: F401
 
 FOREVER = 1 << 62
 

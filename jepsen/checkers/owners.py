@@ -30,7 +30,7 @@ import collections
 import itertools
 import re
 
-from verdict import Violation
+from jepsen.checkers.verdict import Violation
 
 Line = collections.namedtuple("Line", "time what worker shard epoch number")
 STRIKES = ("kill", "term", "stop", "cut", "remove", "twin")

@@ -9,9 +9,9 @@ removed. Nobody commits records that it has not processed.
 
 import collections
 
-from generations import flat
-from ops import FOREVER
-from verdict import MS, Violation, seconds
+from jepsen.checkers.generations import flat
+from jepsen.checkers.ops import FOREVER
+from jepsen.checkers.verdict import MS, Violation, seconds
 
 SLACK = 300 * MS  # the callbacks of two programs reach the history through two pipes
 

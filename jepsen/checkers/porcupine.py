@@ -12,7 +12,7 @@ import resource
 import shutil
 import subprocess
 
-from verdict import Violation
+from jepsen.checkers.verdict import Violation
 
 SOURCE = pathlib.Path(__file__).resolve().parent.parent / "porcupine"
 CACHE = pathlib.Path(os.environ.get("ROSTER_CACHE", SOURCE.parent.parent / ".cache")) / "porcupine"

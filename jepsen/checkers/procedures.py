@@ -15,8 +15,8 @@ and sessions. All other checkers see it whole.
 
 import bisect
 
-from ops import SINGLE
-from verdict import Violation
+from jepsen.checkers.ops import SINGLE
+from jepsen.checkers.verdict import Violation
 
 
 def events_of(history, name):

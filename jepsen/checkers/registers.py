@@ -9,7 +9,7 @@ zones.
 
 import collections
 
-from verdict import Violation
+from jepsen.checkers.verdict import Violation
 
 NONE = "none"  # the value of a register that has no offset
 

@@ -6,9 +6,9 @@ must not return an older value, whose commit was certainly over before the commi
 can have begun.
 """
 
-from ops import FOREVER
-from registers import NONE, describe
-from verdict import Violation, seconds
+from jepsen.checkers.ops import FOREVER
+from jepsen.checkers.registers import NONE, describe
+from jepsen.checkers.verdict import Violation, seconds
 
 
 def check_register(register, can_expire=False, origin=0):

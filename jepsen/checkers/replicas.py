@@ -5,7 +5,7 @@ dumps, from
 
 import re
 
-from verdict import Violation
+from jepsen.checkers.verdict import Violation
 
 STATUS = re.compile(r" index=(\d+) state_hash=([0-9a-f]{16})\b")
 

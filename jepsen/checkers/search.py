@@ -11,9 +11,9 @@ other can. The number of configurations depends on how many writes are open at o
 STATES_MAX the answer is "not decided", and the run fails.
 """
 
-from ops import FOREVER
-from registers import NONE, describe
-from verdict import Violation, seconds
+from jepsen.checkers.ops import FOREVER
+from jepsen.checkers.registers import NONE, describe
+from jepsen.checkers.verdict import Violation, seconds
 
 STATES_MAX = 200_000
 

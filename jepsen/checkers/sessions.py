@@ -15,8 +15,8 @@ rebalance took longer than allowed, or because its group was deleted.
 import bisect
 import collections
 
-from ops import FOREVER
-from verdict import MS, S, Violation, seconds
+from jepsen.checkers.ops import FOREVER
+from jepsen.checkers.verdict import MS, S, Violation, seconds
 
 REAL_EVICTION = 7 * S  # 5 s for an election, and 2 s
 CLOCK = 5 * MS  # a timer may fire this much early, because it counts whole ms of the loop's clock

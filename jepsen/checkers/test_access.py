@@ -2,8 +2,8 @@
 
 import unittest
 
-import access
-from verdict import S
+from jepsen.checkers import access
+from jepsen.checkers.verdict import S
 
 
 def op(what, begin, outcome, seconds=0.1, **more):

@@ -9,10 +9,8 @@ import re
 import tempfile
 import unittest
 
-import check
-import notation
-import total
-from test_mutations import RECORDED
+from jepsen.checkers import check, notation, total
+from jepsen.checkers.test_mutations import RECORDED
 
 BUSY = "A 0-10 commit a | A 20-30 commit b | B 40-50 fetch b"
 IDLE = {"calm": True, "floors": {"unknown": 1}}
@@ -154,7 +152,3 @@ class Report(InDirectory):
             (self.path / "history.jsonl").write_bytes(file.read())
         self.evaluate()
         self.assertIn("Generations", (self.path / "report.html").read_text())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,7 +2,7 @@
 
 import unittest
 
-import delivery
+from jepsen.checkers import delivery
 
 WITHOUT_GROUP = ("produced", "input", "done")
 FIVE = "commit 5 1, committed 5 1"

@@ -2,7 +2,7 @@
 
 import unittest
 
-from dumps import Dump, Log
+from jepsen.checkers.dumps import Dump, Log
 
 
 def snapshot(index):
@@ -59,7 +59,3 @@ class Earlier(unittest.TestCase):
     def test_as_far_as_it_leads(self):
         log = self.log(dump("1", snapshot(9), *entries(10, 21)), dump("2", *entries(1, 8)))
         self.assertEqual(log.first, 10)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,13 +5,10 @@ and most of the bugs. (agree.py compares with Porcupine on 1,000 histories.)
 import collections
 import unittest
 
-import check
-import generate
-import search
-import zones
-from generations import Generations
-from ops import History
-from registers import Registers
+from jepsen.checkers import check, generate, search, zones
+from jepsen.checkers.generations import Generations
+from jepsen.checkers.ops import History
+from jepsen.checkers.registers import Registers
 
 SEEDS = 20
 OPERATIONS = 300
@@ -77,7 +74,3 @@ class Generated(unittest.TestCase):
                 found[bug] += fired and bool(evaluate(events)[2])
         for bug in generate.SIMPLE_BUGS:
             self.assertGreater(found[bug], 0, bug)
-
-
-if __name__ == "__main__":
-    unittest.main()

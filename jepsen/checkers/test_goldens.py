@@ -7,8 +7,7 @@ import json
 import pathlib
 import unittest
 
-import check
-import notation
+from jepsen.checkers import check, notation
 
 GOLDENS = pathlib.Path(__file__).resolve().parent / "goldens"
 EACH = 20  # the least number of valid and of invalid histories per invariant
@@ -54,7 +53,3 @@ class Goldens(unittest.TestCase):
         for path in GOLDENS.glob("*.txt"):
             for case in notation.read(path):
                 json.dumps(case.events())
-
-
-if __name__ == "__main__":
-    unittest.main()

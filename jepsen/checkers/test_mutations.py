@@ -8,9 +8,8 @@ import json
 import pathlib
 import unittest
 
-import check
-import mutate
-from ops import History
+from jepsen.checkers import check, mutate
+from jepsen.checkers.ops import History
 
 RECORDED = pathlib.Path(__file__).resolve().parent / "goldens/recorded/smoke.jsonl.gz"
 EACH = 8
@@ -68,7 +67,3 @@ class Mutations(unittest.TestCase):
                 valid, violations = is_valid(events)
                 with self.subTest(mutation=mutation.__name__, seed=seed):
                     self.assertTrue(valid, [v.text for v in violations])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,7 +2,7 @@
 
 import unittest
 
-import owners
+from jepsen.checkers import owners
 
 BEFORE = "begin a 0 5 0; did a 0 5 1; did a 0 5 2; "
 

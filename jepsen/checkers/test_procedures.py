@@ -2,10 +2,8 @@
 
 import unittest
 
-import check
-import notation
-import procedures
-from ops import History
+from jepsen.checkers import check, notation, procedures
+from jepsen.checkers.ops import History
 
 BEFORE = (
     "A 0-1 join m1 @1 | A 2-3 commit a | A 4-5 commit b | A 6-7 commit c !22 | A 8-9 commit d ?"

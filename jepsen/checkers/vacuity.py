@@ -8,11 +8,8 @@ faults.
 
 import re
 
-import access
-import delivery
-import owners
-import procedures
-from verdict import MS, S
+from jepsen.checkers import access, delivery, owners, procedures
+from jepsen.checkers.verdict import MS, S
 
 DEFAULTS = {"ok_per_s_calm": 50, "faults": 1, "final_reads": 1, "history_events": 1}
 CALM = {"ok_per_s_calm": 50, "faults": 0, "final_reads": 0, "history_events": 1}

@@ -12,9 +12,9 @@ happened.
 
 import bisect
 
-from ops import FOREVER
-from registers import NONE, describe
-from verdict import Violation, seconds
+from jepsen.checkers.ops import FOREVER
+from jepsen.checkers.registers import NONE, describe
+from jepsen.checkers.verdict import Violation, seconds
 
 
 class Zone:

@@ -1,4 +1,4 @@
 """Real clients; README.md."""
 
-from .pool import ClientPool  # noqa: F401
 from .kinds import KINDS, prepare  # noqa: F401
+from .pool import ClientPool  # noqa: F401

@@ -7,25 +7,12 @@ registry's client.
 
 import dataclasses
 import pathlib
-import sys
+
+from tests.compatibility.clients import clients as installer
 
 HERE = pathlib.Path(__file__).resolve().parent
-ROOT = HERE.parent.parent
 
 
-def _installer():
-    """tests/compatibility/clients/clients.py, which has the same name as this package"""
-    import importlib.util
-
-    path = ROOT / "tests/compatibility/clients" / "clients.py"
-    spec = importlib.util.spec_from_file_location("client_installer", path)
-    module = importlib.util.module_from_spec(spec)
-    sys.modules[spec.name] = module
-    spec.loader.exec_module(module)
-    return module
-
-
-installer = _installer()
 CACHE = installer.CACHE
 
 
@@ -80,8 +67,6 @@ KINDS = {kind.name: kind for kind in (_librdkafka(), _go("franz-go"), _go("saram
 def prepare(names):
     """Installs from the network what is missing. Raises installer.InstallError."""
     needs = {KINDS[name].needs.name: KINDS[name].needs for name in names}
-    missing = installer.missing_tools(list(needs.values()))
-    if missing:
-        raise installer.InstallError("\n".join(missing))
+    installer.install_tools(list(needs.values()))
     for client in needs.values():
         installer.install(client)

@@ -12,7 +12,7 @@ import subprocess
 import threading
 import time
 
-from history import DEFINITE
+from jepsen.history import DEFINITE
 
 CLOSE_S = 15.0
 

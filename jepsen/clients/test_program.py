@@ -1,17 +1,13 @@
 """Tests how a client program gets into the history. The program says what the test wants."""
 
-import pathlib
 import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-
-import workloads  # noqa: E402, F401  (the paths)
-import timing  # noqa: E402
-from clients.program import Program, ending  # noqa: E402
-from workloads.recorder import Recorder  # noqa: E402
-from workloads.fake import FakeHistory, unpaired  # noqa: E402
+from jepsen.clients.program import Program, ending
+from jepsen.workloads.fake import FakeHistory, unpaired
+from jepsen.workloads.recorder import Recorder
+from tests.harness import timing
 
 TALKER = """
 import sys, json
@@ -140,7 +136,3 @@ class EndingTest(unittest.TestCase):
         self.assertEqual(self.end(error="timeout", parts=None), ("info", "timeout"))
         self.assertEqual(self.end(error=None, parts=[["t", 0, 16], ["t", 1, 22]]), ("info", 16))
         self.assertEqual(self.end(error=None, parts=None), ("info", "exception"))
-
-
-if __name__ == "__main__":
-    unittest.main()

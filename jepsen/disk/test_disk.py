@@ -12,9 +12,11 @@ import tempfile
 import time
 import unittest
 
-from lab import control
-from lab.disk import Disk, sync_directory
-from testing import PROGRAMS
+from jepsen.lab import control
+from jepsen.lab.disk import Disk, sync_directory
+from jepsen.testing import IN_SANDBOX, PROGRAMS
+
+pytestmark = IN_SANDBOX
 
 RECORD_BYTES = 4096
 CRASHES = 100
@@ -309,7 +311,3 @@ class Crashes(unittest.TestCase):
         ):
             with self.subTest(line=line), self.assertRaises(control.Rejected):
                 control.ask(self.disk.socket, line)
-
-
-if __name__ == "__main__":
-    unittest.main()

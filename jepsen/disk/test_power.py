@@ -8,12 +8,13 @@ import threading
 import time
 import unittest
 
-import groups
-import timing
-from cluster import WITHOUT_AIO
-from lab import sandbox
-from lab.disk import Disk
-from testing import PROGRAMS
+from jepsen.lab import sandbox
+from jepsen.lab.disk import Disk
+from jepsen.testing import IN_SANDBOX, PROGRAMS
+from tests.harness import groups, timing
+from tests.harness.cluster import WITHOUT_AIO
+
+pytestmark = IN_SANDBOX
 
 PORT = 25999
 SHARDS = 1000  # so that a commit spans many sectors

@@ -14,12 +14,12 @@ import subprocess
 import threading
 import time
 
-import timing
-from lab.lab import WORKERS_PORT
+from jepsen.lab.lab import WORKERS_PORT
+from tests.harness import timing
 
 from .operator import Operator
-from .stuck_member import StuckMember
 from .router import Router
+from .stuck_member import StuckMember
 
 WORKERS, SHARDS, TOPIC = 3, 4, "workers"
 SESSION_S = 3

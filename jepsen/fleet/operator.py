@@ -10,7 +10,7 @@ A request with an unknown outcome may take effect much later. It must not distur
 import itertools
 import time
 
-from lab.lab import ADMIN_PORT
+from jepsen.lab.lab import ADMIN_PORT
 
 HOLD_S = (1, 10)  # how long a pause or a drain lasts
 UNKNOWN = (None, 504)

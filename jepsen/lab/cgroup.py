@@ -2,7 +2,7 @@
 
 import time
 
-from lab import sandbox
+from jepsen.lab import sandbox
 
 PERIOD_US = 100_000
 FREEZE_S = 5

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import time
 
-from lab import control
+from jepsen.lab import control
 
 START_S = 10
 

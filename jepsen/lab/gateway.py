@@ -8,13 +8,12 @@ The nodes keep the lab's plaintext listener, which does not expose Kafka.
 
 import shutil
 
-import acls
-import brokers
-from certificates import Authority
-from lab import sandbox
-from lab.lab import CLIENT_PORT, Lab
-from lab.net import Net, address
-from wire import Connection
+from jepsen.lab import sandbox
+from jepsen.lab.lab import CLIENT_PORT, Lab
+from jepsen.lab.net import Net, address
+from tests.harness import acls, brokers
+from tests.harness.certificates import Authority
+from tests.harness.wire import Connection
 
 BROKERS = {1: "k1", 2: "k2"}
 KAFKA_PORTS, GATEWAY_PORT = 9100, 9096

@@ -25,14 +25,13 @@ import subprocess
 import threading
 import time
 
-import groups
-import timing
-from cluster import WITHOUT_AIO, Cluster, ClusterError
-from lab import archive, clock, health, sandbox
-from lab.cgroup import Cgroup
-from lab.disk import Disk
-from lab.net import SELF, Net, address
-from lab.watch import Watch
+from jepsen.lab import archive, clock, health, sandbox
+from jepsen.lab.cgroup import Cgroup
+from jepsen.lab.disk import Disk
+from jepsen.lab.net import SELF, Net, address
+from jepsen.lab.watch import Watch
+from tests.harness import groups, timing
+from tests.harness.cluster import WITHOUT_AIO, Cluster, ClusterError
 
 CLIENT_PORT = 9092
 PEER_PORT = 9093

@@ -7,8 +7,8 @@ import random
 import subprocess
 import threading
 
-from cluster import ClusterError
-from lab.lab import Lab
+from jepsen.lab.lab import Lab
+from tests.harness.cluster import ClusterError
 
 
 class ManagedLab(Lab):

@@ -5,14 +5,14 @@ process itself. Rules apply to "lab" only if they name it. Each has an address i
 an entry in /etc/hosts.
 """
 
-import ctypes
 import contextlib
+import ctypes
 import os
 import pathlib
 import subprocess
 import threading
 
-from lab import control
+from jepsen.lab import control
 
 SELF = "lab"
 NETWORK = "10.77.0"

@@ -8,9 +8,9 @@ import os
 import signal
 import subprocess
 
-import proxies
-from lab.lab import WORKERS_PORT, Lab
-from lab.net import Net, address
+from jepsen.lab.lab import WORKERS_PORT, Lab
+from jepsen.lab.net import Net, address
+from tests.harness import proxies
 
 RELOAD_SIGNALS = {proxies.haproxy: signal.SIGUSR2, proxies.nginx: signal.SIGHUP}
 

@@ -84,7 +84,7 @@ def enter(argv=None):
             "--kill-child",
             "--mount-proc",
             sys.executable,
-            *(argv or sys.argv),
+            *(argv or sys.orig_argv[1:]),
         ],
         env={**os.environ, ENTERED: sandbox},
     )
@@ -152,3 +152,8 @@ def clean():
             continue
         removed.append(directory.name)
     return removed
+
+
+if __name__ == "__main__":  # python3 -m jepsen.lab.sandbox COMMAND...
+    enter()
+    sys.exit(subprocess.call(sys.argv[1:]))

@@ -8,11 +8,10 @@ import base64
 import collections
 import http.client
 
-import certificates
-import logins
-from lab import sandbox
-from lab.lab import ADMIN_PORT, CLIENT_PORT, Lab
-from lab.net import address
+from jepsen.lab import sandbox
+from jepsen.lab.lab import ADMIN_PORT, CLIENT_PORT, Lab
+from jepsen.lab.net import address
+from tests.harness import certificates, logins
 
 Login = collections.namedtuple("Login", "tls user password")
 PASSWORDS = {"admin": "admin-secret", "app": "app-secret"}

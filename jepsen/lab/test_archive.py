@@ -4,7 +4,7 @@ import pathlib
 import tempfile
 import unittest
 
-from lab import archive
+from jepsen.lab import archive
 
 
 def name(begin, end):
@@ -97,7 +97,3 @@ class Archive(unittest.TestCase):
             for start, end in ((5, 9), (0, 8), (3, 10), (10, 20), (9, 9))
         ]
         self.assertEqual([piece.start for piece in archive.before(some, 9)], [3, 5])
-
-
-if __name__ == "__main__":
-    unittest.main()

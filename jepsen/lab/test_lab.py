@@ -8,18 +8,17 @@ import sys
 import time
 import unittest
 
-import timing
-from lab import health, sandbox
+from jepsen.lab import health, sandbox
+from jepsen.testing import IN_SANDBOX
+from tests.harness import timing
 
-JEPSEN = pathlib.Path(__file__).resolve().parent.parent
 PROGRAM = """
 import pathlib, subprocess, sys, time
-sys.path.insert(0, {jepsen!r})
-from lab import sandbox
-from lab.cgroup import Cgroup
+from jepsen.lab import sandbox
+from jepsen.lab.cgroup import Cgroup
 sandbox.enter()
 sleeper = subprocess.Popen([*Cgroup("n1").joining(), "sleep", "987654"])
-while not pathlib.Path(f"/proc/{{sleeper.pid}}/cmdline").read_bytes().startswith(b"sleep"):
+while not pathlib.Path(f"/proc/{sleeper.pid}/cmdline").read_bytes().startswith(b"sleep"):
     time.sleep(0.02)
 print(sandbox.name(), flush=True)
 time.sleep(60)
@@ -53,12 +52,12 @@ class Health(unittest.TestCase):
 class Sandboxes(unittest.TestCase):
     """Sandboxes inside this sandbox are like any other sandboxes."""
 
+    pytestmark = IN_SANDBOX
+
     def start(self):
         variables = {key: value for key, value in os.environ.items() if key != sandbox.ENTERED}
-        path = sandbox.scratch() / "program"
-        path.write_text(PROGRAM.format(jepsen=str(JEPSEN)), encoding="utf-8")
         process = subprocess.Popen(
-            [sys.executable, str(path)], stdout=subprocess.PIPE, text=True, env=variables
+            [sys.executable, "-c", PROGRAM], stdout=subprocess.PIPE, text=True, env=variables
         )
         name = process.stdout.readline().strip()
         self.addCleanup(process.stdout.close)
@@ -107,7 +106,3 @@ class Sandboxes(unittest.TestCase):
         process.send_signal(signal.SIGTERM)
         process.wait(10 * timing.TIMEOUT_FACTOR)
         self.assert_gone(name)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -9,15 +9,11 @@ import os
 import pathlib
 import shutil
 import subprocess
-import unittest
 
-import base
-import groups
-import logins
-import segments
-from programs import ROOT
+from tests.harness import base, groups, logins, segments
+from tests.harness.programs import BUILD
 
-LOGDUMP = os.environ.get("LOGDUMP", str(ROOT / ".build/dev/jepsen/logdump/logdump"))
+LOGDUMP = os.environ.get("LOGDUMP", str(BUILD / "jepsen/logdump/logdump"))
 TOPICS = ("jobs", "mails")
 
 
@@ -306,7 +302,3 @@ class Logdump(base.ClusterTest):
         self.assertEqual(status, 1)
         self.assertIn("cannot read", problem)
         self.assertEqual(subprocess.run([LOGDUMP], capture_output=True).returncode, 2)
-
-
-if __name__ == "__main__":
-    unittest.main()

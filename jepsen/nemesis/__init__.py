@@ -1,6 +1,6 @@
 """The faults, with one file for each family. base.py says what a fault is."""
 
-from nemesis import (
+from jepsen.nemesis import (
     changes,
     clients,
     clocks,

@@ -2,7 +2,7 @@
 
 import time
 
-from nemesis import crash, partition
+from jepsen.nemesis import crash, partition
 
 DELAY_S = 0.2  # about as long as a change takes
 

@@ -1,6 +1,6 @@
 """Client faults: joins, leaves, crashes and pauses. The workloads carry this out."""
 
-from nemesis.base import CLIENTS, TICK_S, Fault
+from jepsen.nemesis.base import CLIENTS, TICK_S, Fault
 
 
 class ClientFault(Fault):

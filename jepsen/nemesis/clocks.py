@@ -1,6 +1,6 @@
 """Wall clocks that are wrong, while monotonic clocks are right. This must not remove any member."""
 
-from nemesis.base import CLOCK, TICK_S, Fault
+from jepsen.nemesis.base import CLOCK, TICK_S, Fault
 
 STEPS_S = (-3600, -60, -1, 1, 60, 3600)
 

@@ -1,6 +1,6 @@
 """TCP connections break with an RST on both sides."""
 
-from nemesis.base import NET, TICK_S, Fault
+from jepsen.nemesis.base import NET, TICK_S, Fault
 
 
 class Reset(Fault):

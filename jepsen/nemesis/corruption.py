@@ -2,8 +2,8 @@
 
 import re
 
-from nemesis.base import DISK, NODES, Restarting
-from lab.disk import sync_file
+from jepsen.lab.disk import sync_file
+from jepsen.nemesis.base import DISK, NODES, Restarting
 
 HEADER_BYTES = 8  # of a segment: its format
 

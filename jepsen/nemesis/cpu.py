@@ -1,6 +1,6 @@
 """CPU starvation of nodes."""
 
-from nemesis.base import CPU, Fault
+from jepsen.nemesis.base import CPU, Fault
 
 
 class Starve(Fault):

@@ -4,7 +4,7 @@ synced is gone, too.
 
 import time
 
-from nemesis.base import DISK, NODES, TICK_S, Restarting
+from jepsen.nemesis.base import DISK, NODES, TICK_S, Restarting
 
 MAX_WAIT_S = 10
 POLL_S = 0.002

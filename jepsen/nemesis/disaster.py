@@ -5,10 +5,10 @@ running. These faults need the `backups` workload, which takes the backups.
 import re
 import time
 
-import fleet
-import timing
-from cluster import ClusterError
-from nemesis.base import DISK, NODES, Fault
+from jepsen import fleet
+from jepsen.nemesis.base import DISK, NODES, Fault
+from tests.harness import timing
+from tests.harness.cluster import ClusterError
 
 CLUSTER_ID = re.compile(r"\s+cluster\.id=(\S+)")
 WAIT_S = 30 * timing.TIMEOUT_FACTOR

@@ -1,6 +1,6 @@
 """Disks that are slow, fail, fill up or lie, each on a minority of the nodes."""
 
-from nemesis.base import DISK, NODES, Restarting
+from jepsen.nemesis.base import DISK, NODES, Restarting
 
 MIB = 1 << 20
 

@@ -1,6 +1,6 @@
 """An unreliable network: between the nodes, between nodes and clients, or around one node."""
 
-from nemesis.base import NET, Fault
+from jepsen.nemesis.base import NET, Fault
 
 
 class Flaky(Fault):

@@ -2,7 +2,7 @@
 
 import signal
 
-from nemesis.base import BROKERS, NET, Fault
+from jepsen.nemesis.base import BROKERS, NET, Fault
 
 
 class BrokerFault(Fault):

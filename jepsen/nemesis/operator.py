@@ -3,7 +3,7 @@
 import shutil
 import time
 
-from nemesis.base import DISK, NODES, Restarting
+from jepsen.nemesis.base import DISK, NODES, Restarting
 
 
 class OldCopy(Restarting):

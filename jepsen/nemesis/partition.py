@@ -1,6 +1,6 @@
 """Network partitions: packets between some machines are dropped, and connections stay open."""
 
-from nemesis.base import NET, Fault
+from jepsen.nemesis.base import NET, Fault
 
 
 class Partition(Fault):

@@ -4,7 +4,7 @@ machine is paused.
 
 import signal
 
-from nemesis.base import NODES, Restarting
+from jepsen.nemesis.base import NODES, Restarting
 
 LENGTHS_S = (1, 2, 4, 7, 10, 15, 20, 30, 60)
 

@@ -2,7 +2,7 @@
 
 import signal
 
-from nemesis.base import PROXIES, TICK_S, Fault
+from jepsen.nemesis.base import PROXIES, TICK_S, Fault
 
 RELOADS_PER_S = 1
 

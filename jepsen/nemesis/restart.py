@@ -4,7 +4,7 @@ ends.
 
 import signal
 
-from nemesis.base import NET, NODES, Fault
+from jepsen.nemesis.base import NET, NODES, Fault
 
 STOP_S = 15
 

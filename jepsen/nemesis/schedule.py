@@ -8,8 +8,8 @@ do not depend on which node leads. Each fault comes once before any comes twice.
 import random
 import time
 
-from cluster import ClusterError
-from nemesis.base import TICK_S
+from jepsen.nemesis.base import TICK_S
+from tests.harness.cluster import ClusterError
 
 STEADY_S = 10
 CALM_S = (5, 10)

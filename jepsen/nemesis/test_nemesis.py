@@ -11,16 +11,16 @@ import threading
 import time
 import unittest
 
-import groups
-import history
-import nemesis
-import timing
-from cluster import ClusterError
-from lab.lab import CLIENT_PORT, Lab
-from lab.net import address
-from nemesis.base import CLIENTS, CLOCK, CPU, DISK, NET, NODES
-from nemesis.schedule import Schedule
-from testing import PROGRAMS
+from jepsen import history, nemesis
+from jepsen.lab.lab import CLIENT_PORT, Lab
+from jepsen.lab.net import address
+from jepsen.nemesis.base import CLIENTS, CLOCK, CPU, DISK, NET, NODES
+from jepsen.nemesis.schedule import Schedule
+from jepsen.testing import IN_SANDBOX, PROGRAMS
+from tests.harness import groups, timing
+from tests.harness.cluster import ClusterError
+
+pytestmark = IN_SANDBOX
 
 LASTS_S = 0.4
 SETTINGS = {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
@@ -246,7 +246,3 @@ class Order(unittest.TestCase):
     def test_names_of_faults_are_unique(self):
         listed = [fault.name for faults in nemesis.FAMILIES.values() for fault in faults]
         self.assertEqual(len(listed), len(set(listed)))
-
-
-if __name__ == "__main__":
-    unittest.main()

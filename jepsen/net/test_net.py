@@ -9,10 +9,12 @@ import threading
 import time
 import unittest
 
-import timing
-from lab import control
-from lab.net import Net, address
-from testing import PROGRAMS
+from jepsen.lab import control
+from jepsen.lab.net import Net, address
+from jepsen.testing import IN_SANDBOX, PROGRAMS
+from tests.harness import timing
+
+pytestmark = IN_SANDBOX
 
 QUIET_S = 0.2
 
@@ -247,7 +249,3 @@ class Switch(unittest.TestCase):
             with self.subTest(line=line), self.assertRaises(control.Rejected):
                 control.ask(self.net.socket, line)
         self.assertEqual(self.ping(count=3)[0], 3)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,7 +4,7 @@ import concurrent.futures
 import random
 import threading
 
-from cluster import ClusterError
+from tests.harness.cluster import ClusterError
 
 REJECTED, UNREACHABLE, UNKNOWN = 1, 3, 4  # exit statuses of rosterctl
 

@@ -5,8 +5,8 @@ compared with the nodes' at the same index, which covers the rest of the state.
 
 import itertools
 
-from cluster import ClusterError
-from operations import UNREACHABLE, Operator
+from jepsen.operations import UNREACHABLE, Operator
+from tests.harness.cluster import ClusterError
 
 
 class Backups(Operator):

@@ -9,10 +9,10 @@ import json
 import threading
 import time
 
-import timing
-from cluster import ClusterError
-from lab.lab import ADMIN_PORT
-from operations import REJECTED, UNKNOWN, UNREACHABLE, Operator
+from jepsen.lab.lab import ADMIN_PORT
+from jepsen.operations import REJECTED, UNKNOWN, UNREACHABLE, Operator
+from tests.harness import timing
+from tests.harness.cluster import ClusterError
 
 MEMBERS_MIN = 3
 WAIT_S = 60 + 10 * timing.TIMEOUT_FACTOR  # far longer than any fault lasts

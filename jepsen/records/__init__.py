@@ -13,9 +13,8 @@ import subprocess
 import threading
 import time
 
-import brokers
-import timing
-from lab.lab import ADMIN_PORT
+from jepsen.lab.lab import ADMIN_PORT
+from tests.harness import brokers, timing
 
 HERE = pathlib.Path(__file__).resolve().parent
 CLASSES = HERE.parents[1] / ".build/jepsen-records"

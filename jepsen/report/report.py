@@ -5,12 +5,8 @@ metrics.
 
 import html
 import json
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-
-from timeline import S, Timeline  # noqa: E402
+from jepsen.report.timeline import S, Timeline
 
 EVENTS_MAX = 12
 MS = 1_000_000
@@ -187,7 +183,9 @@ def unavailability(rows):
 
 
 def counts(numbers, options):
-    from vacuity import floors  # this program is called from the folder of the checkers
+    from jepsen.checkers.vacuity import (
+        floors,  # this program is called from the folder of the checkers
+    )
 
     wanted = floors(options)
     rows = []

@@ -19,26 +19,16 @@ time. clients/program.py explains what this means for programs.
 import asyncio
 import dataclasses
 import pathlib
-import sys
 import threading
 
-HERE = pathlib.Path(__file__).resolve().parent
-for _path in (HERE.parent, HERE.parent.parent / "tests/harness"):
-    if str(_path) not in sys.path:
-        sys.path.insert(0, str(_path))
+from jepsen import clients, fleet, records
+from jepsen.operations import backups, changes
+from tests.harness import timing
 
-import clients  # noqa: E402
-import fleet  # noqa: E402
-import records  # noqa: E402
-import timing  # noqa: E402
-import wire  # noqa: E402
-from operations import backups, changes  # noqa: E402
-
-from . import abuse, accounts, commits, member_workloads, probe, simple  # noqa: E402
-from . import link as links  # noqa: E402
-from .admin import Admin  # noqa: E402
-from .world import CONNECT_S, World  # noqa: E402
-from . import ops  # noqa: E402
+from . import abuse, accounts, commits, member_workloads, ops, probe, simple
+from . import link as links
+from .admin import Admin
+from .world import CONNECT_S, World
 
 WORKLOADS = {
     "probe": probe.Probe,

@@ -13,10 +13,8 @@ import random
 import threading
 import time
 
-import acls
-import logins
-import timing
-from lab.lab import ADMIN_PORT, WORKERS_PORT
+from jepsen.lab.lab import ADMIN_PORT, WORKERS_PORT
+from tests.harness import acls, logins, timing
 
 READ_TOPIC, WRITE_TOPIC = "accounts-read", "accounts-write"
 WRITES_MAX = 1000  # per account; each has its own partition, so none hides another

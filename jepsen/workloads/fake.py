@@ -4,9 +4,8 @@ import asyncio
 import struct
 import threading
 
-import groups
-import wire
-from wire import array, int16, int32, string
+from tests.harness import groups, wire
+from tests.harness.wire import array, int16, int32, string
 
 SILENCE, HANG_UP, NOISE = object(), object(), object()
 

@@ -13,9 +13,7 @@ import os
 import socket
 import struct
 
-import groups
-import logins
-import wire
+from tests.harness import groups, logins, wire
 
 CLONE_NEWNET = 0x40000000
 FRAME_BYTES_MAX = 64 << 20

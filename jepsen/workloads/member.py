@@ -7,11 +7,11 @@ then does the member join again, as a client commits before it gives its partiti
 
 import asyncio
 
-import groups
+from tests.harness import groups
 
 from . import ops
 from .link import Lost
-from .member_state import ANSWERS, Next, MemberState
+from .member_state import ANSWERS, MemberState, Next
 from .world import BACKOFF_S
 
 WORK_END_S = 10.0

@@ -12,7 +12,7 @@ coordinator, it looks for it and goes on as before, since its group may not have
 
 import enum
 
-from groups import (
+from tests.harness.groups import (
     FENCED_INSTANCE_ID,
     ILLEGAL_GENERATION,
     MEMBER_ID_REQUIRED,

@@ -7,8 +7,8 @@ the link is lost before the request could be sent, there is no event, and the ty
 import asyncio
 import collections
 
-import groups
-from history import DEFINITE
+from jepsen.history import DEFINITE
+from tests.harness import groups
 
 from .link import Lost
 

@@ -7,7 +7,7 @@ exactly one completion. If the outcome is unknown, it takes a new number.
 import itertools
 import threading
 
-from history import PROCESS_STEP
+from jepsen.history import PROCESS_STEP
 
 
 class Process:

@@ -3,37 +3,34 @@ answers.
 """
 
 import asyncio
-import pathlib
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-
-import workloads  # noqa: E402, F401  (the paths)
-import groups  # noqa: E402
-from history import DEFINITE, PROCESS_STEP  # noqa: E402
-from workloads import link as links, ops  # noqa: E402
-from workloads.recorder import Recorder  # noqa: E402
-from workloads.group_workload import GroupWorkload  # noqa: E402
-from workloads.fake import (
+from jepsen import workloads
+from jepsen.history import DEFINITE, PROCESS_STEP
+from jepsen.workloads import link as links
+from jepsen.workloads import ops
+from jepsen.workloads.fake import (
     HANG_UP,
     NOISE,
     SILENCE,
     FakeHistory,
     Node,
+    committed,
     heartbeat_ack,
-    committed,  # noqa: E402
     joined,
     left,
     synced,
     unpaired,
 )
-from workloads.member import Member, Shape, assign_evenly  # noqa: E402
-from workloads.probe import EVERY_S, Probe  # noqa: E402
-from workloads.member_state import ANSWERS, Next, MemberState  # noqa: E402
-from workloads.world import World  # noqa: E402
-from wire import array, int16, int32  # noqa: E402
+from jepsen.workloads.group_workload import GroupWorkload
+from jepsen.workloads.member import Member, Shape, assign_evenly
+from jepsen.workloads.member_state import ANSWERS, MemberState, Next
+from jepsen.workloads.probe import EVERY_S, Probe
+from jepsen.workloads.recorder import Recorder
+from jepsen.workloads.world import World
+from tests.harness import groups
+from tests.harness.wire import array, int16, int32
 
 COMMIT, JOIN, HEARTBEAT, LEAVE, SYNC = (
     groups.OFFSET_COMMIT,
@@ -498,7 +495,3 @@ class RngTest(unittest.TestCase):
                 self.assertTrue(made.topics, name)
                 if isinstance(made, GroupWorkload):
                     self.assertEqual(made.name, name)
-
-
-if __name__ == "__main__":
-    unittest.main()

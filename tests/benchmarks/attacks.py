@@ -20,12 +20,7 @@ import socket
 import struct
 import time
 
-import acls
-import consumers
-import groups
-import logins
-import quotas
-from large_state import (
+from tests.benchmarks.large_state import (
     AT_ONCE,
     CHANGES,
     COMMIT_PARTITIONS,
@@ -39,8 +34,18 @@ from large_state import (
     offsets,
     skim,
 )
-from groups import data, int64
-from wire import array, compact_array, compact_string, int16, int32, string, tags, uvarint
+from tests.harness import acls, consumers, groups, logins, quotas
+from tests.harness.groups import data, int64
+from tests.harness.wire import (
+    array,
+    compact_array,
+    compact_string,
+    int16,
+    int32,
+    string,
+    tags,
+    uvarint,
+)
 
 STRUCTS, ELEMENTS = 128 * 1024 - 16, 1024 * 1024 - 16  # just below the limits of rpc/kafka/limits.h
 LONGEST = "x" * 32_000

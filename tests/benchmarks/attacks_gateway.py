@@ -13,13 +13,22 @@ import struct
 import time
 import urllib.request
 
-from generator import ROOT
-from attacks import LONGEST, REQUESTS, STRUCTS, Attack, many, padding, partitions, scattered, words
-from large_state import AT_ONCE, MAX_WAIT_S, LargeState, creation
-from fake_kafka import HOST, GatewayCluster, FakeKafka
-from wire import array, compact_array, compact_string, int16, int32, string
-import apis
-import groups
+from tests.benchmarks.attacks import (
+    LONGEST,
+    REQUESTS,
+    STRUCTS,
+    Attack,
+    many,
+    padding,
+    partitions,
+    scattered,
+    words,
+)
+from tests.benchmarks.generator import ROOT
+from tests.benchmarks.large_state import AT_ONCE, MAX_WAIT_S, LargeState, creation
+from tests.harness import apis, groups
+from tests.harness.fake_kafka import HOST, FakeKafka, GatewayCluster
+from tests.harness.wire import array, compact_array, compact_string, int16, int32, string
 
 ATTACKS = []
 # API: its key, and its actions at a listener and at an endpoint.

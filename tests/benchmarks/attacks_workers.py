@@ -8,7 +8,7 @@ import socket
 import time
 import uuid
 
-from attacks import (
+from tests.benchmarks.attacks import (
     ask_admin,
     attack,
     between_sealed,
@@ -19,7 +19,7 @@ from attacks import (
     end_leader,
     room_for_partitions,
 )
-from large_state import AT_ONCE, LONG_MS, MAX_WAIT_S, at_once, noise
+from tests.benchmarks.large_state import AT_ONCE, LONG_MS, MAX_WAIT_S, at_once, noise
 
 MEMBER = "/v1/groups/{group}/members/{member}"
 OWNERS = "/v1/groups/{group}/owners"

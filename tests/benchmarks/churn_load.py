@@ -12,10 +12,7 @@ import secrets
 import select
 import uuid
 
-import consumers
-import groups
-import http_api
-import worker_api
+from tests.harness import consumers, groups, http_api, worker_api
 
 SESSION_ROUNDS = 24
 NEW_SHARDS = 4  # per round, in the permanent topic

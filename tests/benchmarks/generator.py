@@ -12,7 +12,6 @@ import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
-sys.path.insert(0, str(ROOT / "tests/harness"))
 
 TOPIC = "load-topic-1"
 START_WAIT_S = 300

@@ -17,8 +17,8 @@ import shutil
 import subprocess
 import sys
 
-from cluster import Cluster
-from wire import Connection
+from tests.harness.cluster import Cluster
+from tests.harness.wire import Connection
 
 ENTERED = "ROSTER_LAB"
 CLIENT_PORT = 9092
@@ -31,7 +31,7 @@ def enter():
     if os.geteuid() != 0 or not shutil.which("unshare") or not shutil.which("ip"):
         sys.exit("network namespaces need root, unshare and ip")
     os.environ[ENTERED] = "1"
-    os.execvp("unshare", ["unshare", "-n", sys.executable, *sys.argv])
+    os.execvp("unshare", ["unshare", "-n", sys.executable, *sys.orig_argv[1:]])
 
 
 def ip(*words):

@@ -8,12 +8,11 @@ import os
 import struct
 import time
 
-import consumers
-import groups
-import status
-from cluster import ClusterError
-from groups import int64
-from wire import CREATE_TOPICS, Reader, WireError, array, int16, int32, string
+from tests.benchmarks import status
+from tests.harness import consumers, groups
+from tests.harness.cluster import ClusterError
+from tests.harness.groups import int64
+from tests.harness.wire import CREATE_TOPICS, Reader, WireError, array, int16, int32, string
 
 AT_ONCE = 16
 CHANGES = 1000  # LIMIT_CHANGES

@@ -3,8 +3,8 @@
 import re
 import time
 
-from cluster import ClusterError
-import timing
+from tests.harness import timing
+from tests.harness.cluster import ClusterError
 
 
 def ask(cluster, i, timeout_s=10.0):

@@ -5,7 +5,7 @@ import subprocess
 import sys
 import time
 
-from generator import Generator, pairs
+from tests.benchmarks.generator import Generator, pairs
 
 
 def ctl(programs, cluster, *words):

@@ -5,7 +5,7 @@ acls.create(connection, [acls.allow("ann", acls.READ, acls.GROUP, "crawl-*")])
 
 import collections
 
-from wire import array, string
+from tests.harness.wire import array, string
 
 DESCRIBE_ACLS, CREATE_ACLS, DELETE_ACLS = 29, 30, 31
 ANY = 1

@@ -14,7 +14,7 @@ import pathlib
 import re
 import struct
 
-import wire
+from tests.harness import wire
 
 RPC = pathlib.Path(__file__).resolve().parents[2] / "rpc/kafka"
 NUMBERS = {"bool": "?", "i8": "b", "i16": "h", "u16": "H", "i32": "i", "i64": "q", "f64": "d"}

@@ -9,24 +9,19 @@ At the end of a test, every node that still runs must end with status 0 on SIGTE
 sanitizer finds a leak, the status is another one.) No log may contain a sanitizer's report or a
 broken invariant.
 
-ROSTER_KEEP=1 keeps the directories.
+conftest.py prints the logs of a failed test and keeps its directories. ROSTER_KEEP=1 always keeps
+them.
 """
 
 import fcntl
-import os
 import pathlib
 import re
-import shutil
-import sys
 import time
 import unittest
 
-import groups
-import timing
-from cluster import Cluster, ClusterError
-from programs import CRASH_REPORT, ROSTERD
-
-KEEP = os.environ.get("ROSTER_KEEP") == "1"
+from tests.harness import groups, timing
+from tests.harness.cluster import Cluster, ClusterError
+from tests.harness.programs import CRASH_REPORT, ROSTERD
 
 # Blocks of a hundred ports, one for each running test class. The benchmarks use 24000 to 24999.
 PORTS = (*range(25000, 26000, 100), *range(23000, 24000, 100))
@@ -106,10 +101,6 @@ class ClusterTest(unittest.TestCase):
         return groups.assign(members, partitions)
 
     def tearDown(self):
-        result = self._outcome.result
-        failed = any(
-            getattr(test, "test_case", test) is self for test, _ in result.failures + result.errors
-        )
         problems = []
         for cluster in self.clusters:
             running = cluster.alive()
@@ -124,12 +115,7 @@ class ClusterTest(unittest.TestCase):
                 problems += [
                     f"node {i}: {line}" for line in text.splitlines() if CRASH_REPORT.search(line)
                 ]
-            if failed or problems:
-                print(f"\n{self.id()}: {cluster.directory}\n{cluster.tails()}", file=sys.stderr)
-            if not KEEP and not failed and not problems:
-                shutil.rmtree(cluster.directory, ignore_errors=True)
-        if not failed:
-            self.assertEqual(problems, [])
+        self.assertEqual(problems, [])
 
     def wait(self, probe, timeout_s, problem):
         """Waits until probe() returns something true, and returns that."""

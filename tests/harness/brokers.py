@@ -25,7 +25,7 @@ import subprocess
 import tempfile
 import time
 
-from wire import Connection
+from tests.harness.wire import Connection
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent

@@ -26,8 +26,8 @@ import subprocess
 import tempfile
 import time
 
-import timing
-from wire import Connection
+from tests.harness import timing
+from tests.harness.wire import Connection
 
 LOG_TAIL_BYTES = 2000
 POLL_S = 0.05

@@ -15,10 +15,9 @@ import threading
 import time
 import uuid
 
-import groups
-import timing
-from groups import int64
-from wire import METADATA, compact_array, compact_string, int32, tags
+from tests.harness import groups, timing
+from tests.harness.groups import int64
+from tests.harness.wire import METADATA, compact_array, compact_string, int32, tags
 
 OFFSET_COMMIT, HEARTBEAT, DESCRIBE = 8, 68, 69
 INCLUDE_OWNER_EPOCHS = OWNER_EPOCHS = 100  # Roster's own tags

@@ -28,12 +28,10 @@ import time
 import urllib.request
 import zlib
 
-import acls
-import timing
-import wire
-from apis import APIS, NO_ID, ROWS
-from cluster import Cluster
-from fake_kafka_sasl import Login
+from tests.harness import acls, timing, wire
+from tests.harness.apis import APIS, NO_ID, ROWS
+from tests.harness.cluster import Cluster
+from tests.harness.fake_kafka_sasl import Login
 
 HOST = "127.0.0.78"  # not Roster's, so that a test can look for it in responses
 SILENCE, HANG_UP = object(), object()

@@ -12,8 +12,8 @@ import json
 import os
 import time
 
-import tokens
-from logins import HASHES, OAUTHBEARER, PLAIN, b64
+from tests.harness import tokens
+from tests.harness.logins import HASHES, OAUTHBEARER, PLAIN, b64
 
 UNSUPPORTED_MECHANISM, ILLEGAL_STATE, FAILED = 33, 34, 58
 

@@ -4,8 +4,8 @@ import os
 import subprocess
 import sys
 
-import http_api
-from programs import ROOT, ROSTERCTL
+from tests.harness import http_api
+from tests.harness.programs import ROOT, ROSTERCTL
 
 # (group, code): shards
 FINDINGS = {

@@ -14,8 +14,8 @@ import collections
 import threading
 import time
 
-import timing
-from wire import Connection, Reader, WireError, array, int16, int32, string
+from tests.harness import timing
+from tests.harness.wire import Connection, Reader, WireError, array, int16, int32, string
 
 LIST_OFFSETS, OFFSET_COMMIT, OFFSET_FETCH = 2, 8, 9
 JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP = 11, 12, 13, 14

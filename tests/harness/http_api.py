@@ -12,9 +12,7 @@ import http.client
 import json
 import urllib.parse
 
-import base
-import groups
-import timing
+from tests.harness import base, groups, timing
 
 ADMIN_PORTS = 30  # the admin ports follow the ports of a cluster's clients
 

@@ -14,10 +14,8 @@ import hashlib
 import http.client
 import json
 
-import certificates
-import http_api
-import timing
-from programs import OK, rosterctl
+from tests.harness import certificates, http_api, timing
+from tests.harness.programs import OK, rosterctl
 
 WORKERS_PORTS = 80
 PASSWORDS = {"root": "a secret", "bob": "with:a colon"}

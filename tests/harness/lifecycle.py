@@ -1,10 +1,8 @@
 """A base for tests that stop, start and replace the nodes of self.cluster. Its calls follow the
 leader, and its members have sessions that outlast the test."""
 
-import consumers
-import groups
-import http_api
-from programs import OK, UNKNOWN, rosterctl
+from tests.harness import consumers, groups, http_api
+from tests.harness.programs import OK, UNKNOWN, rosterctl
 
 REQUEST_TIMED_OUT = 7
 LONG_MS = 1_800_000

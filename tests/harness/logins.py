@@ -14,7 +14,7 @@ import hmac
 import os
 import struct
 
-from wire import compact_array, compact_string, int32, string, tags, uvarint
+from tests.harness.wire import compact_array, compact_string, int32, string, tags, uvarint
 
 HANDSHAKE, AUTHENTICATE, DESCRIBE_USERS, ALTER_USERS = 17, 36, 50, 51
 SHA_256, SHA_512, PLAIN, OAUTHBEARER = "SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"

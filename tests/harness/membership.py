@@ -14,8 +14,8 @@ import json
 import subprocess
 import urllib.request
 
-import timing
-from cluster import Cluster, ClusterError
+from tests.harness import timing
+from tests.harness.cluster import Cluster, ClusterError
 
 ADMIN_ABOVE = 30
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))

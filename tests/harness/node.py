@@ -2,7 +2,6 @@
 
 import os
 import pathlib
-import shutil
 import socket
 import struct
 import subprocess
@@ -10,11 +9,10 @@ import tempfile
 import time
 import unittest
 
-import base
-import timing
-from cluster import Cluster
-from groups import Client
-from programs import CRASH_REPORT, ROSTERD
+from tests.harness import base, timing
+from tests.harness.cluster import Cluster
+from tests.harness.groups import Client
+from tests.harness.programs import CRASH_REPORT, ROSTERD
 
 SECONDS = 20 * timing.TIMEOUT_FACTOR  # for anything that a test waits for
 
@@ -184,14 +182,13 @@ class NodeTest(unittest.TestCase):
 
     def setUp(self):
         self.directory = tempfile.mkdtemp(prefix="roster-node-")
-        self.nodes = []
+        self.nodes = self.clusters = []  # conftest.py cleans up `clusters`
 
     def tearDown(self):
         for raw in (raw for node in self.nodes for raw in node.raws):
             raw.socket.close()
         statuses = [node.end() for node in self.nodes]
         texts = [node.text() for node in self.nodes]
-        shutil.rmtree(self.directory)
         for node, status, text in zip(self.nodes, statuses, texts):
             if node.process is not None and not getattr(node, "ends_badly", False):
                 self.assertEqual(status, 0, text[-3000:])

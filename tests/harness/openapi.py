@@ -3,8 +3,8 @@
 import json
 import re
 
-from json_schema import Schemas
-from programs import ROOT
+from tests.harness.json_schema import Schemas
+from tests.harness.programs import ROOT
 
 ROUTE = re.compile(r'^([A-Z]+)\((?:"([A-Z]+)", )?"([^"]+)"(?:, ROUTE_\w+)?(?:, "([^"]*)")?', re.M)
 

@@ -1,5 +1,5 @@
-"""The programs under test. The environment variables ROSTERD and ROSTERCTL have their paths; the
-default is the build of tests/run."""
+"""The programs under test. ROSTER_BUILD names their build directory, by default that of the preset
+`dev`. ROSTERD and ROSTERCTL override single programs."""
 
 import os
 import pathlib
@@ -7,12 +7,18 @@ import re
 import subprocess
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-ROSTERD = os.environ.get("ROSTERD", str(ROOT / ".build/dev/server/rosterd"))
-ROSTERCTL = os.environ.get("ROSTERCTL", str(ROOT / ".build/dev/server/rosterctl"))
+BUILD = pathlib.Path(os.environ.get("ROSTER_BUILD", ROOT / ".build/dev")).resolve()
+ROSTERD = os.path.abspath(os.environ.get("ROSTERD", BUILD / "server/rosterd"))
+ROSTERCTL = os.path.abspath(os.environ.get("ROSTERCTL", BUILD / "server/rosterctl"))
 OK, REJECTED, USAGE, UNREACHABLE, UNKNOWN = range(5)  # exit statuses of rosterctl
 
 # A line of a log that fails any test.
 CRASH_REPORT = re.compile(r"ERROR: \w+Sanitizer|runtime error:|broken_invariant")
+
+
+def is_target(path):
+    """Whether the build is expected to produce [path]."""
+    return str(path) in (ROSTERD, ROSTERCTL) or str(path).startswith(f"{BUILD}/")
 
 
 def rosterctl(*args, timeout=40, stdout=subprocess.PIPE, **environment):

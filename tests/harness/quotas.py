@@ -5,7 +5,7 @@ An entity is {type: name}; the name None stands for the default.
 
 import struct
 
-from wire import array, string
+from tests.harness.wire import array, string
 
 DESCRIBE, ALTER = 48, 49
 EXACT, DEFAULT, ANY = range(3)

@@ -7,9 +7,7 @@ step(), begin_drain(), is_drained() and stop()."""
 import collections
 import time
 
-import http_api
-import timing
-import worker_api
+from tests.harness import http_api, timing, worker_api
 
 # maxSurge and maxUnavailable, in percent.
 STRATEGIES = {"default": (25, 25), "surge": (10, 0), "unavailable": (0, 10), "blue-green": (100, 0)}

@@ -4,9 +4,8 @@ import os
 import subprocess
 import time
 
-import journal
-import timing
-from programs import ROSTERCTL
+from tests.harness import journal, timing
+from tests.harness.programs import ROSTERCTL
 
 LIMIT_S = 2 * timing.ELECTION_MS / 1000 + 1
 # No session ends here, so only a watchdog can free the shards of a killed copy in time.

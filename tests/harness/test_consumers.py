@@ -6,9 +6,9 @@ the checkers find each fault.
 import pathlib
 import unittest
 
-import consumers
-from consumers import HeartbeatResponse, Member
-from wire import Reader
+from tests.harness import consumers
+from tests.harness.consumers import HeartbeatResponse, Member
+from tests.harness.wire import Reader
 
 GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "compatibility/golden"
 TOPIC, OTHER = b"t" * 16, b"u" * 16
@@ -271,7 +271,3 @@ class Checkers(unittest.TestCase):
                 ]
             )
             self.assertRaises(AssertionError, consumers.evaluate, members)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,7 +2,7 @@
 
 import unittest
 
-import journal
+from tests.harness import journal
 
 # Worker a does items 5 and 6, and is killed at 12.5 while it does item 7. Worker b goes on with
 # item 7.
@@ -53,7 +53,3 @@ class Checker(unittest.TestCase):
         self.check(GOOD, "alone for 1.50 s", limit_s=1.4)
         self.check(GOOD, "alone at the end", now=17.0)
         self.check(GOOD, "partition 1 was never worked on", partitions=(0, 1))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -11,7 +11,7 @@ import collections
 import socket
 import struct
 
-import timing
+from tests.harness import timing
 
 METADATA, FIND_COORDINATOR, DESCRIBE_GROUPS, CREATE_TOPICS = 3, 10, 15, 19
 FETCH = 1

@@ -17,10 +17,9 @@ import subprocess
 import time
 import uuid
 
-import http_api
-import timing
-from metrics import Metrics
-from programs import ROSTERD
+from tests.harness import http_api, timing
+from tests.harness.metrics import Metrics
+from tests.harness.programs import ROSTERD
 
 WORKERS_PORTS = 80
 SESSION_MS = 600_000  # no stall ends it, and an idle heartbeat is held for 25 s

@@ -1,6 +1,4 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-add_test(NAME lint.rules COMMAND ${Python3_EXECUTABLE} -m unittest -v test_lint test_purity
-         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+python_test(lint.rules lint test_lint.py test_purity.py)
 add_test(NAME lint.tree COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.py
          ${PROJECT_SOURCE_DIR})
 add_test(NAME docs.configuration
@@ -9,7 +7,6 @@ add_test(NAME docs.configuration
 add_test(NAME lint.purity
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/purity.py
                  $<TARGET_FILE:rpc> $<TARGET_FILE:core> --nm ${CMAKE_NM})
-add_test(NAME cluster.tables COMMAND ${Python3_EXECUTABLE} -m unittest -v test_tables
-         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-add_test(NAME lint.python COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/python_names.py
+python_test(cluster.tables lint test_tables.py)
+add_test(NAME lint.python COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/python_names.py
          ${PROJECT_SOURCE_DIR})

@@ -139,7 +139,3 @@ class Links(unittest.TestCase):
             "[no heading](../b.md#log)",
         }
         self.assertEqual([line for line, _ in links.check("/", "d/a.md", texts)], [2, 3])
-
-
-if __name__ == "__main__":
-    unittest.main()

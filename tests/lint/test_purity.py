@@ -68,7 +68,3 @@ class Purity(unittest.TestCase):
             "open",
         ):
             self.assertNotIn(impure, names)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -170,7 +170,3 @@ def named(path, word):
 
 def rows_named_by(path):
     return named(path, "rows?")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,5 +5,4 @@ target_link_libraries(lazy_disk PRIVATE roster_options raft_library)
 
 add_test(NAME planted.edits COMMAND /usr/bin/python3 ../mutation/edits.py --check
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-add_test(NAME planted.rules COMMAND /usr/bin/python3 -m unittest -v test_mutation
-         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+python_test(planted.rules unit test_mutation.py)

@@ -117,7 +117,6 @@ class Suite:
         environment = {
             **os.environ,
             "ROSTERD": str(build / "server/rosterd"),
-            "PYTHONPATH": str(ROOT / "tests/harness"),
         }
         try:
             done = subprocess.run(
@@ -127,7 +126,7 @@ class Suite:
                 errors="replace",
                 timeout=timeout_s,
                 env=environment,
-                cwd=ROOT / "tests/integration/cluster",
+                cwd=ROOT / "tests/integration",
             )
         except subprocess.TimeoutExpired:
             return "does not end"
@@ -145,9 +144,9 @@ class Suite:
         return " ".join(found.group(1).split())
 
 
-class Unittest(Suite):
+class Pytest(Suite):
     def command(self, build, seed):
-        return [sys.executable, "-W", "ignore", "-m", "unittest", *self.arguments(seed)]
+        return [sys.executable, "-m", "pytest", *self.arguments(seed)]
 
 
 SUITES = {
@@ -200,36 +199,36 @@ SUITES = {
         lambda seed: [str(seed), str(seed), "60", "3", "faults=3f", "one=1", "hostile=2"],
         r"^seed \d+(?: t=[\d.]+ |: )(.+)$",
     ),
-    "logins": Unittest(
+    "logins": Pytest(
         "one real node and wrong proofs, security/test_sasl.py",
         "server",
         "rosterd",
-        lambda seed: ["discover", "-s", "../security", "-p", "test_sasl.py", "-k", "every_check"],
-        r"^((?:AssertionError|FAIL|ERROR).+)$",
+        lambda seed: ["security/test_sasl.py", "-k", "every_check"],
+        r"^FAILED (.+)$",
         seeds_max=1,
     ),
-    "users": Unittest(
+    "users": Pytest(
         "three real nodes and new passwords, security/test_users.py",
         "server",
         "rosterd",
-        lambda seed: ["discover", "-s", "../security", "-p", "test_users.py", "-k", "at_once"],
-        r"^((?:AssertionError|FAIL|ERROR).+)$",
+        lambda seed: ["security/test_users.py", "-k", "at_once"],
+        r"^FAILED (.+)$",
         seeds_max=1,
     ),
-    "tls": Unittest(
+    "tls": Pytest(
         "one real node and a client that resumes, security/test_tls.py",
         "server",
         "rosterd",
-        lambda seed: ["discover", "-s", "../security", "-p", "test_tls.py", "-k", "resumed"],
-        r"^((?:FAIL|ERROR): \w+)",
+        lambda seed: ["security/test_tls.py", "-k", "resumed"],
+        r"^FAILED (.+)$",
         seeds_max=1,
     ),
-    "disk": Unittest(
+    "disk": Pytest(
         "one real node and a flipped bit, cluster/test_disk.py",
         "server",
         "rosterd",
-        lambda seed: ["test_disk.Damage.test_closed_segment"],
-        r"^((?:AssertionError|FAIL|ERROR).+)$",
+        lambda seed: ["cluster/test_disk.py::Damage::test_closed_segment"],
+        r"^FAILED (.+)$",
         seeds_max=1,
     ),
 }

@@ -11,8 +11,8 @@ import resource
 import shutil
 import subprocess
 
-import edits
-from edits import ROOT
+from tests.mutation import edits
+from tests.mutation.edits import ROOT
 
 PLACE = ROOT / ".build" / "planted"
 BUILD = PLACE / "build"

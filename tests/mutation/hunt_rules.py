@@ -7,10 +7,11 @@ processor time.
 import os
 import re
 import subprocess
+import sys
 
-from bugs import ROOT
-from build import BUILD, PLACE, build, cpu_s
-from rules import RULES, SHORT, program_of
+from tests.mutation.bugs import ROOT
+from tests.mutation.build import BUILD, PLACE, build, cpu_s
+from tests.mutation.rules import RULES, SHORT, program_of
 
 # The lines of output that say what is wrong, by the kind of test. The first match counts.
 SAID = tuple(
@@ -59,11 +60,8 @@ def command_of(check):
         return ["ctest", "--output-on-failure", "-R", f"^{re.escape(name)}$"], BUILD
     area, _, file = name.partition(".")
     folder = ROOT / "tests/integration" / ("node" if area == "server" else area)
-    python = ["/usr/bin/python3", "-W", "ignore"]
-    if area == "raftlog":
-        node = BUILD / "tests/integration/raftlog/raftlog_node"
-        return [*python, f"test_{file}.py", node, one], folder
-    return [*python, "-m", "unittest", f"test_{file}.{one}"], folder
+    test = f"test_{file}.py::{one.replace('.', '::')}"
+    return [sys.executable, "-m", "pytest", "--tb=native", test], folder
 
 
 def run(check, timeout_s, **more):
@@ -72,7 +70,7 @@ def run(check, timeout_s, **more):
     environment = {
         **os.environ,
         "ROSTERD": str(BUILD / "server/rosterd"),
-        "PYTHONPATH": str(ROOT / "tests/harness"),
+        "ROSTER_BUILD": str(BUILD),
         **more,
     }
     try:
@@ -94,8 +92,8 @@ def run(check, timeout_s, **more):
             "No tests were found",
             "Not Run",
             "ModuleNotFoundError",
-            "unittest.loader._FailedTest",
-            "has no attribute 'test_",
+            "no tests ran",
+            "ERROR collecting",
         )
     ):
         raise SystemExit(f"{check}: there is no such test\n{output}")

@@ -8,11 +8,7 @@ import tempfile
 import types
 import unittest
 
-import bugs
-import build
-import edits
-import hunt_rules
-import rules
+from tests.mutation import bugs, build, edits, hunt_rules, rules
 
 
 class Planted(unittest.TestCase):
@@ -146,7 +142,3 @@ class Edits(unittest.TestCase):
         build.mirror(0, tree)
         self.assertEqual(sound.stat().st_mtime_ns, written)
         self.assertNotIn("ROSTER_BUG", (tree / "rpc/build.h.in").read_text())
-
-
-if __name__ == "__main__":
-    unittest.main()

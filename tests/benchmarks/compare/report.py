@@ -9,7 +9,7 @@ import matplotlib
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 
-from generator import ROOT
+from tests.benchmarks.generator import ROOT
 
 PAGES = ("reference/benchmarks.md", "operations/sizing.md")
 BLOCK = re.compile(r"(<!-- measured: (\S+) -->\n).*?(<!-- end -->)", re.S)

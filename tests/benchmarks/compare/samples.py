@@ -12,9 +12,9 @@ import time
 
 import psutil
 
-from generator import cpu_s
-from metrics import Metrics
-from systems import CACHE
+from tests.benchmarks.compare.systems import CACHE
+from tests.benchmarks.generator import cpu_s
+from tests.harness.metrics import Metrics
 
 LOAD = CACHE / "load"
 names = (f"run{i}" for i in itertools.count())

@@ -12,11 +12,10 @@ import tempfile
 import time
 import urllib.request
 
-from generator import ROOT, TOPIC, floor_commit, wait_for_port
-import brokers
-import http_api
-from cluster import Cluster
-from wire import Connection
+from tests.benchmarks.generator import ROOT, TOPIC, floor_commit, wait_for_port
+from tests.harness import brokers, http_api
+from tests.harness.cluster import Cluster
+from tests.harness.wire import Connection
 
 CACHE = ROOT / ".cache/compare"
 PORT = int(os.environ.get("ROSTER_LOAD_PORT", "24700"))

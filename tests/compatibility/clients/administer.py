@@ -4,9 +4,9 @@ librdkafka and kafkajs. Each logs in over TLS, and is told only the address of a
 
 import asyncio
 
-from clients import CONFLUENT, HERE, JAVA, KAFKAJS
-from secured import Login
-from tools import Tools
+from tests.compatibility.clients.clients import CONFLUENT, HERE, JAVA, KAFKAJS
+from tests.compatibility.clients.secured import Login
+from tests.compatibility.clients.tools import Tools
 
 ACLS = "org.apache.kafka.tools.AclCommand"
 CONFIGS = "org.apache.kafka.tools.ConfigCommand"
@@ -143,7 +143,7 @@ async def program(client, args, tools):
     path = HERE / client.name / PROGRAMS[client.name]
     await tools.call(
         path.name,
-        [client.command[0], str(path), *(f"{name}={value}" for name, value in args.items())],
+        [*client.command[:-1], str(path), *(f"{name}={value}" for name, value in args.items())],
         expect,
         environment=client.environment,
     )

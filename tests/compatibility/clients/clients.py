@@ -13,6 +13,7 @@ import subprocess
 
 HERE = pathlib.Path(__file__).resolve().parent
 CACHE = HERE.parents[2] / ".cache" / "clients"
+WITH_PACKAGES = ["env", f"PYTHONPATH={HERE.parents[2]}"]  # Python clients import program.py
 DEBIAN_PYTHON = "/usr/bin/python3"
 NEED = HERE.parents[2] / "deploy/need"
 
@@ -114,7 +115,7 @@ def _maven(name, *goals):
 
 
 def _python(name, source):
-    return [f"{CACHE}/{name}/bin/python", f"{HERE}/{source}/client.py"]
+    return [*WITH_PACKAGES, f"{CACHE}/{name}/bin/python", f"{HERE}/{source}/client.py"]
 
 
 def _java(name):
@@ -237,7 +238,7 @@ MORE = [
     ),
     Client(
         "kcat",
-        [DEBIAN_PYTHON, f"{HERE}/kcat/client.py"],
+        [*WITH_PACKAGES, DEBIAN_PYTHON, f"{HERE}/kcat/client.py"],
         ["pattern", "pattern-late", "static", "static-closed", "failover", "return"],
         [*LIBRDKAFKA_TOOLS, "kcat"],
         _librdkafka(),
@@ -413,21 +414,21 @@ EVERY = [*CURRENT, KAFKA_TOOLS, *MORE, *NEW, MIGRATION]
 DEBIAN = [
     Client(
         "confluent-kafka-1.7",
-        [DEBIAN_PYTHON, f"{HERE}/confluent-kafka/client.py"],
+        [*WITH_PACKAGES, DEBIAN_PYTHON, f"{HERE}/confluent-kafka/client.py"],
         ALL,
         ["/usr/lib/python3/dist-packages/confluent_kafka"],
         source="confluent-kafka",
     ),
     Client(
         "kafka-python-2.0",
-        [DEBIAN_PYTHON, f"{HERE}/kafka-python/client.py"],
+        [*WITH_PACKAGES, DEBIAN_PYTHON, f"{HERE}/kafka-python/client.py"],
         ["commit", "pattern", "pattern-late", "failover", "return"],
         ["/usr/lib/python3/dist-packages/kafka"],
         source="kafka-python",
     ),
     Client(
         "kcat",
-        [DEBIAN_PYTHON, f"{HERE}/kcat/client.py"],
+        [*WITH_PACKAGES, DEBIAN_PYTHON, f"{HERE}/kcat/client.py"],
         ["pattern", "pattern-late", "static", "static-closed", "failover", "return"],
         ["kcat"],
     ),

@@ -7,7 +7,7 @@ import os
 import signal
 import time
 
-from check import Owners
+from tests.compatibility.clients.check import Owners
 
 POLL_S = 0.05
 RESPONSE_TIMEOUT_S = 40.0

@@ -4,10 +4,10 @@
 
 import asyncio
 
-import groups
-from member import until
-from scenarios import Scenario, Unsettled
-from tools import TIMEOUT_S, Tools
+from tests.compatibility.clients.member import until
+from tests.compatibility.clients.scenarios import Scenario, Unsettled
+from tests.compatibility.clients.tools import TIMEOUT_S, Tools
+from tests.harness import groups
 
 AHEAD, END = 5000, 300
 

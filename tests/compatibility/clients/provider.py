@@ -7,7 +7,7 @@ import json
 import threading
 import urllib.parse
 
-import tokens
+from tests.harness import tokens
 
 
 class Provider(http.server.ThreadingHTTPServer):

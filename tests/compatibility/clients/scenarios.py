@@ -10,9 +10,9 @@ import contextlib
 import json
 import urllib.request
 
-import timing
-from member import Member, Record, until
-from secured import Login
+from tests.compatibility.clients.member import Member, Record, until
+from tests.compatibility.clients.secured import Login
+from tests.harness import timing
 
 SESSION_MS = 10_000
 STATIC_SESSION_MS = 30_000

@@ -7,12 +7,12 @@ before its topic. So a node that lists the topic knows them, too.
 import asyncio
 import dataclasses
 
-import families
-import timing
-from check import rejection
-from member import until
-from scenarios import SETTLE_CUT_S, SETTLE_S, keep_committing
-from secured import NODES, Login
+from tests.compatibility.clients import families
+from tests.compatibility.clients.check import rejection
+from tests.compatibility.clients.member import until
+from tests.compatibility.clients.scenarios import SETTLE_CUT_S, SETTLE_S, keep_committing
+from tests.compatibility.clients.secured import NODES, Login
+from tests.harness import timing
 
 ODD_PASSWORD = 'a,b=c "d" e'
 THROTTLED_S = 20

@@ -12,14 +12,12 @@ A PlainCluster has the first of these listeners only, and no rules.
 import asyncio
 import dataclasses
 
-import acls
-import families
-import logins
-import quotas
-from certificates import Authority
-from cluster import Cluster, ClusterError
-from provider import Provider
-from proxy import Proxy
+from tests.compatibility.clients import families
+from tests.compatibility.clients.provider import Provider
+from tests.compatibility.clients.proxy import Proxy
+from tests.harness import acls, logins, quotas
+from tests.harness.certificates import Authority
+from tests.harness.cluster import Cluster, ClusterError
 
 NODES = 3
 HOST = "127.0.0.1"
@@ -122,7 +120,9 @@ class SecuredCluster(PlainCluster):
         self.provider = Provider(directory / "keys", base_port + PROVIDER_PORT)
         self.environment = {
             "no_proxy": HOST,
-            "JAVA_TOOL_OPTIONS": f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={self.provider.url}",
+            "JAVA_TOOL_OPTIONS": (
+                f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={self.provider.url}"
+            ),
         }
         super().__init__(
             binary,
@@ -207,7 +207,9 @@ class SecuredCluster(PlainCluster):
         options = ""
         if login.mechanism == "OAUTHBEARER":
             found |= {
-                "sasl.login.callback.handler.class": f"{JAVA_SECURITY}.oauthbearer.OAuthBearerLoginCallbackHandler",
+                "sasl.login.callback.handler.class": (
+                    f"{JAVA_SECURITY}.oauthbearer.OAuthBearerLoginCallbackHandler"
+                ),
                 "sasl.oauthbearer.token.endpoint.url": self.provider.url,
                 "sasl.oauthbearer.client.credentials.client.id": login.user,
                 "sasl.oauthbearer.client.credentials.client.secret": "any",

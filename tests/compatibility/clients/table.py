@@ -2,8 +2,8 @@
 
 import re
 
-from check import check, rejection
-from clients import EVERY, HERE
+from tests.compatibility.clients.check import check, rejection
+from tests.compatibility.clients.clients import EVERY, HERE
 
 PAGE = HERE.parents[2] / "docs/reference/clients.md"
 HEAD = """# Tested clients

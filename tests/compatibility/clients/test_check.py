@@ -5,7 +5,7 @@ Each rule has good records, which must pass, and bad ones, which exactly this ru
 
 import unittest
 
-import check
+from tests.compatibility.clients import check
 
 T = {"t": 2}  # the topics of most records: one topic with two partitions
 
@@ -799,7 +799,3 @@ class Together(unittest.TestCase):
             at(9, "end"),
         ]
         self.assertEqual({rule for rule, _ in check.check(record)}, {"settled", "exclusive"})
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,7 +3,7 @@
 import unittest
 from unittest import mock
 
-import clients
+from tests.compatibility.clients import clients
 
 
 def client(*tools):
@@ -40,7 +40,3 @@ class Tools(unittest.TestCase):
     def test_packages_that_cannot_be_installed(self):
         with self.assertRaises(clients.InstallError):
             self.install([client("cc")], {"cc"}, status=1)
-
-
-if __name__ == "__main__":
-    unittest.main()

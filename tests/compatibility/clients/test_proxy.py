@@ -3,7 +3,7 @@
 import struct
 import unittest
 
-from proxy import Traffic
+from tests.compatibility.clients.proxy import Traffic
 
 
 def frame(key, version, client, body):
@@ -57,7 +57,3 @@ class Requests(unittest.TestCase):
 
     def test_rubbish_is_ignored(self):
         self.assertEqual(self.count(b"\0\1")["others"], 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

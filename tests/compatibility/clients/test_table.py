@@ -6,8 +6,8 @@ import types
 import unittest
 import unittest.mock
 
-import table
-from clients import MIGRATION, Client
+from tests.compatibility.clients import table
+from tests.compatibility.clients.clients import MIGRATION, Client
 
 
 def scenario(client, name, *events):
@@ -117,7 +117,3 @@ class Row(unittest.TestCase):
             page = table.PAGE.read_text()
         self.assertIn("| classic | – | yes | – | yes | follows | FAILED |  |  |", page)
         self.assertIn("| `no password` | `no certificate` | `no group` | *log*: `no topic` |", page)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -9,10 +9,10 @@ import asyncio
 import os
 import re
 
-from clients import KAFKA_TOOLS
-import timing
-from member import until
-from scenarios import Scenario, Unsettled
+from tests.compatibility.clients.clients import KAFKA_TOOLS
+from tests.compatibility.clients.member import until
+from tests.compatibility.clients.scenarios import Scenario, Unsettled
+from tests.harness import timing
 
 TOPICS = "org.apache.kafka.tools.TopicCommand"
 GROUPS = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"

@@ -5,11 +5,10 @@ import os
 import random
 import signal
 import subprocess
-import unittest
 
-import base
-from lifecycle import LifecycleTest
-from programs import ROSTERD, rosterctl
+from tests.harness import base
+from tests.harness.lifecycle import LifecycleTest
+from tests.harness.programs import ROSTERD, rosterctl
 
 OLD_LEVEL, NEW_LEVEL = 1, 2
 OLD, NEW = ROSTERD, os.environ.get("ROSTERD_NEXT", f"{ROSTERD}_next")
@@ -106,7 +105,3 @@ class Release(LifecycleTest):
             cluster.spawn(2)
             self.run_as(third, 3)
             self.assertEqual(self.levels()["feature_level"], level)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,14 +1,13 @@
 """The controls on classic groups with the assignors of real clients."""
 
 import contextlib
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import confluent_kafka
-import groups
-import http_api
 import kafka
-from programs import OK, REJECTED, rosterctl
+
+from tests.harness import groups, http_api
+from tests.harness.programs import OK, REJECTED, rosterctl
 
 WAIT_S = 60
 
@@ -105,7 +104,3 @@ class Assignors(http_api.AdminTest):
             client.leave("g", [(joined.member, None)])
         self.ctl("seek", 7, "jobs", "--execute")
         self.assertIn("custom assignor", self.ctl("pause", "--all", status=REJECTED))
-
-
-if __name__ == "__main__":
-    unittest.main()

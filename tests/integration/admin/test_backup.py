@@ -8,14 +8,10 @@ import resource
 import signal
 import socket
 import subprocess
-import unittest
 
-import base
-import consumers
-import groups
-import http_api
-from lifecycle import LifecycleTest
-from programs import OK, REJECTED, ROSTERCTL, ROSTERD, UNREACHABLE, USAGE, rosterctl
+from tests.harness import base, consumers, groups, http_api
+from tests.harness.lifecycle import LifecycleTest
+from tests.harness.programs import OK, REJECTED, ROSTERCTL, ROSTERD, UNREACHABLE, USAGE, rosterctl
 
 UNKNOWN_MEMBER_ID = 25
 LEAP = 10_000_000
@@ -393,7 +389,3 @@ class Restore(BackupTest):
         self.ctl("cluster", "add", 3)
         self.assert_equal_nodes()
         self.assertEqual(self.stored("g"), {JOB: 5})
-
-
-if __name__ == "__main__":
-    unittest.main()

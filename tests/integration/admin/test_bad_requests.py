@@ -7,12 +7,9 @@ import os
 import random
 import socket
 import time
-import unittest
 
-import base
-import http_api
-import timing
-from programs import ROOT
+from tests.harness import base, http_api, timing
+from tests.harness.programs import ROOT
 
 TIMEOUT_MS = 3000
 CONNECTIONS = 8
@@ -35,8 +32,7 @@ class Bad(http_api.AdminTest):
 
     def tearDown(self):
         try:
-            if not self._outcome.result.errors:
-                self.assertEqual(http_api.send(self.port, "GET", "/livez").status, 200)
+            self.assertEqual(http_api.send(self.port, "GET", "/livez").status, 200)
         finally:
             super().tearDown()
 
@@ -365,7 +361,3 @@ class Bad(http_api.AdminTest):
         with open(ROOT / "docs/openapi.json", "rb") as file:
             self.assertEqual(response.body, file.read())
         self.assertEqual(json.loads(response.body)["openapi"], "3.1.0")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -10,10 +10,8 @@ import threading
 import time
 import unittest
 
-import base
-import http_api
-import timing
-from programs import OK, REJECTED, UNKNOWN, UNREACHABLE, rosterctl
+from tests.harness import base, http_api, timing
+from tests.harness.programs import OK, REJECTED, UNKNOWN, UNREACHABLE, rosterctl
 
 
 class Port(http.server.ThreadingHTTPServer):
@@ -191,7 +189,3 @@ class Nodes(http_api.AdminTest):
             30,
             "the column VOTES does not tell the two nodes apart",
         )
-
-
-if __name__ == "__main__":
-    unittest.main()

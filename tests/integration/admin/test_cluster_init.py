@@ -9,9 +9,8 @@ import signal
 import subprocess
 import tempfile
 
-import base
-import timing
-from programs import CRASH_REPORT, OK, ROOT, ROSTERCTL, ROSTERD, USAGE, rosterctl
+from tests.harness import base, timing
+from tests.harness.programs import CRASH_REPORT, OK, ROOT, ROSTERCTL, ROSTERD, USAGE, rosterctl
 
 
 class Init(base.ClusterTest):

@@ -11,8 +11,8 @@ import shlex
 import subprocess
 import unittest
 
-import http_api
-from programs import OK, REJECTED, ROOT, ROSTERCTL, UNREACHABLE, USAGE, rosterctl
+from tests.harness import http_api
+from tests.harness.programs import OK, REJECTED, ROOT, ROSTERCTL, UNREACHABLE, USAGE, rosterctl
 
 COMMANDS = re.findall(r'^COMMAND\("([^"]+)"', (ROOT / "server/ctl/commands.def").read_text(), re.M)
 SHELLS = ROOT / "server/ctl/shells"

@@ -1,19 +1,12 @@
 """rosterctl with real nodes: tables and JSON, exit statuses, and the list of nodes."""
 
 import json
-import os
-import re
 import signal
-import subprocess
 import time
 import unittest
 
-import base
-import consumers
-import groups
-import http_api
-import timing
-from programs import OK, REJECTED, UNREACHABLE, USAGE, rosterctl, rows
+from tests.harness import base, consumers, groups, http_api, timing
+from tests.harness.programs import OK, REJECTED, UNREACHABLE, USAGE, rosterctl, rows
 
 
 class Alone(unittest.TestCase):
@@ -415,7 +408,3 @@ class Ctl(http_api.AdminTest):
         self.assertEqual(
             rows(self.ctl("topic", "list", bootstrap=where).stdout), [["TOPIC", "PARTITIONS", "ID"]]
         )
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -8,12 +8,10 @@ import os
 import re
 import signal
 import subprocess
-import unittest
 
-import http_api
-import journal
-from programs import ROSTERCTL
-from shell_workers import ALONE_S, Copies, now
+from tests.harness import http_api, journal
+from tests.harness.programs import ROSTERCTL
+from tests.harness.shell_workers import ALONE_S, Copies, now
 
 SHARDS, AHEAD = 10, 20  # the parent ends this many items ahead
 
@@ -131,7 +129,3 @@ class EndToEnd(Copies, http_api.AdminTest):
             self.text(), set(range(SHARDS + 2)) - {parent}, {}, now(), ALONE_S, 0
         )
         self.assertEqual(found, [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,12 +6,8 @@ import signal
 import socket
 import threading
 import time
-import unittest
 
-import base
-import groups
-import http_api
-import timing
+from tests.harness import base, groups, http_api, timing
 
 TARGETS = (
     "/v1/cluster",
@@ -225,7 +221,3 @@ class Follow(http_api.AdminTest):
         for i in cluster.ids:
             if i != leader:
                 cluster.kill(i, signal.SIGCONT)
-
-
-if __name__ == "__main__":
-    unittest.main()

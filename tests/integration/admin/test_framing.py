@@ -4,8 +4,7 @@ import re
 import signal
 import socket
 
-import http_api
-import timing
+from tests.harness import http_api, timing
 
 REQUEST_LINE_BYTES, HEAD_BYTES = 16 << 10, 40 << 10
 POST = b"POST /v1/topics HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"

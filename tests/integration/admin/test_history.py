@@ -1,13 +1,7 @@
 """The last rebalances of a group, in the admin port's answers and in rosterctl's tables."""
 
-import unittest
-
-import apis
-import consumers
-import groups
-import http_api
-import worker_api
-from lifecycle import LifecycleTest
+from tests.harness import apis, consumers, groups, http_api, worker_api
+from tests.harness.lifecycle import LifecycleTest
 
 
 def moves(rebalance):
@@ -151,7 +145,3 @@ class Assigned(LifecycleTest):
             cluster.kill(i)
         cluster.start()
         self.assertEqual(self.ctl("group", "history", "g"), output)
-
-
-if __name__ == "__main__":
-    unittest.main()

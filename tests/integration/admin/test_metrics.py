@@ -7,14 +7,10 @@ import re
 import signal
 import socket
 import time
-import unittest
 
-import base
-import consumers
-import groups
-import http_api
-from metrics import Metrics
-from programs import ROOT
+from tests.harness import base, consumers, groups, http_api
+from tests.harness.metrics import Metrics
+from tests.harness.programs import ROOT
 
 KAFKA = "kafka_server_group_coordinator_metrics_"
 MONITORING = ROOT / "deploy/monitoring"
@@ -285,7 +281,3 @@ class WithoutLeader(http_api.AdminTest):
             ],
             [0, 1, 0, None],
         )
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,16 +4,12 @@ rejection that names the mistake."""
 import random
 import shutil
 import subprocess
-import sys
-import unittest
 
-import base
-import http_api
-from programs import ROOT, ROSTERCTL
-from test_backup import JOB, BackupTest
+import roster
 
-sys.path.insert(0, str(ROOT / "rpc/clients/python"))
-import roster  # noqa: E402
+from tests.harness import base, http_api
+from tests.harness.programs import ROSTERCTL
+from tests.integration.admin.test_backup import JOB, BackupTest
 
 SMALL_LOG = {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
 WORKERS_PORTS = 40  # within the test's block
@@ -246,7 +242,3 @@ class Volumes(MistakeTest):
         other.spawn(3)
         self.wait_log(other, 3, "wrong-cluster")
         self.assert_intact(1)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,12 +2,9 @@
 
 import json
 import time
-import unittest
 
-import base
-import groups
-import http_api
-from programs import OK, REJECTED, USAGE, rosterctl, rows
+from tests.harness import base, groups, http_api
+from tests.harness.programs import OK, REJECTED, USAGE, rosterctl, rows
 
 OFFSET_OUT_OF_RANGE, POLICY_VIOLATION = 1, 44
 UNBOUNDED = 2**63 - 2
@@ -406,7 +403,3 @@ class Offsets(http_api.AdminTest):
         config.write_text(config.read_text().replace("=reject", "=allow"))
         self.cluster.restart(1)
         self.assertEqual(self.stored(), {0: 1700, 1: 3}, "the log decides, not the configuration")
-
-
-if __name__ == "__main__":
-    unittest.main()

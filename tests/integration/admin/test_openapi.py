@@ -4,13 +4,9 @@ parameter, every status, and every member of every answer.
 
 import signal
 import threading
-import unittest
 
-import base
-import consumers
-import groups
-import http_api
-from openapi import OpenApiChecks, body_for, needs_security, operations
+from tests.harness import base, consumers, groups, http_api
+from tests.harness.openapi import OpenApiChecks, body_for, needs_security, operations
 
 
 class Conformance(OpenApiChecks, http_api.AdminTest):
@@ -352,7 +348,3 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                 cluster, leader, method, path, body_for(method, path, "new"), **names
             )
             self.assertEqual(found.status, status, found)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,12 +4,8 @@ import concurrent.futures
 import contextlib
 import http.client
 import threading
-import unittest
 
-import base
-import consumers
-import groups
-import http_api
+from tests.harness import base, consumers, groups, http_api
 
 PAGE_BYTES = 512 << 10  # ADMIN_PAGE_BYTES
 WIDTH = 6000
@@ -89,7 +85,3 @@ class Pages(http_api.SingleNodeTest):
         groups.rebalance(members, [("jobs", 0)])
         found, count = http_api.pages(self.cluster, 1, "/v1/groups/g", "members", 500)
         self.assertEqual(([m["subscribed_topics"] for m in found], count), ([topics] * 3, 2))
-
-
-if __name__ == "__main__":
-    unittest.main()

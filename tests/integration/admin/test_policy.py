@@ -1,10 +1,6 @@
 """The routes of a group's policy: validation, limits, durability, and the end of each rule."""
 
-import unittest
-
-import groups
-import http_api
-import worker_api
+from tests.harness import groups, http_api, worker_api
 
 
 class Policy(worker_api.Case):
@@ -122,7 +118,3 @@ class Policy(worker_api.Case):
             lambda: self.request("GET", "/v1/groups/g")["assignor"] == "range", 20, "no range"
         )
         self.assertEqual(self.request("GET", "/v1/groups/g")["type"], "consumer")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,11 +5,8 @@ filters.
 import re
 import signal
 import time
-import unittest
 
-import consumers
-import groups
-import http_api
+from tests.harness import consumers, groups, http_api
 
 NODES = 3
 
@@ -377,7 +374,3 @@ def commit_with(group, topic, partition, offset, metadata):
         + groups.int64(-1)
         + groups.array([text(topic) + groups.array([row])])
     )
-
-
-if __name__ == "__main__":
-    unittest.main()

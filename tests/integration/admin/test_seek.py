@@ -2,11 +2,11 @@
 
 import json
 import threading
-import unittest
 
-import http_api
 import kafka
-from programs import OK, REJECTED, USAGE, rosterctl
+
+from tests.harness import http_api
+from tests.harness.programs import OK, REJECTED, USAGE, rosterctl
 
 WAIT_S = 60
 
@@ -147,7 +147,3 @@ class Seek(http_api.AdminTest):
         self.ctl("pause", "jobs", "--all", status=USAGE)
         self.ctl("pause", "jobs/0", "jobs/1", status=REJECTED)
         self.assertEqual(self.reasons(), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,10 +1,7 @@
 """Search, sort and filters of the admin API's lists, across pages."""
 
-import unittest
-
-import groups
-import http_api
-from lifecycle import LifecycleTest
+from tests.harness import groups, http_api
+from tests.harness.lifecycle import LifecycleTest
 
 
 class ShardList(LifecycleTest):
@@ -75,7 +72,3 @@ class ShardList(LifecycleTest):
             self.shards(f"member={owner}&search=9999"),
             [f"jobs/{p}" for p in member["assignment"][0]["partitions"] if "9999" in str(p)],
         )
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,10 +4,7 @@ no shard has two owners. This also holds if the leader dies after the parent's e
 children are handed out.
 """
 
-import unittest
-
-import consumers
-import http_api
+from tests.harness import consumers, http_api
 
 SETTINGS = {
     "group.consumer.session.timeout.ms": 6000,
@@ -90,7 +87,3 @@ class Shards(http_api.AdminTest):
         consumers.settle([one, two], 11, timeout_s=30)
         self.assertNotIn(partition, {number for m in (one, two) for _, number in m.owned})
         consumers.evaluate(self.members)
-
-
-if __name__ == "__main__":
-    unittest.main()

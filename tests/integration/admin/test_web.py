@@ -1,11 +1,9 @@
 """What the web page needs of the port. tests/integration/web/run tries the page itself in a
 browser."""
 
-import unittest
-
-import http_api
-from lifecycle import LifecycleTest
-from programs import ROOT
+from tests.harness import http_api
+from tests.harness.lifecycle import LifecycleTest
+from tests.harness.programs import ROOT
 
 
 class Web(LifecycleTest):
@@ -48,7 +46,3 @@ class Web(LifecycleTest):
             response = http_api.get(cluster, 1, target + "?stale=true")
             self.assertEqual(response.status, 503, response.body)
             self.assertIn(b"has not caught up", response.body)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -4,11 +4,8 @@ that it logs.
 
 import signal
 import threading
-import unittest
 
-import base
-import groups
-import http_api
+from tests.harness import base, groups, http_api
 
 
 class Writes(http_api.AdminTest):
@@ -264,7 +261,3 @@ class Writes(http_api.AdminTest):
         for i in others:
             self.cluster.kill(i, signal.SIGCONT)
         self.cluster.wait_leader()
-
-
-if __name__ == "__main__":
-    unittest.main()

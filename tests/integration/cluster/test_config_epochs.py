@@ -4,14 +4,10 @@ tests/simulation/cluster and of tests/benchmarks/changes.
 
 import json
 import subprocess
-import unittest
 import urllib.error
 
-import base
-import groups
-import membership
-import timing
-from programs import ROSTERCTL, ROSTERD
+from tests.harness import base, groups, membership, timing
+from tests.harness.programs import ROSTERCTL, ROSTERD
 
 SETTINGS = {
     **base.QUICK,
@@ -240,7 +236,3 @@ class ConfigEpochs(base.ClusterTest):
         self.launch(3, named=[1, 2, 3], strict=False)
         self.wait(lambda: "other-cluster" in base.log_text(cluster, 3), 10, "it is not rejected")
         self.assertEqual(self.wait(lambda: cluster.view(3), 10, "no view")["config_epoch"], 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

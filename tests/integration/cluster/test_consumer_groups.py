@@ -11,12 +11,8 @@ import signal
 import socket
 import threading
 import time
-import unittest
 
-import base
-import consumers
-import groups
-import timing
+from tests.harness import base, consumers, groups, timing
 
 PARTITIONS = 12
 
@@ -426,7 +422,3 @@ class Churn(ConsumerGroupsTest):
         for partition, number in offsets.items():
             self.assertGreaterEqual(number, latest.get(partition, 0), partition)
             latest[partition] = number
-
-
-if __name__ == "__main__":
-    unittest.main()

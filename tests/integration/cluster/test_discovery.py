@@ -5,14 +5,11 @@ guarantee 6.
 
 import signal
 import time
-import unittest
 
 import confluent_kafka
 
-import base
-import groups
-import timing
-from wire import FETCH, array, int32, string
+from tests.harness import base, groups, timing
+from tests.harness.wire import FETCH, array, int32, string
 
 NOT_LEADER_OR_FOLLOWER, NOT_CONTROLLER, LEADER_NOT_AVAILABLE, TIMED_OUT = 6, 41, 5, 7
 
@@ -350,7 +347,3 @@ class Stopped(base.ClusterTest):
             self.assertEqual(member.send_heartbeat(), 0)
         self.assertEqual(member.commit({("jobs", 0): 1}), {("jobs", 0): 0})
         self.assertEqual(member.generation, 1)
-
-
-if __name__ == "__main__":
-    unittest.main()

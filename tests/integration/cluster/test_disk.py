@@ -11,13 +11,11 @@ import shutil
 import subprocess
 import tempfile
 import time
-import unittest
 
-import base
-import groups
-from cluster import WITHOUT_AIO
-from programs import ROSTERD
-from segments import flip, flip_first_entry, last_batch, open_segment, raft_files
+from tests.harness import base, groups
+from tests.harness.programs import ROSTERD
+from tests.harness.segments import flip, flip_first_entry, last_batch, open_segment, raft_files
+from tests.harness.cluster import WITHOUT_AIO
 
 EXIT_CANNOT_START, EXIT_LOG_FAILED = 1, 70
 NOBODY = 65534
@@ -506,7 +504,3 @@ class FullDisk(base.ClusterTest):
                 except OSError:
                     return
         time.sleep(0.1)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,11 +6,8 @@ import os
 import signal
 import threading
 import time
-import unittest
 
-import base
-import groups
-import timing
+from tests.harness import base, groups, timing
 
 PARTITIONS = 16
 
@@ -195,7 +192,3 @@ class OrderlyEnd(base.ClusterTest):
             self.assertEqual(cluster.kill(follower, signal.SIGTERM), 0)
             self.assertEqual(client.commit("g", {("jobs", 0): 1}), {("jobs", 0): 0})
         self.assertEqual(cluster.wait_leader(), leader)
-
-
-if __name__ == "__main__":
-    unittest.main()

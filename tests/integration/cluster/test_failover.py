@@ -7,11 +7,8 @@ import datetime
 import re
 import threading
 import time
-import unittest
 
-import base
-import groups
-import timing
+from tests.harness import base, groups, timing
 
 SESSION_S = timing.SESSION_MS / 1000
 # The time from the leader's death to the next leader: two election timeouts, and several rounds of
@@ -379,7 +376,3 @@ class Failover(base.ClusterTest):
             )
             cluster.stop()
         timing.at_most(self, "more time with 60,000 offsets", took[self.GROUPS] - took[0], 0.25)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -16,12 +16,9 @@ import socket
 import struct
 import threading
 import time
-import unittest
 
-import base
-import groups
-import timing
-from programs import ROOT
+from tests.harness import base, groups, timing
+from tests.harness.programs import ROOT
 
 FRAMES = int(os.environ.get("ROSTER_FRAMES", "20000"))
 SEED = int(os.environ.get("ROSTER_SEED", "1"))
@@ -368,7 +365,3 @@ class Hostile(base.ClusterTest):
             except OSError:
                 continue
         return True
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,11 +3,9 @@
 import signal
 import socket
 import struct
-import unittest
 
-import base
-import groups
-from wire import array, int32, string
+from tests.harness import base, groups
+from tests.harness.wire import array, int32, string
 
 PARTITIONS = 20_000  # LIMIT_COMMIT_PARTITIONS
 UNKNOWN_TOPIC_OR_PARTITION, OFFSET_METADATA_TOO_LARGE, GROUP_ID_NOT_FOUND = 3, 12, 69
@@ -112,7 +110,3 @@ class LargeCommits(base.ClusterTest):
                 client.commit_begin(f"g{i}", offsets("b", 20_000, 1))
                 self.wait(lambda: self.metric("groups") > i, 20, "the commit is not applied")
         self.wait(lambda: self.metric("requests_in_use") == 0, 20, "requests are left over")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -9,11 +9,9 @@ import itertools
 import os
 import random
 import time
-import unittest
 
-import consumers
-import groups
-from test_consumer_groups import PARTITIONS, ConsumerGroupsTest
+from tests.harness import consumers, groups
+from tests.integration.cluster.test_consumer_groups import PARTITIONS, ConsumerGroupsTest
 
 SLOW_S = 0.4  # how long a member works on a partition after it was told to stop
 EVERY = [("jobs", number) for number in range(PARTITIONS)]
@@ -184,7 +182,3 @@ class MixedGroups(ConsumerGroupsTest):
     def owners(self):
         found = collections.Counter(p for worker in self.alive for p in worker.owned)
         return [found[partition] for partition in sorted(found)]
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,11 +7,8 @@ import itertools
 import socket
 import threading
 import time
-import unittest
 
-import base
-import groups
-import timing
+from tests.harness import base, groups, timing
 
 
 class Rebalance(base.ClusterTest):
@@ -245,7 +242,3 @@ class Rebalance(base.ClusterTest):
         for member in members:
             self.assertEqual(member.send_heartbeat(), 0)
         self.assertEqual(self.state(), "Stable")
-
-
-if __name__ == "__main__":
-    unittest.main()

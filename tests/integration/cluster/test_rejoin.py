@@ -4,11 +4,8 @@ before that, and never founds a second cluster: R18 (lost disks) and guarantee 1
 
 import os
 import time
-import unittest
 
-import base
-import groups
-import timing
+from tests.harness import base, groups, timing
 
 # For nodes that must not elect a leader: they try many times while the test watches them.
 EAGER = {"raft.election.timeout.ms": timing.SHIPPED_ELECTION_MS}
@@ -152,7 +149,3 @@ class Rejoin(base.ClusterTest):
                 )
         self.assert_equal_replicas(cluster)
         self.assert_one_bootstrap_each(cluster)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -9,10 +9,8 @@ import os
 import random
 import threading
 import time
-import unittest
 
-import base
-import groups
+from tests.harness import base, groups
 
 SEED = int(os.environ.get("ROSTER_SEED", "1"))
 SECONDS = float(os.environ.get("ROSTER_SECONDS", "8"))
@@ -156,7 +154,3 @@ class Replicas(base.ClusterTest):
     def agree(cluster):
         found = base.settled(cluster)
         return found if len({index for index, _ in found.values()}) == 1 else None
-
-
-if __name__ == "__main__":
-    unittest.main()

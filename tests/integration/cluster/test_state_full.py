@@ -2,8 +2,8 @@
 
 import os
 
-import groups
-from base import ClusterTest, log_text, settled, status
+from tests.harness import groups
+from tests.harness.base import ClusterTest, log_text, settled, status
 
 LIMIT = 1 << 20
 POLICY_VIOLATION = 44

@@ -9,13 +9,9 @@ progress is lost, and no shard is left alone for longer than an election and a s
 import re
 import signal
 import time
-import unittest
 
-import base
-import groups
-import journal
-import timing
-from shell_workers import ALONE_S, LIMIT_S, Copies, now
+from tests.harness import base, groups, journal, timing
+from tests.harness.shell_workers import ALONE_S, LIMIT_S, Copies, now
 
 SHARDS, COPIES = 12, 3
 # While there is a leader, a position is committed this long after the script has reported it.
@@ -215,7 +211,3 @@ class Work(Copies, base.ClusterTest):
         terms, runs = zip(*(line.split(" ", 1) for line in self.text().splitlines()))
         self.assertEqual(runs, ("w1 leader 0", "w2 leader 7 ts=5 more", "w3 leader 14"))
         self.assertEqual(list(terms), sorted(set(terms), key=int))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,7 +6,7 @@ import json
 import os
 import pathlib
 
-from commands import CACHE, ROOT, conda, run, spawn, wait_for
+from tests.integration.deploy.commands import CACHE, ROOT, conda, run, spawn, wait_for
 
 ADDRESS, PODS = "10.88.0.1", "10.88.0.0/16"
 CGROUPS = ["kubepods", "k8s.io"]

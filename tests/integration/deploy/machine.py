@@ -3,7 +3,7 @@
 import pathlib
 import shlex
 
-from commands import ROOT, run, spawn, wait, wait_for
+from tests.integration.deploy.commands import ROOT, run, spawn, wait, wait_for
 
 CGROUP = "roster-machines"
 HOSTS = "127.0.0.1 localhost\n" + "".join(f"10.89.0.{n} roster-{n}\n" for n in range(1, 5))

@@ -5,7 +5,7 @@ default length."""
 import json
 import threading
 
-from commands import attempt, run, log_progress, spawn, wait
+from tests.integration.deploy.commands import attempt, run, log_progress, spawn, wait
 
 MEMBERS, PARTITIONS = 3, 6
 GROUPS = ("classic", "assigned")

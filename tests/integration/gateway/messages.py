@@ -11,8 +11,7 @@ import re
 import struct
 import zipfile
 
-import brokers
-import wire
+from tests.harness import brokers, wire
 
 NUMBERS = {
     "bool": ">?",

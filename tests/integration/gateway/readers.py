@@ -9,11 +9,11 @@ import subprocess
 import threading
 import time
 
-import brokers
-import clients
-import messages
-from check import Owners
-from testbed import expect
+from tests.compatibility.clients import clients
+from tests.compatibility.clients.check import Owners
+from tests.harness import brokers
+from tests.integration.gateway import messages
+from tests.integration.gateway.testbed import expect
 
 PARTITIONS = 6
 KEYS = 24  # Java's partitioner spreads the numbers below this over all partitions

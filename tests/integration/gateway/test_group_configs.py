@@ -4,11 +4,19 @@ import json
 import unittest
 import urllib.request
 
-import apis
-import logins
-from fake_kafka import FakeKafka, GatewayCluster, wait
-from programs import ROSTERD
-from wire import Connection, Reader, array, compact_array, compact_string, int16, int32, string
+from tests.harness import apis, logins
+from tests.harness.fake_kafka import FakeKafka, GatewayCluster, wait
+from tests.harness.programs import ROSTERD
+from tests.harness.wire import (
+    Connection,
+    Reader,
+    array,
+    compact_array,
+    compact_string,
+    int16,
+    int32,
+    string,
+)
 
 KAFKA_PORT, NODE_PORT = 31720, 31730
 ALTER, INCREMENTAL, LIST = 33, 44, 74

@@ -8,12 +8,12 @@ import socket
 import tempfile
 import unittest
 
-import apis
-from certificates import Authority, write
-from cluster import Cluster
-from fake_kafka import HANG_UP, HOST, SILENCE, FakeKafka, GatewayCluster, wait
-from fake_kafka_sasl import token
-from programs import ROSTERD
+from tests.harness import apis
+from tests.harness.certificates import Authority, write
+from tests.harness.fake_kafka import HANG_UP, HOST, SILENCE, FakeKafka, GatewayCluster, wait
+from tests.harness.fake_kafka_sasl import token
+from tests.harness.programs import ROSTERD
+from tests.harness.cluster import Cluster
 
 KAFKA_PORT, NODE_PORT, OTHER_PORT = 31400, 31410, 30400
 NAME = "gate,way="
@@ -289,7 +289,3 @@ class Upstream(unittest.TestCase):
             self.assertEqual(node.logged(1, "upstream_error"), [])
             size += 1
             node.wait_logged(1, "kind=too-large", "has 1000001 bytes, and may have 1000000")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -8,11 +8,9 @@ import threading
 import time
 import unittest
 
-import apis
-import timing
-import wire
-from fake_kafka import HANG_UP, HOST, SILENCE, FakeKafka, GatewayCluster, wait
-from programs import ROSTERD
+from tests.harness import apis, timing, wire
+from tests.harness.fake_kafka import HANG_UP, HOST, SILENCE, FakeKafka, GatewayCluster, wait
+from tests.harness.programs import ROSTERD
 
 KAFKA_PORT, NODE_PORT, OWN_PORT, BASE = 31000, 31010, 31080, 1000000
 DELETE_RECORDS, LOG_DIRS, ELECT_LEADERS, REASSIGNMENTS, TRANSACTIONS = 21, 35, 43, 46, 66
@@ -390,7 +388,3 @@ class Listener(unittest.TestCase):
             after = wait(lambda: agreed(cluster.alive()), cluster.tails)
             timing.at_most(self, "a killed node's endpoint moves", time.monotonic() - killed, 1)
             self.assertEqual(sum(before[i] != after[i] for i in (1, 2, 3)), 1)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,14 +7,13 @@ import subprocess
 import tempfile
 import unittest
 
-import logins
-import tokens
-from apis import call, send
-from certificates import Authority, write
-from fake_kafka import HANG_UP, FakeKafka, GatewayCluster, wait
-from fake_kafka_sasl import token
-from logins import OAUTHBEARER, PLAIN, SHA_256, SHA_512, Rejected, Scram
-from programs import ROSTERD
+from tests.harness import logins, tokens
+from tests.harness.apis import call, send
+from tests.harness.certificates import Authority, write
+from tests.harness.fake_kafka import HANG_UP, FakeKafka, GatewayCluster, wait
+from tests.harness.fake_kafka_sasl import token
+from tests.harness.logins import OAUTHBEARER, PLAIN, SHA_256, SHA_512, Rejected, Scram
+from tests.harness.programs import ROSTERD
 
 KAFKA_PORT, NODE_PORT = 31470, 31480
 USERS = {"gateway": "own", "ann": "a", "b,o=b": "b", "eve": "e", "ANONYMOUS": "x"}
@@ -345,7 +344,3 @@ class SetUps(unittest.TestCase):
             for effect in effects:
                 node.wait_logged(1, "gateway_not_secured", effect)
             node.stop()
-
-
-if __name__ == "__main__":
-    unittest.main()

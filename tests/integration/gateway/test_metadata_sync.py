@@ -8,13 +8,11 @@ import threading
 import unittest
 import uuid
 
-import consumers
-import groups
-import http_api
-from fake_kafka import HANG_UP, SILENCE, FakeKafka, GatewayCluster, wait
-from json_schema import Schemas
-from metrics import Metrics
-from programs import ROOT, ROSTERCTL, ROSTERD
+from tests.harness import consumers, groups, http_api
+from tests.harness.fake_kafka import HANG_UP, SILENCE, FakeKafka, GatewayCluster, wait
+from tests.harness.json_schema import Schemas
+from tests.harness.metrics import Metrics
+from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD
 
 KAFKA_PORT, NODE_PORT, WORKERS_PORT = 31600, 31620, 31680
 NEVER = 3_600_000
@@ -393,7 +391,3 @@ class MetadataSync(unittest.TestCase):
         self.until(lambda: self.cluster.leader() and "later" in self.topics())
         self.assertEqual(self.brokers()[9]["slot"], 1)
         self.cluster.kill(self.cluster.wait_leader())  # else it would wait for a successor
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -6,12 +6,10 @@ import subprocess
 import threading
 import time
 
-import http_api
-import timing
-import worker_api
-from fake_kafka import HANG_UP, SILENCE, wait
-from programs import ROSTERCTL
-from test_offsets import DIRECT_MEMBER, Case
+from tests.harness import http_api, timing, worker_api
+from tests.harness.fake_kafka import HANG_UP, SILENCE, wait
+from tests.harness.programs import ROSTERCTL
+from tests.integration.gateway.test_offsets import DIRECT_MEMBER, Case
 
 NOT_COORDINATOR = 16
 

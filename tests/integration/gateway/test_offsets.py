@@ -9,9 +9,8 @@ import unittest
 import urllib.error
 import urllib.request
 
-import apis
-import logins
-from fake_kafka import (
+from tests.harness import apis, logins
+from tests.harness.fake_kafka import (
     GROUP_ID_NOT_FOUND,
     HANG_UP,
     SILENCE,
@@ -20,8 +19,8 @@ from fake_kafka import (
     GatewayCluster,
     wait,
 )
-from metrics import Metrics
-from programs import ROSTERD
+from tests.harness.metrics import Metrics
+from tests.harness.programs import ROSTERD
 
 KAFKA_PORT, NODE_PORT = 31800, 31810
 LOADING, ILLEGAL_GENERATION, TOO_LARGE, NO_TRANSACTION, UNSTABLE = 14, 22, 28, 53, 88
@@ -979,7 +978,3 @@ class Logins(Case):
         self.assertEqual(client.transact({0: 1}), NO_GROUP_RIGHT)
         self.assertNotIn(self.group, self.kafka.pending)
         self.cluster.wait_logged(1, "transaction_rejected", self.group, "ledger")
-
-
-if __name__ == "__main__":
-    unittest.main()

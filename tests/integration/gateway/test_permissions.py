@@ -5,13 +5,22 @@ import time
 import unittest
 import urllib.request
 
-import logins
-from acls import CLUSTER, DELETE, DESCRIBE, GROUP, READ, RULES, TOPIC
-from apis import call, receive, send
-from fake_kafka import GROUP_DENIED, GROUP_ID_NOT_FOUND, NOT_COORDINATOR, SILENCE, TOPIC_DENIED
-from fake_kafka import UNKNOWN_MEMBER, FakeKafka, GatewayCluster, wait
-from programs import ROSTERD
-from test_routing import SHARE_HEARTBEAT, describe, heartbeat
+from tests.harness import logins
+from tests.harness.acls import CLUSTER, DELETE, DESCRIBE, GROUP, READ, RULES, TOPIC
+from tests.harness.apis import call, receive, send
+from tests.harness.fake_kafka import (
+    GROUP_DENIED,
+    GROUP_ID_NOT_FOUND,
+    NOT_COORDINATOR,
+    SILENCE,
+    TOPIC_DENIED,
+    UNKNOWN_MEMBER,
+    FakeKafka,
+    GatewayCluster,
+    wait,
+)
+from tests.harness.programs import ROSTERD
+from tests.integration.gateway.test_routing import SHARE_HEARTBEAT, describe, heartbeat
 
 KAFKA_PORT, NODE_PORT = 31540, 31545
 LOADING, NOT_AVAILABLE, UNSUPPORTED_VERSION = 14, 15, 35
@@ -281,7 +290,3 @@ class Expiry(Case):
                 broker.start()
         with self.assertRaises(OSError):
             wait(lambda: self.heartbeat() != UNKNOWN_MEMBER, "an expired decision is still used")
-
-
-if __name__ == "__main__":
-    unittest.main()

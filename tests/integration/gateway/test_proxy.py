@@ -20,14 +20,20 @@ import time
 import unittest
 import urllib.request
 
-import apis
-import logins
-import wire
-from certificates import Authority, read, write
-from fake_kafka import HANG_UP, HOST, NOT_COORDINATOR, SILENCE, FakeKafka, GatewayCluster, wait
-from fake_kafka_sasl import token
-from metrics import Metrics
-from programs import ROSTERD
+from tests.harness import apis, logins, wire
+from tests.harness.certificates import Authority, read, write
+from tests.harness.fake_kafka import (
+    HANG_UP,
+    HOST,
+    NOT_COORDINATOR,
+    SILENCE,
+    FakeKafka,
+    GatewayCluster,
+    wait,
+)
+from tests.harness.fake_kafka_sasl import token
+from tests.harness.metrics import Metrics
+from tests.harness.programs import ROSTERD
 
 # server/gateway/proxy/limits.h
 AWAITED, FETCH_HELD, PRODUCE_HELD, TAIL_MAX, PIPES = 64, 1 << 16, 1 << 20, 1 << 20, 24
@@ -951,7 +957,3 @@ class ThreeNodes(unittest.TestCase):
         wait(lambda: hosts(third) == {leader, third}, cluster.tails)
         for i in cluster.ids:  # in an orderly end the last leader would wait for a successor
             cluster.kill(i)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,9 +5,8 @@ import signal
 import threading
 import unittest
 
-import apis
-import wire
-from fake_kafka import (
+from tests.harness import apis, wire
+from tests.harness.fake_kafka import (
     GROUP_ID_NOT_FOUND,
     HOST,
     NOT_COORDINATOR,
@@ -16,8 +15,8 @@ from fake_kafka import (
     GatewayCluster,
     wait,
 )
-from programs import ROSTERD
-from wire import compact_array, compact_string, int32
+from tests.harness.programs import ROSTERD
+from tests.harness.wire import compact_array, compact_string, int32
 
 KAFKA_PORT, NODE_PORT = 31100, 31110
 SHARE_HEARTBEAT, SHARE_DESCRIBE, SHARE_FETCH, SHARE_ACKNOWLEDGE = 76, 77, 78, 79
@@ -199,7 +198,3 @@ class Routing(unittest.TestCase):
             response = self.endpoint.receive()
             self.assertTrue(response.take(len(body)) == body)
             self.assertEqual(response.take(len(tail)), tail)
-
-
-if __name__ == "__main__":
-    unittest.main()

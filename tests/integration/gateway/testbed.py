@@ -24,20 +24,18 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 import types
 
+from tests.harness import brokers
+from tests.harness.fake_kafka import GatewayCluster
+from tests.integration.gateway import firewall, messages
+
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-sys.path += [str(ROOT / "tests/harness"), str(ROOT / "tests/compatibility/clients")]
 
-import brokers  # noqa: E402
-import firewall  # noqa: E402
-import messages  # noqa: E402
-from fake_kafka import GatewayCluster  # noqa: E402
 
 CACHE = ROOT / ".cache/gateway"
 CLASSES = CACHE / "classes"  # of java/

@@ -1,9 +1,8 @@
 # The Python library and the conformance suite. The program `run` here has all four libraries.
 set(clients ${PROJECT_SOURCE_DIR}/rpc/clients)
-add_test(NAME libraries.python COMMAND /usr/bin/python3 ${clients}/python/tests/test_library.py)
-add_test(NAME libraries.processes
-    COMMAND /usr/bin/python3 ${clients}/python/tests/test_processes.py)
-add_test(NAME libraries.routing COMMAND /usr/bin/python3 ${clients}/python/tests/test_routing.py)
+python_test(libraries.python integration ${clients}/python/tests/test_library.py)
+python_test(libraries.processes integration ${clients}/python/tests/test_processes.py)
+python_test(libraries.routing integration ${clients}/python/tests/test_routing.py)
 # The other scenarios have sessions of two seconds, which a stall of the machine ends. `run` plays all.
 set(scenarios alone handover slow finish lossy unseen nodes removed ousted denied proxy failing late
     killed dns token empty final drain deadline prepare discard pinned)

@@ -10,7 +10,8 @@ import subprocess
 import sys
 
 import roster
-from processes import child_of
+
+from tests.integration.libraries.processes import child_of
 
 
 @contextlib.contextmanager

@@ -10,7 +10,8 @@ import sys
 import time
 
 import roster
-from processes import child_of
+
+from tests.integration.libraries.processes import child_of
 
 SESSION_S = 4
 

@@ -4,15 +4,14 @@ import json
 import os
 import re
 import subprocess
-import sys
 from pathlib import Path
-
-ROOT = Path(__file__).resolve().parents[3]
-sys.path += [str(ROOT / "rpc/clients" / folder) for folder in ("python", "conformance")]
 
 import roster
 from rules import RULES
 from scenarios import SCENARIOS
+
+ROOT = Path(__file__).resolve().parents[3]
+
 
 PAGE = (ROOT / "docs/reference/workers.md").read_text()
 VARYING = {"version", "owner_epoch", "behind_ms", "member"}

@@ -11,12 +11,11 @@ import tempfile
 import time
 import unittest
 
-import timing
-import wire
-from groups import subscription
-from node import SECONDS, Client, NodeTest
-from programs import ROSTERD
-from test_protocol import fetch_v4, heartbeat_v1
+from tests.harness import timing, wire
+from tests.harness.groups import subscription
+from tests.harness.node import SECONDS, Client, NodeTest
+from tests.harness.programs import ROSTERD
+from tests.integration.node.test_protocol import fetch_v4, heartbeat_v1
 
 
 def rosterd(*arguments, environment=None):
@@ -460,7 +459,3 @@ class Signals(NodeTest):
             "conn_accepted",
         ):
             self.assertGreaterEqual(int(status[name]), 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

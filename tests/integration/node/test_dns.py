@@ -4,9 +4,8 @@ import os
 import pathlib
 import signal
 import socket
-import unittest
 
-from node import SECONDS, NodeTest
+from tests.harness.node import SECONDS, NodeTest
 
 
 class HangingLookups(NodeTest):
@@ -75,7 +74,3 @@ class HangingLookups(NodeTest):
             self.spawn(**self.peers(*gone, f"localhost:{self.port + 2}", "127.0.0.1:1"))
             for _ in range(3):
                 peer.accept()[0].close()
-
-
-if __name__ == "__main__":
-    unittest.main()

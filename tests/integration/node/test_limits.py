@@ -12,11 +12,10 @@ import socket
 import struct
 import subprocess
 import time
-import unittest
 
-from node import SECONDS, NodeTest, request
-from programs import ROSTERD
-from test_protocol import heartbeat_v1
+from tests.harness.programs import ROSTERD
+from tests.harness.node import SECONDS, NodeTest, request
+from tests.integration.node.test_protocol import heartbeat_v1
 
 CLAIM_2_GB = struct.pack(">i", 2_000_000_000)
 IS_SANITIZED = (
@@ -270,7 +269,3 @@ class Limits(NodeTest):
         raws = [node.dial() for _ in range(200)]
         raws[-1].put(heartbeat_v1(1))
         self.assertEqual(len(raws[-1].frame()), 10)
-
-
-if __name__ == "__main__":
-    unittest.main()

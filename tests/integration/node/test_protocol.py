@@ -1,10 +1,9 @@
 """Rows 1 to 6 of the protocol's behaviours, on a running node."""
 
 import struct
-import unittest
 
-from groups import subscription
-from node import NodeTest, compact, request
+from tests.harness.groups import subscription
+from tests.harness.node import NodeTest, compact, request
 
 PRODUCE, FETCH, METADATA, HEARTBEAT, JOIN_GROUP, API_VERSIONS = 0, 1, 3, 12, 11, 18
 UNSUPPORTED_VERSION, INVALID_REQUEST, REBOOTSTRAP_REQUIRED = 35, 42, 129
@@ -201,7 +200,3 @@ class Protocol(NodeTest):
             leaver.socket.close()
             node.wait_for("member_left group=g")
             self.assertEqual(client.fetch("g"), (0, {("jobs", 0): 6}))
-
-
-if __name__ == "__main__":
-    unittest.main()

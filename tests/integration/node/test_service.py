@@ -7,8 +7,8 @@ import signal
 import socket
 import subprocess
 
-from node import SECONDS, NodeTest
-from test_protocol import heartbeat_v1
+from tests.harness.node import SECONDS, NodeTest
+from tests.integration.node.test_protocol import heartbeat_v1
 
 POLICY_VIOLATION = 44
 

@@ -1,14 +1,13 @@
-"""Fixtures for raftlog tests with real nodes. Each file is run as test_disks.py BINARY [test
-names], and uses ports 22000 to 22399.
-"""
+"""Fixtures for raftlog tests with real nodes. They use ports 22000 to 22399."""
 
 import fcntl
-import sys
+import os
 import time
 import unittest
 
-from nodes import Nodes, NodesError
-import timing  # found by way of nodes
+from tests.harness import timing
+from tests.harness.programs import BUILD
+from tests.integration.raftlog.nodes import Nodes, NodesError
 
 PEER_PORT = 22000
 # For nodes whose leader may change at any time, and for those that must try in vain to elect one.
@@ -28,7 +27,12 @@ def acked_ids(nodes):
 
 
 class Case(unittest.TestCase):
-    BINARY = None
+    BINARY = os.environ.get("RAFTLOG_NODE", str(BUILD / "tests/integration/raftlog/raftlog_node"))
+
+    @classmethod
+    def setUpClass(cls):
+        ports = cls.enterClassContext(open("/tmp/roster-raftlog-ports.lock", "wb"))
+        fcntl.flock(ports, fcntl.LOCK_EX)
 
     def nodes(self, count, *arguments):
         return Nodes(self.BINARY, count, PEER_PORT, f"election={timing.ELECTION_MS}", *arguments)
@@ -57,10 +61,3 @@ class Case(unittest.TestCase):
         for word in ("runtime error", "Sanitizer", "raftlog_stopped", "states_differ"):
             self.assertNotIn(word, text)
         self.assertEqual(text.count("raftlog_bootstrapped"), bootstraps)
-
-
-def main():
-    Case.BINARY = sys.argv.pop(1)
-    with open("/tmp/roster-raftlog-ports.lock", "w", encoding="ascii") as ports:
-        fcntl.flock(ports, fcntl.LOCK_EX)  # another tree's tests may use them
-        unittest.main(verbosity=2)

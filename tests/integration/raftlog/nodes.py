@@ -10,9 +10,7 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../harness"))
-
-import timing  # noqa: E402
+from tests.harness import timing
 
 
 class NodesError(Exception):

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import time
 
-from cases import EAGER, Case, main, wait_until
+from tests.integration.raftlog.cases import EAGER, Case, wait_until
 
 
 class DisksTest(Case):
@@ -233,7 +233,3 @@ class DisksTest(Case):
             nodes.start()
             nodes.wait_leader()
             self.check_all_there(nodes)
-
-
-if __name__ == "__main__":
-    main()

@@ -6,8 +6,7 @@ import signal
 import socket
 import time
 
-from cases import EAGER, PEER_PORT, Case, acked_ids, main, wait_until
-
+from tests.integration.raftlog.cases import EAGER, PEER_PORT, Case, acked_ids, wait_until
 
 NAMES = {1: "1", 3: "1,2,3", 5: "1,2,3,4,5"}
 
@@ -239,7 +238,3 @@ class NodesTest(Case):
             wait_until(lambda: len(leader.acks) > acks, "acknowledgements after the pause", 10)
             self.assertNotIn("deposed", [text for _, text in leader.lines[since:]])
             self.check_all_there(nodes)
-
-
-if __name__ == "__main__":
-    main()

@@ -5,9 +5,8 @@ import socket
 import struct
 import time
 
-import fake_peer
-from cases import EAGER, PEER_PORT, Case, main, wait_until
-import timing  # found by way of cases
+from tests.harness import fake_peer, timing
+from tests.integration.raftlog.cases import EAGER, PEER_PORT, Case, wait_until
 
 
 class PeersTest(Case):
@@ -172,7 +171,3 @@ class PeersTest(Case):
                     node.arguments.append(f"bind={bind}")
                 nodes.start()
                 self.commit(nodes, 1)
-
-
-if __name__ == "__main__":
-    main()

@@ -1,13 +1,9 @@
 """Fixtures for the tests of logins: nodes with a plain listener, by which a test finds the leader
 and sets users, and with further listeners that have SASL."""
 
-import base
-import groups
-import http_api
-import logins
-import timing
-from metrics import Metrics
-from wire import WireError
+from tests.harness import base, groups, http_api, logins, timing
+from tests.harness.metrics import Metrics
+from tests.harness.wire import WireError
 
 ALL = "SCRAM-SHA-256,SCRAM-SHA-512,PLAIN"
 # All listeners of a node have the same port, on different addresses.

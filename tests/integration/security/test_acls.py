@@ -6,16 +6,9 @@ import signal
 import socket
 import subprocess
 import tempfile
-import unittest
 
-import acls
-import base
-import consumers
-import groups
-import http_api
-import timing
-import wire
-from acls import (
+from tests.harness import acls, base, consumers, groups, http_api, timing, wire
+from tests.harness.acls import (
     ALL,
     ALTER,
     CLUSTER,
@@ -29,9 +22,9 @@ from acls import (
     WRITE,
     Acl,
 )
-from groups import int64
-from programs import ROSTERD, rosterctl
-from wire import array, int16, int32, string
+from tests.harness.groups import int64
+from tests.harness.programs import ROSTERD, rosterctl
+from tests.harness.wire import array, int16, int32, string
 
 GUEST = "127.0.0.2"
 DENIED = {TOPIC: 29, GROUP: 30, CLUSTER: 31}
@@ -389,7 +382,3 @@ class Commands(http_api.AdminTest):
             )
             self.assertEqual(done.returncode != 0, bool(problem), done)
             self.assertIn(problem, done.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

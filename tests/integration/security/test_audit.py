@@ -5,17 +5,10 @@ import json
 import os
 import signal
 import stat
-import unittest
 import uuid
 
-import acls
-import base
-import consumers
-import groups
-import http_api
-import https_api
-import logins
-from metrics import Metrics
+from tests.harness import acls, base, consumers, groups, http_api, https_api, logins
+from tests.harness.metrics import Metrics
 
 
 def parse(text):
@@ -317,7 +310,3 @@ class Secured(https_api.Case):
             (self.files / "peer.secret").read_text().strip(),
         ):
             self.assertNotIn(secret, text)
-
-
-if __name__ == "__main__":
-    unittest.main()

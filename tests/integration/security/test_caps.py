@@ -4,10 +4,9 @@ certificates."""
 import socket
 import time
 
-import quotas
-import timing
-from tls_node import TlsTest
-from wire import FIND_COORDINATOR
+from tests.harness import quotas, timing
+from tests.harness.wire import FIND_COORDINATOR
+from tests.integration.security.tls_node import TlsTest
 
 COORDINATOR_NOT_AVAILABLE, POLICY_VIOLATION, MEMBER_ID_REQUIRED = 15, 44, 79
 

@@ -6,9 +6,10 @@ import logging
 import threading
 
 import kafka
-import sasl
-import timing
-from metrics import Metrics
+
+from tests.harness import timing
+from tests.harness.metrics import Metrics
+from tests.integration.security import sasl
 
 
 def register_open_sockets(client, register=kafka.KafkaClient._register_send_sockets):

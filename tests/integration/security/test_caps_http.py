@@ -4,8 +4,8 @@ import signal
 import time
 import uuid
 
-import https_api
-from https_api import bearer
+from tests.harness import https_api
+from tests.harness.https_api import bearer
 
 
 class Caps(https_api.Case):

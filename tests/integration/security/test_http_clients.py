@@ -11,14 +11,12 @@ import signal
 import ssl
 import subprocess
 import threading
-import unittest
 from pathlib import Path
 from unittest import mock
 
-import certificates
-import https_api
-from https_api import PASSWORDS, token
-from programs import REJECTED, ROOT, ROSTERCTL, UNREACHABLE, USAGE
+from tests.harness import certificates, https_api
+from tests.harness.https_api import PASSWORDS, token
+from tests.harness.programs import REJECTED, ROOT, ROSTERCTL, UNREACHABLE, USAGE
 
 PYTHON = ROOT / "rpc/clients/python"
 LIBRARY = shlex.split(
@@ -133,7 +131,7 @@ class Library(Workers, Case):
         self.begin(settings={"listener.name.workers.ssl.client.auth": "requested"})
         self.as_root("PUT", "/v1/topics/t/shards/a", {})
         issuer = certificates.Authority(self.files / "issuer", "Intermediate", issuer=self.ca)
-        with mock.patch("certificates.NEW_KEY", ("-newkey", "rsa:2048", "-nodes")):
+        with mock.patch("tests.harness.certificates.NEW_KEY", ("-newkey", "rsa:2048", "-nodes")):
             rsa = issuer.client("root")
         parameters = certificates.openssl("ecparam", "-name", "prime256v1")
         for own, prefix in (rsa, ""), (issuer.client("root"), parameters):
@@ -379,7 +377,3 @@ class Rosterctl(Case):
         for user, topic, status in ("bob", "t", 201), ("bob", "taboo", 403), ("root", "u", 401):
             response = self.send("POST", "/v1/topics", {"topic": topic}, https_api.basic(user))
             self.assertEqual(response.status, status, response)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,17 +7,11 @@ import signal
 import socket
 import ssl
 import subprocess
-import unittest
 import uuid
 
-import base
-import certificates
-import http_api
-import https_api
-import timing
-import tokens
-from https_api import basic, bearer
-from programs import ROSTERD
+from tests.harness import base, certificates, http_api, https_api, timing, tokens
+from tests.harness.https_api import basic, bearer
+from tests.harness.programs import ROSTERD
 
 
 class Logins(https_api.Case):
@@ -465,7 +459,3 @@ class Connections(https_api.Case):
         self.assertEqual([guess(4, 1), guess(5, 1)], [(3, 503), (2, 503)], "they must give way")
         self.assertEqual(guess(6, 1), (6, 503))
         self.assertEqual(self.send("GET", "/livez").status, 200)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -3,13 +3,12 @@ may see."""
 
 import json
 import re
-import unittest
 import uuid
 
-import https_api
-from https_api import basic, bearer, token
-from openapi import body_for, routes
-from programs import UNKNOWN, rosterctl
+from tests.harness import https_api
+from tests.harness.https_api import basic, bearer, token
+from tests.harness.openapi import body_for, routes
+from tests.harness.programs import UNKNOWN, rosterctl
 
 # What each route needs, written down apart from routes.def. The first match counts.
 NEEDS = (
@@ -354,7 +353,3 @@ class Visibility(https_api.Case):
                 any(all(word.lower() in line for word in args) for line in lines), (args, text)
             )
         self.assertNotRegex(text + self.cluster.log(1).read_text(), "hunter2|a secret|a colon")
-
-
-if __name__ == "__main__":
-    unittest.main()

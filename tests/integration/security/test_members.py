@@ -1,12 +1,10 @@
 """A worker belongs to the user that has joined, and nothing shows its secret."""
 
 import secrets
-import unittest
 import uuid
 
-import groups
-import https_api
-from https_api import bearer
+from tests.harness import groups, https_api
+from tests.harness.https_api import bearer
 
 HEARTBEAT = {"version": 0, "topics": ["t"], "name": "n", "session_ms": 600_000, "wait_ms": 0}
 GROUP = "/v1/groups/members"  # this name must not confuse the redaction of paths
@@ -112,7 +110,3 @@ class Members(https_api.Case):
         for text in logs:
             self.assertIn(f"{GROUP}/members/{self.listed}".encode(), text)
         self.assertIn(b"act_as_member", logs[0])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,19 +1,15 @@
 """All addresses of an IPv6 network are one client. The tests run in a network namespace, where any
 address is theirs, and are skipped on a machine that gives them none."""
 
-import os
 import select
 import socket
 import subprocess
-import sys
-import unittest
 
-import http_api
-import https_api
-import timing
-from https_api import basic
+import pytest
 
-INSIDE = "ROSTER_TEST_NAMESPACE"
+from tests.harness import http_api, https_api, timing
+from tests.harness.https_api import basic
+
 ENTER = [
     "unshare",
     "--map-root-user",
@@ -28,18 +24,15 @@ FREEBIND = 15
 PEERS_PENDING_MAX = 64
 
 
-class Outside(unittest.TestCase):
-    def test_in_a_namespace(self):
-        if subprocess.run([*ENTER, "true"], check=False).returncode != 0:
-            self.skipTest("there is no network namespace with IPv6")
-        subprocess.run(
-            [*ENTER, sys.executable, "-W", "ignore", "-m", "unittest", "-v", __name__],
-            env={**os.environ, INSIDE: "1"},
-            check=True,
-        )
+pytestmark = [
+    pytest.mark.namespace(*ENTER),
+    pytest.mark.skipif(
+        subprocess.call([*ENTER, "true"]) != 0, reason="no network namespace with IPv6"
+    ),
+]
 
 
-class Inside(https_api.Case):
+class Networks(https_api.Case):
     def dial(self, port, source):
         sock = self.enterContext(socket.socket(socket.AF_INET6))
         sock.settimeout(timing.RESPONSE_S)
@@ -105,7 +98,3 @@ class Inside(https_api.Case):
                 f"GET / HTTP/1.1\r\nHost: x\r\nAuthorization: {basic('bob', 'x')}\r\n\r\n".encode()
             )
         self.assertEqual(sorted(int(sock.recv(12)[9:]) for sock in flood), [401] * 4 + [503])
-
-
-def load_tests(loader, *_):
-    return loader.loadTestsFromTestCase(Inside if INSIDE in os.environ else Outside)

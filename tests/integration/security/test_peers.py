@@ -12,14 +12,10 @@ import struct
 import subprocess
 import threading
 
-import base
-import certificates
-import fake_peer
-import groups
-import http_api
-import tap
-from lifecycle import LifecycleTest
-from programs import ROSTERD
+from tests.harness import base, certificates, fake_peer, groups, http_api
+from tests.harness.lifecycle import LifecycleTest
+from tests.harness.programs import ROSTERD
+from tests.integration.security import tap
 
 OLD, NEW, THIRD = "a secret that only this test cluster knows", "n" * 16, "t" * 16
 PRE_SHARED_KEY, SUPPORTED_VERSIONS, KEY_SHARE = 41, 43, 51

@@ -4,18 +4,13 @@ import os
 import signal
 import subprocess
 import time
-import unittest
 import uuid
 
-import base
-import groups
-import http_api
-import quotas
-import wire
-from metrics import Metrics
-from programs import ROSTERCTL
-from quotas import ANY, DEFAULT, EXACT
-from wire import array, int16, int32, string
+from tests.harness import base, groups, http_api, quotas, wire
+from tests.harness.metrics import Metrics
+from tests.harness.programs import ROSTERCTL
+from tests.harness.quotas import ANY, DEFAULT, EXACT
+from tests.harness.wire import array, int16, int32, string
 
 INVALID_REQUEST, POLICY_VIOLATION, THROTTLED = 42, 44, 89
 PERCENT, MUTATIONS, CONNECTIONS = (
@@ -268,7 +263,3 @@ class Effects(http_api.AdminTest):
         for client in [self.connect("c") for _ in range(30)]:
             self.assertEqual(throttle_of(client), 0)
         self.assertGreater(time.monotonic() - began, 0.4)  # no stall makes it shorter
-
-
-if __name__ == "__main__":
-    unittest.main()

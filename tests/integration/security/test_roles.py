@@ -2,10 +2,9 @@
 
 import os
 import subprocess
-import unittest
 
-import https_api
-from programs import OK, REJECTED, ROSTERCTL
+from tests.harness import https_api
+from tests.harness.programs import OK, REJECTED, ROSTERCTL
 
 
 class Roles(https_api.Case):
@@ -126,7 +125,3 @@ class Roles(https_api.Case):
             self.is_denied("operator", line)
         self.run_as("operator", "group delete crawl-1 --execute")
         self.run_as("operator", "topic delete jobs --execute")
-
-
-if __name__ == "__main__":
-    unittest.main()

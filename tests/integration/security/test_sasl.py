@@ -6,13 +6,12 @@ import signal
 import socket
 import time
 
-import logins
-import sasl
-import timing
-from certificates import Authority
-from logins import PLAIN, SHA_256, SHA_512, Scram, handshake, login, step
-from sasl import FAILED, ILLEGAL, UNSUPPORTED
-from wire import int32
+from tests.harness import logins, timing
+from tests.harness.certificates import Authority
+from tests.harness.logins import PLAIN, SHA_256, SHA_512, Scram, handshake, login, step
+from tests.harness.wire import int32
+from tests.integration.security import sasl
+from tests.integration.security.sasl import FAILED, ILLEGAL, UNSUPPORTED
 
 API_VERSIONS = 18
 
@@ -33,7 +32,9 @@ class States(sasl.SaslTest):
         authority = Authority(self.cluster.directory)
         self.configure(
             {
-                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT,BRIEF:SASL_SSL",
+                "listener.security.protocol.map": (
+                    "PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT,BRIEF:SASL_SSL"
+                ),
                 "listener.name.brief.connections.max.reauth.ms": 0,
                 **authority.node().settings(),
             }

@@ -8,10 +8,10 @@ import ssl
 import subprocess
 import time
 
-import certificates
-import node
-from programs import ROSTERCTL
-from tls_node import API_VERSIONS, TlsTest
+from tests.harness import certificates
+from tests.harness.programs import ROSTERCTL
+from tests.harness import node
+from tests.integration.security.tls_node import API_VERSIONS, TlsTest
 
 
 class Traffic(TlsTest):

@@ -5,9 +5,9 @@ import signal
 import ssl
 import time
 
-import certificates
-from certificates import DAY, read, write
-from tls_node import TlsTest
+from tests.harness import certificates
+from tests.harness.certificates import DAY, read, write
+from tests.integration.security.tls_node import TlsTest
 
 EXPIRY = "roster_tls_certificate_expiry_timestamp_seconds"
 

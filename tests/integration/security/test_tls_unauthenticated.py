@@ -3,7 +3,7 @@
 import select
 import ssl
 
-from tls_node import TlsTest
+from tests.integration.security.tls_node import TlsTest
 
 CLOSED = ssl.SSLEOFError, ssl.SSLZeroReturnError, ConnectionError
 HITS = "roster_limit_hits_total"

@@ -8,13 +8,11 @@ import tempfile
 import threading
 import time
 
-import https_api
-import logins
-import sasl
-import tokens
-from certificates import Authority, write
-from logins import OAUTHBEARER
-from sasl import FAILED
+from tests.harness import https_api, logins, tokens
+from tests.harness.certificates import Authority, write
+from tests.harness.logins import OAUTHBEARER
+from tests.integration.security import sasl
+from tests.integration.security.sasl import FAILED
 
 
 class HttpTokens(https_api.Case):

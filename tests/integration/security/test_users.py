@@ -7,13 +7,11 @@ import os
 import signal
 import subprocess
 
-import base
-import http_api
-import logins
-import sasl
-from logins import PLAIN, SHA_256, SHA_512, alter, deletion, describe, upsertion
-from programs import ROSTERCTL, ROSTERD
-from sasl import FAILED
+from tests.harness import base, http_api, logins
+from tests.harness.logins import PLAIN, SHA_256, SHA_512, alter, deletion, describe, upsertion
+from tests.harness.programs import ROSTERCTL, ROSTERD
+from tests.integration.security import sasl
+from tests.integration.security.sasl import FAILED
 
 INVALID, POLICY, NOT_CONTROLLER, NOT_FOUND, DUPLICATE, UNACCEPTABLE = 42, 44, 41, 91, 92, 93
 

@@ -7,11 +7,10 @@ import ssl
 import tempfile
 import types
 
-import certificates
-import node
-import timing
-from groups import Client
-from metrics import Metrics
+from tests.harness import certificates, timing
+from tests.harness.groups import Client
+from tests.harness.metrics import Metrics
+from tests.harness import node
 
 API_VERSIONS = node.request(18, 0, 7)
 

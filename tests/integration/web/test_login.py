@@ -1,10 +1,7 @@
 """The web page on a secured node, in Chromium. The program `run` here runs this, too."""
 
-import unittest
-
-import http_api
-import https_api
-from browser import Browser
+from tests.harness import http_api, https_api
+from tests.integration.web.browser import Browser
 
 
 class Login(https_api.Case):
@@ -51,7 +48,3 @@ class Login(https_api.Case):
             Object.assign(form, {{method: 'POST', action: 'https://{site}/v1/topics/t/shards'}})
             form.submit()}}""")
         tab.until(lambda: "another site" in (tab.value("document.body.innerText") or ""))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -12,7 +12,7 @@ import json
 import threading
 import time
 
-import timing
+from tests.harness import timing
 
 # kind: "heartbeat" (an accepted one), "denied", "leave" or "shard". query: of the URL
 Event = collections.namedtuple("Event", "kind at member query body")

@@ -15,9 +15,9 @@ import tempfile
 import time
 import unittest
 
-import timing
-from coordinator import Coordinator
-from programs import CRASH_REPORT, ROSTERCTL
+from tests.harness import timing
+from tests.harness.programs import CRASH_REPORT, ROSTERCTL
+from tests.integration.work.coordinator import Coordinator
 
 SESSION_MS = timing.SESSION_MS
 SECONDS = 15

@@ -6,10 +6,9 @@ import pathlib
 import socket
 import subprocess
 import threading
-import unittest
 
-import fixtures
-from programs import ROSTERCTL
+from tests.harness.programs import ROSTERCTL
+from tests.integration.work import fixtures
 
 # Runs the rest of the line with the file $0 as /etc/hosts.
 WITH_HOSTS = (
@@ -87,7 +86,3 @@ class Addresses(fixtures.WorkTest):
     def test_first_address_is_a_proxy_without_backends(self):
         self.serve(BAD, 502, b"<h1>Bad Gateway</h1>")
         self.check()
-
-
-if __name__ == "__main__":
-    unittest.main()

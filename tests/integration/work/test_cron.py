@@ -6,9 +6,8 @@ Most jobs here are due once a year, half a year from now. A test writes their pa
 import calendar
 import signal
 import time
-import unittest
 
-import fixtures
+from tests.integration.work import fixtures
 
 NOTE = "echo $ROSTER_TIME >>$T/runs; "
 LAST = time.gmtime(time.time() - 180 * 86400)
@@ -194,7 +193,3 @@ class Cron(fixtures.WorkTest):
         self.assertNotIn("started", worker.log())
         self.coordinator.rejection = None
         self.assertEqual(self.runs(worker), PAST[-1:])
-
-
-if __name__ == "__main__":
-    unittest.main()

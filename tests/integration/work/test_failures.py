@@ -3,10 +3,9 @@
 import os
 import signal
 import time
-import unittest
 
-import fixtures
-import timing
+from tests.harness import timing
+from tests.integration.work import fixtures
 
 # A command with three children: one in its process group, one in a session of its own, and one that
 # has lost its parent and left the session. A shell can do no more.
@@ -245,7 +244,3 @@ class Failures(fixtures.WorkTest):
         self.assertEqual(worker.wait(2), 4)
         for pid in pids:
             self.wait_dead(pid, 1)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,11 +7,10 @@ import signal
 import socket
 import subprocess
 import time
-import unittest
 
-import fixtures
-import timing
-from coordinator import Coordinator
+from tests.harness import timing
+from tests.integration.work import fixtures
+from tests.integration.work.coordinator import Coordinator
 
 ENV = "env | grep ^ROSTER_ | sort >$T/env.tmp; mv $T/env.tmp $T/env;"
 FOREVER = "while :; do sleep 0.05; done"
@@ -423,7 +422,3 @@ class Lifecycle(fixtures.WorkTest):
         worker.wait_log("released shard=jobs/0")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
-
-
-if __name__ == "__main__":
-    unittest.main()

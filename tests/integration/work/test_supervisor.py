@@ -5,10 +5,9 @@ import pathlib
 import signal
 import subprocess
 import sys
-import unittest
 
-import fixtures
-from programs import ROSTERCTL
+from tests.harness.programs import ROSTERCTL
+from tests.integration.work import fixtures
 
 FOREVER = "while :; do sleep 0.05; done"
 SLOW = f"""sh -c 'trap "sleep 0.5; echo offset 42; exit" TERM; echo >$T/ready; {FOREVER}'"""
@@ -186,7 +185,3 @@ class Supervisor(fixtures.WorkTest):
             os.kill(pid, signal.SIGKILL)
             self.assertEqual(worker.wait(), 128 + signal.SIGKILL)
             self.assertEqual(len({event.member for event in self.coordinator.of("leave")}), count)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,7 +2,7 @@
 
 import signal
 
-import fixtures
+from tests.integration.work import fixtures
 
 FOREVER = "while :; do sleep 0.05; done"
 

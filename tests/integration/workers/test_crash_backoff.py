@@ -1,7 +1,6 @@
 """The back-off of shards whose owners crash, as operators see and control it."""
 
-import http_api
-import worker_api
+from tests.harness import http_api, worker_api
 
 
 class CrashBackoff(worker_api.Case):

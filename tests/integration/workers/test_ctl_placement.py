@@ -3,10 +3,8 @@
 import concurrent.futures
 import json
 
-import groups
-import http_api
-import worker_api
-from programs import OK, REJECTED, UNKNOWN, USAGE, rosterctl, rows
+from tests.harness import groups, http_api, worker_api
+from tests.harness.programs import OK, REJECTED, UNKNOWN, USAGE, rosterctl, rows
 
 
 class Commands(worker_api.Case):

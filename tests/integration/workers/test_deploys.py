@@ -4,12 +4,8 @@ import itertools
 import os
 import subprocess
 
-import consumers
-import groups
-import http_api
-import rollout
-import worker_api
-from programs import ROOT
+from tests.harness import consumers, groups, http_api, rollout, worker_api
+from tests.harness.programs import ROOT
 
 HOOK = (ROOT / "deploy/examples/consumers.yaml").read_text().partition("- |\n")[2]
 HOSTS = (f"127.0.0.{n}" for n in itertools.count(2))

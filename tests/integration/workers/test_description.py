@@ -2,10 +2,8 @@
 
 import uuid
 
-import groups
-import http_api
-import worker_api
-from openapi import OpenApiChecks, needs_security, operations
+from tests.harness import groups, http_api, worker_api
+from tests.harness.openapi import OpenApiChecks, needs_security, operations
 
 MEMBER = "/v1/groups/{group}/members/{member}"
 OWNERS = "/v1/groups/{group}/owners"

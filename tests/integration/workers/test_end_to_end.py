@@ -3,9 +3,7 @@ workers."""
 
 import signal
 
-import consumers
-import http_api
-import worker_api
+from tests.harness import consumers, http_api, worker_api
 
 
 class EndToEnd(worker_api.Case):

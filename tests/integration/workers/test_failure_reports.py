@@ -2,10 +2,9 @@
 
 import signal
 
-import http_api
-import worker_api
-from metrics import Metrics
-from programs import rosterctl
+from tests.harness import http_api, worker_api
+from tests.harness.metrics import Metrics
+from tests.harness.programs import rosterctl
 
 
 def failures(member, count, error="not found"):

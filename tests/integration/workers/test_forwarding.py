@@ -6,13 +6,9 @@ import socket
 import subprocess
 import uuid
 
-import base
-import http_api
-import https_api
-import proxies
-import worker_api
-from metrics import Metrics
-from programs import OK, rosterctl
+from tests.harness import base, http_api, https_api, proxies, worker_api
+from tests.harness.metrics import Metrics
+from tests.harness.programs import OK, rosterctl
 
 PROXY_PORTS = 70
 # No stall causes an election.

@@ -5,13 +5,9 @@ import json
 import signal
 import time
 
-import consumers
-import faulty_workers
-import groups
-import http_api
-import worker_api
-from metrics import Metrics
-from programs import rosterctl
+from tests.harness import consumers, faulty_workers, groups, http_api, worker_api
+from tests.harness.metrics import Metrics
+from tests.harness.programs import rosterctl
 
 JOBS = [("jobs", partition) for partition in range(4)]
 

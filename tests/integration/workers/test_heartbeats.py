@@ -3,8 +3,7 @@
 import signal
 import time
 
-import http_api
-import worker_api
+from tests.harness import http_api, worker_api
 
 
 class Alone(worker_api.Case):

@@ -2,10 +2,9 @@
 
 import json
 import tempfile
-import unittest
 
-import worker_api
-from programs import rosterctl, rows
+from tests.harness import worker_api
+from tests.harness.programs import rosterctl, rows
 
 BOTS = "/v1/topics/bots/shards"
 
@@ -175,7 +174,3 @@ class Balance(Case):
         self.assertRegex(self.ctl("group", "plan", "g", "--without", "one"), r"two +1 +3 +30 +6 ")
         self.assertIn("No member", self.ctl("group", "plan", "g", "--without", "x", status=1))
         self.assertEqual(report(), [3, 3])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,10 +1,7 @@
 """What an operator sees of running workers, and does to them, on the admin port."""
 
-import unittest
-
-import http_api
-import worker_api
-from programs import USAGE, rosterctl
+from tests.harness import http_api, worker_api
+from tests.harness.programs import USAGE, rosterctl
 
 
 class Operator(worker_api.Case):
@@ -42,7 +39,3 @@ class Operator(worker_api.Case):
             done = rosterctl("-b", port, *args)
             self.assertEqual(done.returncode, USAGE, done)
             self.assertIn(f"{port} is a port for workers", done.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

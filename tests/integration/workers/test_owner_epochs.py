@@ -1,9 +1,7 @@
 """A group moves to an older cluster, and its owner epochs keep rising (operations/sizing.md)."""
 
-import unittest
-
-import worker_api
-from programs import OK, REJECTED, USAGE, rosterctl
+from tests.harness import worker_api
+from tests.harness.programs import OK, REJECTED, USAGE, rosterctl
 
 
 class OwnerEpochs(worker_api.Case):
@@ -36,7 +34,3 @@ class OwnerEpochs(worker_api.Case):
         self.assertGreater(self.grant(older), last)
         bystander.send_heartbeat()
         self.assertEqual(bystander.shards, shards)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,10 +5,8 @@ import re
 import signal
 import time
 
-import base
-import http_api
-import worker_api
-from metrics import Metrics
+from tests.harness import base, http_api, worker_api
+from tests.harness.metrics import Metrics
 
 OWNERS = "/v1/groups/g/owners"
 CHANGES = 10_000  # WORKERS_CHANGES

@@ -7,11 +7,8 @@ import resource
 import signal
 import socket
 
-import base
-import http_api
-import timing
-import worker_api
-from metrics import Metrics
+from tests.harness import base, http_api, timing, worker_api
+from tests.harness.metrics import Metrics
 
 MIB = 1 << 20
 UPLOAD = (

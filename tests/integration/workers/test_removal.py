@@ -1,13 +1,9 @@
 """A listed id or name cannot end a worker's lease, and rosterctl group remove-member honours it."""
 
 import time
-import unittest
 
-import consumers
-import groups
-import http_api
-import worker_api
-from programs import OK, REJECTED, UNKNOWN, rosterctl
+from tests.harness import consumers, groups, http_api, worker_api
+from tests.harness.programs import OK, REJECTED, UNKNOWN, rosterctl
 
 UNKNOWN_MEMBER_ID = 25
 
@@ -115,7 +111,3 @@ class Removal(worker_api.Case):
             self.assertEqual(response.json, {"member_id": member.id, "is_done": not is_mixed})
             self.assertEqual(member.send_heartbeat(), UNKNOWN_MEMBER_ID)
         self.assertEqual(self.owners(), [member.id])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,20 +1,14 @@
 """What expires, and what does not, when the clocks of real nodes jump or a month passes."""
 
 import os
-import pathlib
-import sys
 import tempfile
 from unittest import mock
 
-import groups
-import worker_api
-from groups import array, int32, int64, string
-from metrics import Metrics
-from programs import rosterctl
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / "jepsen"))
-
-from lab.clock import Clock  # noqa: E402
+from jepsen.lab.clock import Clock
+from tests.harness import groups, worker_api
+from tests.harness.groups import array, int32, int64, string
+from tests.harness.metrics import Metrics
+from tests.harness.programs import rosterctl
 
 MONTH_S = 30 * 86400
 

@@ -6,11 +6,9 @@ import pathlib
 import signal
 import subprocess
 import sys
-import unittest
 
-import http_api
-import worker_api
-from programs import OK, REJECTED, ROSTERCTL, UNKNOWN, rosterctl
+from tests.harness import http_api, worker_api
+from tests.harness.programs import OK, REJECTED, ROSTERCTL, UNKNOWN, rosterctl
 
 LIBRARY = pathlib.Path(__file__).resolve().parents[3] / "rpc/clients/python"
 WORKER = """
@@ -105,7 +103,3 @@ class HungOwner(worker_api.Case):
         self.assertIn("only 500 of 501", errors)
         undo = json.loads(output)["undo"]["offsets"]
         self.assertEqual([row["offset"] for row in undo], [5] * 500)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,10 +7,8 @@ import subprocess
 import sys
 import time
 
-import http_api
-import timing
-import worker_api
-from programs import ROSTERD
+from tests.harness import http_api, timing, worker_api
+from tests.harness.programs import ROSTERD
 
 A_TEST = """import json, sys, worker_api
 node = worker_api.Throwaway()

@@ -1,7 +1,6 @@
 """Moves that wait for the new owner's warm-up."""
 
-import http_api
-import worker_api
+from tests.harness import http_api, worker_api
 
 HOUR_MS = 3_600_000
 

@@ -2,15 +2,20 @@
 
 import asyncio
 import logging
-import pathlib
-import sys
 
 import aiokafka
 from aiokafka import AIOKafkaConsumer, ConsumerRebalanceListener, TopicPartition
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent.parent))
-from program import arguments, emit, failure, names, run, security, start  # noqa: E402
-from program import report_records  # noqa: E402
+from tests.compatibility.clients.program import (
+    arguments,
+    emit,
+    failure,
+    names,
+    report_records,
+    run,
+    security,
+    start,
+)
 
 CALL_TIMEOUT_S = 10
 

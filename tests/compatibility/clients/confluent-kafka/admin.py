@@ -1,9 +1,6 @@
 """Changes ACLs and users with librdkafka's admin client, and prints what it finds after each step.
 Arguments: bootstrap, name (of the user and of the group), and set.NAME=VALUE."""
 
-import pathlib
-import sys
-
 from confluent_kafka.admin import (
     AclBinding,
     AclBindingFilter,
@@ -18,8 +15,7 @@ from confluent_kafka.admin import (
     UserScramCredentialUpsertion,
 )
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent.parent))
-from program import arguments, properties  # noqa: E402
+from tests.compatibility.clients.program import arguments, properties
 
 args = arguments()
 name = args["name"]

@@ -1,13 +1,19 @@
 """A member of a group by confluent-kafka (librdkafka); the same program for 1.7 and 2.x."""
 
-import pathlib
 import sys
 
 import confluent_kafka
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent.parent))
-from program import arguments, emit, failure, names, properties, report_record, run  # noqa: E402
+from tests.compatibility.clients.program import (
+    arguments,
+    emit,
+    failure,
+    names,
+    properties,
+    report_record,
+    run,
+)
 
 CALL_TIMEOUT_S = 10
 

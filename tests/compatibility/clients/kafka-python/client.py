@@ -1,15 +1,21 @@
 """A member of a group by kafka-python; the same program for 2.0.2 and 3.x."""
 
 import logging
-import pathlib
-import sys
 
 import kafka
 from kafka import ConsumerRebalanceListener, KafkaConsumer, OffsetAndMetadata, TopicPartition
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent.parent))
-from program import POLL_S, arguments, emit, failure, names, run, security, start  # noqa: E402
-from program import report_records  # noqa: E402
+from tests.compatibility.clients.program import (
+    POLL_S,
+    arguments,
+    emit,
+    failure,
+    names,
+    report_records,
+    run,
+    security,
+    start,
+)
 
 # With a pattern, kafka-python 3.0 joins only if it gets fresh metadata within the same poll().
 PATTERN_POLL_S = 4.0

@@ -3,15 +3,13 @@
 kcat commits only what it has consumed, so it cannot commit or fetch on command here.
 """
 
-import pathlib
 import re
 import signal
 import subprocess
 import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent.parent))
-from program import arguments, commands, emit, properties, report_record  # noqa: E402
+from tests.compatibility.clients.program import arguments, commands, emit, properties, report_record
 
 # % Group g rebalanced (memberid m): assigned: t [0], t [1]
 REBALANCED = re.compile(r"% Group \S+ rebalanced \(memberid (\S*)\): (assigned|revoked):?(.*)")

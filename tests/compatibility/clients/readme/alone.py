@@ -4,7 +4,7 @@ reader would look at the result before going on, the shell waits for it."""
 import shutil
 import subprocess
 
-import examples
+from tests.compatibility.clients.readme import examples
 
 # In namespaces of their own the commands share no ports with others, and all end together.
 SHELL = [

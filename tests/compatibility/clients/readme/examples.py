@@ -11,7 +11,7 @@ import re
 import shutil
 import subprocess
 
-import clients
+from tests.compatibility.clients import clients
 
 STEP = 10
 WORK_MS = 20

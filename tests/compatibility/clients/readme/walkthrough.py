@@ -8,10 +8,9 @@ import shlex
 import shutil
 import uuid
 
-import alone
-import clients
-import examples
-import timing
+from tests.compatibility.clients import clients
+from tests.compatibility.clients.readme import alone, examples
+from tests.harness import timing
 
 GROUPS_TOOL = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
 SCRIPT = """

@@ -7,9 +7,9 @@ names the APIs that tell addresses, and fails if one of those that are known for
 
 import collections
 
-import messages
-import wire
-from testbed import expect
+from tests.harness import wire
+from tests.integration.gateway import messages
+from tests.integration.gateway.testbed import expect
 
 IS_SHORT = True
 KNOWN = {

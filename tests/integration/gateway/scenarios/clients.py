@@ -6,9 +6,9 @@ be lost. Clients that cannot follow a coordinator (docs/reference/clients.md) ma
 
 import time
 
-import clients
-import readers
-from testbed import expect
+from tests.compatibility.clients import clients
+from tests.integration.gateway import readers
+from tests.integration.gateway.testbed import expect
 
 IS_SHORT = True
 AT_ONCE = 7

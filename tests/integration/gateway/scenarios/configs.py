@@ -2,8 +2,8 @@
 
 import re
 
-import brokers
-from testbed import WAIT_S, expect
+from tests.harness import brokers
+from tests.integration.gateway.testbed import WAIT_S, expect
 
 NEEDS_ROSTER = True
 SINCE_RELEASE = "4.2"

@@ -6,8 +6,8 @@ The kills come when all is committed, so each line must arrive once.
 import json
 import urllib.request
 
-import brokers
-from testbed import CLASSES, FREE_PORTS, expect
+from tests.harness import brokers
+from tests.integration.gateway.testbed import CLASSES, FREE_PORTS, expect
 
 IS_SHORT = True
 LINES = 300

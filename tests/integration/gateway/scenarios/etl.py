@@ -16,9 +16,9 @@ import re
 import subprocess
 import time
 
-import clients
-import firewall
-from testbed import CACHE, WAIT_S, expect
+from tests.compatibility.clients import clients
+from tests.integration.gateway import firewall
+from tests.integration.gateway.testbed import CACHE, WAIT_S, expect
 
 IS_SHORT = True
 PROGRAM = CACHE / "kgo.test"

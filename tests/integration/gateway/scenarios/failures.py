@@ -8,9 +8,8 @@ import contextlib
 import signal
 import time
 
-import firewall
-import readers
-from testbed import expect
+from tests.integration.gateway import firewall, readers
+from tests.integration.gateway.testbed import expect
 
 CLIENTS = ["java", "confluent-kafka", "confluent-kafka-new"]
 KAFKA = {

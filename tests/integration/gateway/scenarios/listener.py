@@ -3,9 +3,9 @@
 The commit succeeds at Kafka and at Roster. Kafka also sets the other member's offset back.
 """
 
-import brokers
-from metrics import Metrics
-from testbed import CLASSES, expect
+from tests.harness import brokers
+from tests.harness.metrics import Metrics
+from tests.integration.gateway.testbed import CLASSES, expect
 
 IS_SHORT = True
 

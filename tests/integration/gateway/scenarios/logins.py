@@ -9,14 +9,10 @@ import shutil
 import subprocess
 import urllib.request
 
-import acls
-import brokers
-import logins
-import messages
-import tokens
-import wire
-from certificates import Authority
-from testbed import BASE_PORTS, CACHE, WAIT_S, expect
+from tests.harness import acls, brokers, logins, tokens, wire
+from tests.harness.certificates import Authority
+from tests.integration.gateway import messages
+from tests.integration.gateway.testbed import BASE_PORTS, CACHE, WAIT_S, expect
 
 NEEDS_ROSTER = True
 SECURITY = "org.apache.kafka.common.security"

@@ -10,8 +10,8 @@ import signal
 import time
 import urllib.request
 
-import groups
-from testbed import expect
+from tests.harness import groups
+from tests.integration.gateway.testbed import expect
 
 NEEDS_ROSTER = True
 KAFKA = {"n": 3, "has_own_controller": True, "settings": {"broker.session.timeout.ms": 12_000}}

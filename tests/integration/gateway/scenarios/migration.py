@@ -5,7 +5,7 @@ Each record must be read once on the way, except by the client that goes round.
 
 import subprocess
 
-from testbed import WAIT_S, expect
+from tests.integration.gateway.testbed import WAIT_S, expect
 
 IS_SHORT = True
 NEEDS_ROSTER = True

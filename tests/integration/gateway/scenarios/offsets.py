@@ -1,8 +1,7 @@
 """Offsets survive an ACL that hides their topic and a restore, and go with a deleted topic."""
 
-import acls
-import wire
-from testbed import expect
+from tests.harness import acls, wire
+from tests.integration.gateway.testbed import expect
 
 NEEDS_ROSTER = True
 KAFKA = {

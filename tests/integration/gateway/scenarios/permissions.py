@@ -3,12 +3,10 @@
 Kafka has two brokers, so that many logins are at one that does not coordinate the group.
 """
 
-import acls
-import logins
-import wire
-from acls import CLUSTER, DELETE, DESCRIBE, GROUP, READ, TOPIC, allow, deny
-from apis import call
-from testbed import expect
+from tests.harness import acls, logins, wire
+from tests.harness.acls import CLUSTER, DELETE, DESCRIBE, GROUP, READ, TOPIC, allow, deny
+from tests.harness.apis import call
+from tests.integration.gateway.testbed import expect
 
 NEEDS_ROSTER = True
 SASL = "SASL_PLAINTEXT"
@@ -32,7 +30,9 @@ KAFKA = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS;User:root",
         "sasl.enabled.mechanisms": logins.SHA_512,
-        "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required;",
+        "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config": (
+            "org.apache.kafka.common.security.scram.ScramLoginModule required;"
+        ),
     },
 }
 SETTINGS = {

@@ -4,8 +4,8 @@ import concurrent.futures
 import json
 import re
 
-import brokers
-from testbed import CLASSES, expect
+from tests.harness import brokers
+from tests.integration.gateway.testbed import CLASSES, expect
 
 IS_SHORT = True
 NEEDS_ROSTER = True

@@ -4,10 +4,9 @@ java/KafkasGroups.java has the steps. They include groups that have only used Ka
 exactly-once application that changes from the classic protocol.
 """
 
-import brokers
-import logins
-import messages
-from testbed import CLASSES, expect
+from tests.harness import brokers, logins
+from tests.integration.gateway import messages
+from tests.integration.gateway.testbed import CLASSES, expect
 
 NEEDS_ROSTER = True
 SINCE_RELEASE = "4.2"

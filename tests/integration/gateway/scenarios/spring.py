@@ -5,8 +5,8 @@ Each record must arrive once, through a failover of Roster and a restart of the 
 
 import subprocess
 
-import brokers
-from testbed import CACHE, HERE, WAIT_S, expect
+from tests.harness import brokers
+from tests.integration.gateway.testbed import CACHE, HERE, WAIT_S, expect
 
 CLASSES = CACHE / "spring-classes"
 BATCH = 10

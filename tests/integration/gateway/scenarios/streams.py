@@ -9,9 +9,8 @@ import collections
 import random
 import re
 
-import brokers
-import http_api
-from testbed import CLASSES, expect
+from tests.harness import brokers, http_api
+from tests.integration.gateway.testbed import CLASSES, expect
 
 IS_SHORT = True
 WORDS = [f"word{i}" for i in range(20)]

@@ -8,8 +8,8 @@ protocol of transactions, so some transactions by hand use the older one first.
 import pathlib
 import runpy
 
-import messages
-from testbed import expect
+from tests.integration.gateway import messages
+from tests.integration.gateway.testbed import expect
 
 ETL = runpy.run_path(str(pathlib.Path(__file__).with_name("etl.py")))
 IS_SHORT = True

@@ -6,7 +6,7 @@ Roster's own table of the group must show the same ends and lags as Kafka's tool
 import datetime
 import re
 
-from testbed import expect
+from tests.integration.gateway.testbed import expect
 
 
 def play(testbed):

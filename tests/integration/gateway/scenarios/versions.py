@@ -1,7 +1,7 @@
 """The gateway advertises each API and version of a broker, except those with a reason below."""
 
-import messages
-from testbed import expect
+from tests.integration.gateway import messages
+from tests.integration.gateway.testbed import expect
 
 IS_SHORT = NEEDS_ROSTER = True
 # API: the first version that is missing, and why.
