@@ -248,6 +248,8 @@ static void describe_one(struct coordinator *c,
         look_up_topics(c, req, &out->members[i].assignment);
         look_up_topics(c, req, &out->members[i].target_assignment);
     }
+    /* As in Kafka, one forbidden topic fails the whole group, since assignments reveal topic
+     * names. */
     for (int32_t i = 0; i < out->members_count && !access_is_super(&c->access, req->principal);
          i++) {
         if (!may_describe(c, req, &out->members[i].assignment) ||

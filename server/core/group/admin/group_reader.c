@@ -28,7 +28,9 @@ static bool is_large(const struct group_slot *slot)
                LIMIT_READ_AT_ONCE_BYTES;
 }
 
-/* The group has changed during the first attempt. */
+/* The group has changed during the first attempt. Another such attempt might never finish in a busy
+ * group, so this one cannot fail: a large group is read from a pinned version, R17 (frozen
+ * snapshots), and any other without yielding. */
 static struct group_reader begin_again(struct coordinator *c,
                                        struct request *req,
                                        struct span name,

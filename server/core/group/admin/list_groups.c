@@ -86,6 +86,8 @@ static const void *list(struct coordinator *c, struct request *req)
     response->groups = response_elements(req, list_groups_response_group_schema(), max);
     for (const struct group_slot *slot;
          response->groups_count < max && (slot = state_next_group(c->state, &at)) != NULL;) {
+        /* Roster has at most a copy of the offsets of Kafka's groups, which Kafka's brokers
+         * list. */
         if (group_routes_is_upstream(c->state, slot->committed->name) ||
             (!sees_all &&
              !authorize_allows(c, req, ACL_DESCRIBE, ACL_GROUP, slot->committed->name))) {

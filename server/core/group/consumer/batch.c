@@ -58,11 +58,15 @@ bool batch_is_epoch_locked(const struct group_runtime *runtime)
     return runtime->consumer->target_job != 0 || runtime->consumer->scan.locks_epoch;
 }
 
+/* A record is computed from the member's committed state. A second one in the same batch would not
+ * know of the first, and overwrite its effect. */
 bool batch_has_session(const struct group_runtime *runtime, const struct member_session *session)
 {
     return session->consumer->batch == runtime->consumer->batch.number;
 }
 
+/* The committed epoch does not change while a batch is collected, so all its records name the same
+ * next epoch, and cost one target together. */
 int32_t batch_next_epoch(const struct group_runtime *runtime)
 {
     return runtime_next_generation(runtime);
@@ -304,6 +308,8 @@ bool batch_add_join(struct coordinator *c,
         wait_for_epoch(c, runtime, req);
         return false;
     }
+    /* Joins in the open batch are not in the state yet, so a retry or a second client with the same
+     * instance id has passed the handler's checks. It is decided again after apply. */
     if ((old != NULL && batch_has_session(runtime, old)) ||
         (has_new_id && is_claimed(runtime, record->member_id, record->instance_id))) {
         pending_write_wait(c, runtime, req);
@@ -374,6 +380,7 @@ static void session_put(struct coordinator *c,
     member_principal_set(c, session, claim->principal);
     session->member = member->id;
     session->consumer->progress.created = c->next_sequence;
+    /* These describe the previous incarnation. The new one has acknowledged nothing. */
     session->consumer->progress.acknowledged = 0;
     session->consumer->uncertain_epoch = 0;
     session->has_synced = true;
@@ -423,6 +430,7 @@ static void on_failed(struct coordinator *c,
         response_send_error(c, req, outcome->error);
     }
     pending_leaves_complete(c, &runtime->proposed_leaves, outcome->error);
+    /* After a timeout the batch may still be applied, and on_applied() then needs its claims. */
     if (outcome->is_rejected) {
         audit_settle(outcome->data, outcome->error);
         batch_close(&cg->batch);

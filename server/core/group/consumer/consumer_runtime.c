@@ -66,6 +66,8 @@ void consumer_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
     int8_t pending = runtime->slot->committed->consumer->pending_cause;
     /* Spares cannot always be recognized from the target. No timer would then end their wait. */
     bool is_delay_lost = pending == CAUSE_DELAY && !deadline_is_set(&cg->placement.due);
+    /* The target was provisional, and the back-offs or warm-ups that would have ended it were known
+     * only to the previous leader. */
     if (pending == CAUSE_BACKOFF || pending == CAUSE_WARMUP || is_delay_lost) {
         cg->requested = (enum rebalance_cause)pending; /* R1 (state implies action) */
     }
@@ -153,6 +155,7 @@ void consumer_runtime_redirect(struct coordinator *c, struct group_runtime *runt
 {
     struct request_list *lists[LISTS];
     each_list(runtime->consumer, lists);
+    /* Requests whose batch is in flight can still get its result. */
     for (int i = runtime->pending_writes > 0 ? 1 : 0; i < LISTS; i++) {
         ready_redirect_all(c, lists[i]);
     }
@@ -166,6 +169,7 @@ void consumer_runtime_orphan(struct coordinator *c, struct group_runtime *runtim
     each_list(runtime->consumer, lists);
     for (int i = 0; i < LISTS; i++) {
         for (struct request *req; (req = request_list_pop(lists[i])) != NULL;) {
+            /* Their completed steps were deleted with the group, so they start over. */
             req->done = 0;
             req->attempts = 0;
             request_list_push(&c->orphans, req);

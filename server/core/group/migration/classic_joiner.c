@@ -132,6 +132,7 @@ static bool has_common(struct coordinator *c,
         }
     }
     uint64_t key = set->keys[__builtin_ctz(~blockers->found)];
+    /* The cached protocol must suit all members, including the one that this check left out. */
     if (except == NULL || !except->consumer->is_classic ||
         session_view_protocol(&(struct session_view){.member = except}, key).name.len > 0) {
         own->common = key;

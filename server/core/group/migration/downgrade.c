@@ -68,6 +68,7 @@ void downgrade_group(struct coordinator *c, struct group_runtime *runtime)
         return; /* unreachable: each join was checked for a common protocol */
     }
     struct buf records = BUF_EMPTY;
+    /* The group has no group leader yet to watch its topics, so it is marked for a rebalance. */
     struct record_group_downgraded record = {
         .group = group->id,
         .generation = group->generation,

@@ -128,6 +128,7 @@ void sync_group_handle(struct coordinator *c, struct request *req)
     const struct sync_group_request *request = req->body;
     bool is_incomplete =
         span_is_null(request->protocol_type) || span_is_null(request->protocol_name);
+    /* From v5 on, both fields are required (KIP-559). */
     if (req->api_version >= 5 && is_incomplete && request->group_id.len > 0) {
         rejection_log_sync(c, req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         request_reject(c, req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);

@@ -29,6 +29,8 @@ static bool is_released(const struct group *group, const struct member *member)
     return true;
 }
 
+/* A classic client learns of an assignment only by rejoining, for which an eager one stops all
+ * work. So a member that waits for partitions rejoins once, when all of them are free. */
 static bool must_rejoin(const struct group *group, const struct member *member)
 {
     const struct consumer_member *consumer = member->consumer;
@@ -64,6 +66,7 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct requ
     consumer_runtime_charge(c, member);
     c->counters.heartbeats++;
     if (must_rejoin(group, member)) {
+        /* Heartbeats alone must not let a stuck client keep partitions that it has to revoke. */
         mixed_join_start_timeout(c, session, member);
         request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
     } else {

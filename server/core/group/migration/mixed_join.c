@@ -32,6 +32,7 @@ static void answer(struct coordinator *c,
                    struct request *req)
 {
     const struct join_group_request *request = req->body;
+    /* With no leader named, every client acts as a follower and computes no assignment. */
     struct join_result answer = {
         .generation = member->consumer->epoch,
         .protocol_type = SPAN_LITERAL("consumer"),
@@ -60,6 +61,8 @@ static void advance(struct coordinator *c,
         answer(c, session, member, req);
         return;
     }
+    /* A JoinGroup always counts as a report. An eager client has given up everything before it
+     * joins, and a cooperative one lists what it still owns (KIP-429). */
     struct consumer_report report = {
         .is_given = true,
         .partitions = classic_joiner_report(joiner, c),
@@ -210,6 +213,8 @@ void mixed_join(struct coordinator *c, struct group_slot *slot, struct request *
                    req->api_version >= 4;
     struct member_session *session = joiner.old == NULL ? NULL : session_of(runtime, joiner.old);
     if (gets_id) {
+        /* Unlike in a classic group, the id is not stored. No rebalance waits for it, and a join
+         * with an unknown id adds a member, so it also survives a failover. */
         join_respond_error(c, req, KAFKA_MEMBER_ID_REQUIRED, joiner.member_id);
     } else if (session != NULL && session->removal != CAUSE_NONE) {
         pending_write_wait(c, runtime, req); /* R6 (removal in flight) */

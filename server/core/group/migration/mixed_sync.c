@@ -27,7 +27,9 @@ static int16_t check(const struct group *group,
     if (has_other_type || has_other_name) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
-    /* A newer target would replace this assignment at once. */
+    /* A newer target would replace this assignment at once. A member that is revoking still gets
+     * it: it stays at the old epoch until it has revoked, and only this response tells it what to
+     * give up. */
     bool is_behind = group->consumer->assignment_epoch > consumer->epoch;
     return is_behind && consumer->state != CONSUMER_UNREVOKED ? KAFKA_REBALANCE_IN_PROGRESS
                                                               : KAFKA_NONE;

@@ -227,6 +227,7 @@ static bool must_wait(const struct group_runtime *runtime)
      * type is rejected without waiting. */
     bool is_between = group->members_count > 0 && !group->has_assignment &&
                       span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
+    /* A member id in flight will add a pending session, which a consumer group cannot have. */
     return runtime->pending_writes > 0 || runtime->pending_proposed > 0 || is_between;
 }
 

@@ -48,6 +48,7 @@ static void add_holders(struct progress *p, uint64_t id, int32_t partition)
 
 static void add_pause(struct progress *p, const struct policy_rule *pause)
 {
+    /* Having no owner is not enough. Until a target omits the shard, it can still be granted. */
     if (!group_pause_is_in_target(p->group,
                                   group_policy_pause(p->group, pause->subject, pause->partition))) {
         p->response->is_done = false;

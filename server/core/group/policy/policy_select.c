@@ -126,6 +126,8 @@ static struct request_error add_named(struct selection *s, struct span name, boo
 {
     const uint8_t *slash = is_shard && name.len > 0 ? memchr(name.data, '/', name.len) : NULL;
     struct span topic = slash == NULL ? name : span_of(name.data, (size_t)(slash - name.data));
+    /* Authorized before the lookup, so that the error does not reveal what exists: R27
+     * (authorization). */
     struct request_error denial = authorize_item(s->c, s->req, ACL_READ, ACL_TOPIC, topic);
     if (denial.error != KAFKA_NONE) {
         return denial;

@@ -203,6 +203,8 @@ static struct request_error begin(struct coordinator *c,
                                        .removes_owner = request->remove_owner,
                                        .shards = seek->shards,
                                        .shards_count = seek->shards_count};
+    /* An owner's next commit would undo the seek, so its shards are paused and released first. Only
+     * if nobody can own them are the offsets set at once: R31 (seeks). */
     bool waits =
         group_seek_is_waiting(group) || group_seek_progress(c->state, group, seek) != SEEK_DONE;
     struct request_error failure = waits            ? upgrade_check_policy(c, slot, req)
@@ -273,6 +275,8 @@ static struct request_error decide(struct coordinator *c, struct request *req)
     const struct group_seek_request *request = req->body;
     struct group_slot *slot = state_group(c->state, request->group_id);
     const struct group *group = slot == NULL ? &missing : slot->committed;
+    /* Setting the offsets again would discard the progress made since the first attempt. The
+     * request itself also ends here, when it is dispatched after its record. */
     if (!request->validate_only && group_seek_has_id(group, request->id)) {
         return respond_to_retry(c, req, slot);
     }

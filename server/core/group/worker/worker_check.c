@@ -134,6 +134,8 @@ bool worker_check_denies(struct worker_heartbeat *hb, const struct member *membe
          ranges_are_denied(hb, consumer_revoking(member)))) {
         return true;
     }
+    /* A join is authorized again once its member exists. Another join with this id may have created
+     * it, with other topics. */
     hb->is_permitted = is_worker;
     return false;
 }
@@ -174,6 +176,8 @@ static bool is_replaced(const struct worker_heartbeat *hb)
 
 void worker_respond_unknown_member(const struct worker_heartbeat *hb, const char *why)
 {
+    /* UNKNOWN_MEMBER_ID would make the worker rejoin, and compete with its successor for the
+     * name. */
     if (is_replaced(hb)) {
         worker_respond_replaced(hb);
         return;

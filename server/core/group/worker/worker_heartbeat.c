@@ -84,6 +84,8 @@ static void renew_session(struct worker_heartbeat *hb)
     if (consumer->worker == NULL) {
         consumer->worker = memory_new(sizeof *consumer->worker);
     }
+    /* A fenced worker's session must run out, since that frees its shards if it never stops: R24
+     * (worker leases). */
     if (consumer_is_fenced(hb->member)) {
         return;
     }
@@ -151,6 +153,8 @@ static bool propose_changes(struct worker_heartbeat *hb)
     }
     worker_reconcile(hb, &record);
     bool is_blocked = !batch_is_open(hb->runtime) || batch_has_session(hb->runtime, hb->session);
+    /* A response confirms the heartbeat's releases, so those cannot wait. Other steps can, and then
+     * a busy group does not delay the renewal of the lease. */
     bool can_defer = record.released_count == 0 && hb->member->consumer->worker->version != 0;
     bool takes_step = record.is_step && !(is_blocked && can_defer);
     if (!takes_step && record.offsets_count == 0) {
@@ -200,6 +204,8 @@ static void decide(struct worker_heartbeat *hb)
     } else if (propose_changes(hb)) {
         return;
     } else if (consumer_is_fenced(hb->member)) {
+        /* Only after propose_changes(): a fenced worker still holds its shards, and may store its
+         * final offsets and release them. */
         worker_respond_unknown_member(hb, "The member was fenced, and the leader's log says why.");
     } else {
         worker_poll(hb);
@@ -239,6 +245,8 @@ void worker_heartbeat_handle(struct coordinator *c, struct request *req)
         worker_join(hb, slot);
         return;
     }
+    /* The member may have been removed and added again while the heartbeat waited. A response would
+     * then grant a lease on a session that this heartbeat has not renewed. */
     if (!consumer_is_worker(member) || member->consumer->is_away ||
         departed_by_restore(c, member) || (hb->renewed != 0 && hb->renewed != member->id)) {
         worker_respond_unknown_member(hb, "No running worker has this id.");

@@ -97,6 +97,8 @@ static void take_name(const struct worker_heartbeat *hb,
                                                    "A member of another user has or reserves this "
                                                    "name. Remove it, or choose another name."));
     } else if (!holder->consumer->is_away && hb->request->rejoin) {
+        /* A restart may take the name from a running holder, but an automatic rejoin may not.
+         * Otherwise two workers with one name would keep replacing each other. */
         reject_rejoin(hb, holder);
     } else if (!holder->consumer->is_away) {
         fence_holder(hb, session, holder);
@@ -128,6 +130,8 @@ static void warn_of_missing_topic(const struct worker_heartbeat *hb)
 void worker_join(struct worker_heartbeat *hb, struct group_slot *slot)
 {
     const struct worker_heartbeat_request *request = hb->request;
+    /* Only a worker's first heartbeat joins. Any other comes from a member that was removed, whose
+     * worker must first stop its work, or is a delayed duplicate: R25 (unordered heartbeats). */
     if (request->version != 0 || request->leaving || hb->renewed != 0 ||
         (hb->req->done & STEP_JOINED) != 0 ||
         departed_has(hb->c, request->group_id, request->member_id)) {
@@ -180,6 +184,8 @@ static bool propose_change(const struct worker_heartbeat *hb,
     return false;
 }
 
+/* The worker stays a member while it finishes its work. Without topics, all its shards are revoked,
+ * and each moves as soon as it is released. */
 void worker_join_unsubscribe(struct worker_heartbeat *hb)
 {
     const struct member *member = hb->member;

@@ -104,10 +104,13 @@ void worker_leave_handle(struct coordinator *c, struct request *req)
     if (!request->is_expiry && authorize_rejects_other_user(c, req, member)) {
         return;
     }
+    /* Even for an unknown member, since the leave may have overtaken the first heartbeat. */
     departed_add(c, request->group_id, request->member_id);
     bool is_done = member == NULL || !consumer_is_worker(member) ||
                    departed_by_restore(c, member) ||
                    (member->consumer->is_away && request->back_ms > 0);
+    /* A deposed leader may not know a member that still exists, and must not confirm its
+     * removal. */
     if (is_done && !read_barrier_delays(c, req)) {
         respond_ok(c, req);
     } else if (!is_done && !runtime_waits_for_removal(c, slot, member, req)) {

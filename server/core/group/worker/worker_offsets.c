@@ -95,6 +95,7 @@ static const char *add(struct collector *collector,
         }
         progress.offset = entry->offset;
         progress.metadata = offset_metadata_encode(hb->scratch, entry);
+        /* Workers repeat their offsets, and an idle one should cost no log entry. */
         if (row != NULL && row->offset == progress.offset && !has_record_in_flight(hb) &&
             span_compare(offset_row_metadata(row), progress.metadata) == 0) {
             return NULL;

@@ -40,6 +40,8 @@ static int64_t due_of(const struct worker_heartbeat *hb, uint64_t version)
     if (hb->req->skips_long_poll || is_newly_drained) {
         return hb->received_ms;
     }
+    /* This version was sent before, so either the response was lost or the worker ignores it. An
+     * immediate response would let the latter spin. */
     if (version != (uint64_t)hb->request->version && !hb->has_written &&
         version == worker->sent_version) {
         return hb->received_ms + LIMIT_RETELL_MS;
@@ -48,11 +50,14 @@ static int64_t due_of(const struct worker_heartbeat *hb, uint64_t version)
         return hb->received_ms;
     }
     int64_t wait_ms = hb->request->wait_ms < 0 ? LIMIT_HOLD_MS : hb->request->wait_ms;
+    /* The worker's next heartbeat carries its release or readiness, so a long poll would delay the
+     * handover. */
     if (consumer_revoking(hb->member).count > 0 ||
         placement_incoming(hb->runtime, hb->member).count > 0) {
         wait_ms = min(wait_ms, max(worker->revoke_poll_ms, LIMIT_ASK_FIRST_MS));
     }
     int64_t due_ms = hb->received_ms + wait_ms;
+    /* Limits the rate of idle heartbeats, whatever wait_ms asks for. */
     return hb->has_written ? due_ms
                            : max(due_ms, worker->drained_ms + IDLE_HEARTBEAT_MS - SECOND_MS);
 }

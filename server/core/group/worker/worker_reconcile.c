@@ -15,6 +15,8 @@ static struct range_set released_of(const struct worker_heartbeat *hb)
     for (int32_t i = 0; i < max; i++) {
         const struct worker_shard *named = &hb->request->released[i];
         struct shard_id id = shard_id_read(hb->c->state, named->shard);
+        /* The owner epoch keeps a delayed release from freeing a shard that the worker has regained
+         * since, and is working on: R25 (unordered heartbeats). */
         if (shard_id_held(id, hb->member, named->owner_epoch) != NULL) {
             ranges[count++] = (struct range){id.topic->id, id.partition, 1};
         }
@@ -85,6 +87,7 @@ static void take_step(const struct worker_heartbeat *hb,
     struct range_set revoked = range_set_minus(arena, &owned, &target);
     struct range_set lacking = range_set_minus(arena, &target, &owned);
     int64_t kept = range_set_partitions(&owned) - range_set_partitions(&revoked);
+    /* The shards gained in one step share a version, and so must fit into one response. */
     int64_t fits = LIMIT_HEARTBEAT_SHARDS - (hb->request->delta ? 0 : kept);
     int64_t room = room_of(hb, &target) + range_set_partitions(&released);
     struct range_set gained = take_free(hb, &lacking, room < fits ? room : fits);
@@ -92,6 +95,8 @@ static void take_step(const struct worker_heartbeat *hb,
 
     record->lacks_some = range_set_partitions(&gained) < range_set_partitions(&lacking);
     bool settles = !record->lacks_some && revoking.count == 0;
+    /* A worker that only waits for other members' releases writes nothing per heartbeat. It needs a
+     * record when shards move, when it reaches its target, and when it first falls behind. */
     record->is_step = released.count + revoked.count + gained.count > 0 || settles ||
                       member->consumer->state == CONSUMER_STABLE;
     record->released = ranges_write(arena, released.ranges, released.count);

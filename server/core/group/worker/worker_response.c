@@ -91,6 +91,8 @@ static struct worker_offset offset_of(const struct worker_heartbeat *hb, struct 
     const struct offset_row *row = offsets_find(&hb->group->offsets, id.topic->id, id.partition);
     struct worker_offset item = offset_metadata_decode(row);
     int64_t end = lineage_shard(id.topic, id.partition)->end;
+    /* A child of a shard that the group has read starts at its beginning, or the records since the
+     * split or merge would be skipped: R21 (lineage). */
     if (row == NULL && hb->member->consumer->worker->starts_latest && end > 0 &&
         !lineage_continues(hb->group, id.topic, id.partition)) {
         item.offset = end;

@@ -37,6 +37,8 @@ static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
     struct consumer_owners_interval owner =
         consumer_owners_from(search->group->consumer->owners, id, partition, &search->owners_place);
     *end = owner.end < *end ? owner.end : *end;
+    /* An unowned partition of a newer topic may be a recreation of one on which a worker still has
+     * a lease; see deleted_topic.h. */
     if (owner.member != 0 ? owner.member != search->member->id : id > search->deleted_topic) {
         return false;
     }
@@ -127,6 +129,8 @@ bool consumer_advance_propose(struct coordinator *c,
 {
     const struct consumer_member *consumer = member->consumer;
     struct arena *arena = &c->effects.arena;
+    /* A step within an epoch keeps the previous epoch, by which a client that has missed the last
+     * bump is recognized: R13 (lost responses). */
     struct record_consumer_current record = {
         .group = runtime->slot->committed->id,
         .member = member->id,
@@ -157,6 +161,7 @@ static bool includes_assignment(struct coordinator *c,
                         !span_is_null(request->subscribed_topic_regex);
     bool is_full =
         request->rebalance_timeout_ms != -1 && names_topics && request->topic_partitions_count >= 0;
+    /* It is also repeated throughout a revocation, since librdkafka can otherwise miss it. */
     return request->member_epoch == 0 || is_full || (req->done & STEP_ASSIGNED) != 0 ||
            member->consumer->state == CONSUMER_UNREVOKED ||
            consumer_report_needs_resend(c, notes, member);
@@ -180,6 +185,9 @@ void consumer_advance(struct coordinator *c,
                       struct request *req)
 {
     const struct group *group = runtime->slot->committed;
+    /* A request takes at most one step. The next one depends on how the client reacts to this
+     * response, which its present report cannot show. A changed subscription may require a
+     * revocation even before there is a new target. */
     bool has_advanced = (req->done & STEP_ADVANCED) != 0 && member->consumer->epoch != 0;
     bool is_settled = consumer_is_reconciled(group, member) && (req->done & STEP_CHANGED) == 0;
     consumer_report_acknowledge(c, &session->consumer->progress, member, req);
@@ -200,6 +208,7 @@ void consumer_advance(struct coordinator *c,
         send_response(c, session, member, req);
         return;
     }
+    /* The client has done its part, and must not be removed because the log is slow. */
     if (outcome.state != CONSUMER_UNREVOKED || outcome.epoch > member->consumer->epoch) {
         consumer_session_extend_revoke(c, session, member);
     }

@@ -72,7 +72,9 @@ static void leave(struct coordinator *c,
     wait_for_removal(c, runtime, req);
 }
 
-/* A static member leaves with epoch -2. It keeps its partitions, except those being revoked. */
+/* A static member leaves with epoch -2. It keeps its partitions, except those being revoked. Its
+ * successor can then resume them without a rebalance (KIP-345). The others are free at once, since
+ * the client has stopped. */
 static void leave_temporarily(struct coordinator *c,
                               struct group_runtime *runtime,
                               struct member_session *session,
@@ -139,6 +141,8 @@ static bool is_superseded(const struct member_session *session,
            (req->done & STEP_ADVANCED) == 0 && member->consumer->epoch != 0;
 }
 
+/* Runs again after each of the request's records is applied; req->done has the completed steps. The
+ * epoch is validated only before the first, since the request's own record may raise it. */
 static void handle_regular(struct coordinator *c,
                            struct group_runtime *runtime,
                            struct member_session *session,
@@ -178,6 +182,9 @@ static void handle_regular(struct coordinator *c,
             return;
         }
     }
+    /* A request with the previous epoch was written before the client saw its latest assignment.
+     * Reconciling would take the partitions missing from its report as released, while a delayed
+     * response may still assign them. */
     bool is_lost_response =
         (req->done & STEP_ADVANCED) == 0 && request->member_epoch != member->consumer->epoch;
     if (is_lost_response) {
@@ -220,6 +227,8 @@ void consumer_heartbeat(struct coordinator *c, struct group_slot *slot, struct r
 {
     const struct consumer_group_heartbeat_request *request = req->body;
     consumer_runtime_check_topics(c, runtime_of(c, slot));
+    /* Only a join or a leave shows that a fenced client has given up its partitions. Its regular
+     * heartbeats get UNKNOWN_MEMBER_ID from handle_member(). */
     const struct member *named = request->member_epoch > 0
                                      ? NULL
                                      : group_find_member(slot->committed, consumer_member_id(req));

@@ -30,6 +30,7 @@ static const char *validate(const struct request *req)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
     int32_t epoch = request->member_epoch;
+    /* From v1 on the client generates its id, so that a retried join is recognized (KIP-1082). */
     bool must_have_id = req->api_version >= 1 || epoch != 0;
     if (must_have_id && request->member_id.len == 0) {
         return "MemberId can't be empty.";
@@ -87,6 +88,8 @@ static bool names_are_denied(struct coordinator *c, struct request *req)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
     int32_t count = request->subscribed_topic_names_count;
+    /* A delayed request passes here on every dispatch, but each name is authorized once: R27
+     * (authorization). */
     if (req->permitted_names >= count || access_is_super(&c->access, req->principal)) {
         return false;
     }

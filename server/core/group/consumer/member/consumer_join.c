@@ -103,6 +103,8 @@ static bool find_old(struct coordinator *c,
                 "A worker of another user has or reserves this name. Choose another instance id."));
         return false;
     }
+    /* Unlike in a classic group, a live holder keeps its instance id until it leaves with epoch -2
+     * (KIP-848). A classic holder never announces that, so it can always be replaced. */
     bool is_free = holder != NULL && (holder->consumer->is_away || holder->consumer->is_classic);
     if (holder != NULL && *old != holder && !is_free) {
         session_check_instance(c, slot, request->instance_id, member_id); /* for the log */
@@ -220,6 +222,10 @@ static void continue_join(struct coordinator *c, struct group_runtime *runtime, 
     }
 }
 
+/* Epoch 0 may come from a new client, from one that has lost its partitions and starts again, or be
+ * a retry or a delayed duplicate: R13. The first two need a record, and the others should not
+ * disturb the member that an earlier join created. Requests can overtake each other while they
+ * wait, so req->sequence gives their order of arrival. */
 void consumer_join(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
     struct group_runtime *runtime = slot->runtime;
@@ -245,6 +251,8 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct reques
     if (session != NULL && session->removal != CAUSE_NONE) {
         pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
     } else if (old == NULL && req->gone) {
+        /* The client has disconnected, so the member would only hold partitions until it
+         * expires. */
         consumer_respond_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE, SPAN_NULL);
     } else if (old == NULL) {
         consumer_join_as_new(c, runtime, req, &record);
@@ -257,6 +265,8 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct reques
         consumer_response(c, req, session->runtime->slot->committed, old, true);
     } else if (is_unassigned(old) && span_equal(old->member_id, record.member_id) &&
                consumer_member_compare(req, slot->committed, old, &record) == MEMBER_SAME) {
+        /* A retry of a join that was committed but never answered. There is nothing to fence, and a
+         * bump for each retry would make the target that it waits for stale again. */
         req->done |= STEP_JOINED;
         req->epoch = slot->committed->generation;
         continue_join(c, runtime, req);

@@ -62,6 +62,7 @@ struct record_consumer_member consumer_member_record(struct coordinator *c,
         .regex = regex_of(req, member),
         .server_assignor = request->server_assignor,
     };
+    /* A client omits the fields that have not changed since its last heartbeat (KIP-848). */
     if (had != NULL && request->subscribed_topic_names_count < 0) {
         record.topics = had->topics;
         record.topics_count = had->topics_count;

@@ -108,6 +108,8 @@ void consumer_response(struct coordinator *c,
                        const struct member *member,
                        bool has_assignment)
 {
+    /* A deposed leader's assignment could give a partition a second owner: R9 (frozen leader). One
+     * that the client already has changes nothing, and needs no barrier. */
     if (has_assignment && read_barrier_is_needed(c) && !is_known(c, req, member) &&
         read_barrier_delays(c, req)) {
         return;
@@ -136,6 +138,8 @@ void consumer_respond_left(struct coordinator *c, struct request *req)
 
 /* ---- Errors ---- */
 
+/* A rejected join should not leave behind the group that was created for it. Apply keeps the group
+ * if another client has used it meanwhile. */
 static void delete_created_group(struct coordinator *c, const struct request *req)
 {
     struct requester requester = requester_of(req);

@@ -32,11 +32,16 @@ int16_t consumer_session_identify(struct coordinator *c,
     return is_one ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
 }
 
+/* libraft checks once per election timeout whether it has heard from a majority, so a leader that
+ * is cut off just after a check steps down only at the second one after it. */
 int32_t consumer_session_stale_leader_ms(const struct coordinator *c)
 {
     return 2 * c->limits.election_timeout_ms + 100;
 }
 
+/* A deposed leader may still renew a lease after its successor has restarted the session timeout.
+ * The lease is shorter than the session by that overlap, so that it ends before the shards are
+ * reassigned: R24 (worker leases). */
 int32_t consumer_session_lease_ms(const struct coordinator *c, const struct member *member)
 {
     int32_t session = member->session_timeout_ms;
@@ -138,6 +143,8 @@ void consumer_session_arm_revoke(struct coordinator *c,
     if (member->consumer->state != CONSUMER_UNREVOKED || member->consumer->is_away) {
         deadline_clear(&c->deadlines, &session->consumer->revoke_due);
     } else if (!deadline_is_set(&session->consumer->revoke_due)) {
+        /* A running timeout is not restarted, or further changes would let a client hold a
+         * partition indefinitely. */
         consumer_session_set_revoke_deadline(c, session, c->now_ms + member->rebalance_timeout_ms);
     }
 }

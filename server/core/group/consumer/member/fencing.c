@@ -15,6 +15,9 @@ bool fencing_has_stopped(enum rebalance_cause removal)
 bool fencing_is_needed(const struct member_session *session)
 {
     const struct member *member = session_member(session);
+    /* A worker relies on its lease until it expires, so only its own word or that expiry frees its
+     * shards: R24 (worker leases). A Kafka consumer that misses its revocation timeout is removed
+     * at once, as in Kafka. */
     bool may_work =
         member != NULL && (session->removal == CAUSE_OPERATOR ||
                            (consumer_is_worker(member) && !fencing_has_stopped(session->removal)));
@@ -53,6 +56,8 @@ void fencing_on_heartbeat(struct coordinator *c,
                                SPAN_LITERAL("An operator has removed the member."));
         return;
     }
+    /* A client gives up all its partitions before it rejoins or leaves (KIP-848), so they can move
+     * now, without waiting for the session to expire. */
     if (session->removal == CAUSE_NONE) {
         consumer_session_log_left(c, session, false);
         session_schedule_removal(c, session, CAUSE_LEAVE);

@@ -65,6 +65,8 @@ void long_poll_begin(struct coordinator *c,
         return;
     }
     const struct member *member = session_member(session);
+    /* Lets a release wake just the worker that waits for the shard, without visiting all
+     * members. */
     if (member->consumer->state != CONSUMER_STABLE) {
         index_target(session->runtime->consumer, member);
     }

@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/member/reconcile.h"
 
+/* A heartbeat without a list of partitions means "unchanged", not "none". */
 static bool has_released(const struct reconcile_input *input, const struct range_set *ranges)
 {
     return ranges->count == 0 ||
@@ -66,9 +67,14 @@ static struct reconcile_outcome advance(const struct reconcile_input *input,
     return outcome;
 }
 
+/* Revocation comes before assignment (KIP-848): the member stays at its epoch until the client has
+ * reported giving up what is not in its target. A partition is free for others as soon as it is in
+ * neither list of the outcome, so it must stay in one while the client might use it. */
 struct reconcile_outcome reconcile(const struct reconcile_input *input, struct arena *arena)
 {
     const struct range_set none = {0};
+    /* A join reports no partitions, but it may be a delayed duplicate from a client that has some
+     * by now. So its report releases nothing. */
     if (input->epoch == 0) {
         return advance(input, &none, &input->revoking, arena);
     }
@@ -79,6 +85,8 @@ struct reconcile_outcome reconcile(const struct reconcile_input *input, struct a
     }
     struct range_set surplus = range_set_minus(arena, &input->owned, &input->target);
     struct range_set released = range_set_or(arena, &surplus, revoking);
+    /* The absence of a partition that the client has never reported is ambiguous: it may have been
+     * released, or the response that assigns it may be yet to be processed. */
     struct range_set in_flight = range_set_and(arena, &released, &input->unacknowledged);
     if (!has_released(input, &surplus)) {
         return revoke(input, &surplus, &in_flight, arena);

@@ -247,6 +247,8 @@ static void propose_move(struct coordinator *c,
         .targets_count = 2,
     };
     struct buf records = BUF_EMPTY;
+    /* An epoch has only one target (guarantee 2), so the edit needs a new epoch. Both are in one
+     * proposal, or the assignor would run for that epoch. */
     record_append(&records, RECORD_CONSUMER_IMBALANCE, &bump);
     record_append(&records, RECORD_CONSUMER_TARGET, &target);
     if (target.pending_cause == CAUSE_WARMUP) {

@@ -17,6 +17,7 @@ static uint64_t key_of(uint64_t topic, int32_t partition)
     return (hash_of_id(topic) >> 1) + (uint64_t)partition + 1;
 }
 
+/* A report counts only for the ownership that it came from, so a new owner is not blamed for it. */
 static bool is_failing(const struct group *group, const struct failure_report *report)
 {
     const struct assigned_range *range =
@@ -62,6 +63,8 @@ static void sweep(void *ctx, struct deadline *deadline)
             drop(c, failures, shard);
         } else if (age_ms >= LIMIT_FAILURE_MEMORY_MS &&
                    age_ms >= LIMIT_FAILURE_MEMORY_RUNS * shard->interval_ms) {
+            /* This ends the ejection of its former owners, which only a new target can give
+             * shards. */
             target_request(c, cg->runtime, CAUSE_LOAD);
             drop(c, failures, shard);
         }
@@ -146,6 +149,7 @@ void failures_report(struct coordinator *c,
     if (shard == NULL) {
         return;
     }
+    /* Heartbeats repeat the running count, so only its increase is new. */
     int32_t known = shard->report.owner_epoch == report->owner_epoch ? shard->report.count : 0;
     if (report->count > known) {
         c->counters.shard_failures += (uint64_t)(report->count - known);

@@ -265,12 +265,14 @@ struct assignor_result placement_assign(const struct job *job, struct arena *scr
     apply_pins(&run);
     placement_release_substitutes(&run);
     struct assignor_result result;
+    /* Spares wait only to avoid moves, which does not justify leaving shards without an owner. */
     do {
         result = assign_active(&run);
     } while (placement_limit(&run) > 0 && activate_spares(&run));
     placement_keep_unowned(&run);
     placement_avoid_ejected(&run);
     placement_retain(&run);
+    /* The plan records where shards will end up, so it is written before moves are deferred. */
     write_plan(&run);
     placement_write_former(&run);
     result.moves = count_moves(&run, result.moves);

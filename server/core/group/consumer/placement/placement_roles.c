@@ -205,6 +205,8 @@ void placement_choose_roles(const struct placement_run *run)
 {
     admit(run);
     struct spares spares = list_spares(run);
+    /* Departed members get the spares first: their shards have no owner, while a draining member is
+     * still working. */
     for (int32_t i = 0; i < run->job->previous_plan->members_count; i++) {
         const struct plan_member *before = &run->job->previous_plan->members[i];
         if (before->role == PLAN_ACTIVE && before->shards.count > 0 && has_departed(run, before)) {

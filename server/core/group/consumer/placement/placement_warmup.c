@@ -37,12 +37,14 @@ void placement_resume_moves(const struct placement_run *run)
 /* Also sets the deadline of a move that is new in this plan. */
 static bool should_wait(const struct placement_run *run, struct placed_shard *shard)
 {
+    /* Waiting helps only if an old owner keeps the shard running meanwhile. */
     if (shard->planned == NO_MEMBER || shard->target == NO_MEMBER ||
         shard->planned == shard->target || run->members[shard->target].is_away) {
         return false;
     }
     const struct plan_member *to = &run->members[shard->planned];
     int64_t now_ms = run->job->placement->now_ms;
+    /* An unchanged move keeps its deadline, or frequent rebalances would postpone it forever. */
     if (shard->due_ms == 0 || shard->current != shard->planned || to->prepare_ms == 0) {
         shard->due_ms = now_ms + to->prepare_ms;
     }

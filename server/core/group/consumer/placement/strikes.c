@@ -104,6 +104,8 @@ static int64_t expired_ms(const struct coordinator *c,
                           const struct group_runtime *runtime,
                           const struct member *owner)
 {
+    /* Only an owner that has kept running shows that the shard is healthy. Without one, the strikes
+     * are kept for longer. */
     const struct member_session *session = owner == NULL ? NULL : session_of(runtime, owner);
     if (session != NULL &&
         session->consumer->heard_ms - session->consumer->began_ms >= LIMIT_CRASH_RESET_MS) {

@@ -50,6 +50,8 @@ static void scan_child(struct pass *pass, const struct topic *topic, int32_t chi
 {
     struct assignable_shards *assignable = pass->assignable;
     if (lineage_is_ready(pass->group, topic, child, assignable->ready_bits)) {
+        /* Children have higher numbers than their parents, so one ascending pass covers all
+         * generations of shards. */
         lineage_mark(assignable->ready_bits, child);
         child_grants_add_child(&assignable->grants, topic->id, child);
     } else if (!group_shards_is_granted(pass->group, topic->id, child)) {

@@ -183,6 +183,8 @@ static bool may_have_changed(const struct job *job,
                              const struct consumer_pattern *pattern,
                              const struct job_pattern *found)
 {
+    /* Without a sample principal, as after a failover, the filtered result is empty. Storing it
+     * would revoke all of the pattern's partitions. */
     if (found != NULL && job->is_acl_filtered && found->samples_count == 0) {
         return false;
     }

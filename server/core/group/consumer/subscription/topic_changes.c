@@ -177,6 +177,8 @@ void topic_changes_check(struct coordinator *c, struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
     uint64_t version = state_totals(c->state)->topics_version;
+    /* Once shards have ended, commits also change what is assignable, and do not raise the topics
+     * version: R21 (lineage). */
     bool is_seen = group->consumer->topics_version == version && state_totals(c->state)->ended == 0;
     /* A target that is already due will include the changes. */
     bool fits = is_seen || group->consumer->assignment_epoch < group->generation;

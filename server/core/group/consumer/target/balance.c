@@ -159,6 +159,8 @@ void balance_on_target_proposed(struct coordinator *c,
         return;
     }
     balance->is_continuation = job->balancing_moves == job->input.moves_max;
+    /* A shard that has moved stays for some rounds, so that noisy loads cannot move it back and
+     * forth. */
     for (int32_t i = 0; i < job->moves_count; i++) {
         const struct job_move *move = &job->moves[i];
         const struct topic *topic = state_topic_by_id(c->state, job->topics[move->topic]);

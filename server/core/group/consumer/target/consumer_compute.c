@@ -73,6 +73,7 @@ void consumer_compute_process(struct coordinator *c, struct group_runtime *runti
         loads_close(&cg->balance.loads); /* strikes may keep the runtime for long */
         return;
     }
+    /* Another job would lock the epoch again before the waiting joins and removals get in. */
     if (cg->yields) {
         cg->yields = false;
         deadline_set(&c->deadlines, &cg->resume, c->now_ms);

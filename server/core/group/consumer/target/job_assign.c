@@ -89,6 +89,8 @@ static bool must_list(const struct plan_member *member)
 
 static void write_target(struct job *job, struct assignor_result result, struct arena *scratch)
 {
+    /* The plan is not replicated. This field tells the next leader that another target must follow:
+     * R1 (state implies action). */
     if (job->plan != NULL && job->plan->warmup_due_ms != PLAN_NEVER) {
         job->pending_cause = CAUSE_WARMUP;
     } else if (job->plan != NULL && job->pending_cause == CAUSE_NONE &&

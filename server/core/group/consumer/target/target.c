@@ -117,11 +117,13 @@ void target_start_if_due(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_runtime *cg = runtime->consumer;
     const struct group *group = runtime->slot->committed;
+    /* An epoch has only one target (guarantee 2), so another target needs a new epoch first. */
     if (cg->requested != CAUSE_NONE && !batch_is_epoch_locked(runtime) &&
         group->consumer->assignment_epoch == group->generation) {
         raise_epoch(c, runtime);
         return;
     }
+    /* An unresolved regex matches nothing yet, so a target computed now would lack its topics. */
     if (cg->target_job != 0 || group->consumer->assignment_epoch == group->generation ||
         has_unresolved(group)) {
         return;
@@ -193,6 +195,8 @@ static void on_applied(struct coordinator *c,
 {
     struct consumer_runtime *cg = runtime->consumer;
     const struct group *group = runtime->slot->committed;
+    /* The epoch stays locked until here, or a steady stream of joins would make every target stale
+     * before it is applied. */
     cg->target_job = 0;
     if (outcome->error != KAFKA_NONE) {
         /* A static member was replaced meanwhile: R14 (computed results). */
