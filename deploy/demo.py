@@ -112,8 +112,8 @@ class Demo:
             body and json.dumps(body).encode(),
             {"Content-Type": "application/json"},
         )
-        with self.http.open(request, timeout=10) as answer:
-            return json.load(answer)
+        with self.http.open(request, timeout=10) as response:
+            return json.load(response)
 
     def rows(self, group):
         """{shard: Row} of a stable group; otherwise it is empty."""

@@ -2,7 +2,7 @@
 
     demo_kafka.py PATH-OF-ROSTERD [--stay]
 
-It runs each command as it prints it. The exit status is 0 if all have answered as they should.
+It runs each command as it prints it. The exit status is 0 if all responses are as expected.
 """
 
 import contextlib

@@ -22,7 +22,7 @@ struct libraft_shutdown {
 bool raftlog_libraft_open(struct raftlog *log, char *message, size_t len);
 
 /* What the operator should do if libraft cannot open or load its files. [error] is its RAFT_* code,
- * and [detail] its message. The answer is raftlog_recovery_hint() only if they prove damage. */
+ * and [detail] its message. The result is raftlog_recovery_hint() only if they prove damage. */
 const char *raftlog_libraft_advice(const struct raftlog *log, int error, const char *detail);
 
 /* Logs one warning if libraft has had to write without kernel AIO or O_DIRECT. */

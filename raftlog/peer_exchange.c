@@ -144,8 +144,8 @@ enum hello_status raftlog_peer_exchange_validate(void *ctx, const struct hello *
     if (hello->peer_id != log->options.node_id) {
         return HELLO_WRONG_NODE;
     }
-    /* The configuration says where each node is. So the process that answers there is the node, and
-     * another one with its id is not. */
+    /* The configuration says where each node is. So the process that responds there is the node,
+     * and another one with its id is not. */
     uint64_t boot_id = log->has_control ? peer_control_boot_id(&log->control, hello->node_id) : 0;
     return boot_id == 0 || boot_id == hello->boot_id ? HELLO_OK : HELLO_ID_TAKEN;
 }
@@ -312,8 +312,8 @@ void raftlog_peer_exchange_on_status(void *ctx,
     }
     if (round_trip_ms >= 0) {
         peer->alive_at_ms = uv_now(log->loop) - (uint64_t)round_trip_ms;
-        peer->answered_term = status->term;
-        peer->answered_last_index = status->last_index;
+        peer->reported_term = status->term;
+        peer->reported_last_index = status->last_index;
     }
     raftlog_clocks_on_response(log, peer, status->wall_ms, round_trip_ms);
     peer->is_disk_low = status->is_disk_low;

@@ -10,14 +10,14 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No node of {{ $labels.job }} leads, so no commit and no heartbeat is answered."
+          summary: "No node of {{ $labels.job }} leads, so commits and heartbeats fail."
 
       - alert: RosterNodeNotScraped
         expr: up == 0 and on (job, namespace, instance) last_over_time(roster_leading[1d])
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer scrapes."
+          summary: "{{ $labels.instance }} does not respond to scrapes."
 
       - alert: RosterPeerUnreachable
         expr: |-

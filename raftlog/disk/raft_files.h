@@ -54,7 +54,7 @@ int raft_files_visit(const char *path, raft_files_visit_fn *visit, void *ctx);
 
 /* 1: the file is an open segment and may hold entries; 0: it is not, or it holds only the zeros
  * with which segments are prepared; or a negative errno. If the file has gone since its name was
- * read the answer is 1, since it may have become a closed segment. */
+ * read the result is 1, since it may have become a closed segment. */
 int raft_files_is_in_use(int dir, const char *name);
 
 /* Reads a file of at most 64 MiB, and replaces what is in [out] with it. */

@@ -188,7 +188,7 @@ struct guard {
     raft_index reported_commit; /* a leader's commit index that was not applied yet, ... */
     raft_term reported_term;    /* ... that leader's term, ... */
     raft_time reported_ms;      /* ... and when it arrived */
-    raft_time answered_ms[GUARD_HELD_ACKS_MAX]; /* of each voter, to this node as its leader */
+    raft_time responded_ms[GUARD_HELD_ACKS_MAX]; /* of each voter, to this node as its leader */
 
     /* Writes in progress. */
     unsigned appends;           /* of entries */

@@ -61,7 +61,7 @@ void guard_apply_budget_charge(struct guard *guard, size_t cost)
 }
 
 /* Injects a heartbeat with the commit index. It must not reset the election timer or be
- * answered. */
+ * completed. */
 static void repeat_to_follower(struct guard *guard)
 {
     struct raft *raft = guard->raft;

@@ -27,7 +27,7 @@ void guard_lag_on_message(struct guard *guard, const struct raft_message *messag
                message->append_entries_result.term == raft->current_term) {
         for (unsigned i = 0; i < raft->configuration.n && i < GUARD_HELD_ACKS_MAX; i++) {
             if (raft->configuration.servers[i].id == message->server_id) {
-                guard->answered_ms[i] = guard->io->time(guard->io);
+                guard->responded_ms[i] = guard->io->time(guard->io);
             }
         }
     }
@@ -40,7 +40,7 @@ static bool has_majority_since(const struct guard *guard, raft_time since_ms)
     for (unsigned i = 0; i < raft->configuration.n && i < GUARD_HELD_ACKS_MAX; i++) {
         const struct raft_server *server = &raft->configuration.servers[i];
         if (server->role == RAFT_VOTER) {
-            balance += server->id == raft->id || guard->answered_ms[i] >= since_ms ? 1 : -1;
+            balance += server->id == raft->id || guard->responded_ms[i] >= since_ms ? 1 : -1;
         }
     }
     return balance > 0;
@@ -55,9 +55,9 @@ raft_time guard_lag_ms(struct guard *guard)
     }
     raft_time current_ms = has_majority_since(guard, now_ms) ? now_ms : guard->current_ms;
     for (unsigned i = 0; i < GUARD_HELD_ACKS_MAX; i++) {
-        if (guard->answered_ms[i] > current_ms &&
-            has_majority_since(guard, guard->answered_ms[i])) {
-            current_ms = guard->answered_ms[i];
+        if (guard->responded_ms[i] > current_ms &&
+            has_majority_since(guard, guard->responded_ms[i])) {
+            current_ms = guard->responded_ms[i];
         }
     }
     return now_ms - current_ms;

@@ -16,9 +16,9 @@ struct peer_control_out {
     uint64_t boot_id; /* of the process at the other end of [link] */
     uint64_t number;  /* of the last request */
     uint64_t asked_ms;
-    uint64_t answered_ms; /* when the last response came, or the connection began */
-    unsigned quick_tries; /* how often to dial again quickly */
-    bool is_asking;       /* the last request has no response yet */
+    uint64_t responded_ms; /* when the last response came, or the connection began */
+    unsigned quick_tries;  /* how often to dial again quickly */
+    bool is_asking;        /* the last request has no response yet */
 };
 
 static uint64_t now_ms(const struct peer_control *control)
@@ -60,10 +60,10 @@ static void on_out_received(struct peer_link *link, const struct peer_status *st
     if (status->kind != PEER_STATUS_RESPONSE || status->number != out->number) {
         return; /* a stale response, whose round-trip time is unknown */
     }
-    out->answered_ms = now_ms(control);
+    out->responded_ms = now_ms(control);
     out->is_asking = false;
     control->events->on_status(control->ctx, out->node_id, status,
-                               (int64_t)(out->answered_ms - out->asked_ms));
+                               (int64_t)(out->responded_ms - out->asked_ms));
 }
 
 static void on_timer(uv_timer_t *timer);
@@ -115,7 +115,7 @@ static void on_dialed(void *ctx, const struct handshake_result *result)
                                     on_out_ended, out);
         control->open_count++;
         out->boot_id = result->peer.boot_id;
-        out->answered_ms = now_ms(control);
+        out->responded_ms = now_ms(control);
         out->quick_tries = 0;
         request_status(out);
     } else if (!control->is_closing && out->quick_tries > 0) {
@@ -141,7 +141,7 @@ static void on_timer(uv_timer_t *timer)
     if (out->link == NULL && out->dial == NULL) {
         dial(out);
     } else if (out->link != NULL) {
-        if (now_ms(out->control) - out->answered_ms > PEER_CONTROL_SILENCE_MS) {
+        if (now_ms(out->control) - out->responded_ms > PEER_CONTROL_SILENCE_MS) {
             peer_link_stop(out->link);
         } else {
             request_status(out);
@@ -184,7 +184,7 @@ void peer_control_request_status(struct peer_control *control, uint64_t node_id)
 static bool is_fresh(const struct peer_control_out *out)
 {
     return out != NULL && out->link != NULL && !out->link->is_over &&
-           now_ms(out->control) - out->answered_ms <= PEER_CONTROL_FRESH_MS;
+           now_ms(out->control) - out->responded_ms <= PEER_CONTROL_FRESH_MS;
 }
 
 uint64_t peer_control_boot_id(const struct peer_control *control, uint64_t node_id)

@@ -62,8 +62,8 @@ void peer_control_request_status(struct peer_control *control, uint64_t node_id)
 /* Asks all connected nodes now, and then once in [period_ms]. */
 void peer_control_set_period(struct peer_control *control, uint64_t period_ms);
 
-/* The boot id (struct hello) of the process that answers at the address of this node; 0: none does,
- * or it has been silent for PEER_CONTROL_FRESH_MS. */
+/* The boot id (struct hello) of the process that responds at the address of this node; 0: none
+ * does, or it has been silent for PEER_CONTROL_FRESH_MS. */
 uint64_t peer_control_boot_id(const struct peer_control *control, uint64_t node_id);
 
 /* Sets target->resolved to the address of that process, if there is one. Further connections to a

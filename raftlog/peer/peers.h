@@ -29,8 +29,8 @@ struct peer {
     uint64_t last_seen_ms; /* monotonic */
     uint64_t alive_at_ms;  /* send time of the last request that it responded to */
     /* Of that response. [term] and [last_index] may be older, from a request that has come late. */
-    uint64_t answered_term;
-    uint64_t answered_last_index;
+    uint64_t reported_term;
+    uint64_t reported_last_index;
     /* What its wall clock showed, and when that was (monotonic; 0: never). The difference to our
      * own clock is not kept, since it would be wrong as soon as somebody sets ours. */
     int64_t clock_ms;

@@ -69,7 +69,7 @@ static void on_serving(void *ctx, raft_term term)
                    "had to catch up",
                    took_ms);
     }
-    if (log->learners.count > 0) { /* they get the log when they answer */
+    if (log->learners.count > 0) { /* they get the log when they respond */
         raftlog_network_broadcast_status(log);
     }
     log->report.events->elected(log->report.ctx, term);

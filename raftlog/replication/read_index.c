@@ -22,11 +22,11 @@ static void set_target(struct raftlog *log, const struct peer *leader)
 {
     struct read_index *read_index = &log->read_index;
     bool is_done =
-        read_index->current_ms == read_index->asked_ms || read_index->term != leader->answered_term;
+        read_index->current_ms == read_index->asked_ms || read_index->term != leader->reported_term;
     if (is_done && leader->alive_at_ms > read_index->current_ms) {
         read_index->asked_ms = leader->alive_at_ms;
-        read_index->term = leader->answered_term;
-        read_index->last_index = leader->answered_last_index;
+        read_index->term = leader->reported_term;
+        read_index->last_index = leader->reported_last_index;
     }
 }
 
@@ -40,7 +40,7 @@ bool raftlog_is_current(struct raftlog *log, uint64_t since_ms)
     }
     const struct peer *leader = peers_find(&log->peers, log->guard.leader_id);
     if (log->raft.state == RAFT_FOLLOWER && leader != NULL) {
-        bool is_of_term = leader->answered_term == log->raft.current_term;
+        bool is_of_term = leader->reported_term == log->raft.current_term;
         complete_if_applied(log);
         if (is_of_term) {
             set_target(log, leader);

@@ -1,6 +1,6 @@
 /* ensure() checks an invariant, also in a release build. A broken invariant is a bug in this
  * program. The process then aborts, because its state may be wrong, and is restarted. Never use
- * ensure() for input from outside: wrong input is answered with an error code. */
+ * ensure() for input from outside: wrong input gets an error code. */
 #ifndef RPC_BASE_ENSURE_H
 #define RPC_BASE_ENSURE_H
 

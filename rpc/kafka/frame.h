@@ -43,7 +43,7 @@ struct request_header {
  * not serve this API.
  *
  * After CODEC_UNSUPPORTED_VERSION the header's numbers are valid, but the body must not be read.
- * For ApiVersions the caller answers in version 0 with UNSUPPORTED_VERSION and the versions of
+ * For ApiVersions the caller responds in version 0 with UNSUPPORTED_VERSION and the versions of
  * ApiVersions (KIP-511). Otherwise, and after any other error, it closes the connection. */
 enum codec_error frame_read_header(struct reader *reader,
                                    struct request_header *header,

@@ -178,7 +178,7 @@ void gateway_status_respond(struct exchange *exchange, const void *response)
         page_add(exchange, show_broker(exchange, broker));
         broker = broker_from(exchange, id);
     }
-    page_answer(exchange, broker != NULL, id, 0);
+    page_respond(exchange, broker != NULL, id, 0);
 }
 
 void gateway_status_forget_begin(struct exchange *exchange)

@@ -1,7 +1,7 @@
 /* GET /livez, /startedz and /readyz: the probes of a service manager.
  *
- * A node is live if its event loop runs; otherwise it could not answer. A node without a majority
- * is live, too, since a restart would not help it. A node has started once this port answers: the
+ * A node is live if its event loop runs; otherwise it could not respond. A node without a majority
+ * is live, too, since a restart would not help it. A node has started once this port responds: the
  * next node may be started then. A node is ready if it leads or knows the leader, and has caught up
  * with the log. That needs other nodes, so nobody may wait for it before starting them. */
 #include "server/admin/probes.h"
@@ -70,7 +70,7 @@ bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES])
     return why_not == NULL;
 }
 
-static void answer(struct exchange *exchange, unsigned status, const char *state, const char *text)
+static void respond(struct exchange *exchange, unsigned status, const char *state, const char *text)
 {
     char line[PROBES_TEXT_BYTES + 40];
     snprintf(line, sizeof line, "%s: %s\n", state, text);
@@ -82,7 +82,7 @@ void probes_startedz(struct exchange *exchange, const void *response)
     char text[PROBES_TEXT_BYTES];
     bool is_ready = probes_is_ready(exchange->server, text);
     (void)response;
-    answer(exchange, 200, is_ready ? "started and ready" : "started, not ready", text);
+    respond(exchange, 200, is_ready ? "started and ready" : "started, not ready", text);
 }
 
 void probes_readyz(struct exchange *exchange, const void *response)
@@ -91,5 +91,5 @@ void probes_readyz(struct exchange *exchange, const void *response)
     bool is_ready = probes_is_ready(exchange->server, text);
     (void)response;
     exchange->retry_later = !is_ready;
-    answer(exchange, is_ready ? 200 : 503, is_ready ? "ready" : "not ready", text);
+    respond(exchange, is_ready ? 200 : 503, is_ready ? "ready" : "not ready", text);
 }

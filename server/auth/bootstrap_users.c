@@ -35,7 +35,7 @@ bool bootstrap_users_are_due(const struct bootstrap_users *bootstrap, const stru
            driver_is_leading(driver) && driver_now_ms(driver) >= bootstrap->next_ms;
 }
 
-static void on_answered(struct request *req, const void *response)
+static void on_responded(struct request *req, const void *response)
 {
     struct bootstrap_users *bootstrap = container_of(req, struct bootstrap_users, req);
     int16_t error = ((const struct alter_users_response *)response)->results[0].error_code;
@@ -63,7 +63,7 @@ void bootstrap_users_propose(struct bootstrap_users *bootstrap, struct driver *d
         .client_id = SPAN_LITERAL("scram.bootstrap.file"),
         .client_host = SPAN_LITERAL("-"),
         .arena = &bootstrap->call_arena,
-        .answered = on_answered,
+        .responded = on_responded,
     };
     driver_request(driver, &bootstrap->req);
 }

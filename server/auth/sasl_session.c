@@ -215,7 +215,7 @@ static bool may_reauthenticate(const struct sasl_session *session,
             request->arrived_ms - session->renewed_ms >= LOGIN_REAUTH_MS);
 }
 
-/* kafka/ answers a SaslHandshake that is not taken. */
+/* kafka/ responds to a SaslHandshake that is not taken. */
 static bool take_open(struct sasl_session *session,
                       struct conn_request *request,
                       enum codec_error error,

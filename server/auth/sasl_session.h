@@ -63,7 +63,7 @@ struct sasl_session {
     TAILQ_ENTRY(sasl_session) link;
 };
 
-/* sasl_mechanism.c: takes the next message of the mechanism. One of the functions below answers
+/* sasl_mechanism.c: takes the next message of the mechanism. One of the functions below responds
  * session->request, now or later. */
 void sasl_mechanism_step(struct sasl_session *session, struct span message);
 /* Ends a login that is not accepted, as its mechanism demands, and without a delay. */

@@ -5,7 +5,7 @@
 
 /* ---- Times ---- */
 
-/* A leader that was just deposed may still answer heartbeats for a while. Its successor grants
+/* A leader that was just deposed may still respond to heartbeats for a while. Its successor grants
  * every member a full session, which must be much longer than that. */
 static void check_session(const struct config *config,
                           const char *key,

@@ -49,7 +49,7 @@ static void on_closed(void *ctx, bool was_connected)
     (void)was_connected;
     uv_close((uv_handle_t *)&call->timer, free_call);
     if (call->req != NULL) {
-        call->req->answered(call->req, call->response);
+        call->req->responded(call->req, call->response);
     }
 }
 
@@ -105,7 +105,7 @@ void leader_call_notice(const struct driver *driver, struct span bytes)
 
 /* ---- The leader ---- */
 
-/* Lives until it has been both answered and released. */
+/* Lives until it has been both completed and released. */
 struct served_call {
     struct request req;
     struct arena arena;
@@ -123,7 +123,7 @@ void leader_call_release(struct served_call *served)
     }
 }
 
-static void on_answered(struct request *req, const void *response)
+static void on_responded(struct request *req, const void *response)
 {
     struct served_call *served = container_of(req, struct served_call, req);
     if (served->channel != NULL) {
@@ -143,7 +143,7 @@ static struct served_call *serve_policy(struct driver *driver,
     *served = (struct served_call){.req = {.api_key = SHARD_REQUEST_GroupPolicy,
                                            .client_host = SPAN_LITERAL("-"),
                                            .arena = &served->arena,
-                                           .answered = on_answered,
+                                           .responded = on_responded,
                                            .is_authorized = true}};
     arena_init(&served->arena, RPC_REQUEST_ARENA_BYTES);
     struct reader in = reader_of(arena_copy(&served->arena, message));

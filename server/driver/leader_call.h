@@ -14,8 +14,8 @@
 enum { LEADER_CALL_TYPE = 0x80 };
 
 /* Like driver_request() on any node, for a GroupPolicy request that this node has authorized. [req]
- * has a principal. Its answered() gets NULL if the leader has not responded in time; the outcome is
- * then unknown. */
+ * has a principal. Its responded() gets NULL if the leader has not responded in time; the outcome
+ * is then unknown. */
 void leader_call_policy(struct driver *driver, struct request *req);
 /* Sends [bytes] to the leader's notice(), if another node leads. Best effort. */
 void leader_call_notice(const struct driver *driver, struct span bytes);

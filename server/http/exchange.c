@@ -112,7 +112,7 @@ const struct state *exchange_state(const struct exchange *exchange)
 
 void exchange_resume(struct exchange *exchange)
 {
-    ensure(exchange->is_answered);
+    ensure(exchange->has_responded);
     exchange->is_suspended = false;
     if (exchange->conn->is_held) {
         http_conn_resume(exchange->conn);
@@ -144,7 +144,7 @@ static void resume_after_task(struct exchange *exchange)
     if (exchange->has_backup) {
         return;
     }
-    if (!exchange->is_answered) {
+    if (!exchange->has_responded) {
         reject_shutting_down(exchange);
     }
     exchange_resume(exchange);
@@ -170,7 +170,7 @@ static void prepared(void *data, bool is_whole)
     struct exchange *exchange = data;
     exchange->yield = NULL;
     rate_limit_charge_task(exchange);
-    if (is_whole && !exchange->is_answered && *exchange->env->stop_phase != STOP_CLOSING) {
+    if (is_whole && !exchange->has_responded && *exchange->env->stop_phase != STOP_CLOSING) {
         exchange->is_suspended = false;
         exchange->deferred(exchange);
         if (exchange->is_suspended) {
@@ -190,7 +190,7 @@ void exchange_defer(struct exchange *exchange,
     add_task(exchange, &waiting);
 }
 
-static void on_answered(struct request *req, const void *response)
+static void on_responded(struct request *req, const void *response)
 {
     struct exchange *exchange =
         (struct exchange *)(void *)((char *)req - offsetof(struct exchange, req));
@@ -235,14 +235,14 @@ static void make_call(struct exchange *exchange,
 {
     exchange->req = exchange_new_call(exchange, key, request);
     exchange->req.api_version = version;
-    exchange->req.answered = on_answered;
+    exchange->req.responded = on_responded;
     exchange->req.is_large = is_large;
     if (is_large) {
         exchange->env->submit_write(exchange->server, &exchange->req);
     } else {
         driver_request(exchange->env->driver, &exchange->req);
     }
-    if (!exchange->is_answered) {
+    if (!exchange->has_responded) {
         exchange->is_suspended = exchange->was_suspended = true;
     }
 }

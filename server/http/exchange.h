@@ -52,9 +52,9 @@ struct exchange {
     bool is_held;       /* it counts in port.held_count */
     bool is_suspended;  /* waits for the coordinator or a task */
     bool was_suspended; /* the request may be in the log, even if it failed */
-    bool is_answered;
+    bool has_responded;
     bool is_logged;  /* access_log_write() has been called */
-    bool has_backup; /* it has set backup_status.is_in_transit; backup.c answers it */
+    bool has_backup; /* it has set backup_status.is_in_transit; backup.c responds to it */
     struct request req;
     const char *client_host;
     struct forward forward;
@@ -127,7 +127,7 @@ void exchange_call_large(struct exchange *exchange,
                          int16_t version,
                          const void *request);
 
-/* A request in the client's name, for a handler that sets answered() and hands it to the driver
+/* A request in the client's name, for a handler that sets responded() and hands it to the driver
  * itself.
  */
 struct request exchange_new_call(struct exchange *exchange, int16_t key, const void *request);
@@ -136,8 +136,8 @@ struct request exchange_new_call(struct exchange *exchange, int16_t key, const v
  * not continued. So while it yields, it may hold no memory but that of the exchange. */
 void exchange_run_task(struct exchange *exchange,
                        void (*view)(struct exchange *exchange, const void *response));
-/* The same, but if [prepare] has not answered, [next] follows on the loop's own stack. That
- * answers the exchange or suspends it again. */
+/* The same, but if [prepare] has not responded, [next] follows on the loop's own stack. That
+ * responds to the exchange or suspends it again. */
 void exchange_defer(struct exchange *exchange,
                     void (*prepare)(struct exchange *exchange, const void *response),
                     void (*next)(struct exchange *exchange));

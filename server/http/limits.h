@@ -8,7 +8,7 @@ enum {
     /* The request line and the headers together (status 431). This leaves room for a bearer token
      * of LOGIN_TOKEN_BYTES. */
     HTTP_HEAD_BYTES = 40 << 10,
-    /* Items on a page, and offsets that one request sets. More are answered with status 400. */
+    /* Items on a page, and offsets that one request sets. More get status 400. */
     HTTP_PAGE_ITEMS = 500,
     /* A longer response leaves in chunks of this size. A request or a response that takes more
      * memory is large, and counts for workers.queued.max.bytes. */
@@ -19,7 +19,7 @@ enum {
     HTTP_DEPOSED_MS = 100,
     /* A longer body is parsed by a task. */
     HTTP_SHORT_BODY_BYTES = 1024,
-    /* Lists and objects of a body that lie within each other. More are answered with status 400. */
+    /* Lists and objects of a body that lie within each other. More get status 400. */
     HTTP_JSON_DEPTH = 16,
     /* The same for the items of one list or object, and for the bytes of one text or number. The
      * library copies either as a whole, and cannot yield meanwhile. */
@@ -38,7 +38,7 @@ enum {
      * backlog could not otherwise drain within this time. */
     HTTP_BACKLOG_MS = 500,
     /* The part of a port's connections that may wait for the check of a password or a token. One
-     * address gets half of that. Further such requests are answered with status 503, unless they
+     * address gets half of that. Further such requests get status 503, unless they
      * can take the place of one from an address that has more. */
     HTTP_LOGINS_PERCENT = 50,
     /* A client gets an in-flight slot (inflight.h) only while it has fewer than this many times the

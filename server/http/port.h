@@ -3,7 +3,7 @@
  *
  * All connections are in one epoll set, which the loop watches. Runnable
  * connections are served round-robin, for at most a millisecond in each loop iteration. Resumed
- * connections go first, so that all long polls are answered before new requests are read. They
+ * connections go first, so that all long polls get a response before new requests are read. They
  * cannot starve the others, because each of their requests went through the normal queue.
  *
  * The listener's settings (config/config_listener.h) select TLS (transport.h) and authentication
@@ -35,7 +35,7 @@ TAILQ_HEAD(port_queue, http_conn);
 /* X(name, help): counters for admin/metrics/. */
 #define PORT_COUNTERS(X)                                                                       \
     X(connections, "connections accepted")                                                     \
-    X(requests, "requests answered")                                                           \
+    X(requests, "requests served")                                                             \
     X(forwarded, "requests forwarded to the leader")                                           \
     X(unavailable, "requests rejected because there is no leader or no majority")              \
     X(failed_logins, "requests rejected because the password or the token was wrong")          \
@@ -101,7 +101,7 @@ struct port {
     struct addresses inflight; /* in-flight slots by client (inflight.h) */
     size_t conns_count;        /* without remote ones */
     size_t served_count;       /* in-flight slots in use */
-    size_t held_count;         /* requests that had to wait, until their answer has left */
+    size_t held_count;         /* requests that had to wait, until their response has left */
     size_t queued_bytes;       /* of large requests and responses */
     struct port_counters counters;
     struct log_rate limits;
@@ -122,7 +122,7 @@ bool port_bind(struct port *port,
                size_t message_len);
 /* Starts serving on a bound port, which must live until the loop has ended. */
 void port_open(struct port *port, struct port_env env, const struct port_options *options);
-/* Every exchange that waited must have been answered. */
+/* Every exchange that waited must have received a response. */
 void port_close(struct port *port);
 /* Whether a request is suspended or a connection is runnable. */
 bool port_is_busy(const struct port *port);

@@ -115,7 +115,7 @@ static const char *set(struct query *query, struct span name, struct span value)
         query->at_ms = (int64_t)number;
     } else if (span_equal(name, SPAN_LITERAL("version"))) {
         if (!parse_number(value, &number) || number > INT64_MAX) {
-            return "must be the \"version\" of an earlier answer";
+            return "must be the \"version\" of an earlier response";
         }
         query->version = (int64_t)number;
     } else if (span_equal(name, SPAN_LITERAL("wait_ms"))) {

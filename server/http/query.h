@@ -24,7 +24,7 @@ struct query {
     struct span member;
     struct span status;
     struct span sort;
-    bool is_stale; /* the node that is asked answers from its own state */
+    bool is_stale; /* the node that is asked responds from its own state */
     bool is_forced;
     int64_t at_ms; /* since 1970; -1: not given, like those below */
     int64_t version;

@@ -45,7 +45,7 @@ bool reject_if_abandoned(struct exchange *exchange)
                       "The connection was closing before this request reached the leader. Try "
                       "again, and keep it open until the response arrives.");
     }
-    return exchange->is_answered;
+    return exchange->has_responded;
 }
 
 /* ---- This node cannot take the request now ---- */
@@ -124,10 +124,11 @@ void reject_memory_limit(struct exchange *exchange)
     struct port *port = exchange->port;
     lazy_free_buf(exchange->env->loop, &exchange->text);
     exchange_drop_body(exchange);
-    reject_at_limit(exchange, &port->counters.limit_queued_bytes, "queued.max.bytes",
-                    port->options.queued_bytes_max,
-                    "This node has no memory left for large requests and answers, or your address "
-                    "has used its part (coordinator.max.percent.per.ip)");
+    reject_at_limit(
+        exchange, &port->counters.limit_queued_bytes, "queued.max.bytes",
+        port->options.queued_bytes_max,
+        "This node has no memory left for large requests and responses, or your address "
+        "has used its part (coordinator.max.percent.per.ip)");
 }
 
 /* ---- The coordinator rejects ---- */

@@ -12,8 +12,8 @@ struct exchange;
 /* What COORDINATOR_LOAD_IN_PROGRESS means as the response to a request
  * (core/gateway/import_waits.h).
  */
-#define REJECT_ACTIVE_AT_KAFKA                                                                  \
-    "The group still has members at Kafka, or Kafka has not answered. Try again. If this does " \
+#define REJECT_ACTIVE_AT_KAFKA                                                                   \
+    "The group still has members at Kafka, or Kafka has not responded. Try again. If this does " \
     "not pass, rosterctl gateway status shows which it is, and the leader's log says what to do."
 
 /* What INVALID_GROUP_ID means after import_waits_redirect(). */
@@ -30,24 +30,25 @@ bool reject_if_follower(struct exchange *exchange);
  * requests to other nodes. */
 bool reject_if_abandoned(struct exchange *exchange);
 
-/* For a request without TLS to a port with TLS. Answers 307 with the same address under https, or
- * 400 if the request has credentials: whoever has sent them in the clear must learn of it. */
+/* For a request without TLS to a port with TLS. Responds with 307 with the same address under
+ * https, or 400 if the request has credentials: whoever has sent them in the clear must learn of
+ * it. */
 void reject_plaintext(struct exchange *exchange);
 
-/* Answers 503, because this node has not caught up, and so may lack what the cluster has. */
+/* Responds with 503, because this node has not caught up, and so may lack what the cluster has. */
 void reject_not_caught_up(struct exchange *exchange);
-/* Answers 503, because this node is about to stop. */
+/* Responds with 503, because this node is about to stop. */
 void reject_shutting_down(struct exchange *exchange);
-/* Answers 503, and names the limit max.requests. */
+/* Responds with 503, and names the limit max.requests. */
 void reject_request_limit(struct exchange *exchange);
-/* These answer 429 and name the limit: max.connections.per.ip, or queued.max.bytes. */
+/* These respond with 429 and name the limit: max.connections.per.ip, or queued.max.bytes. */
 void reject_address_limit(struct exchange *exchange);
 void reject_memory_limit(struct exchange *exchange);
 
 /* The message for an authorization error, or null for any other [code]. */
 struct span reject_authz_message(int16_t code);
 
-/* Answers with an error that the coordinator has given. If this node has lost leadership or its
+/* Responds with an error that the coordinator has given. If this node has lost leadership or its
  * majority, the client is told to try again. Any other error gets the HTTP
  * status that fits it. A null [message] is replaced by a general one. */
 void reject_with_error(struct exchange *exchange, int16_t code, struct span message);

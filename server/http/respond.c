@@ -12,8 +12,8 @@ enum { MESSAGE_BYTES = 600 };
 
 void respond_written(struct exchange *exchange, unsigned status, const char *type)
 {
-    ensure(!exchange->is_answered);
-    exchange->is_answered = true;
+    ensure(!exchange->has_responded);
+    exchange->has_responded = true;
     exchange->status = status;
     exchange->type = type;
 }

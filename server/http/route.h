@@ -13,8 +13,8 @@ struct exchange;
 enum { ROUTE_PARTS = 3 };
 
 enum route_kind {
-    ROUTE_LOCAL, /* any node answers from its own data, in respond() */
-    ROUTE_READ,  /* the leader answers in respond(), after a majority has confirmed that it leads */
+    ROUTE_LOCAL, /* any node responds from its own data, in respond() */
+    ROUTE_READ, /* the leader responds in respond(), after a majority has confirmed that it leads */
     ROUTE_UPLOAD,    /* any node takes a file: begin() may reject it unread, respond() gets it */
     ROUTE_HEARTBEAT, /* like ROUTE_WRITE, but frequent and harmless to repeat, so it is not audited
                       */
@@ -43,10 +43,10 @@ struct route {
     const char *path;   /* {…} matches one segment */
     enum route_kind kind;
     const char *query; /* the names of its parameters, separated by commas */
-    /* Makes the exchange's call to the coordinator, or answers with an error. NULL: there is
+    /* Makes the exchange's call to the coordinator, or responds with an error. NULL: there is
      * nothing to check; the exchange just reads the state. */
     void (*begin)(struct exchange *exchange);
-    /* Answers. [response]: the coordinator's, or NULL if there was no call. */
+    /* Responds. [response]: the coordinator's, or NULL if there was no call. */
     void (*respond)(struct exchange *exchange, const void *response);
     struct route_needs needs;
 };

@@ -1,8 +1,8 @@
 /* Makes a struct route of each row of a routes.def. Only the file with a port's table includes
  * this.
  *
- *   LOCAL(path, respond, needs)                     GET; any node answers
- *   READ(path, parameters, respond, needs)          GET; the leader answers, others forward to it
+ *   LOCAL(path, respond, needs)                     GET; any node responds
+ *   READ(path, parameters, respond, needs)          GET; the leader responds, others forward to it
  *   ASK(path, parameters, begin, respond, needs)    the same, with a request in begin()
  *   UPLOAD(method, path, begin, respond, needs)     the body is a file for the node that is asked
  *   WRITE(method, path, begin, respond, needs)      the leader makes a change

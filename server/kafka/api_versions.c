@@ -24,7 +24,7 @@ static void describe(const struct api *api, struct api_versions_response_api_key
     out->max_version = api->max_version;
 }
 
-static const struct api_versions_response *answer_all(const struct request *req)
+static const struct api_versions_response *all_versions(const struct request *req)
 {
     struct api_versions_response *response =
         codec_new(req->arena, api_versions_response_schema(), 1);
@@ -120,7 +120,7 @@ void api_versions_handle(const struct local_context *ctx,
         out->response = response;
     } else {
         ctx->memo->library = library_named(request->client_software_name);
-        out->response = answer_all(req);
+        out->response = all_versions(req);
         /* R20 (follower responses). After this response, librdkafka may choose this node for the
          * Metadata that precedes a join. It retries only there, and then waits five minutes. Other
          * clients, such as kafka-python 2.1, take a disconnect for an old broker. Without a leader,

@@ -1,5 +1,5 @@
-/* Answers ApiVersions in a version that this node does not serve. local_handle() answers the other
- * versions. */
+/* Responds to ApiVersions in a version that this node does not serve. local_handle() serves the
+ * other versions. */
 #ifndef SERVER_KAFKA_API_VERSIONS_H
 #define SERVER_KAFKA_API_VERSIONS_H
 

@@ -50,7 +50,7 @@ static const struct row broker_rows[] = {
     {heartbeat_name, NULL, TYPE_INT, SOURCE_STATIC_BROKER,
      "The heartbeat interval of consumer groups."},
     {session_name, NULL, TYPE_INT, SOURCE_STATIC_BROKER, "The session timeout of consumer groups."},
-    {node_id_name, NULL, TYPE_INT, SOURCE_STATIC_BROKER, "The node that answers."},
+    {node_id_name, NULL, TYPE_INT, SOURCE_STATIC_BROKER, "The node that responds."},
 };
 
 struct config_table {
@@ -265,7 +265,7 @@ static void describe(struct builder *builder,
     }
 }
 
-/* A resource that is named twice is answered once, as in metadata.c. */
+/* A resource that is named twice appears once in the response, as in metadata.c. */
 static const uint8_t *mark_repeated(struct arena *arena,
                                     struct yield *yield,
                                     const struct describe_configs_request *request)

@@ -66,7 +66,7 @@ static void submit_to_coordinator(struct dispatch *dispatch, struct conn_request
 static void resume_first(struct dispatch *dispatch)
 {
     struct request *req = request_list_pop(&dispatch->deferred);
-    if (req->answered != NULL) {
+    if (req->responded != NULL) {
         driver_request(dispatch->driver, req);
         return;
     }
@@ -525,7 +525,7 @@ void dispatch_make(void *ctx, struct request *req)
 {
     static const struct task_kind response_task = {run_response_task, charge_memory,
                                                    on_response_done};
-    struct conn_request *request = req->answered == NULL ? conn_request_of_request(req) : NULL;
+    struct conn_request *request = req->responded == NULL ? conn_request_of_request(req) : NULL;
     begin_task(&(struct dispatch_op){.dispatch = ctx, .req = req, .request = request},
                &response_task);
 }
@@ -539,8 +539,8 @@ static bool is_read(const struct request *req)
 void dispatch_response(void *ctx, struct request *req, const void *response)
 {
     struct dispatch *dispatch = ctx;
-    if (req->answered != NULL) {
-        req->answered(req, response);
+    if (req->responded != NULL) {
+        req->responded(req, response);
         return;
     }
     struct conn_request *request = conn_request_of_request(req);
@@ -553,7 +553,7 @@ void dispatch_response(void *ctx, struct request *req, const void *response)
         request->conn != NULL) {
         conn_pipeline_mute(request->conn, req->throttle_ms); /* for controller_mutation_rate */
     }
-    if (req->is_unanswered && request->conn != NULL) {
+    if (req->drops_connection && request->conn != NULL) {
         conn_response_reject(request);
     } else {
         conn_response(request, response);

@@ -52,7 +52,7 @@ struct dispatch_gateway {
     bool (*intercept)(void *ctx, struct conn_request *request);
     /* For a relayed login: looks up the permissions that a decoded request needs. */
     void (*look_up)(struct conn_request *request, struct yield *yield);
-    /* For a relayed login: called before the request runs, and again before a read is answered.
+    /* For a relayed login: called before the request runs, and again before a read gets a response.
      * Returns true if a decision of Kafka is missing. The hook then takes ownership of the request.
      */
     bool (*awaits_kafka)(struct conn_request *request);
@@ -95,7 +95,7 @@ struct local_context dispatch_local_context(struct dispatch *dispatch,
                                             const struct config_listener *listener,
                                             struct client_info *memo);
 
-/* Passes a large write that has its own answered() to the coordinator, subject to backpressure. */
+/* Passes a large write that has its own responded() to the coordinator, subject to backpressure. */
 void dispatch_write(struct dispatch *dispatch, struct request *req);
 
 /* Starts a request that has changed nothing again from its frame. */

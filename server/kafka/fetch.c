@@ -32,10 +32,10 @@ static int16_t check(const struct local_context *ctx,
     return local_check_epoch(asked->current_leader_epoch);
 }
 
-static void answer_partition(const struct fetch_request_partition *asked,
-                             int16_t error,
-                             int8_t isolation_level,
-                             struct fetch_response_partition *out)
+static void fill_partition(const struct fetch_request_partition *asked,
+                           int16_t error,
+                           int8_t isolation_level,
+                           struct fetch_response_partition *out)
 {
     out->partition_index = asked->partition;
     out->error_code = error;
@@ -50,11 +50,11 @@ static void answer_partition(const struct fetch_request_partition *asked,
     }
 }
 
-/* Returns the number of partitions that were answered with an error. */
-static int32_t answer_topic(const struct local_context *ctx,
-                            const struct request *req,
-                            const struct fetch_request_topic *asked,
-                            struct fetch_response_topic *out)
+/* Returns the number of partitions that got an error. */
+static int32_t fill_topic(const struct local_context *ctx,
+                          const struct request *req,
+                          const struct fetch_request_topic *asked,
+                          struct fetch_response_topic *out)
 {
     const struct fetch_request *request = req->body;
     const struct topic *topic = NULL;
@@ -79,8 +79,7 @@ static int32_t answer_topic(const struct local_context *ctx,
         int16_t error = denial != KAFKA_NONE
                             ? denial
                             : check(ctx, topic, req->api_version, &asked->partitions[p]);
-        answer_partition(&asked->partitions[p], error, request->isolation_level,
-                         &out->partitions[p]);
+        fill_partition(&asked->partitions[p], error, request->isolation_level, &out->partitions[p]);
         if (error != KAFKA_NONE) {
             errors++;
         }
@@ -88,10 +87,10 @@ static int32_t answer_topic(const struct local_context *ctx,
     return errors;
 }
 
-static void answer_topics(const struct local_context *ctx,
-                          const struct request *req,
-                          struct fetch_response *response,
-                          struct local_response *out)
+static void fill_topics(const struct local_context *ctx,
+                        const struct request *req,
+                        struct fetch_response *response,
+                        struct local_response *out)
 {
     const struct fetch_request *request = req->body;
     response->responses = codec_new_yielding(req->arena, fetch_response_topic_schema(),
@@ -100,7 +99,7 @@ static void answer_topics(const struct local_context *ctx,
     int32_t errors = 0;
     int32_t partitions = 0;
     for (int32_t i = 0; i < request->topics_count; i++) {
-        errors += answer_topic(ctx, req, &request->topics[i], &response->responses[i]);
+        errors += fill_topic(ctx, req, &request->topics[i], &response->responses[i]);
         partitions += request->topics[i].partitions_count;
     }
     if (errors == 0 && partitions > 0 && request->min_bytes > 0 && request->max_wait_ms > 0) {
@@ -117,7 +116,7 @@ void fetch_handle(const struct local_context *ctx,
     if (request->session_id != 0 || request->session_epoch > 0) {
         response->error_code = KAFKA_FETCH_SESSION_ID_NOT_FOUND;
     } else {
-        answer_topics(ctx, req, response, out);
+        fill_topics(ctx, req, response, out);
     }
     out->response = response;
 }

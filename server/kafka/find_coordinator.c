@@ -2,7 +2,7 @@
  *
  * Version notes
  *   v0  groups only; v1 has a key type, an error text and a throttle time
- *   v4  several keys, each with an answer of its own, instead of the single fields
+ *   v4  several keys, each with a response of its own, instead of the single fields
  *   v5  allows one more error; v6 allows share groups, which Roster rejects
  *
  * The raft leader coordinates every group. If no leader is known, the response is
@@ -25,8 +25,8 @@ static void reject(struct find_coordinator_response_coordinator *out,
     out->port = -1;
 }
 
-static void answer_group(const struct local_cluster *cluster,
-                         struct find_coordinator_response_coordinator *out)
+static void fill_group(const struct local_cluster *cluster,
+                       struct find_coordinator_response_coordinator *out)
 {
     if (cluster->leader != NULL) {
         out->node_id = cluster->leader->id;
@@ -41,11 +41,11 @@ static void answer_group(const struct local_cluster *cluster,
                : "No node leads at the moment.");
 }
 
-static void answer(const struct local_context *ctx,
-                   const struct request *req,
-                   const struct local_cluster *cluster,
-                   int8_t key_type,
-                   struct find_coordinator_response_coordinator *out)
+static void fill_coordinator(const struct local_context *ctx,
+                             const struct request *req,
+                             const struct local_cluster *cluster,
+                             int8_t key_type,
+                             struct find_coordinator_response_coordinator *out)
 {
     if (key_type == KEY_GROUP && ctx->leader_id == ctx->node_id &&
         local_authorize(ctx, req, ACL_DESCRIBE, ACL_GROUP, out->key, KAFKA_NONE) != KAFKA_NONE) {
@@ -53,7 +53,7 @@ static void answer(const struct local_context *ctx,
         reject(out, KAFKA_GROUP_AUTHORIZATION_FAILED,
                "Group authorization failed: this user may not describe the group.");
     } else if (key_type == KEY_GROUP) {
-        answer_group(cluster, out);
+        fill_group(cluster, out);
     } else if (key_type == KEY_TRANSACTION) {
         reject(out, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
                "Roster coordinates consumer groups and has no transactions.");
@@ -67,15 +67,15 @@ static void answer(const struct local_context *ctx,
     }
 }
 
-static void answer_one(const struct local_context *ctx,
-                       const struct local_cluster *cluster,
-                       const struct request *req,
-                       struct find_coordinator_response *response)
+static void fill_one(const struct local_context *ctx,
+                     const struct local_cluster *cluster,
+                     const struct request *req,
+                     struct find_coordinator_response *response)
 {
     const struct find_coordinator_request *request = req->body;
     struct find_coordinator_response_coordinator one = {
         .key = request->key, .host = SPAN_EMPTY, .error_message = SPAN_NULL};
-    answer(ctx, req, cluster, request->key_type, &one);
+    fill_coordinator(ctx, req, cluster, request->key_type, &one);
     response->error_code = one.error_code;
     response->error_message = one.error_message;
     response->node_id = one.node_id;
@@ -83,10 +83,10 @@ static void answer_one(const struct local_context *ctx,
     response->port = one.port;
 }
 
-static void answer_batch(const struct local_context *ctx,
-                         const struct local_cluster *cluster,
-                         const struct request *req,
-                         struct find_coordinator_response *response)
+static void fill_batch(const struct local_context *ctx,
+                       const struct local_cluster *cluster,
+                       const struct request *req,
+                       struct find_coordinator_response *response)
 {
     const struct find_coordinator_request *request = req->body;
     int32_t count = request->coordinator_keys_count;
@@ -99,7 +99,7 @@ static void answer_batch(const struct local_context *ctx,
         yield_step(req->yield, out->key.len);
         out->error_message = SPAN_NULL;
         if (i < LOCAL_COORDINATOR_KEYS_MAX) {
-            answer(ctx, req, cluster, request->key_type, out);
+            fill_coordinator(ctx, req, cluster, request->key_type, out);
         } else {
             reject(out, KAFKA_INVALID_REQUEST, NULL);
         }
@@ -115,9 +115,9 @@ void find_coordinator_handle(const struct local_context *ctx,
     struct find_coordinator_response *response =
         codec_new(req->arena, find_coordinator_response_schema(), 1);
     if (req->api_version >= 4) {
-        answer_batch(ctx, &cluster, req, response);
+        fill_batch(ctx, &cluster, req, response);
     } else {
-        answer_one(ctx, &cluster, req, response);
+        fill_one(ctx, &cluster, req, response);
     }
     out->response = response;
 }

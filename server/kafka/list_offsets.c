@@ -3,13 +3,13 @@
  * Version notes
  *   v0   a list of offsets
  *   v1   one offset and its timestamp; v2 isolation level, which changes nothing here
- *   v4   leader epochs, which are checked and answered
+ *   v4   leader epochs, which are checked and returned
  *   v7   timestamp -3, v8 -4, v9 -5, v11 -6. UNSUPPORTED_VERSION for a negative one that the
  *        version does not have
  *   v10  a timeout, which is not needed here
  *
  * There are no records, so the earliest offset is 0, and no offset has a time. latest_offset.h
- * explains the latest one. Only the leader knows all commits and ends, so every other node answers
+ * explains the latest one. Only the leader knows all commits and ends, so every other node returns
  * NOT_LEADER_OR_FOLLOWER. */
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
@@ -99,12 +99,12 @@ static void look_up(const struct request *req,
     }
 }
 
-static void answer_partition(const struct local_context *ctx,
-                             const struct request *req,
-                             const struct topic *topic,
-                             const struct list_offsets_request_partition *asked,
-                             enum latest_offset_purpose purpose,
-                             struct list_offsets_response_partition *out)
+static void fill_partition(const struct local_context *ctx,
+                           const struct request *req,
+                           const struct topic *topic,
+                           const struct list_offsets_request_partition *asked,
+                           enum latest_offset_purpose purpose,
+                           struct list_offsets_response_partition *out)
 {
     bool is_leader = ctx->leader_id == ctx->node_id;
     if (!is_leader) {
@@ -154,26 +154,26 @@ void list_offsets_handle(const struct local_context *ctx,
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct list_offsets_request_topic *asked = &request->topics[i];
         const struct topic *topic = NULL;
-        struct list_offsets_response_topic *answer = &response->topics[i];
+        struct list_offsets_response_topic *result = &response->topics[i];
         int16_t denial = local_authorize(ctx, req, ACL_DESCRIBE, ACL_TOPIC, asked->name,
                                          KAFKA_NOT_LEADER_OR_FOLLOWER);
-        answer->name = asked->name;
-        answer->partitions_count = asked->partitions_count;
-        answer->partitions =
+        result->name = asked->name;
+        result->partitions_count = asked->partitions_count;
+        result->partitions =
             codec_new_yielding(req->arena, list_offsets_response_partition_schema(),
                                asked->partitions_count, req->yield);
         for (int32_t p = 0; p < asked->partitions_count; p++, mark++) {
             if (yield_steps(req->yield, 1) || p == 0) {
                 topic = state_topic(ctx->state, asked->name);
             }
-            answer->partitions[p].partition_index = asked->partitions[p].partition_index;
+            result->partitions[p].partition_index = asked->partitions[p].partition_index;
             if (denial != KAFKA_NONE) {
-                answer->partitions[p].error_code = denial;
+                result->partitions[p].error_code = denial;
             } else if (*mark != REPEATED_NOT) {
-                answer->partitions[p].error_code = KAFKA_INVALID_REQUEST;
+                result->partitions[p].error_code = KAFKA_INVALID_REQUEST;
             } else {
-                answer_partition(ctx, req, topic, &asked->partitions[p], purpose,
-                                 &answer->partitions[p]);
+                fill_partition(ctx, req, topic, &asked->partitions[p], purpose,
+                               &result->partitions[p]);
             }
         }
     }

@@ -50,7 +50,7 @@ struct local_response {
     int32_t hold_ms;
 };
 
-/* Whether local_handle() answers this API. */
+/* Whether local_handle() serves this API. */
 bool local_serves(int16_t api_key);
 void local_handle(const struct local_context *ctx,
                   const struct request *req,

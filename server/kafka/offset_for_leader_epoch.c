@@ -7,15 +7,15 @@
  * Consumers send this when they resume from a commit that carries a leader epoch. There is only one
  * epoch, and nothing was ever truncated. So its end is above every position, and no client resets
  * its position. A commit may carry a higher epoch, since clients choose it freely; the response is
- * the same. The request names no position, so any node can answer. */
+ * the same. The request names no position, so any node can respond. */
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/kafka/local_handler.h"
 
-static void answer_partition(const struct local_context *ctx,
-                             const struct topic *topic,
-                             const struct offset_for_leader_epoch_request_partition *asked,
-                             struct offset_for_leader_epoch_response_partition *out)
+static void fill_partition(const struct local_context *ctx,
+                           const struct topic *topic,
+                           const struct offset_for_leader_epoch_request_partition *asked,
+                           struct offset_for_leader_epoch_response_partition *out)
 {
     if (local_topic_of(topic, asked->partition) == NULL) {
         out->error_code = local_partition_error(ctx, topic, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
@@ -53,22 +53,22 @@ void offset_for_leader_epoch_handle(const struct local_context *ctx,
     response->topics_count = request->topics_count;
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct offset_for_leader_epoch_request_topic *asked = &request->topics[i];
-        struct offset_for_leader_epoch_response_topic *answer = &response->topics[i];
+        struct offset_for_leader_epoch_response_topic *result = &response->topics[i];
         const struct topic *topic = NULL;
         int16_t denial = authorize(ctx, req, asked->topic);
-        answer->topic = asked->topic;
-        answer->partitions_count = asked->partitions_count;
-        answer->partitions =
+        result->topic = asked->topic;
+        result->partitions_count = asked->partitions_count;
+        result->partitions =
             codec_new_yielding(req->arena, offset_for_leader_epoch_response_partition_schema(),
                                asked->partitions_count, req->yield);
         for (int32_t p = 0; p < asked->partitions_count; p++) {
             if (yield_steps(req->yield, 1) || p == 0) {
                 topic = state_topic(ctx->state, asked->topic);
             }
-            answer->partitions[p].partition = asked->partitions[p].partition;
-            answer->partitions[p].error_code = denial;
+            result->partitions[p].partition = asked->partitions[p].partition;
+            result->partitions[p].error_code = denial;
             if (denial == KAFKA_NONE) {
-                answer_partition(ctx, topic, &asked->partitions[p], &answer->partitions[p]);
+                fill_partition(ctx, topic, &asked->partitions[p], &result->partitions[p]);
             }
         }
     }

@@ -23,7 +23,7 @@ void conn_resume(struct conn *conn);
 void conn_flush(struct conn *conn);
 /* Stops reading, and closes the connection after its responses have left. */
 void conn_end(struct conn *conn);
-/* Closes the connection at once. Requests that are running are still answered later, but nobody
+/* Closes the connection at once. Requests that are running still get a response later, but nobody
  * receives the responses. */
 void conn_close(struct conn *conn);
 

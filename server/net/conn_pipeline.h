@@ -1,7 +1,7 @@
 /* Begins the requests of a connection in the order of arrival.
  *
  * R12 (order on a connection): several OffsetCommits may run at the same time. Any other request
- * waits until all requests before it are answered. */
+ * waits until all requests before it get a response. */
 #ifndef SERVER_CONN_PIPELINE_H
 #define SERVER_CONN_PIPELINE_H
 

@@ -1,7 +1,7 @@
 /* One request of a connection: its frame, its call, and its response if that must wait.
  *
  *   READ     the frame has arrived; nothing has been done with it
- *   RUNNING  the request is decoded, and its handler answers it now or later
+ *   RUNNING  the request is decoded, and its handler responds to it now or later
  *   HELD     the response (of Fetch) waits until its time is up or another request follows
  *   DONE     the response is encoded and waits for those to earlier requests
  *

@@ -3,7 +3,7 @@
  *
  * Responses leave in the order of the requests, whichever is ready first. All responses of an
  * iteration leave in one write per socket. If the connection is gone, the handler must still
- * answer, since that frees the request's memory. */
+ * respond, since that frees the request's memory. */
 #ifndef SERVER_CONN_RESPONSE_H
 #define SERVER_CONN_RESPONSE_H
 
@@ -38,6 +38,6 @@ bool conn_response_is_due(const struct conn *conn);
 void conn_response_send_due(struct conn *conn);
 /* Sends a held response now. */
 void conn_response_release(struct conn_request *request);
-/* Whether the first unanswered request was rejected. It is then time for conn_end(). */
+/* Whether the first outstanding request was rejected. It is then time for conn_end(). */
 bool conn_response_is_rejected(const struct conn *conn);
 #endif

@@ -109,7 +109,8 @@ struct conns_events {
      * conn_respond_later() or conn_response_reject() (conn_response.h). It may do so after this
      * function has returned. If the connection is gone by then, it calls conn_response(). */
     void (*request)(void *ctx, struct conn_request *request);
-    /* The connection of a running request is gone. The handler must still answer the request. */
+    /* The connection of a running request is gone. The handler must still respond to the request.
+     */
     void (*gone)(void *ctx, struct conn_request *request);
     struct loop_budget_clocks clocks;
     /* Whether a new connection may stay. NULL: each one may. */
@@ -171,7 +172,7 @@ struct conns {
 
 /* Per-connection state of a higher layer, such as SASL (auth/sasl_session.h). */
 struct conn_session {
-    /* No further request begins. Those that ran are abandoned, and must still be answered. */
+    /* No further request begins. Those that ran are abandoned, and must still get a response. */
     void (*close)(struct conn_session *session);
 };
 
@@ -222,8 +223,8 @@ struct conn {
     bool is_dirty;     /* in conns->dirty */
     bool is_waiting;   /* in conns->waiting */
     bool is_rejecting; /* a request was rejected; no later one is read or begun */
-    bool is_shut;      /* the client has closed its side; closed after all requests are answered */
-    bool is_ending;    /* closed after its responses have left */
+    bool is_shut;   /* the client has closed its side; closed after all requests get a response */
+    bool is_ending; /* closed after its responses have left */
     bool is_out_of_memory; /* a response was dropped for lack of memory; closed at the next flush */
     bool is_closed;
 };

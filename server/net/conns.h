@@ -17,7 +17,7 @@ void conns_init(struct conns *conns,
                 const struct conns_limits *limits,
                 const struct conns_events *events,
                 void *events_ctx);
-/* All connections must be closed and all requests answered. The loop must run once more
+/* All connections must be closed and all requests completed. The loop must run once more
  * afterwards. */
 void conns_close(struct conns *conns);
 
@@ -38,7 +38,7 @@ void conns_begin_iteration(struct conns *conns);
 /* Sends held responses now, and holds none from now on. */
 void conns_stop_holding(struct conns *conns);
 /* Reads no further request, and closes each connection after its responses have left. Requests that
- * are running must have been answered. */
+ * are running must have received a response. */
 void conns_finish(struct conns *conns);
 /* Does the same for connections that have carried no call of a group's member. */
 void conns_finish_others(struct conns *conns);

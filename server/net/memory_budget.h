@@ -1,5 +1,5 @@
 /* The memory limit shared by all Kafka connections (queued.max.bytes). It covers partial and
- * unanswered requests, and unsent responses.
+ * outstanding requests, and unsent responses.
  *
  * Above the limit, the node stops reading from connections that use more than
  * MEMORY_BUDGET_ALLOWANCE_BYTES. If usage stays above it, or exceeds it by an eighth, the node

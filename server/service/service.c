@@ -140,7 +140,7 @@ static void reload(void *ctx)
     config_init(&fresh);
     read_again(service->config, &fresh, &errors);
     if (errors.len == 0) {
-        log_set_level(LOG_LEVEL_INFO); /* The operator gets an answer at any log.level. */
+        log_set_level(LOG_LEVEL_INFO); /* The operator gets a response at any log.level. */
         config_reload_apply(service->config, &fresh);
         server_reload_limits(service->server);
         tls_listeners_reload(&service->server->tls);

@@ -22,7 +22,7 @@ enum { SHORT_RESPONSE_ITEMS = 8 };
 enum { SHORT_HEARTBEAT_ITEMS = 500 };
 
 struct heartbeat {
-    struct request req; /* must be the first field: on_answered() */
+    struct request req; /* must be the first field: on_responded() */
     struct heartbeat_batch *batch;
     struct decoded_heartbeat request;
     const struct worker_heartbeat_response *response; /* NULL: there is none yet */
@@ -37,7 +37,7 @@ struct heartbeat_batch {
     size_t count;
     size_t sent;
     size_t expedited;
-    size_t answered;
+    size_t completed;
     struct heartbeat heartbeats[];
 };
 
@@ -109,13 +109,13 @@ static void finish(struct heartbeat_batch *batch)
 
 static void advance(struct exchange *exchange);
 
-static void on_answered(struct request *req, const void *response)
+static void on_responded(struct request *req, const void *response)
 {
     struct heartbeat *heartbeat = (struct heartbeat *)req;
     struct heartbeat_batch *batch = heartbeat->batch;
     struct exchange *exchange = batch->exchange;
     heartbeat->response = response;
-    batch->answered++;
+    batch->completed++;
     if (!exchange_charge(exchange) ||
         (batch->is_list &&
          exchange->charged_bytes > exchange->port->options.queued_bytes_per_ip_max)) {
@@ -132,10 +132,10 @@ static void submit(struct heartbeat_batch *batch, struct heartbeat *heartbeat)
     heartbeat->batch = batch;
     heartbeat->req =
         exchange_new_call(batch->exchange, WORKER_REQUEST_WorkerHeartbeat, &heartbeat->request.req);
-    heartbeat->req.answered = on_answered;
+    heartbeat->req.responded = on_responded;
     const struct worker_heartbeat_request *request = &heartbeat->request.req;
     if (server->stop_phase != STOP_RUNNING) {
-        on_answered(&heartbeat->req, &stopped);
+        on_responded(&heartbeat->req, &stopped);
     } else if (request->offsets_count + request->finished_count > SHORT_HEARTBEAT_ITEMS) {
         dispatch_write(&server->dispatch, &heartbeat->req);
     } else {
@@ -170,11 +170,11 @@ static void advance(struct exchange *exchange)
 {
     static const struct task_kind stepping = {.work = no_work, .done = step};
     struct heartbeat_batch *batch = exchange->context;
-    bool is_due = batch->answered > 0 || exchange->conn->has_hung_up;
+    bool is_due = batch->completed > 0 || exchange->conn->has_hung_up;
     if (batch->is_stepping) {
         return;
     }
-    if (batch->answered == batch->count) {
+    if (batch->completed == batch->count) {
         exchange->on_disconnect = NULL;
         finish(batch);
     } else if (batch->sent < batch->count || (is_due && batch->expedited < batch->count)) {
@@ -206,7 +206,7 @@ static void read_batch(struct exchange *exchange, const void *unused)
     *batch = (struct heartbeat_batch){
         .exchange = exchange, .is_list = is_list, .is_stepping = true, .count = count};
     exchange->context = batch;
-    for (size_t i = 0; i < count && !exchange->is_answered; i++) {
+    for (size_t i = 0; i < count && !exchange->has_responded; i++) {
         json_t *json = is_list ? json_array_get(list, i) : exchange->json;
         heartbeat_decode(exchange, json, is_list, &batch->heartbeats[i].request);
     }
@@ -227,7 +227,7 @@ void heartbeats_begin(struct exchange *exchange)
         return;
     }
     read_batch(exchange, NULL);
-    if (!exchange->is_answered) {
+    if (!exchange->has_responded) {
         start_batch(exchange);
     }
 }

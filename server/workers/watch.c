@@ -214,7 +214,7 @@ static void process(struct watcher *watcher)
     } else if (may_watch(exchange)) {
         (watcher->listing == NULL ? await_change : await_listing)(watcher);
     }
-    if (exchange->is_answered) {
+    if (exchange->has_responded) {
         exchange_resume(exchange);
     }
 }

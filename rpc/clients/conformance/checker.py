@@ -118,7 +118,7 @@ class Checker:
                 ownership.is_released = True
 
     def accepted(self, call):
-        """The node has answered this heartbeat with 200."""
+        """The node has responded to this heartbeat with 200."""
         with self.up_to_date():
             for shard, commit in call.field("offsets").items():
                 if ownership := self.ownerships.get((shard, commit.get("owner_epoch"))):

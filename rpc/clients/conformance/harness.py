@@ -176,7 +176,7 @@ class Harness(contextlib.ExitStack):
     def call(self, method, path, body=None, port="workers"):
         response = send(self.node[port], method, path, body and json.dumps(body))
         if response.status >= 300:
-            raise RuntimeError(f"rosterd has refused the suite's {method} {path}: {response.body}")
+            raise RuntimeError(f"rosterd has rejected the suite's {method} {path}: {response.body}")
         return response
 
     def wait(self, is_reached, rule, what):

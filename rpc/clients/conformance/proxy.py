@@ -17,9 +17,9 @@ Response = collections.namedtuple("Response", "status body location", defaults=[
 def send(address, method, path, content=None, content_type="application/json"):
     with contextlib.closing(http.client.HTTPConnection(address)) as conn:
         conn.request(method, path, content, {"Content-Type": content_type} if content_type else {})
-        reply = conn.getresponse()
-        text = reply.read()
-        return Response(reply.status, json.loads(text) if text.startswith(b"{") else {})
+        response = conn.getresponse()
+        text = response.read()
+        return Response(response.status, json.loads(text) if text.startswith(b"{") else {})
 
 
 def error_response(status, error, code, location=None):
@@ -56,7 +56,7 @@ class Request:
         elif 400 <= response.status < 500 and response.status not in (409, 410, 429):
             self.proxy.checker.fail(
                 "join",
-                f"The node has refused {self.method} {self.path} with "
+                f"The node has rejected {self.method} {self.path} with "
                 f"{response.status}: {response.body.get('message')}",
             )
         return response

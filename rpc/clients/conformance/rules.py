@@ -7,7 +7,7 @@ RULES = {
     "secret": "Keep the UUID out of logs and command lines.",
     "assignment": "Work only on assigned shards, each from the offset that came "
     "with its owner epoch. A response without `shards` changes nothing.",
-    "save": "Send an offset until a heartbeat with it is answered with 200. The last offset goes "
+    "save": "Send an offset until a heartbeat with it gets 200. The last offset goes "
     "before the release or with it.",
     "release": "Name in `released` all that `release` names and that does not run, also if it "
     "never ran. Never name what still runs.",

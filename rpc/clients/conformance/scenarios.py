@@ -285,7 +285,7 @@ def nodes(harness):
 
 @scenario
 def silent(harness):
-    """The first node takes the request and never answers."""
+    """The first node takes the request and never responds."""
     harness.checker.late_steps_max = STEPS_UNTIL_STOPPED
     a = harness.worker()
     a.start(is_short=True, nodes=[a.add_node(harness.silence).address, a.proxy.address])
@@ -380,7 +380,7 @@ def retries_final_commit(harness, status):
 
 @scenario
 def final(harness):
-    """After a 410, the final commit is refused once, with each status that must be retried."""
+    """After a 410, the final commit is rejected once, with each status that must be retried."""
     for status in 401, 403, 404, 409, 429:
         retries_final_commit(harness, status)
 

@@ -139,7 +139,7 @@ func (c *Client) attempt(ctx context.Context, method, path string, body, respons
 	result.Status, result.Message = 503, fmt.Sprintf("no leader at %s: %v", node, result)
 	failures := c.failures.Add(1)
 	if failures%100 == 10 {
-		c.log.Warn("no leader answers", "error", result)
+		c.log.Warn("no leader responds", "error", result)
 	}
 	time.Sleep(clamp(0, time.Duration(failures-1)*20, 250) * time.Millisecond)
 	return result
@@ -165,35 +165,35 @@ func (c *Client) exchange(ctx context.Context, via *endpoint, method, url string
 	if err := c.credentials.authorize(request, token); err != nil {
 		return err
 	}
-	reply, err := via.transport.RoundTrip(request)
+	resp, err := via.transport.RoundTrip(request)
 	if err != nil {
 		return err
 	}
-	defer reply.Body.Close()
-	if isStale && reply.StatusCode == 401 {
+	defer resp.Body.Close()
+	if isStale && resp.StatusCode == 401 {
 		return errNoToken
 	}
-	return decode(reply, response, failure)
+	return decode(resp, response, failure)
 }
 
-// decode fails if the reply is not from a node, such as a proxy's empty 200.
-func decode(reply *http.Response, response any, failure *Error) error {
-	if failure.Status = reply.StatusCode; failure.Status >= 300 {
+// decode fails if the response is not from a node, such as a proxy's empty 200.
+func decode(resp *http.Response, response any, failure *Error) error {
+	if failure.Status = resp.StatusCode; failure.Status >= 300 {
 		response = failure
 	}
 	if response == nil {
 		response = new(any)
 	}
-	err := json.NewDecoder(reply.Body).Decode(response)
-	if err != nil && (err != io.EOF || reply.StatusCode == 200) {
-		return fmt.Errorf("status %d with an unreadable body: %w", reply.StatusCode, err)
+	err := json.NewDecoder(resp.Body).Decode(response)
+	if err != nil && (err != io.EOF || resp.StatusCode == 200) {
+		return fmt.Errorf("status %d with an unreadable body: %w", resp.StatusCode, err)
 	}
 	if checked, ok := response.(interface{ isValid() bool }); ok && !checked.isValid() {
-		return fmt.Errorf("status %d with a body that is not from Roster", reply.StatusCode)
+		return fmt.Errorf("status %d with a body that is not from Roster", resp.StatusCode)
 	}
 	// Credentials go only where a node sends them, and never from https to http.
-	to, _ := reply.Location()
-	if to != nil && failure.Code != nil && (to.Scheme == "https" || reply.TLS == nil) {
+	to, _ := resp.Location()
+	if to != nil && failure.Code != nil && (to.Scheme == "https" || resp.TLS == nil) {
 		failure.redirect = to.Scheme + "://" + to.Host
 	}
 	return nil

@@ -62,7 +62,7 @@ func TestSaveKeepsTheClustersLimit(t *testing.T) {
 	})
 }
 
-func TestRefusedOffsetDoesNotUndoAFinish(t *testing.T) {
+func TestRejectedOffsetDoesNotUndoAFinish(t *testing.T) {
 	runScripted(t, roster.Config{}, func(h heartbeat) (int, string) {
 		if len(h.Offsets) == 0 {
 			return 200, assignment + "}"

@@ -209,6 +209,6 @@ func TestAWatchdogThatDoesNotStartIsAnError(t *testing.T) {
 func TestAMistakeEndsTheWorker(t *testing.T) {
 	_, worker := start(t)
 	worker.Session = time.Millisecond
-	var refused *roster.Error
-	expect(t, errors.As(worker.Run(background), &refused) && refused.Status == 400, true)
+	var rejected *roster.Error
+	expect(t, errors.As(worker.Run(background), &rejected) && rejected.Status == 400, true)
 }

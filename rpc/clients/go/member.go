@@ -129,7 +129,7 @@ func (m *member) heartbeatLoop() error {
 			return outcome
 		}
 		m.setLastError(outcome)
-		m.log.Warn("a heartbeat was refused", "error", outcome)
+		m.log.Warn("a heartbeat was rejected", "error", outcome)
 		if outcome.Status == 410 {
 			break
 		}

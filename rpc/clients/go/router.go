@@ -37,7 +37,7 @@ func (c *Client) Router(ctx context.Context, group string) *Router {
 			if ctx.Err() != nil {
 				return
 			}
-			c.log.Warn("the watch was refused", "group", group, "error", err)
+			c.log.Warn("the watch was rejected", "group", group, "error", err)
 			r.view.Store(&routerView{r.view.Load().owners, err})
 			sleep(ctx.Done(), backoff)
 		}

@@ -51,7 +51,7 @@ func (w *Worker) Shards() []string {
 	})
 }
 
-// Shard returns the shard if its work runs here under that epoch. If it is nil, refuse the call.
+// Shard returns the shard if its work runs here under that epoch. If it is nil, reject the call.
 func (w *Worker) Shard(id string, ownerEpoch int64) *Shard {
 	m := w.current.Load()
 	if m == nil {

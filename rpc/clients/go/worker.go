@@ -62,7 +62,7 @@ type Worker struct {
 }
 
 // Run works until ctx ends, hands all shards over, and returns nil. It retries through outages.
-// It fails if the cluster refuses the worker's settings, or with ErrNameTaken.
+// It fails if the cluster rejects the worker's settings, or with ErrNameTaken.
 func (w *Worker) Run(ctx context.Context) (err error) {
 	w.endState.Store(nil)
 	state := Stopped

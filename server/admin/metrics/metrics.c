@@ -1,4 +1,4 @@
-/* GET /metrics: the rows of metrics.def, for Prometheus. Every node answers from what it has, also
+/* GET /metrics: the rows of metrics.def, for Prometheus. Every node responds from what it has, also
  * without a leader, and a scrape writes nothing to the log. */
 #include <ctype.h>
 

@@ -1,4 +1,4 @@
-/* GET /v1/acls, POST /v1/acls, POST /v1/acls/delete. Each answers with a list of ACLs: all, those
+/* GET /v1/acls, POST /v1/acls, POST /v1/acls/delete. Each responds with a list of ACLs: all, those
  * that the body stands for (grant.h), or those that are gone. */
 #include "rpc/base/yield.h"
 #include "rpc/kafka/api.h"
@@ -48,7 +48,7 @@ void acl_routes_respond(struct exchange *exchange, const void *response)
          (acl = acls_next(acls_of(exchange_state(exchange)), &walk)) != NULL;) {
         add(exchange, acl);
     }
-    page_answer(exchange, false, 0, 0);
+    page_respond(exchange, false, 0, 0);
 }
 
 void acl_routes_add_begin(struct exchange *exchange)
@@ -82,7 +82,7 @@ void acl_routes_add_respond(struct exchange *exchange, const void *response)
     for (int32_t i = 0; i < request->creations_count; i++) {
         add(exchange, &ACL_OF(&request->creations[i]));
     }
-    page_answer(exchange, false, 0, 0);
+    page_respond(exchange, false, 0, 0);
 }
 
 /* Lists the ACLs that [filters] would delete. */
@@ -100,7 +100,7 @@ static void list_matches(struct exchange *exchange, const struct grant *filters)
             }
         }
     }
-    page_answer(exchange, false, 0, 0);
+    page_respond(exchange, false, 0, 0);
 }
 
 void acl_routes_remove_begin(struct exchange *exchange)
@@ -151,5 +151,5 @@ void acl_routes_remove_respond(struct exchange *exchange, const void *response)
             add(exchange, &ACL_OF(&results[i].matching_acls[k]));
         }
     }
-    page_answer(exchange, false, 0, 0);
+    page_respond(exchange, false, 0, 0);
 }

@@ -142,7 +142,7 @@ static bool rejects_backup(struct exchange *exchange)
             "This node does not wait for a backup. Only a new cluster can begin with one; "
             "rosterctl backup restore names its cluster.id.");
     }
-    return exchange->is_answered;
+    return exchange->has_responded;
 }
 
 void backup_restore_begin(struct exchange *exchange)

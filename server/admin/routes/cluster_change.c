@@ -35,7 +35,7 @@ static json_t *show_members(const struct raftlog *log)
     return json;
 }
 
-static void answer(struct exchange *exchange, enum raftlog_outcome outcome, const char *message)
+static void respond(struct exchange *exchange, enum raftlog_outcome outcome, const char *message)
 {
     if (outcome == RAFTLOG_REJECTED) {
         respond_error(exchange, 409, KAFKA_POLICY_VIOLATION, "%s", message);
@@ -95,8 +95,8 @@ void cluster_change_nodes_respond(struct exchange *exchange, const void *respons
     if (reject_if_follower(exchange)) {
         return;
     }
-    answer(exchange, raftlog_change(exchange->server->driver.log, change, message, sizeof message),
-           message);
+    respond(exchange, raftlog_change(exchange->server->driver.log, change, message, sizeof message),
+            message);
 }
 
 /* ---- The leader ---- */
@@ -118,7 +118,7 @@ void cluster_change_leader_respond(struct exchange *exchange, const void *respon
     if (reject_if_follower(exchange)) {
         return;
     }
-    answer(
+    respond(
         exchange,
         raftlog_transfer_to(exchange->server->driver.log, (uint64_t)*id, message, sizeof message),
         message);

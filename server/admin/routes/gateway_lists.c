@@ -33,7 +33,7 @@ void gateway_lists_hidden(struct exchange *exchange, const void *response)
             page_add(exchange, show_hidden(topic));
         }
     }
-    page_answer(exchange, at < (uint64_t)hidden->named_count, at, 0);
+    page_respond(exchange, at < (uint64_t)hidden->named_count, at, 0);
 }
 
 static json_t *show_group(const struct state *state, struct span name)
@@ -91,7 +91,7 @@ void gateway_lists_groups(struct exchange *exchange, const void *response)
             n++;
         }
     }
-    page_answer(exchange, any, at, 0);
+    page_respond(exchange, any, at, 0);
 }
 
 static json_t *show_behind(const struct offset_sync_group *group)
@@ -122,5 +122,5 @@ void gateway_lists_mirror(struct exchange *exchange, const void *response)
          n++) {
         page_add(exchange, show_behind(&group));
     }
-    page_answer(exchange, any, at, 0);
+    page_respond(exchange, any, at, 0);
 }

@@ -87,5 +87,5 @@ void group_respond(struct exchange *exchange, const void *response)
     for (int32_t numbers = 0; i < page.count && numbers < ADMIN_PAGE_NUMBERS; i++) {
         numbers += member_respond(exchange, page.members[i]);
     }
-    page_answer(exchange, page.places[i] >= 0, (uint64_t)page.places[i], 0);
+    page_respond(exchange, page.places[i] >= 0, (uint64_t)page.places[i], 0);
 }

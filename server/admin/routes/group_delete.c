@@ -31,7 +31,7 @@ static bool reject_unforced_kafka_delete(struct exchange *exchange)
                       "This would also delete the group's offsets at Kafka. If nobody needs them "
                       "there, add force=true (--force).");
     }
-    return exchange->is_answered;
+    return exchange->has_responded;
 }
 
 void group_delete_begin(struct exchange *exchange)

@@ -207,5 +207,5 @@ void group_history_respond(struct exchange *exchange, const void *response)
     for (int32_t i = 0; i < count; i++) {
         add_rebalance(exchange, &copies[i], now_ms);
     }
-    page_answer(exchange, false, 0, 0);
+    page_respond(exchange, false, 0, 0);
 }

@@ -154,5 +154,5 @@ void group_offsets_respond(struct exchange *exchange, const void *response)
     for (int32_t i = 0; i < page.count; i++) {
         page_add(exchange, show_item(&page.items[i], exchange->query.at_ms));
     }
-    page_answer(exchange, page.next.topic != 0, page.next.topic, (uint64_t)page.next.partition);
+    page_respond(exchange, page.next.topic != 0, page.next.topic, (uint64_t)page.next.partition);
 }

@@ -70,5 +70,5 @@ void group_owners_respond(struct exchange *exchange, const void *response)
         }
         page_add(exchange, show_owner(state, slot, &cursor));
     }
-    page_answer(exchange, cursor.topic != 0, cursor.topic, (uint64_t)cursor.partition);
+    page_respond(exchange, cursor.topic != 0, cursor.topic, (uint64_t)cursor.partition);
 }

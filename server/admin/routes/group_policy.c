@@ -91,5 +91,5 @@ void group_policy_respond(struct exchange *exchange, const void *response)
     add_rules(exchange, "pins", POLICY_PIN);
     page_end_list(exchange);
     add_rules(exchange, "drains", POLICY_DRAIN);
-    page_answer(exchange, false, 0, 0);
+    page_respond(exchange, false, 0, 0);
 }

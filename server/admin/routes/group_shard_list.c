@@ -91,7 +91,7 @@ static bool read_query(struct listing *list)
                       "The parameter \"status\" must be one of failing, backing_off, stalled, "
                       "unowned, paused, moving, running, inactive.");
     }
-    return !list->exchange->is_answered;
+    return !list->exchange->has_responded;
 }
 
 static struct span write_id(struct entry *entry, const struct topic *topic)
@@ -325,7 +325,7 @@ static void show_page(const struct listing *list)
             page_add(exchange, show_row(&row, entry, may_change && may_read));
         }
     }
-    page_answer(exchange, list->has_more || shown < list->count, next[0], next[1]);
+    page_respond(exchange, list->has_more || shown < list->count, next[0], next[1]);
 }
 
 void group_shard_list_respond(struct exchange *exchange, const void *response)

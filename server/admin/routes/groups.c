@@ -133,5 +133,5 @@ void groups_respond(struct exchange *exchange, const void *response)
         }
         page_add(exchange, group_summary(exchange, slot));
     }
-    page_answer(exchange, any, at, 0);
+    page_respond(exchange, any, at, 0);
 }

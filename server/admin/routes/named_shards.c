@@ -75,7 +75,7 @@ static bool is_rejected(struct exchange *exchange, const struct shard_names_resp
     return done->error_code != KAFKA_NONE;
 }
 
-static void answer_shard(struct exchange *exchange, unsigned status, int32_t partition)
+static void respond_with_shard(struct exchange *exchange, unsigned status, int32_t partition)
 {
     json_t *json = to_json_object();
     to_json_set(json, "topic", to_json_text(exchange->parts[0]));
@@ -97,7 +97,7 @@ void named_shards_put_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_names_response *done = response;
     if (!is_rejected(exchange, done)) {
-        answer_shard(exchange, done->created > 0 ? 201 : 200, done->partition);
+        respond_with_shard(exchange, done->created > 0 ? 201 : 200, done->partition);
     }
 }
 
@@ -108,7 +108,7 @@ void named_shards_delete_respond(struct exchange *exchange, const void *response
         return;
     }
     if (done->ending > 0) {
-        answer_shard(exchange, 202, done->partition);
+        respond_with_shard(exchange, 202, done->partition);
     } else {
         respond_no_content(exchange);
     }

@@ -45,7 +45,7 @@ void quotas_respond(struct exchange *exchange, const void *response)
         page_add(exchange, quota_json(exchange, row));
     }
     uint64_t next = at;
-    page_answer(exchange, quotas_next(state, &next) != NULL, at, 0);
+    page_respond(exchange, quotas_next(state, &next) != NULL, at, 0);
 }
 
 static bool read_entity(struct exchange *exchange, struct alter_client_quotas_request_entry *entry)

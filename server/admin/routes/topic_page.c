@@ -70,5 +70,5 @@ void topic_page_respond(struct exchange *exchange, const char *key, topic_page_i
         }
         topic = state_topic_by_id(exchange_state(exchange), id);
     }
-    page_answer(exchange, at < count, at, 0);
+    page_respond(exchange, at < count, at, 0);
 }

@@ -16,7 +16,7 @@ typedef json_t *topic_page_item(const struct exchange *exchange,
                                 const struct topic *topic,
                                 int32_t partition);
 
-/* Answers with the topic that the path names and with a list [key] of its partitions. The response
+/* Responds with the topic that the path names and with a list [key] of its partitions. The response
  * is 404 if there is no such topic. */
 void topic_page_respond(struct exchange *exchange, const char *key, topic_page_item *show);
 /* Sets the field "partition", and "name" if the shard has one. */

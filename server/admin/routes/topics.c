@@ -45,7 +45,7 @@ void topics_respond(struct exchange *exchange, const void *response)
             page_add(exchange, topic_page_head(exchange, topic));
         }
     }
-    page_answer(exchange, topic != NULL, at, 0);
+    page_respond(exchange, topic != NULL, at, 0);
 }
 
 static json_t *show_partition(const struct exchange *exchange,

@@ -43,10 +43,10 @@ void users_respond(struct exchange *exchange, const void *response)
         page_add(exchange, user_json(exchange, user));
     }
     uint64_t next = at;
-    page_answer(exchange, user_next(state, &next) != NULL, at, 0);
+    page_respond(exchange, user_next(state, &next) != NULL, at, 0);
 }
 
-static void answer_user(struct exchange *exchange, unsigned status, struct span name)
+static void respond_with_user(struct exchange *exchange, unsigned status, struct span name)
 {
     const struct user *user = user_find(exchange_state(exchange), name);
     if (user == NULL) {
@@ -60,7 +60,7 @@ static void answer_user(struct exchange *exchange, unsigned status, struct span 
 void users_one_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    answer_user(exchange, 200, exchange->parts[0]);
+    respond_with_user(exchange, 200, exchange->parts[0]);
 }
 
 /* ---- Changes ---- */
@@ -170,7 +170,7 @@ void users_change_respond(struct exchange *exchange, const void *response)
     if (result->error_code != KAFKA_NONE) {
         reject_with_error(exchange, result->error_code, result->error_message);
     } else if (request->must_be_new) {
-        answer_user(exchange, 201, result->user);
+        respond_with_user(exchange, 201, result->user);
     } else {
         respond_no_content(exchange);
     }

@@ -17,9 +17,9 @@ export const request = (target, options) =>
 export async function call(target, options) {
   const response = await request(target, options)
   const text = await response.text() || '{}'
-  const answer = JSON.parse(text, /:\d{16}/.test(text) ? exact : undefined)
-  if (response.ok) return { ...answer, isPending: response.status === 202 }
-  throw new (response.status < 500 ? RequestError : Error)(answer.message, { cause: answer.error })
+  const body = JSON.parse(text, /:\d{16}/.test(text) ? exact : undefined)
+  if (response.ok) return { ...body, isPending: response.status === 202 }
+  throw new (response.status < 500 ? RequestError : Error)(body.message, { cause: body.error })
 }
 
 // [body] is an object, or JSON text.

@@ -16,7 +16,7 @@ const views = new Map(Object.entries({ groups, group, member, shard, topics, top
 const TABS = { group: 'groups', member: 'groups', shard: 'groups', topic: 'topics' }
 const [header, banner, main] = ['header', '#banner', 'main'].map(s => document.querySelector(s))
 
-let cluster // the last answer to /node
+let cluster // the last response to /node
 let round = 0 // only the newest round may show what it has read
 let timer
 
@@ -46,7 +46,7 @@ async function load(view) {
   } catch (error) {
     if (!(error instanceof RequestError)) {
       console.warn(error)
-      return { problem: error.cause ? error.message : 'This node does not answer.' }
+      return { problem: error.cause ? error.message : 'This node does not respond.' }
     }
     const text = error.cause === 'GROUP_ID_NOT_FOUND'
       ? 'There is no such group. It appears here when its first member joins.' : error.message

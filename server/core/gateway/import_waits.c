@@ -277,7 +277,7 @@ bool import_waits_next(struct coordinator *c,
     return true;
 }
 
-/* Answers the requests of a failed import that a retry would not help. */
+/* Responds to the requests of a failed import that a retry would not help. */
 static void reject_requests(struct coordinator *c, struct import_wait *wait, struct span rejection)
 {
     if (is_move(wait) ? rejection.len == 0

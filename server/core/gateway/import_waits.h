@@ -87,7 +87,7 @@ void import_waits_finish(struct coordinator *c,
                          bool has_failed,
                          struct span rejection);
 /* Fails the request's current group, which is Kafka's. Returns false if the request has other
- * groups, and true if it has been answered. */
+ * groups, and true if it has received a response. */
 bool import_waits_redirect(struct coordinator *c, struct request *req);
 /* Resumes the requests that wait for the group's import, before newer ones can overtake them. */
 void import_waits_imported(struct coordinator *c, const struct group *group);

@@ -138,7 +138,7 @@ static void commit_done(struct coordinator *c,
 {
     struct request *req = proposal->req;
     if (req == NULL) {
-        return; /* already answered; the request's arena may be freed */
+        return; /* already responded; the request's arena may be freed */
     }
     struct commit *commit = proposal->data;
     bool creates = commit->group == 0;

@@ -17,7 +17,7 @@
     X(commits_ignored, "entries of offset commits ignored: not the member's partition")   \
     X(offsets_rewound, "offsets that a commit has lowered")                               \
     X(rewinds_rejected, "commits rejected: offsets.rewind.policy")                        \
-    X(fetches, "offset fetches answered")                                                 \
+    X(fetches, "offset fetches served")                                                   \
     X(joins, "JoinGroup requests")                                                        \
     X(generations, "generations begun")                                                   \
     X(sessions_expired, "members removed because their session ended")                    \

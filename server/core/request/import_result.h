@@ -19,7 +19,7 @@ static inline enum import_result import_result_of(const struct request *req, int
                                        : (enum import_result)req->import_results[at];
 }
 
-/* The error with which the group must be answered, or KAFKA_NONE. */
+/* The error with which to respond for the group, or KAFKA_NONE. */
 static inline int16_t import_result_error(const struct request *req, int32_t at)
 {
     switch (import_result_of(req, at)) {

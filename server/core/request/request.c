@@ -33,7 +33,7 @@ void request_begin(struct coordinator *c,
     req->is_permitted = req->is_authorized;
     req->permitted_names = 0;
     req->denial = SPAN_NULL;
-    req->is_unanswered = false;
+    req->drops_connection = false;
     req->has_pin = false;
     req->report = NULL;
     req->long_poll = NULL;

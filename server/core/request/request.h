@@ -38,7 +38,7 @@ struct request {
     /* NULL: the node itself. The server holds a reference for the lifetime of the request. */
     struct principal *principal;
     /* The server's completion callback. NULL: the response goes to the connection. */
-    void (*answered)(struct request *req, const void *response);
+    void (*responded)(struct request *req, const void *response);
 
     struct span about;  /* the group that a REQUEST_READ is about; null: none */
     bool is_operator;   /* from the admin API: a leave is a removal */
@@ -62,7 +62,7 @@ struct request {
     bool is_permitted;              /* the permission in handlers.def is granted */
     int32_t permitted_names;        /* how many of its topic names are authorized so far */
     struct span denial;             /* for the server: the authorization error; null: none */
-    bool is_unanswered;             /* for the server: close the connection without a response */
+    bool drops_connection;          /* for the server: close the connection without a response */
     bool skips_long_poll;           /* set by coordinator_end_long_poll() */
     struct range_set *report;       /* cache of consumer_report_of(); NULL: not computed yet */
     struct long_poll *long_poll;    /* of a worker heartbeat; else NULL */

@@ -136,7 +136,8 @@ static const void *make_error(struct coordinator *c, struct request *req)
 void response_send_error(struct coordinator *c, struct request *req, int16_t error)
 {
     ensure(req != c->unconfirmed || !response_is_fencing_error(error)); /* see request_reject() */
-    req->is_unanswered = req->handler->target == SENT_TO_ANY_NODE && error == KAFKA_NOT_CONTROLLER;
+    req->drops_connection =
+        req->handler->target == SENT_TO_ANY_NODE && error == KAFKA_NOT_CONTROLLER;
     if (req->is_large) {
         req->error = error;
         response_build(c, req, make_error);

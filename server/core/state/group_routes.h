@@ -4,7 +4,7 @@
  *   2. Roster, if it has imported the group, or the group uses only Roster's own topics.
  *   3. Roster if gateway.groups matches the name, and otherwise Kafka.
  *
- * The leader replicates its gateway.groups (kafka_cluster.h), so the answer depends on the
+ * The leader replicates its gateway.groups (kafka_cluster.h), so the result depends on the
  * replicated state alone. */
 #ifndef SERVER_CORE_STATE_GROUP_ROUTES_H
 #define SERVER_CORE_STATE_GROUP_ROUTES_H

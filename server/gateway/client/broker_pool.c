@@ -19,7 +19,7 @@ static const struct broker_pool_slot *end_of(const struct broker_pool *pool)
 static void set_status(struct broker_pool *pool, bool is_reachable, enum upstream_error error)
 {
     pool->status.error = error;
-    pool->has_answered = error == UPSTREAM_ERROR_NONE;
+    pool->has_responded = error == UPSTREAM_ERROR_NONE;
     if (pool->status.is_reachable != is_reachable) {
         pool->status.is_reachable = is_reachable;
         pool->status.since_ms = clock_ms(pool);

@@ -23,7 +23,7 @@ struct broker_pool {
     struct endpoint at;
     struct kafka_client_status status;
     bool keeps_alive;   /* keep one session open when idle */
-    bool has_answered;  /* since its last failure */
+    bool has_responded; /* since its last failure */
     int64_t backoff_ms; /* 0 after a success */
     int64_t next_try_ms;
     int64_t last_response_ms; /* on any session */

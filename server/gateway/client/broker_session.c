@@ -139,7 +139,7 @@ static void on_versions(struct broker_session *session,
 
 /* ---- Connection callbacks ---- */
 
-/* A broker that lacks the version of ApiVersions answers in version 0, with the error first. */
+/* A broker that lacks the version of ApiVersions responds in version 0, with the error first. */
 static bool is_too_old(const struct request_codec *own, struct span frame)
 {
     struct reader reader = reader_of(frame);

@@ -20,10 +20,10 @@ struct dns_lookup_name {
     struct thread_pool_job job; /* must be the first field */
     struct dns_resolver *resolver;
     char host[ENDPOINT_HOST_BYTES];
-    bool is_resolving; /* a thread may be writing [answer] */
+    bool is_resolving; /* a thread may be writing [result] */
     bool is_notifying; /* callbacks are running */
-    int64_t answered_ms;
-    struct dns_lookup answer;
+    int64_t resolved_ms;
+    struct dns_lookup result;
     TAILQ_HEAD(, dns_lookup) waiting;
     LIST_ENTRY(dns_lookup_name) link;
 };
@@ -31,30 +31,30 @@ struct dns_lookup_name {
 static void resolve(struct thread_pool_job *job)
 {
     struct dns_lookup_name *name = (struct dns_lookup_name *)job;
-    struct dns_lookup *answer = &name->answer;
+    struct dns_lookup *result = &name->result;
     struct addrinfo *found = NULL;
     int error =
         getaddrinfo(name->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found);
-    *answer = (struct dns_lookup){.failure = gai_strerror(error != 0 ? error : EAI_FAMILY)};
+    *result = (struct dns_lookup){.failure = gai_strerror(error != 0 ? error : EAI_FAMILY)};
     if (error != 0) {
         return;
     }
-    for (struct addrinfo *at = found; at != NULL && answer->count < DNS_LOOKUP_ADDRESSES;
+    for (struct addrinfo *at = found; at != NULL && result->count < DNS_LOOKUP_ADDRESSES;
          at = at->ai_next) {
         if (at->ai_family == AF_INET || at->ai_family == AF_INET6) {
-            memcpy(&answer->address[answer->count++], at->ai_addr, at->ai_addrlen);
+            memcpy(&result->address[result->count++], at->ai_addr, at->ai_addrlen);
         }
     }
     freeaddrinfo(found);
 }
 
-static void copy_result(struct dns_lookup *lookup, const struct dns_lookup *answer)
+static void copy_result(struct dns_lookup *lookup, const struct dns_lookup *result)
 {
-    lookup->count = answer->count;
-    lookup->failure = answer->failure;
-    for (int i = 0; i < answer->count; i++) {
+    lookup->count = result->count;
+    lookup->failure = result->failure;
+    for (int i = 0; i < result->count; i++) {
         union dns_lookup_address *address = &lookup->address[i];
-        *address = answer->address[i];
+        *address = result->address[i];
         *(address->any.sa_family == AF_INET ? &address->v4.sin_port : &address->v6.sin6_port) =
             htons(lookup->port);
     }
@@ -63,12 +63,12 @@ static void copy_result(struct dns_lookup *lookup, const struct dns_lookup *answ
 static void notify_waiters(struct thread_pool_job *job)
 {
     struct dns_lookup_name *name = (struct dns_lookup_name *)job;
-    name->answered_ms = (int64_t)uv_now(name->resolver->threads.loop);
+    name->resolved_ms = (int64_t)uv_now(name->resolver->threads.loop);
     name->is_resolving = false;
     name->is_notifying = true;
     for (struct dns_lookup *lookup; (lookup = TAILQ_FIRST(&name->waiting)) != NULL;) {
         dns_lookup_cancel(lookup);
-        copy_result(lookup, &name->answer);
+        copy_result(lookup, &name->result);
         lookup->done(lookup);
     }
     name->is_notifying = false;
@@ -82,7 +82,7 @@ static struct dns_lookup_name *find(struct dns_resolver *resolver, const char *h
          name = next) {
         next = LIST_NEXT(name, link);
         if (!name->is_resolving && !name->is_notifying &&
-            now_ms - name->answered_ms >= DNS_LOOKUP_TTL_MS) {
+            now_ms - name->resolved_ms >= DNS_LOOKUP_TTL_MS) {
             LIST_REMOVE(name, link);
             free(name);
         } else if (strcmp(name->host, host) == 0) {
@@ -120,7 +120,7 @@ bool dns_lookup_begin(struct dns_lookup *lookup,
     }
     struct dns_lookup_name *name = find(resolver, at->host);
     if (name != NULL && !name->is_resolving) {
-        copy_result(lookup, &name->answer);
+        copy_result(lookup, &name->result);
         return true;
     }
     lookup->name = name != NULL ? name : start_query(resolver, at->host);

@@ -97,7 +97,7 @@ struct kafka_client_status kafka_client_status(const struct kafka_client *kafka,
 /* The higher, the better. A broker that rejects the gateway's login may still serve clients. */
 static int rank_of(const struct broker_pool *pool)
 {
-    if (pool->has_answered && pool->keeps_alive && !broker_pool_is_unresponsive(pool)) {
+    if (pool->has_responded && pool->keeps_alive && !broker_pool_is_unresponsive(pool)) {
         return pool->id >= 0 ? 4 : 3;
     }
     return pool->status.error == UPSTREAM_ERROR_NONE ? 2 : pool->status.is_reachable ? 1 : 0;
@@ -147,7 +147,7 @@ static void maintain(uv_timer_t *timer)
     bool has_broker = false;
     for (size_t i = 0; i < kafka->brokers.count; i++) {
         broker_pool_maintain(kafka->brokers.at[i], true);
-        has_broker |= kafka->brokers.at[i]->has_answered;
+        has_broker |= kafka->brokers.at[i]->has_responded;
     }
     for (size_t i = 0; i < kafka->bootstrap.count; i++) {
         broker_pool_maintain(kafka->bootstrap.at[i], !has_broker);

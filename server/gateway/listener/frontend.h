@@ -22,7 +22,7 @@ enum { FRONTEND_START_MS = 10000 };
 
 struct frontend_counters {
     uint64_t forwarded;    /* client requests sent to Kafka by the main loop */
-    uint64_t unanswered;   /* those without a response */
+    uint64_t no_response;  /* those without a response */
     uint64_t memory_waits; /* those that had to wait for memory */
 };
 

@@ -228,7 +228,7 @@ static void call(struct intercept *c)
 {
     c->stage = CALLING;
     c->rewrite.call.arena = &c->arena;
-    c->rewrite.call.answered = on_called;
+    c->rewrite.call.responded = on_called;
     if (c->rewrite.call.api_key == SHARD_REQUEST_GroupPolicy) {
         leader_call_policy(&c->frontend->server->driver, &c->rewrite.call);
     } else {
@@ -331,7 +331,7 @@ void intercept_responded(struct intercept *c, struct buf *frame)
         *frame = BUF_EMPTY;
     }
     if (frame == NULL) {
-        c->frontend->counters.unanswered++;
+        c->frontend->counters.no_response++;
     }
     charge(c);
     begin_task(c, ENDING);

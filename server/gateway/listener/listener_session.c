@@ -18,8 +18,8 @@ struct listener_session {
     struct conn_request *request; /* being intercepted, or NULL */
     struct intercept *intercept;
     struct conn_request *commit; /* being authorized by Kafka, or NULL */
-    bool sent_default_versions;  /* answered ApiVersions before Kafka's were known */
-    bool was_unanswered;         /* Kafka did not respond to the last request */
+    bool sent_default_versions;  /* completed ApiVersions before Kafka's were known */
+    bool had_no_response;        /* Kafka did not respond to the last request */
 };
 
 static void close_session(struct conn_session *base)
@@ -78,7 +78,7 @@ static void reject(struct listener_session *session)
 static bool should_reconnect(const struct listener_session *session)
 {
     const struct conn *conn = session->request->conn;
-    return session->was_unanswered && !conn->is_group_member &&
+    return session->had_no_response && !conn->is_group_member &&
            broker_map_serves_any(session->frontend->broker_map, conn->listener->index);
 }
 
@@ -90,7 +90,7 @@ static void on_response(void *ctx, struct buf *response)
         intercept_cancel(session->intercept);
         reject(session);
     } else {
-        session->was_unanswered = response == NULL;
+        session->had_no_response = response == NULL;
         intercept_responded(session->intercept, response);
     }
 }

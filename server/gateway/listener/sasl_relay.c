@@ -48,7 +48,7 @@ static void fail(struct sasl_relay *login, enum login_outcome outcome, const cha
     destroy(login);
 }
 
-/* The client's handshake has been answered already, so this error comes one step late. */
+/* The client's handshake has received a response already, so this error comes one step late. */
 static void reject_mechanism(struct sasl_relay *login)
 {
     struct sasl_session *session = login->session;

@@ -19,7 +19,7 @@ static const struct {
         {"unsupported", "Roster needs a legal name, a topic id, and at most 100000 partitions."},
     [HIDDEN_REPLACED] = {"replaced",
                          "Kafka has this name with another id. Roster follows when every listed "
-                         "broker has answered that the old id is gone."},
+                         "broker has responded that the old id is gone."},
     [HIDDEN_DENIED] = {"denied",
                        "Allow the gateway's user to describe the topic. Until then Roster keeps it "
                        "as it was."},

@@ -157,13 +157,13 @@ static void on_offsets(void *ctx, struct kafka_request *req)
 {
     struct leader_request *leader = ctx;
     struct query_state *q = leader->owner;
-    bool has_answered = req->response != NULL;
-    if (has_answered) {
+    bool has_responded = req->response != NULL;
+    if (has_responded) {
         handle_offsets(leader, req->response);
     }
     kafka_request_free(req);
     leader->req = NULL;
-    if (has_answered && ++leader->time < q->query.times_count) {
+    if (has_responded && ++leader->time < q->query.times_count) {
         send_call(leader);
     } else if (--q->left == 0) {
         q->done(q->ctx);

@@ -45,7 +45,7 @@ static void submit(struct publisher *publisher)
         .client_id = SPAN_LITERAL("gateway"),
         .client_host = SPAN_LITERAL("-"),
         .arena = &publisher->arena,
-        .answered = on_response,
+        .responded = on_response,
     };
     driver_request(publisher->driver, &publisher->req);
 }

@@ -1,6 +1,6 @@
 /* Synchronizes committed offsets between Kafka and Roster, on the leader:
  *
- *   import.c           imports a group, or copies its offsets for a read   R28 (import)
+ *   import.c           imports a group, or copies its offsets for a read      R28 (import)
  *   mirror.c           writes changed offsets to Kafka                        R29 (mirror)
  *   move.c             changes who coordinates a group                        R32 (moves)
  *   conflict_check.c   detects clients that use Kafka directly

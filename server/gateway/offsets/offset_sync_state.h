@@ -22,7 +22,7 @@ struct offset_sync {
     uint64_t term;       /* the term in which this node leads; 0: not leading */
     uint64_t term_index; /* no entry of an earlier term is above this */
     bool is_loaded;
-    int64_t writes_settle_ms; /* until then an unanswered mirror write may still reach Kafka */
+    int64_t writes_settle_ms; /* until then an outstanding mirror write may still reach Kafka */
     int64_t next_ms[IMPORT_QUEUES]; /* earliest start of each queue's next import */
     int32_t imports[IMPORT_QUEUES], rounds, stalled, commits; /* running tasks by kind */
 };

@@ -128,7 +128,7 @@ static void resume(struct sync_task *task, const void *response)
     sync_tasks_schedule(task->sync, &task->wake, 0);
 }
 
-static void answered(struct request *req, const void *response)
+static void on_responded(struct request *req, const void *response)
 {
     resume(container_of(req, struct sync_task, req), response);
 }
@@ -144,7 +144,7 @@ static const void *call(struct sync_task *task, int16_t key, const void *request
     task->req.api_version = 9; /* required for commits by offset_sync_requests.h */
     task->req.body = request;
     task->req.arena = &task->call_arena;
-    task->req.answered = answered;
+    task->req.responded = on_responded;
     task->called_ms = clock_monotonic_us() / 1000;
     task->is_waiting = true;
     driver_request(&task->sync->server->driver, &task->req);

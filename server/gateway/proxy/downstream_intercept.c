@@ -34,7 +34,7 @@ static void on_end(void *ctx, struct buf *frame)
     downstream->intercept = NULL;
     lazy_free_buf(&downstream->endpoint->proxy->server->loop, &downstream->request);
     if (frame == NULL) {
-        downstream_reject(downstream, "the node cannot answer its request");
+        downstream_reject(downstream, "the node cannot respond to its request");
     } else {
         send_frame(downstream, MESSAGE_RESPOND, frame);
     }

@@ -147,7 +147,7 @@ static size_t begin(struct proxy_session *session, struct span bytes)
         return 0;
     }
     if ((int32_t)reader_be32(&reader) != head->correlation_id) {
-        return fail(session, "a response does not answer the oldest request");
+        return fail(session, "a response does not match the oldest request");
     }
     session->in_flight_first = (session->in_flight_first + 1) % PROXY_IN_FLIGHT_MAX;
     session->in_flight_count--;

@@ -1,6 +1,7 @@
-/* Requests that reveal what Kafka allows a login, and change nothing. Any broker can answer them,
- * because it authorizes a request before it checks that it coordinates the group, or that the group
- * exists. A group's authorized operations (KIP-430) would come only from its coordinator. No I/O.
+/* Requests that reveal what Kafka allows a login, and change nothing. Any broker can respond to
+ * them, because it authorizes a request before it checks that it coordinates the group, or that the
+ * group exists. A group's authorized operations (KIP-430) would come only from its coordinator. No
+ * I/O.
  */
 #ifndef SERVER_GATEWAY_REWRITE_ACL_PROBE_H
 #define SERVER_GATEWAY_REWRITE_ACL_PROBE_H

@@ -298,5 +298,5 @@ bool authn_reject_imported(struct exchange *exchange)
     } else if (exchange->user_hash != user_hash(exchange)) {
         reject_unavailable(exchange, "the user has just changed");
     }
-    return exchange->is_answered;
+    return exchange->has_responded;
 }

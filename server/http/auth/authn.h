@@ -21,7 +21,7 @@ struct port;
 void authn_authenticate(struct exchange *exchange);
 
 /* For a request that may have waited. If its user was deleted or its token has ended meanwhile,
- * answers 401 and returns true. */
+ * responds with 401 and returns true. */
 bool authn_reject_revoked(struct exchange *exchange);
 
 /* Copy the client's identity into an envelope on the follower, and out of it on the leader. */
@@ -31,7 +31,7 @@ void authn_import(struct exchange *exchange, const struct envelope *envelope);
  * 503 if the follower's copy of the user differs, so that it may have accepted an old password. */
 bool authn_reject_imported(struct exchange *exchange);
 
-/* Answers all requests that wait for their login. */
+/* Responds to all requests that wait for their login. */
 void authn_cancel_all(struct port *port);
 
 #endif

@@ -144,5 +144,5 @@ bool csrf_reject_write(struct exchange *exchange)
                       "The body must be JSON and be declared as such. Send the header "
                       "\"Content-Type: application/json\".");
     }
-    return exchange->is_answered;
+    return exchange->has_responded;
 }

@@ -8,9 +8,9 @@
 
 struct exchange;
 
-/* Both functions return true if they have answered the exchange. */
+/* Both functions return true if they have responded to the exchange. */
 
-/* For every request but a probe. Answers 421 if the Host header has a foreign name. */
+/* For every request but a probe. Responds with 421 if the Host header has a foreign name. */
 bool csrf_reject_host(struct exchange *exchange);
 
 /* For writes. Responds with 403 to a cross-site browser request. Responds with 415 if a JSON route

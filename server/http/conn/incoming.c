@@ -94,7 +94,7 @@ static size_t path_len(const struct exchange *exchange)
 static void route_request(struct exchange *exchange)
 {
     find_route(exchange, span_of(exchange->target.data, path_len(exchange)));
-    if (!exchange->is_answered && exchange->conn->is_excess) {
+    if (!exchange->has_responded && exchange->conn->is_excess) {
         reject_address_limit(exchange);
     }
 }
@@ -102,7 +102,7 @@ static void route_request(struct exchange *exchange)
 void incoming_head(struct exchange *exchange)
 {
     route_request(exchange);
-    if (exchange->is_answered || exchange->route->needs.scope == ROUTE_ANYBODY ||
+    if (exchange->has_responded || exchange->route->needs.scope == ROUTE_ANYBODY ||
         csrf_reject_host(exchange) ||
         (strcmp(exchange->route->method, "GET") != 0 && csrf_reject_write(exchange))) {
         return;
@@ -119,7 +119,7 @@ static bool is_stopped(struct exchange *exchange)
     if (exchange->env->driver->log == NULL) {
         reject_shutting_down(exchange);
     }
-    return exchange->is_answered;
+    return exchange->has_responded;
 }
 
 void incoming_admit(struct exchange *exchange)
@@ -128,18 +128,18 @@ void incoming_admit(struct exchange *exchange)
     if (skip < exchange->target.len) {
         skip++;
     }
-    if (exchange->conn->user != exchange->conn->counted && !exchange->is_answered) {
+    if (exchange->conn->user != exchange->conn->counted && !exchange->has_responded) {
         rate_limit_attach_user(exchange);
     }
-    if (!exchange->is_answered) {
+    if (!exchange->has_responded) {
         read_query(exchange, span_of(exchange->target.data + skip, exchange->target.len - skip));
     }
-    if (!exchange->is_answered && exchange->route->kind == ROUTE_UPLOAD && !is_stopped(exchange) &&
-        !authz_deny_route(exchange)) {
+    if (!exchange->has_responded && exchange->route->kind == ROUTE_UPLOAD &&
+        !is_stopped(exchange) && !authz_deny_route(exchange)) {
         exchange->route->begin(exchange);
     }
     const char *length = exchange->headers[HEADER_CONTENT_LENGTH];
-    if (!exchange->is_answered && length != NULL &&
+    if (!exchange->has_responded && length != NULL &&
         strtoull(length, NULL, 10) > body_bytes_max(exchange)) {
         reject_body(exchange);
     }
@@ -147,7 +147,7 @@ void incoming_admit(struct exchange *exchange)
 
 void incoming_body(struct exchange *exchange, struct span chunk)
 {
-    if (exchange->is_answered) { /* the rest of the body is read and dropped */
+    if (exchange->has_responded) { /* the rest of the body is read and dropped */
         return;
     }
     if (chunk.len > body_bytes_max(exchange) - exchange->body.len) {
@@ -203,11 +203,11 @@ static void serve(struct exchange *exchange)
         exchange_defer(exchange, read_json, route->begin);
     } else {
         read_json(exchange, NULL);
-        if (!exchange->is_answered) {
+        if (!exchange->has_responded) {
             route->begin(exchange);
         }
     }
-    ensure(exchange->is_answered || exchange->is_suspended);
+    ensure(exchange->has_responded || exchange->is_suspended);
 }
 
 void incoming_run(struct exchange *exchange)
@@ -225,12 +225,12 @@ void incoming_run(struct exchange *exchange)
 void incoming_remote(struct exchange *exchange)
 {
     route_request(exchange);
-    if (exchange->is_answered || reject_if_follower(exchange) || reject_if_abandoned(exchange) ||
+    if (exchange->has_responded || reject_if_follower(exchange) || reject_if_abandoned(exchange) ||
         authn_reject_imported(exchange)) {
         return;
     }
     incoming_admit(exchange);
-    if (exchange->is_answered) {
+    if (exchange->has_responded) {
         return;
     } else if (exchange->body.len > body_bytes_max(exchange)) {
         reject_body(exchange);

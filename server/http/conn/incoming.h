@@ -9,11 +9,12 @@ struct exchange;
 
 /* Routes and authenticates the request once its headers are complete. May suspend the exchange. */
 void incoming_head(struct exchange *exchange);
-/* The login is over. If the exchange is answered after this, the body is not read. */
+/* The login is over. If the exchange gets a response after this, the body is not read. */
 void incoming_admit(struct exchange *exchange);
 /* A chunk of the body. */
 void incoming_body(struct exchange *exchange, struct span chunk);
-/* The request is complete. Afterwards the exchange is answered, or the coordinator has its call. */
+/* The request is complete. Afterwards the exchange gets a response, or the coordinator has its
+ * call. */
 void incoming_run(struct exchange *exchange);
 
 /* All of these steps, for a complete request that a follower has forwarded (remote.h). */

@@ -25,7 +25,7 @@ static void end_exchange(struct http_conn *conn)
     if (exchange == NULL) {
         return;
     }
-    if (exchange->is_answered && !exchange->is_logged) {
+    if (exchange->has_responded && !exchange->is_logged) {
         access_log_write(exchange); /* the client has hung up, but its change may be made */
     }
     if (exchange->is_held) {
@@ -60,7 +60,7 @@ static void admit(struct http_conn *conn)
     struct keepalive *keepalive = &conn->keepalive;
     const char *expect = keepalive->exchange->headers[HEADER_EXPECT];
     incoming_admit(keepalive->exchange);
-    keepalive->phase = keepalive->exchange->is_answered ? KEEPALIVE_RESPONSE : KEEPALIVE_BODY;
+    keepalive->phase = keepalive->exchange->has_responded ? KEEPALIVE_RESPONSE : KEEPALIVE_BODY;
     if (keepalive->phase == KEEPALIVE_BODY && !keepalive->parser.is_complete && expect != NULL &&
         strcasecmp(expect, "100-continue") == 0 && keepalive->parser.lib.http_minor == 1) {
         transport_write(conn, SPAN_LITERAL("HTTP/1.1 100 Continue\r\n\r\n"));
@@ -73,7 +73,7 @@ static void reject(struct http_conn *conn, const struct parser_part *part)
     if (keepalive->exchange == NULL) {
         keepalive->exchange = exchange_new(conn, &(struct parser_part){0});
     }
-    if (!keepalive->exchange->is_answered) {
+    if (!keepalive->exchange->has_responded) {
         respond_error(keepalive->exchange, part->status, KAFKA_INVALID_REQUEST,
                       "This port cannot read the request: %s. It speaks HTTP/1.1, with at most %d "
                       "bytes for the first line, and %d including the headers.",
@@ -106,7 +106,7 @@ static void take_part(struct http_conn *conn, struct span *bytes)
             break;
         case PARSER_END:
             keepalive->phase = KEEPALIVE_RESPONSE;
-            if (!exchange->is_answered) {
+            if (!exchange->has_responded) {
                 incoming_run(exchange);
             }
             keepalive_hold_if_suspended(exchange);

@@ -15,7 +15,7 @@
 #include "server/http/respond.h"
 #include "server/system/clock.h"
 
-static void count_answer(struct port_counters *counters, const struct exchange *exchange)
+static void count_response(struct port_counters *counters, const struct exchange *exchange)
 {
     counters->requests++;
     if (exchange->status == HTTP_STATUS_SERVICE_UNAVAILABLE) {
@@ -109,7 +109,7 @@ static bool must_be_last(const struct exchange *exchange)
 static void finish(struct exchange *exchange)
 {
     if (!exchange_charge(exchange) && exchange->text.len > HTTP_CHUNK_BYTES) {
-        exchange->is_answered = false;
+        exchange->has_responded = false;
         reject_memory_limit(exchange);
     }
     if (exchange->tail.len == 0 && exchange->text.len > 0 &&
@@ -118,7 +118,7 @@ static void finish(struct exchange *exchange)
         buf_put_u8(&exchange->text, '\n'); /* for whoever asks from a shell */
     }
     exchange->is_last |= must_be_last(exchange);
-    count_answer(&exchange->port->counters, exchange);
+    count_response(&exchange->port->counters, exchange);
     access_log_write(exchange);
 }
 
@@ -165,7 +165,7 @@ struct span outgoing_relay(struct exchange *exchange)
     if (!is_first) {
         return chunk;
     }
-    count_answer(&exchange->port->counters, exchange);
+    count_response(&exchange->port->counters, exchange);
     exchange->is_last |= must_be_last(exchange);
     const uint8_t *line_end = memchr(chunk.data, '\r', chunk.len);
     if (!exchange->is_last || line_end == NULL) {

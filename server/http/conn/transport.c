@@ -92,7 +92,7 @@ static struct span receive(struct http_conn *conn, struct buf *room, size_t max)
     return span_of(room->data, count > 0 ? (size_t)count : 0);
 }
 
-/* TLS answers some records itself, so a client that never reads must not go on sending. */
+/* TLS responds to some records itself, so a client that never reads must not go on sending. */
 static bool may_receive(const struct transport *transport)
 {
     return transport->may_read && !transport->is_at_end && transport->unsent.len == 0 &&

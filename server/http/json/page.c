@@ -58,7 +58,7 @@ void page_add(struct exchange *exchange, json_t *item)
     yield_steps(exchange->yield, 1);
 }
 
-void page_answer(struct exchange *exchange, bool any, uint64_t major, uint64_t minor)
+void page_respond(struct exchange *exchange, bool any, uint64_t major, uint64_t minor)
 {
     page_end_list(exchange);
     page_set(exchange, "next", to_json_cursor(any, major, minor));

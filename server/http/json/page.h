@@ -20,7 +20,7 @@ void page_begin_list(struct exchange *exchange, const char *name);
 void page_end_list(struct exchange *exchange);
 void page_add(struct exchange *exchange, json_t *item);
 
-/* Ends the page's list and the page, and answers. The arguments are those of to_json_cursor(). */
-void page_answer(struct exchange *exchange, bool any, uint64_t major, uint64_t minor);
+/* Ends the page's list and the page, and responds. The arguments are those of to_json_cursor(). */
+void page_respond(struct exchange *exchange, bool any, uint64_t major, uint64_t minor);
 
 #endif

@@ -347,7 +347,7 @@ def _new_librdkafka(name, **more):
         **more,
         notes=[
             *_classic(name).notes,
-            "closes its coordinator's connection if a heartbeat is not answered within"
+            "closes its coordinator's connection if a heartbeat gets no response within"
             " its interval, and may wait 10 s before the next heartbeat",
         ],
     )

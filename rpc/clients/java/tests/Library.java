@@ -182,7 +182,7 @@ public class Library {
             try {
                 Thread.currentThread().interrupt();
                 new Client(List.of(node)).owner(GROUP, "bots/alice");
-                throw new AssertionError(node + " has answered");
+                throw new AssertionError(node + " has responded");
             } catch (RosterException error) {
                 expect(error.getMessage().split(": ")[1], "no leader at " + url);
             } finally {
@@ -191,7 +191,7 @@ public class Library {
         });
     }
 
-    static void anyCallIsAnsweredOrRefused(Client client) throws Exception {
+    static void anyCallSucceedsOrIsRejected(Client client) throws Exception {
         var heartbeat = Map.of("group", "g", "member", "00000000-0000-4000-8000-000000000001",
                 "version", 0, "topics", List.of("none"));
         var responses = client.call("PUT", "/v1/heartbeats",
@@ -284,7 +284,7 @@ public class Library {
             aClosedRouterSendsNothing(node.client());
             aDrainWithoutADeadlineEndsWithASuccessor(node.client());
             thePortIs9095UnlessOneIsNamed();
-            anyCallIsAnsweredOrRefused(node.client());
+            anyCallSucceedsOrIsRejected(node.client());
         }
     }
 }

@@ -11,7 +11,7 @@ public class NoFiles {
         Thread.currentThread().interrupt(); // So there is only one attempt.
         try {
             new Client(List.of("http://127.0.0.1:1")).call("GET", "/leaderz", null);
-            throw new AssertionError("somebody has answered");
+            throw new AssertionError("somebody has responded");
         } catch (RosterException error) {
             return error;
         }

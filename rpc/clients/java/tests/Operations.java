@@ -33,7 +33,7 @@ public class Operations extends Library {
     static final Logger LOGGER = Logger.getLogger("roster");
     static final StringBuffer RECORDED = new StringBuffer(); // the log and the proxy's requests
     static volatile int proxyStatus; // 0 forwards
-    /** The statuses with which the proxy itself answers the next commits of the text "last". */
+    /** The statuses with which the proxy itself responds to the next commits of the text "last". */
     static final Queue<Integer> COMMIT_STATUSES = new ConcurrentLinkedQueue<>();
 
     static void proxy(HttpExchange exchange, String node) throws IOException {
@@ -43,7 +43,7 @@ public class Operations extends Library {
                 String.valueOf(authorization).length(), new String(body)));
         var scripted = new String(body).contains("\"last\"") ? COMMIT_STATUSES.poll() : null;
         int status = scripted == null ? proxyStatus : scripted;
-        var reply = (status == 502 ? "<html>" : "{}").getBytes();
+        var content = (status == 502 ? "<html>" : "{}").getBytes();
         if (status == 0) {
             var url = URI.create("http://" + node + exchange.getRequestURI()).toURL();
             var to = (HttpURLConnection) url.openConnection();
@@ -52,14 +52,14 @@ public class Operations extends Library {
             to.setDoOutput(body.length > 0);
             if (body.length > 0) to.getOutputStream().write(body);
             status = to.getResponseCode();
-            reply = (status < 400 ? to.getInputStream() : to.getErrorStream()).readAllBytes();
-            // An overstated limit lets a test save an offset that the cluster refuses.
-            reply = new String(reply).replace("max_text_bytes", "ignored")
+            content = (status < 400 ? to.getInputStream() : to.getErrorStream()).readAllBytes();
+            // An overstated limit lets a test save an offset that the cluster rejects.
+            content = new String(content).replace("max_text_bytes", "ignored")
                     .replace("\"valid_ms\"", "\"max_text_bytes\":5000,\"valid_ms\"").getBytes();
         }
         try (exchange) {
-            exchange.sendResponseHeaders(status, reply.length > 0 ? reply.length : -1);
-            if (reply.length > 0) exchange.getResponseBody().write(reply);
+            exchange.sendResponseHeaders(status, content.length > 0 ? content.length : -1);
+            if (content.length > 0) exchange.getResponseBody().write(content);
         }
     }
 
@@ -151,7 +151,7 @@ public class Operations extends Library {
         end.call();
     }
 
-    static void aRefusedOffsetIsNotFlushedAndDoesNotUndoAFinish(Client client) throws Exception {
+    static void aRejectedOffsetIsNotFlushedAndDoesNotUndoAFinish(Client client) throws Exception {
         var results = new CompletableFuture<List<Boolean>>();
         var end = start(client, shard -> {
             shard.finish();
@@ -247,7 +247,7 @@ public class Operations extends Library {
             node.client().createShards("bots", List.of("alice", "bob"));
             eventsAndFailuresAreReportedAnd403And502Pass(proxied);
             onLeaseExpiredReplacesTheKill(proxied);
-            aRefusedOffsetIsNotFlushedAndDoesNotUndoAFinish(proxied);
+            aRejectedOffsetIsNotFlushedAndDoesNotUndoAFinish(proxied);
             theCommitAfter410OutlastsA503AndAProxys200(proxied);
             aHungProviderStallsNothingAndAHungHandoverIsLogged(proxyUrl);
             largeFinalOffsetsAllReachTheNextOwner(node.client());

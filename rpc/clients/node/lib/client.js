@@ -150,16 +150,16 @@ class Client {
     this.#endpoints.set(node, endpoint);
     let message, redirects = [];
     try {
-      const reply = await endpoint.send(method, path, content, timeoutMs, signal);
-      const result = parse(`${method} ${path.split('?')[0]}`, reply);
-      if (reply.status !== 307 && reply.status < 500) {
+      const response = await endpoint.send(method, path, content, timeoutMs, signal);
+      const result = parse(`${method} ${path.split('?')[0]}`, response);
+      if (response.status !== 307 && response.status < 500) {
         this.#failures = 0;
-        return [reply.status, result];
+        return [response.status, result];
       }
-      message = `${node}: status ${reply.status} ${result.message ?? ''}`;
+      message = `${node}: status ${response.status} ${result.message ?? ''}`;
       // A port with TLS redirects plain requests to https.
       // Credentials go only where a node sends them, and never from https to http.
-      const to = 'code' in result && reply.location && new URL(reply.location);
+      const to = 'code' in result && response.location && new URL(response.location);
       if (to && (to.protocol === 'https:' || node.startsWith(to.protocol))) redirects = [to.origin];
     } catch (error) {
       if (signal?.aborted) return [503, { message: 'aborted' }];
@@ -171,7 +171,7 @@ class Client {
     if (this.#endpoints.get(node) === endpoint) this.#endpoints.set(node, endpoint.next());
     this.nodes = [...new Set([...redirects, ...this.nodes.filter((other) => other !== node), node])];
     await sleep(Math.min(20 * this.#failures++, 250));
-    if (this.#failures % 100 === 10) this.logger.warn(`no leader answers: ${message}`);
+    if (this.#failures % 100 === 10) this.logger.warn(`no leader responds: ${message}`);
     return [503, { message }];
   }
 }

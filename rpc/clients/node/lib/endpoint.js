@@ -33,11 +33,11 @@ exports.Endpoint = class Endpoint {
     const timer = setTimeout(abort, timeoutMs);
     signal?.addEventListener('abort', abort);
     try {
-      const reply = await Promise.race([
+      const response = await Promise.race([
         once(controller.signal, 'abort').then(() => null),
         this.#exchange(path, { method, signal: controller.signal }, content)]);
-      if (!reply) throw new Error('no response in time');
-      return reply;
+      if (!response) throw new Error('no response in time');
+      return response;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener('abort', abort);
@@ -56,11 +56,11 @@ exports.Endpoint = class Endpoint {
     const request = url.protocol === 'http:'
       ? http.request(url, { ...options, agent: AGENT })
       : https.request(url, { ...options, agent: TLS_AGENT, ...this.#credentials.tlsOptions() });
-    const reply = await new Promise((resolve, reject) => {
+    const response = await new Promise((resolve, reject) => {
       request.on('response', resolve).on('error', reject).end(content);
     });
-    const text = Buffer.concat(await reply.toArray()).toString();
-    return { status: reply.statusCode, location: reply.headers.location, text };
+    const text = Buffer.concat(await response.toArray()).toString();
+    return { status: response.statusCode, location: response.headers.location, text };
   }
 
   async #resolve(name) {

@@ -1,5 +1,5 @@
 export class RosterError extends Error {
-  /** The HTTP status. With 503 no leader has answered, and the outcome is unknown. */
+  /** The HTTP status. With 503 no leader has responded, and the outcome is unknown. */
   readonly status: number;
   /** Roster's name for the error, such as "FENCED_INSTANCE_ID". */
   readonly error?: string;
@@ -177,7 +177,7 @@ export class Worker {
   stop(): void;
   /** The sorted ids of the shards on which this process may work now. */
   shards(): string[];
-  /** The shard, if its work runs here under that epoch. Otherwise refuse the call. */
+  /** The shard, if its work runs here under that epoch. Otherwise reject the call. */
   shard(id: string, ownerEpoch: number): Shard | undefined;
   status(): Status;
 }

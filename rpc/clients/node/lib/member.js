@@ -68,7 +68,7 @@ class Member extends EventEmitter {
         const isRetriable = status === 410 || RETRIABLE.includes(status)
           || (DENIED.includes(status) && this.hasJoined);
         if (!isRetriable || error.error === 'FENCED_INSTANCE_ID') throw error;
-        this.warn(`a heartbeat was refused: ${error.message}`, error);
+        this.warn(`a heartbeat was rejected: ${error.message}`, error);
         if (status === 410) break;
         await sleep(BACKOFF_MS);
       }

@@ -45,7 +45,7 @@ class Router {
           this.#error = undefined;
         }
       } catch (error) {
-        client.logger.warn(`group ${group}: the watch was refused: ${error.message}`);
+        client.logger.warn(`group ${group}: the watch was rejected: ${error.message}`);
         this.#error = error;
         await sleep(WATCH_BACKOFF_MS);
       }

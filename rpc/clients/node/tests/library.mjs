@@ -96,7 +96,7 @@ test('what is saved after a release is not flushed', async (t) => {
   assert.deepEqual(said, [true, false]);
 });
 
-test('a refused offset does not undo a finish', async (t) => {
+test('a rejected offset does not undo a finish', async (t) => {
   const said = [], worker = new Worker((await start(t)).client, GROUP, ['bots'], async (shard) => {
     shard.save(2);
     await shard.flush();
@@ -137,16 +137,16 @@ async function serve(t, handler, port = 0, host = '127.0.0.1') {
   return `http://${host}:${server.address().port}`;
 }
 
-// Records requests. It forwards them to the node, unless `reply` is set.
+// Records requests. It forwards them to the node, unless `override` is set.
 async function startProxy(t, node) {
   const proxy = { requests: [] };
   proxy.url = await serve(t, async (request, response) => {
     const { method, url, headers: { authorization, ...headers } } = request;
     const body = (await request.toArray()).join('');
     proxy.requests.push({ method, url, authorization, ...JSON.parse(body || '{}') });
-    if (proxy.reply) return response.writeHead(proxy.reply[0]).end(proxy.reply[1]);
+    if (proxy.override) return response.writeHead(proxy.override[0]).end(proxy.override[1]);
     http.request(`http://${node.workers}${url}`, { method, headers },
-      (reply) => reply.pipe(response.writeHead(reply.statusCode)))
+      (upstream) => upstream.pipe(response.writeHead(upstream.statusCode)))
       .on('error', () => response.destroy()).end(body);
   });
   return proxy;
@@ -200,12 +200,12 @@ test('a worker reports events and failures, and outlasts 403 and 502', async (t)
   await until(() => reports().at(-1)?.count === 0);
   assert.equal(reports()[0].error, 'Error: bad ?; caused by Error: refused');
   assert.deepEqual([worker.status().healthy, worker.shards()], [true, ['bots/alice', 'bots/bob']]);
-  proxy.reply = [403, '{}'];
+  proxy.override = [403, '{}'];
   await until(() => worker.status().lastError.status === 403);
   token = 'x'.repeat(10000);
-  proxy.reply = [502, '<html>'];
+  proxy.override = [502, '<html>'];
   await until(() => events.includes('lost'));
-  proxy.reply = null;
+  proxy.override = null;
   worker.stop();
   await running;
   assert.deepEqual(events.sort(), ['+bots/alice', '+bots/bob', '-bots/alice', '-bots/bob', 'lost']);
@@ -221,10 +221,10 @@ test('onLeaseExpired replaces the kill, after a warning', async (t) => {
   let expired;
   const worker = new Worker(client, GROUP, ['bots'], async function hang(shard) {
     if (shard.name === 'bob' || !shard.isMine()) return;
-    proxy.reply = [503, '{}'];
+    proxy.override = [503, '{}'];
     await until(() => expired);
     await sleep(300);
-    proxy.reply = null;
+    proxy.override = null;
     worker.stop();
   }, { sessionMs: 2000, onLeaseExpired: (ids) => { expired = ids; } });
   await worker.run();
@@ -302,13 +302,13 @@ test('a hung token provider does not stall requests', async (t) => {
 });
 
 test("a proxy's own 200 acknowledges nothing", async (t) => {
-  const replies = [[200], [200, { ok: true }], [200, null], [204], undefined];
-  const respond = ({ offsets }) => offsets['bots/0'] && replies.shift();
+  const responses = [[200], [200, { ok: true }], [200, null], [204], undefined];
+  const respond = ({ offsets }) => offsets['bots/0'] && responses.shift();
   await runAtFake(t, { respond }, (shard, worker) => {
     shard.save(1);
     worker.stop();
   });
-  assert.equal(replies.length, 0);
+  assert.equal(responses.length, 0);
   const proxy = await serve(t, (_, response) => response.end()), node = await start(t);
   await new Client([proxy, node.workers]).createShards('new', ['eve']);
   assert.deepEqual(await new Client([proxy, node.workers]).listShards('new'), ['eve']);
@@ -325,7 +325,7 @@ test('a hung handover is reported while the lease lasts', async (t) => {
 
 test('many names are created and deleted in batches', async (t) => {
   const proxy = await startProxy(t), client = new Client([proxy.url]);
-  proxy.reply = [200, '{"created": 0, "deleted": 0}'];
+  proxy.override = [200, '{"created": 0, "deleted": 0}'];
   await client.createShards('bots', Array(4001).fill('a'));
   await client.deleteShards('bots', Array(4001).fill('a'));
   assert.deepEqual(proxy.requests.map((r) => (r.create ?? r.delete).length), [4000, 1, 4000, 1]);

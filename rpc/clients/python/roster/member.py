@@ -77,7 +77,7 @@ class Member:
                 if result.get("error") == "FENCED_INSTANCE_ID" and status == 410:
                     raise Error(status, result)
                 if status in (404, 409, 410, 429) or (status in (401, 403) and self.has_joined):
-                    log.warning("a heartbeat was refused: %s", result.get("message"))
+                    log.warning("a heartbeat was rejected: %s", result.get("message"))
                     if status == 410:
                         break
                     time.sleep(BACKOFF_S)
@@ -104,7 +104,8 @@ class Member:
             log.info("left the group %s", self.group)
 
     def commit_last_offsets(self) -> None:
-        """Retries for RETRY_S, within the lease. A node commits offsets even if it answers 410."""
+        """Retries for RETRY_S, within the lease. A node commits offsets even if it responds with
+        410."""
         deadline = now() + RETRY_S
         while not self.is_done() and now() < deadline:
             status, _ = self.heartbeat()
@@ -149,7 +150,7 @@ class Member:
                 self.long_poll.put((503, {}))
 
     def pending_ack(self, shard: BaseShard, seq: int) -> Future[None] | None:
-        """Returns what to wait for, or None if the save at `seq` is answered or work pauses."""
+        """Returns what to wait for, or None if the save at `seq` gets a response or work pauses."""
         with self.changed:
             return self.next_ack if shard._acked_seq < seq and now() < self.stop_at else None
 

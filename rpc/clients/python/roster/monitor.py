@@ -27,7 +27,7 @@ def monitor(member: Member) -> None:
         if is_lost and not was_lost:
             events.leader_lost()
         elif was_lost and not is_lost:
-            log.info("a leader answers again")
+            log.info("a leader responds again")
         was_lost = is_lost
         if events.on_lease_expired and running and reported_end < lease_end <= time:
             reported_end = lease_end

@@ -80,7 +80,7 @@ class Router:
                 for owners in client.watch(group, self._closed):
                     self._owners, self._error = owners, None
             except Error as error:
-                log.warning("the watch of the group %s was refused: %s", group, error)
+                log.warning("the watch of the group %s was rejected: %s", group, error)
                 self._error = error
                 self._closed.wait(WATCH_BACKOFF_S)
 

@@ -37,7 +37,7 @@ class BaseShard:
         self._load: float | None = None
         self._commit: Json = {}
         self._saved_seq, self._rejected_seq, self._recovered_seq = 0, -1, 0  # numbers of heartbeats
-        self._acked_seq = 0  # the last answered heartbeat that carried its offset
+        self._acked_seq = 0  # the last acknowledged heartbeat that carried its offset
         self._is_finished, self._restart_at = False, 0.0
         self._failures, self._error = 0, b""
 

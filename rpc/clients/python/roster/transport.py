@@ -24,7 +24,7 @@ log = logging.getLogger("roster")
 class Error(Exception):
     """`status` is the HTTP status, and `error` a name such as "FENCED_INSTANCE_ID", or None.
 
-    With 503 no leader answered, and the outcome is unknown.
+    With 503 no leader responded, and the outcome is unknown.
     """
 
     def __init__(self, status: int, result: Json) -> None:
@@ -93,17 +93,17 @@ class Transport:
             conn.sock.settimeout(timeout_s)
             conn.request(method, path, content, headers)
             on_sent()
-            reply = conn.getresponse()
-            result = decode(reply)
-            if reply.status < 300 and any(name not in result for name in required):
-                raise ValueError(f"status {reply.status} with other JSON, probably from a proxy")
-            if reply.status != 307 and reply.status < 500:
+            response = conn.getresponse()
+            result = decode(response)
+            if response.status < 300 and any(name not in result for name in required):
+                raise ValueError(f"status {response.status} with other JSON, probably from a proxy")
+            if response.status != 307 and response.status < 500:
                 self.failures = 0
                 if conn.sock:
                     self.idle[node] = conn
-                return reply.status, result
-            failure = f"{node}: status {reply.status} {result.get('message', '')}"
-            to = reply.getheader("Location", "")
+                return response.status, result
+            failure = f"{node}: status {response.status} {result.get('message', '')}"
+            to = response.getheader("Location", "")
             # Credentials go only where a node sends them, and never from https to http.
             if "code" in result and to.startswith(("https://", node[: len("http://")])):
                 leaders = ["/".join(to.split("/")[:3])]
@@ -121,7 +121,7 @@ class Transport:
         self.failures += 1
         log.log(
             logging.WARNING if self.failures % 100 == 10 else logging.DEBUG,
-            "no leader answers: %s",
+            "no leader responds: %s",
             failure,
         )
         return 503, {"message": failure}
@@ -157,9 +157,9 @@ class Transport:
         return conn
 
 
-def decode(reply: http.client.HTTPResponse) -> Json:
-    content = reply.read()
+def decode(response: http.client.HTTPResponse) -> Json:
+    content = response.read()
     try:
-        return {} if reply.status == 204 else {**json.loads(content)}
+        return {} if response.status == 204 else {**json.loads(content)}
     except (TypeError, ValueError):
-        raise ValueError(f"status {reply.status} without JSON, probably from a proxy") from None
+        raise ValueError(f"status {response.status} without JSON, probably from a proxy") from None

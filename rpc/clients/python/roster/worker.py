@@ -118,7 +118,7 @@ class Worker:
             self._member.drain(self._drain_ms)
 
     def shard(self, shard_id: str, owner_epoch: int) -> BaseShard | None:
-        """Returns the shard if its work runs here under that epoch. Otherwise refuse the call."""
+        """Returns the shard if its work runs here under that epoch. Otherwise reject the call."""
         execution = self._member.running.get(shard_id)
         if execution and execution.shard.owner_epoch == owner_epoch and execution.shard._may_run():
             return execution.shard

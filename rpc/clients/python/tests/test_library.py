@@ -166,7 +166,7 @@ class Library(unittest.TestCase):
                 shard.save(1)
                 self.assertEqual(shard.flush(), is_stored)
 
-    def test_refused_offset_does_not_undo_a_finish(self):
+    def test_rejected_offset_does_not_undo_a_finish(self):
         said = queue.Queue()
 
         def work(shard):
@@ -212,7 +212,7 @@ class Library(unittest.TestCase):
         with (
             mock.patch(
                 "roster.transport.decode",
-                lambda reply: decode(reply) | (limits.pop() if limits else {}),
+                lambda response: decode(response) | (limits.pop() if limits else {}),
             ),
             worker,
         ):

@@ -389,7 +389,7 @@ static void session_put(struct coordinator *c,
         consumer_session_extend(c, session, member); /* its request still waits for a target */
     }
     /* A returning static member is kept even if its join is abandoned. */
-    session->consumer->is_unanswered = is_new && claim->replaced == NULL;
+    session->consumer->awaits_first_response = is_new && claim->replaced == NULL;
 }
 
 static void on_applied(struct coordinator *c,

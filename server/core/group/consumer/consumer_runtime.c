@@ -235,7 +235,7 @@ static bool decide_some(struct coordinator *c,
 }
 
 /* Handles delayed requests within the budget, first the woken ones. Those that waited for a pending
- * write, such as offsets, cannot be answered without a batch. So they precede the queued long
+ * write, such as offsets, cannot complete without a batch. So they precede the queued long
  * polls, for which a quarter is reserved against starvation. A group that has spent the budget
  * resumes after the groups that found none left. */
 static void admit(struct coordinator *c, struct group_runtime *runtime)

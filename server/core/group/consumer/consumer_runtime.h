@@ -4,7 +4,7 @@
  * A heartbeat is handled in steps, each of which reads only committed state. A step that must
  * change the member, its subscription or its assignment adds a record to the group's batch
  * (batch.h). Once the batch is applied, the handler runs again and skips that step. A heartbeat
- * that needs no record is answered immediately, even while writes are in flight. */
+ * that needs no record gets a response immediately, even while writes are in flight. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_CONSUMER_RUNTIME_H
 #define SERVER_CORE_GROUP_CONSUMER_CONSUMER_RUNTIME_H
 

@@ -26,14 +26,14 @@ enum { GENERATION_SINCE = 2 };
 
 /* ---- Assignment ---- */
 
-static void answer(struct coordinator *c,
-                   struct member_session *session,
-                   const struct member *member,
-                   struct request *req)
+static void respond(struct coordinator *c,
+                    struct member_session *session,
+                    const struct member *member,
+                    struct request *req)
 {
     const struct join_group_request *request = req->body;
     /* With no leader named, every client acts as a follower and computes no assignment. */
-    struct join_result answer = {
+    struct join_result result = {
         .generation = member->consumer->epoch,
         .protocol_type = SPAN_LITERAL("consumer"),
         .protocol_name = request->protocols[0].name,
@@ -43,7 +43,7 @@ static void answer(struct coordinator *c,
     consumer_session_touch(c, session, member);
     mixed_join_stop_timeout(c, session);
     mixed_join_start_timeout(c, session, member); /* for its SyncGroup */
-    join_response(c, req, &answer);
+    join_response(c, req, &result);
 }
 
 /* Reconciles the member, then responds. */
@@ -58,7 +58,7 @@ static void advance(struct coordinator *c,
     bool has_advanced = (req->done & STEP_ADVANCED) != 0 && member->consumer->epoch != 0;
     bool is_settled = consumer_is_reconciled(group, member) && (req->done & STEP_CHANGED) == 0;
     if (has_advanced || is_settled) {
-        answer(c, session, member, req);
+        respond(c, session, member, req);
         return;
     }
     /* A JoinGroup always counts as a report. An eager client has given up everything before it
@@ -69,7 +69,7 @@ static void advance(struct coordinator *c,
     };
     struct reconcile_outcome outcome = consumer_advance_compute(c, group, NULL, member, &report);
     if (!outcome.is_changed) {
-        answer(c, session, member, req);
+        respond(c, session, member, req);
         return;
     }
     if (!batch_is_open(runtime) || batch_has_session(runtime, session)) {
@@ -134,7 +134,7 @@ static void rejoin(struct coordinator *c,
 {
     const struct member *member = joiner->old;
     if (is_late(session, joiner)) {
-        answer(c, session, member, req);
+        respond(c, session, member, req);
         return;
     }
     if (is_superseded(session, req)) {

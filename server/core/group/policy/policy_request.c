@@ -235,10 +235,10 @@ static struct request_error change(struct coordinator *c,
 
 /* ---- The request ---- */
 
-static void answer(struct coordinator *c,
-                   struct request *req,
-                   const struct group *group,
-                   struct policy_rules selected)
+static void respond(struct coordinator *c,
+                    struct request *req,
+                    const struct group *group,
+                    struct policy_rules selected)
 {
     response_send(c, req, policy_progress(c, req, group, selected));
 }
@@ -276,7 +276,7 @@ static struct request_error decide(struct coordinator *c,
         if (slot != NULL && request->kind == POLICY_PAUSE && request->removes) {
             end_backoffs(c, slot, selected);
         }
-        answer(c, req, group, selected);
+        respond(c, req, group, selected);
         return REQUEST_ERROR_NONE;
     }
     return slot == NULL ? create_group(c, req, request->group_id) : change(c, req, slot, &record);

@@ -11,7 +11,7 @@ void rejection_log_sync(struct coordinator *c, const struct request *req, int16_
     }
     effects_log(effects, EFFECT_WARN,
                 "sync_rejected group=%s member=%s client_id=%s host=%s type=%s protocol=%s "
-                "reason=\"It must name the type and the protocol that JoinGroup has answered.\"",
+                "reason=\"It must name the type and the protocol that JoinGroup returned.\"",
                 effect_text(effects, request->group_id), effect_text(effects, request->member_id),
                 effect_text(effects, req->client_id), effect_text(effects, req->client_host),
                 effect_text(effects, request->protocol_type),

@@ -54,13 +54,13 @@ struct consumer_session {
     uint64_t batch;                /* the last batch of the group with a record of this member */
     struct principal
         *principal; /* a reference, for group/consumer/subscription/regex_acl.h; may be NULL */
-    uint32_t delegate_version; /* of [principal] at the last heartbeat */
-    bool is_sample;            /* [principal] is a sample principal of the group */
-    bool is_inherited;         /* it joined under an earlier leader */
-    bool is_revoke_extended;   /* the rebalance limiter extends revoke_due only once */
-    bool is_unanswered;        /* this member id has had no response, so it holds no lease */
-    int32_t uncertain_epoch;   /* the member epoch, if the client may never have received the
-                                * partitions that it must revoke in it; else 0 */
+    uint32_t delegate_version;  /* of [principal] at the last heartbeat */
+    bool is_sample;             /* [principal] is a sample principal of the group */
+    bool is_inherited;          /* it joined under an earlier leader */
+    bool is_revoke_extended;    /* the rebalance limiter extends revoke_due only once */
+    bool awaits_first_response; /* this member id has had no response, so it holds no lease */
+    int32_t uncertain_epoch;    /* the member epoch, if the client may never have received the
+                                 * partitions that it must revoke in it; else 0 */
 };
 
 struct member_session {

@@ -1,5 +1,5 @@
-/* Decides when a worker heartbeat is answered. The server controls the rate by long polling, so a
- * client never sleeps and cannot spin. */
+/* Decides when a worker heartbeat gets a response. The server controls the rate by long polling, so
+ * a client never sleeps and cannot spin. */
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/consumer/placement/placement.h"
@@ -8,7 +8,7 @@
 
 enum { SECOND_MS = 1000, IDLE_HEARTBEAT_MS = SECOND_MS / LIMIT_IDLE_HEARTBEATS };
 /* A wakeup costs about as much as a heartbeat. So when many requests wait, idle heartbeats are
- * answered together at multiples of COALESCE_MS. It is short, because such a burst delays other
+ * completed together at multiples of COALESCE_MS. It is short, because such a burst delays other
  * requests. */
 enum { COALESCE_REQUESTS = 500, COALESCE_MS = 8 };
 

@@ -111,7 +111,7 @@ static void read_inbox(struct server *server)
             .client_id = SPAN_LITERAL("crew"),
             .client_host = SPAN_LITERAL("/10.0.2.1"),
             .arena = &server_request->arena,
-            .answered = answered,
+            .responded = answered,
             .is_operator = true,
         };
         sim->requests++;

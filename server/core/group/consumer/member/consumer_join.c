@@ -186,7 +186,7 @@ static void rejoin(struct coordinator *c,
  * hold partitions for a session timeout without consuming them. */
 static bool is_abandoned(const struct member_session *session, const struct request *req)
 {
-    return req->gone && session->consumer->is_unanswered &&
+    return req->gone && session->consumer->awaits_first_response &&
            req->sequence >= session->consumer->progress.joined;
 }
 
@@ -213,7 +213,7 @@ static void continue_join(struct coordinator *c, struct group_runtime *runtime, 
     } else if (is_abandoned(session, req)) {
         abandon(c, session, req);
     } else if (member->consumer->epoch != 0 && (req->done & STEP_ADVANCED) == 0) {
-        /* Another join of this client was answered. Repeat that response, which may be lost,
+        /* Another join of this client got a response. Repeat that response, which may be lost,
          * R13 (lost responses). */
         consumer_session_touch(c, session, member);
         consumer_response(c, req, session->runtime->slot->committed, member, true);

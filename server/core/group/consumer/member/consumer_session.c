@@ -78,7 +78,7 @@ void consumer_session_touch(struct coordinator *c,
                             struct member_session *session,
                             const struct member *member)
 {
-    session->consumer->is_unanswered = false;
+    session->consumer->awaits_first_response = false;
     session->consumer->heard_ms = c->now_ms;
     deadline_set(&c->deadlines, &session->expiry,
                  c->now_ms + consumer_session_timeout_ms(c, session, member));

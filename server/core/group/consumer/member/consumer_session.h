@@ -22,7 +22,7 @@ int32_t consumer_session_timeout_ms(const struct coordinator *c,
                                     const struct member_session *session,
                                     const struct member *member);
 
-/* Restarts the session timeout. Call when the client is answered. */
+/* Restarts the session timeout. Call when the client gets a response. */
 void consumer_session_touch(struct coordinator *c,
                             struct member_session *session,
                             const struct member *member);
@@ -55,7 +55,7 @@ void consumer_session_ended(struct coordinator *c,
                             enum rebalance_cause cause);
 /* Adds the removal of the flagged members to the batch. */
 void consumer_session_remove(struct coordinator *c, struct group_runtime *runtime);
-/* Call after the batch was applied. Frees the sessions of removed members and answers their
+/* Call after the batch was applied. Frees the sessions of removed members and responds to their
  * requests. */
 void consumer_session_removed(struct coordinator *c, struct group_runtime *runtime);
 /* Logs member_left. */

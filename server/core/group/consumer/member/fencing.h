@@ -7,7 +7,7 @@
  *
  * A worker is also fenced if it does not release a shard in time, if another worker takes its name,
  * or if it holds shards of a deleted topic. One whose name is taken is fenced even without shards,
- * so that any leader can answer it with FENCED_INSTANCE_ID (KIP-345). */
+ * so that any leader can respond to it with FENCED_INSTANCE_ID (KIP-345). */
 #ifndef SERVER_CORE_GROUP_CONSUMER_MEMBER_FENCING_H
 #define SERVER_CORE_GROUP_CONSUMER_MEMBER_FENCING_H
 

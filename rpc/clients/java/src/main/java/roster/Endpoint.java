@@ -30,7 +30,7 @@ import org.apache.hc.core5.util.Timeout;
  * fails, and then the name is resolved again and the next one is used.
  */
 final class Endpoint {
-    record Reply(int status, String location, String text) {}
+    record RawResponse(int status, String location, String text) {}
 
     private static final int MAX_IDLE_CONNECTIONS = 4;
 
@@ -55,7 +55,7 @@ final class Endpoint {
         return new Endpoint(url, authenticator, address);
     }
 
-    Reply send(String method, String path, Object body, String authorization, int timeoutMs)
+    RawResponse send(String method, String path, Object body, String authorization, int timeoutMs)
             throws IOException, HttpException, KeyException, URISyntaxException {
         var host = HttpHost.create(url);
         var request = new BasicClassicHttpRequest(method, host, path);
@@ -79,7 +79,7 @@ final class Endpoint {
             var location = response.getFirstHeader("Location");
             isKept = executor.keepAlive(request, response, connection, context)
                     && !hasFailed && idle.offer(connection);
-            return new Reply(response.getCode(), location == null ? "" : location.getValue(), text);
+            return new RawResponse(response.getCode(), location == null ? "" : location.getValue(), text);
         } finally {
             if (!isKept) connection.close(CloseMode.IMMEDIATE);
         }

@@ -69,7 +69,7 @@ final class Member {
                         || Set.of(401, 403).contains(status) && hasJoined;
                 if (!isRetriable || "FENCED_INSTANCE_ID".equals(error.error)) throw error;
                 events.lastError = error;
-                events.warn("a heartbeat was refused: " + response, null);
+                events.warn("a heartbeat was rejected: " + response, null);
                 if (status == 410) break;
                 Thread.sleep(BACKOFF_MS);
             }
@@ -100,8 +100,8 @@ final class Member {
     private void commitFinalOffsets() throws Exception {
         for (long deadline = now() + FINAL_COMMIT_MS; !isDone() && now() < deadline; ) {
             int status = heartbeat().status();
-            boolean isRefused = Set.of(401, 403, 404, 409, 429).contains(status);
-            if (!isRefused && !Set.of(200, 410, 503).contains(status)) return;
+            boolean isRejected = Set.of(401, 403, 404, 409, 429).contains(status);
+            if (!isRejected && !Set.of(200, 410, 503).contains(status)) return;
             synchronized (this) {
                 for (var shard : shards.values()) {
                     if (status != 410 || shard.sentSeq != sentSeq) continue;
@@ -109,7 +109,7 @@ final class Member {
                 }
                 if (shards.values().stream().noneMatch(Shard::hasPendingOffset)) return;
             }
-            if (isRefused) Thread.sleep(BACKOFF_MS);
+            if (isRejected) Thread.sleep(BACKOFF_MS);
         }
     }
 

@@ -68,9 +68,9 @@ public class Nodes {
         Object failure;
         try {
             var authorization = authenticator.authorization(tokenWaitMs);
-            var reply = endpoint.send(method, path, body, authorization, timeoutMs);
-            int status = reply.status();
-            var result = parse(reply, required);
+            var raw = endpoint.send(method, path, body, authorization, timeoutMs);
+            int status = raw.status();
+            var result = parse(raw, required);
             if (status != 307 && status < 500) {
                 failures = 0;
                 return new Response(status, result);
@@ -79,7 +79,7 @@ public class Nodes {
             // A port with TLS redirects plain requests to https.
             // Credentials go only where a node sends them, and never from https to http.
             if (status == 307 && result.containsKey("code")) {
-                var to = reply.location().split("/v1/")[0];
+                var to = raw.location().split("/v1/")[0];
                 if (to.startsWith("https:") || node.startsWith("http:")) next.add(to);
             }
         } catch (KeyException error) {
@@ -104,21 +104,21 @@ public class Nodes {
     }
 
     /** A proxy's error page is not JSON, and counts as a failure of that node. */
-    private static Map<String, Object> parse(Endpoint.Reply reply, String... required)
+    private static Map<String, Object> parse(Endpoint.RawResponse raw, String... required)
             throws IOException {
-        if (reply.status() == 200 && reply.text().isBlank()) {
+        if (raw.status() == 200 && raw.text().isBlank()) {
             throw new IOException("status 200 without a body");
         }
         try {
-            var result = Json.parse(reply.text());
+            var result = Json.parse(raw.text());
             for (var field : required) {
-                if (reply.status() < 300 && !(result.get(field) instanceof Long)) {
-                    throw new IOException("status " + reply.status() + " without " + field);
+                if (raw.status() < 300 && !(result.get(field) instanceof Long)) {
+                    throw new IOException("status " + raw.status() + " without " + field);
                 }
             }
             return result;
         } catch (JsonParseException error) {
-            throw new IOException("status " + reply.status() + " without a JSON body", error);
+            throw new IOException("status " + raw.status() + " without a JSON body", error);
         }
     }
 }

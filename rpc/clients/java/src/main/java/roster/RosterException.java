@@ -7,7 +7,7 @@ import java.util.Objects;
 public final class RosterException extends IOException {
     private static final long serialVersionUID = 1;
 
-    /** The HTTP status. With 503 no leader has answered, and the outcome is unknown. */
+    /** The HTTP status. With 503 no leader has responded, and the outcome is unknown. */
     public final int status;
 
     /** Roster's name for the error, such as "FENCED_INSTANCE_ID", or null. */

@@ -9,7 +9,7 @@ import roster.Client.Owner;
 
 /** Routes calls to the owners of shards, which it caches with a watch. Threads may share it. */
 public final class Router implements AutoCloseable {
-    /** Sends a call. It throws NotOwnerException if the callee has refused it as no owner. */
+    /** Sends a call. It throws NotOwnerException if the callee has rejected it as no owner. */
     public interface Send<T, E extends Exception> {
         T to(Owner owner) throws E, InterruptedException;
     }
@@ -37,8 +37,8 @@ public final class Router implements AutoCloseable {
             Exception cause = watchError;
             try {
                 if (owner != null && !isClosed) return send.to(owner);
-            } catch (NotOwnerException refusal) {
-                if (cause == null) cause = refusal;
+            } catch (NotOwnerException rejection) {
+                if (cause == null) cause = rejection;
             }
             if (isClosed || timeout.minusNanos(System.nanoTime() - began).isNegative()) {
                 var message = "no owner of " + shard + " has accepted the call";
@@ -87,7 +87,7 @@ public final class Router implements AutoCloseable {
                     return !isClosed;
                 });
             } catch (RosterException error) {
-                new Events(group).warn("the watch was refused: " + error.getMessage(), null);
+                new Events(group).warn("the watch was rejected: " + error.getMessage(), null);
                 watchError = error;
                 Watchdog.park(Member.BACKOFF_MS);
             } catch (InterruptedException closed) {

@@ -103,7 +103,7 @@ public final class Worker {
         return current == null ? List.of() : current.shardIds();
     }
 
-    /** The shard, if its work runs here under that epoch. Otherwise refuse the call. */
+    /** The shard, if its work runs here under that epoch. Otherwise reject the call. */
     public Optional<Shard> shard(String id, long ownerEpoch) {
         return Optional.ofNullable(member).map(current -> current.runningShard(id))
                 .filter(shard -> shard.ownerEpoch() == ownerEpoch && shard.isMine());
@@ -118,7 +118,7 @@ public final class Worker {
      * Works until stop is done, and then hands all shards over. Work continues for up to drain_ms
      * while the cluster moves them.
      *
-     * @throws RosterException if the settings are refused, or another worker takes the name
+     * @throws RosterException if the settings are rejected, or another worker takes the name
      */
     public void runUntil(CompletableFuture<?> stop) throws Exception {
         stateWithoutMember = Status.State.JOINING;
