@@ -238,7 +238,7 @@ bool guard_apply_budget_poll(struct guard *guard);
  * that the thread pool still works with. */
 bool guard_is_rewriting(const struct guard *guard);
 
-/* Reports that the process of node [id] has exited: its connections broke and its port rejects new
+/* Reports that the process of node [id] has exited: its connections broke and its port refuses new
  * ones. If it was the leader, this node starts granting votes and campaigns soon, instead of
  * waiting one to two election timeouts. Raft's safety does not depend on election timing, and if
  * the leader is alive, its followers reject the vote. */

@@ -31,7 +31,7 @@ struct peer_control_events {
                       int64_t round_trip_ms);
     /* An attempt to dial a node has ended, successfully or not. */
     void (*dialed)(void *ctx, uint64_t node_id, const struct handshake_result *result);
-    /* The process of a node has ended: the connection broke, and its port rejects new ones. */
+    /* The process of a node has ended: the connection broke, and its port refuses new ones. */
     void (*died)(void *ctx, uint64_t node_id);
 };
 

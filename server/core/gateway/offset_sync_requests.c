@@ -98,7 +98,7 @@ static void copy(struct coordinator *c, struct request *req, const struct group 
     propose(c, req, &records, RECORD_OFFSETS_COPIED, &record);
 }
 
-/* Holds back the group's requests until the next proposal is applied, or responses with an error.
+/* Holds back the group's requests until the next proposal is applied, or responds with an error.
  */
 static bool begin_release(struct coordinator *c, struct request *req, const struct group_slot *slot)
 {

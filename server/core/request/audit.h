@@ -8,7 +8,7 @@
  *
  * A handler calls audit_rejects_count(), audit_new(), and audit_add() for each change. If its
  * response has a result per item, it ends with audit_propose_items(). Otherwise it ends with
- * audit_propose(), whose callback responses and calls audit_free().
+ * audit_propose(), whose callback responds and calls audit_free().
  *
  * An audit is on the heap, because the request may time out before its proposal completes: R11
  * (deadlines). */
@@ -42,14 +42,14 @@ struct audit {
     struct audit_change *changes;
     int32_t count;
     int32_t cap;
-    bool awaits_propagation;        /* response with response_send_after_propagation() */
+    bool awaits_propagation;        /* respond with response_send_after_propagation() */
     bool is_settled;                /* the outcome of the proposal is known */
     audit_reject_item *reject_item; /* these three are for audit_propose_items() */
     audit_log_item *log_rejected;   /* follows reject_item; may be NULL */
     uint64_t *counter;              /* counts the changes that took effect; may be NULL */
 };
 
-/* Responses INVALID_REQUEST and returns true if [changes] exceeds LIMIT_CHANGES. */
+/* Responds with INVALID_REQUEST and returns true if [changes] exceeds LIMIT_CHANGES. */
 bool audit_rejects_count(struct coordinator *c, struct request *req, int32_t changes);
 
 struct audit *audit_new(struct coordinator *c, const struct request *req, void *response);

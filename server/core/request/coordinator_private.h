@@ -1,6 +1,6 @@
 /* The definition of struct coordinator, private to server/core.
  *
- * A handler reads the state and the group runtime. It then responses, proposes records, or delays
+ * A handler reads the state and the group runtime. It then responds, proposes records, or delays
  * the request in the group runtime. */
 #ifndef SERVER_CORE_REQUEST_COORDINATOR_PRIVATE_H
 #define SERVER_CORE_REQUEST_COORDINATOR_PRIVATE_H

@@ -17,7 +17,7 @@ struct request_error rate_quota_check_mutation(struct coordinator *c,
 /* Charges the partitions of such a change. Both functions set req->throttle_ms. */
 void rate_quota_charge_mutation(struct coordinator *c, struct request *req, int32_t partitions);
 
-/* Charges the first join of a member. If its user is over the limit, responses with the retriable
+/* Charges the first join of a member. If its user is over the limit, responds with the retriable
  * COORDINATOR_NOT_AVAILABLE and returns true. */
 bool rate_quota_rejects_join(struct coordinator *c, struct request *req);
 

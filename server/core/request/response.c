@@ -27,7 +27,7 @@ void response_log_too_large(struct coordinator *c, const struct request *req, co
 {
     c->counters.limit_response_bytes++;
     effects_log(&c->effects, EFFECT_WARN,
-                "respond_rejected api=%s limit_bytes=%d client_id=%s host=%s", api,
+                "response_rejected api=%s limit_bytes=%d client_id=%s host=%s", api,
                 LIMIT_RESPONSE_BYTES, effect_text(&c->effects, req->client_id),
                 effect_text(&c->effects, req->client_host));
 }

@@ -15,7 +15,7 @@ void *response_elements(struct request *req, const struct kafka_schema *schema, 
 
 /* Completes the request and releases its reservation. */
 void response_send(struct coordinator *c, struct request *req, const void *response);
-/* Responses with the result of [build], which the server schedules as a coroutine. */
+/* Responds with the result of [build], which the server schedules as a coroutine. */
 void response_build(struct coordinator *c, struct request *req, response_builder_fn *build);
 /* Sends that result. NULL: the server has cancelled the build. */
 void response_built(struct coordinator *c, struct request *req, const void *response);
@@ -29,7 +29,7 @@ void response_send_after_propagation(struct coordinator *c,
                                      const void *response);
 /* Sends those of these responses that are due by [until_ms]. */
 void response_send_propagated(struct coordinator *c, int64_t until_ms);
-/* Responses with success, for APIs whose response has only an error code. */
+/* Responds with success, for APIs whose response has only an error code. */
 void respond_ok(struct coordinator *c, struct request *req);
 /* Fails the whole request. Handlers call request_reject() instead, because fencing errors need a
  * read barrier. */

@@ -8,7 +8,7 @@
 enum upstream_error {
     UPSTREAM_ERROR_NONE,
     UPSTREAM_ERROR_DNS,       /* the host name does not resolve */
-    UPSTREAM_ERROR_CONNECT,   /* rejected or timed out */
+    UPSTREAM_ERROR_CONNECT,   /* refused or timed out */
     UPSTREAM_ERROR_TLS,       /* the handshake failed */
     UPSTREAM_ERROR_PROTOCOL,  /* invalid data, or the wrong security protocol */
     UPSTREAM_ERROR_CLOSED,    /* by the broker */

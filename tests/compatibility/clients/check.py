@@ -52,7 +52,7 @@ FENCING_TEXTS = (
     "STALE_MEMBER_EPOCH",
 )
 
-# Texts of errors with which a library gives up by itself, because a node rejected its connections.
+# Texts of errors with which a library gives up by itself, because a node refused its connections.
 REFUSED_TEXTS = ("connection refused", "ECONNREFUSED")
 
 # Errors that say that a member may not log in, or lacks a right.

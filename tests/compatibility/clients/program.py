@@ -120,10 +120,10 @@ def run(client, poll_s=POLL_S):
                 client.close()
                 emit("left")
                 return
-            response(client, command, args, polls, records)
+            respond(client, command, args, polls, records)
 
 
-def response(client, command, args, polls, records):
+def respond(client, command, args, polls, records):
     call_id, *args = args
     result = {"id": int(call_id)}
     try:

@@ -102,7 +102,7 @@ class FormerCluster(MistakeTest):
         self.wait_line(2, "raftlog_peers_disagree")
         # Node 2 must keep waiting after it has lost contact with the current cluster.
         self.cluster.kill(1)
-        self.wait_line(2, r"(?s)node=1 [^\n]*rejected.*raftlog_peers_disagree|raftlog_started")
+        self.wait_line(2, r"(?s)node=1 [^\n]*refused.*raftlog_peers_disagree|raftlog_started")
         self.assertNotIn("raftlog_started", base.log_text(self.cluster, 2))
 
     def test_a_restore_under_the_same_id_is_another_cluster(self):

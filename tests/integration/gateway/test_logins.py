@@ -124,7 +124,7 @@ class Logins(unittest.TestCase):
                     self.assertEqual(group_error(connection), error)
                     self.assertEqual(self.upstream_identity(connection), [name])
 
-    def test_only_upstream_password_counts(self):
+    def test_only_the_upstream_password_counts(self):
         for mechanism in MECHANISMS:
             self.assert_rejected(lambda c, m=mechanism: log_in(c, "ann", m, "of-roster"))
 

@@ -123,7 +123,7 @@ class Retention(worker_api.Case):
         self.wait_log(self.cluster, 1, "offsets_expired group=brief ")
         self.assertEqual(self.ctl("group", "export", "kafka"), "jobs,0,5\n")
 
-    def test_after_a_month_only_upstream_groups_expire(self):
+    def test_after_a_month_only_kafka_groups_expire(self):
         self.begin_with_clock(1)
         self.ctl("shard", "create", "bots", "alice")
         member = worker_api.Member(self.cluster, topics=["bots", "jobs"])

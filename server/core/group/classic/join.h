@@ -41,12 +41,12 @@ struct join_result {
     int32_t members_count;
 };
 void join_response(struct coordinator *c, struct request *req, const struct join_result *result);
-/* Responses with the current generation. */
+/* Responds with the current generation. */
 void join_respond_current(struct coordinator *c,
                           const struct group_slot *slot,
                           const struct member *member,
                           struct request *req);
-/* Responses with an error and [member_id], which may be SPAN_EMPTY. */
+/* Responds with an error and [member_id], which may be SPAN_EMPTY. */
 void join_respond_error(struct coordinator *c,
                         struct request *req,
                         int16_t error,

@@ -6,7 +6,7 @@
 
 /* Proposes the assignment in leader->sync. All delayed SyncGroups complete when it is applied. */
 void sync_assignment_propose(struct coordinator *c, struct member_session *leader);
-/* Responses to a SyncGroup with the member's committed assignment. */
+/* Responds to a SyncGroup with the member's committed assignment. */
 void sync_assignment_respond(struct coordinator *c,
                              const struct group_slot *slot,
                              const struct member *member,

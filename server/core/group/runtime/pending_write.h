@@ -24,7 +24,7 @@ struct write_result {
  * static member, and NULL otherwise. */
 bool pending_write_blocks(const struct group_slot *slot, const struct request *replacement);
 
-/* Delays a request until the pending writes complete. Responses COORDINATOR_NOT_AVAILABLE if
+/* Delays a request until the pending writes complete. Responds with COORDINATOR_NOT_AVAILABLE if
  * LIMIT_WAITING_REQUESTS are already queued. */
 void pending_write_wait(struct coordinator *c, struct group_runtime *runtime, struct request *req);
 

@@ -40,7 +40,7 @@ void rebalance_limiter_shorten(const struct coordinator *c, struct group_runtime
 
 /* Call this for a request that would cause a new generation; [member] is NULL for a new client.
  * Returns true if the client is backed off. The limiter then owns the request and dispatches it
- * again when the backoff ends, or responses with the retriable COORDINATOR_NOT_AVAILABLE after
+ * again when the backoff ends, or responds with the retriable COORDINATOR_NOT_AVAILABLE after
  * LIMIT_BACKOFF_WAIT_MS. The member's session is extended. So is its revocation timeout, once,
  * since the request may acknowledge the revocation. */
 bool rebalance_limiter_delays(struct coordinator *c,

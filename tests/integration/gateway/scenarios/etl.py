@@ -4,9 +4,9 @@ Chains of groups copy records from topic to topic, with both protocols and with 
 while members come and go. The test fails if a record is read twice, out of order, or never.
 
 It also fails at any error that the library passes on. franz-go passes on a refused connection if it
-wants to fetch offsets, or is rejected twice while it looks for the coordinator. So the dead node
-rejects nobody here, which needs root: its listener is silent, and its endpoints hang up. The
-scenario `clients` and --rejecting do without this help.
+wants to fetch offsets, or is refused twice while it looks for the coordinator. So the dead node
+refuses nobody here, which needs root: its listener is silent, and its endpoints hang up. The
+scenario `clients` and --refusing do without this help.
 
 With --direct the way to a broker breaks instead, so that the clients meet the same fault.
 """
@@ -41,18 +41,18 @@ def install(_):
     )
 
 
-def unless_rejecting(testbed, rule):
-    return contextlib.nullcontext() if testbed.options.rejecting else rule
+def unless_refusing(testbed, rule):
+    return contextlib.nullcontext() if testbed.options.refusing else rule
 
 
 def cut_off_broker(testbed, turn):
     addresses = testbed.upstream.split(",")
     host, port = addresses[turn % len(addresses)].split(":")
     packets = f"ip daddr {host} tcp dport {port}"
-    if not testbed.options.rejecting:
+    if not testbed.options.refusing:
         packets += " tcp flags & syn == 0"
     with (
-        unless_rejecting(testbed, firewall.hanging_up(testbed.mark, [port])),
+        unless_refusing(testbed, firewall.hanging_up(testbed.mark, [port])),
         firewall.Rule(testbed.mark, f"{packets} reject with tcp reset"),
     ):
         time.sleep(CUT_S)
@@ -63,10 +63,10 @@ def kill_leader(testbed):
     leader = roster.wait_leader()
     first = roster.first_ports[leader]
     silence = firewall.Rule(testbed.mark, f"tcp dport {roster.ports[leader]} tcp flags syn drop")
-    with unless_rejecting(
+    with unless_refusing(
         testbed, firewall.hanging_up(testbed.mark, range(first, first + roster.SLOTS))
     ):
-        with unless_rejecting(testbed, silence):
+        with unless_refusing(testbed, silence):
             roster.kill(leader)
             roster.wait_leader()
             roster.spawn(leader)
