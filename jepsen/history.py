@@ -8,19 +8,19 @@ A history is a file of JSON lines, one per event, in the order in which they wer
 index    counts from 0, without gaps
 time     nanoseconds of CLOCK_MONOTONIC on the machine where all clients run. An invoke is written
          before the first byte of the request is sent, and its completion after the last byte of the
-         answer was read. So the operation took effect between the two.
+         response was read. So the operation took effect between the two.
 process  one logical thread of one client, which has at most one request open. After an "info" its
-         number is not used any more, and the client goes on as that number + PROCESS_STEP. Nemeses
-         and callbacks have names.
+         number is not used any more, and the client continues as that number + PROCESS_STEP.
+         Nemeses and callbacks have names.
 type     invoke, and then exactly one of these:
-           ok    the answer says that it was done (for several partitions see OPERATIONS)
+           ok    the response says that it was done (for several partitions see OPERATIONS)
            fail  it certainly had no effect: a definite error, or the request was never sent
-           info  the outcome is unknown: no answer, a broken connection, an indefinite error
+           info  the outcome is unknown: no response, a broken connection, an indefinite error
          Callbacks and nemeses have no invoke. A callback is one "ok", and a nemesis one "info".
 f        the operation, see OPERATIONS
 node     the node that was asked ("n2"). null: the library of a real client has chosen it. It may
          have asked several times, and then a commit is in the log several times.
-client   the program ("witness", "franz-go", ...)
+client   the program ("test-client", "franz-go", ...)
 error    of fail and info: Kafka's number, or "timeout", "closed", "refused" (could not connect)
 value    the operation's own value, see OPERATIONS. A completion repeats nothing of the invoke
          except what OPERATIONS names.
@@ -38,7 +38,7 @@ import time
 PROCESS_STEP = 100_000
 
 # Errors that certainly had no effect. OFFSET_METADATA_TOO_LARGE, GROUP_SUBSCRIBED_TO_TOPIC and
-# similar errors refuse the request.
+# similar errors reject the request.
 DEFINITE = frozenset({3, 12, 22, 23, 24, 25, 26, 28, 42, 68, 69, 79, 81, 82, 86, 110, 111, 113})
 
 OPERATIONS = {
@@ -46,7 +46,7 @@ OPERATIONS = {
     # invoke  {"group", "gen", "member", "instance"|null, "parts": [[topic, partition, offset,
     #          leader_epoch, op id]...]}; the op id is the commit's metadata, unique in the run
     # ok      {"parts": [[topic, partition, error]...]}, at least one of them 0
-    # fail    the same, if there was an answer; all errors are definite
+    # fail    the same, if there was a response; all errors are definite
     "commit",
     # invoke  {"group", "parts": [[topic, partition]...] | null for all}
     # ok      {"parts": [[topic, partition, offset, leader_epoch, metadata|null, error]...]}
@@ -81,7 +81,7 @@ OPERATIONS = {
     # A real client has processed the records of a feed up to an offset (exclusive), and will commit
     # it: {"group", "topic", "partition", "offset"}
     "processed",
-    # A client's process starts, is stopped (SIGSTOP), goes on, or ends ("kill" or "close"):
+    # A client's process starts, is stopped (SIGSTOP), continues, or ends ("kill" or "close"):
     # {"what": "start"|"pause"|"resume"|"kill"|"close", "members": [...]}
     "life",
     # Faults: process "nemesis", type info, value = all parameters. Every "begin" has an "end".

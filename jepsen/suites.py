@@ -57,23 +57,23 @@ SUITES = {
     suite.name: suite
     for suite in (
         Suite("calm", "no faults: the run must be busy and valid", (), seconds=60),
-        Suite("partition", "the network falls apart", ("partition",), nodes=5),
-        Suite("flaky", "the network works badly", ("flaky", "connections")),
+        Suite("partition", "network partitions", ("partition",), nodes=5),
+        Suite("flaky", "packet loss, delays and connection resets", ("flaky", "connections")),
         Suite(
             "crash",
-            "processes are killed, power goes",
+            "processes are killed, or lose power",
             ("crash",),
             floors={"restarts": 3, "leader_changes": 1},
         ),
         Suite(
             "pause",
-            "processes stand still or starve",
+            "processes are paused or starved of CPU",
             ("pause", "cpu"),
             floors={"leader_changes": 1},
         ),
         Suite(
             "disk",
-            "disks fail, fill up, lie, and flip bits on a minority of nodes",
+            "disks fail, fill up, ignore fsync, and flip bits on a minority of nodes",
             ("disks", "corruption", "power-one"),
             floors={"restarts": 2},
         ),
@@ -117,15 +117,15 @@ SUITES = {
             workloads=("probe", "workers"),
             floors={
                 "leader_changes": 1,
-                "strikes": 50,
+                "worker_faults": 50,
                 "handovers": 100,
                 "cron_runs": 100,
-                "dismissals": 20,
+                "fenced_workers": 20,
                 "offsets_read": 1000,
                 "deletions": 10,
                 "versions_seen": 100,
-                "twins": 10,
-                "hoarded": 5,
+                "duplicates": 10,
+                "withheld": 5,
             },
         ),
         Suite(
@@ -246,7 +246,7 @@ SUITES = {
         ),
         Suite(
             "everything",
-            "all of it, one or two at a time",
+            "all faults, one or two at a time",
             (
                 "partition",
                 "flaky",
@@ -263,7 +263,7 @@ SUITES = {
             nodes=5,
             seconds=600,
         ),
-        Suite("operator", "what operators are told not to do", ("operator",)),
+        Suite("operator", "operator mistakes", ("operator",)),
         Suite(
             "smoke",
             "one of each family, for every change",

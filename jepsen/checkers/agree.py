@@ -51,11 +51,11 @@ def main(count, operations=OPERATIONS):
 
 def compare(cases, operations, folder):
     rows, differ, paths = collections.defaultdict(collections.Counter), 0, []
-    said, spent = [], 0.0
+    verdicts, spent = [], 0.0
     for number, (kind, bug, seed) in enumerate(cases):
         events, _ = generate.generate(seed, bug, operations, kind)
         begin = time.monotonic()
-        said.append(exact(events))
+        verdicts.append(exact(events))
         spent += time.monotonic() - begin
         paths.append(folder / f"{number}.jsonl")
         paths[-1].write_text("".join(json.dumps(event) + "\n" for event in events))
@@ -63,7 +63,7 @@ def compare(cases, operations, folder):
     results = porcupine.run(paths)
     other = time.monotonic() - begin
     in_windows = porcupine.run(paths, length=WINDOW, width=NARROW)
-    for (kind, bug, seed), one, result, less in zip(cases, said, results, in_windows):
+    for (kind, bug, seed), one, result, less in zip(cases, verdicts, results, in_windows):
         row = rows[kind, bug or "none"]
         row["histories"] += 1
         row["exact"] += one

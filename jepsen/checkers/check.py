@@ -52,7 +52,7 @@ DISK_WORDS = (
     "restore",
 )
 LOG_COVERAGE = 0.9  # share of the acknowledged commits that the `log` checker has to cover
-TOLD_MAX = 50  # reported violations of one checker and invariant
+REPORTED_MAX = 50  # reported violations of one checker and invariant
 
 
 class CheckResult:
@@ -65,10 +65,10 @@ class CheckResult:
     def run(self, name, what):
         """Collects what a checker yields, and measures its time."""
         begin = time.monotonic()
-        found, told = list(what()), {}
+        found, reported = list(what()), {}
         for violation in found:
-            told[violation.invariant] = told.get(violation.invariant, 0) + 1
-            if told[violation.invariant] <= TOLD_MAX:
+            reported[violation.invariant] = reported.get(violation.invariant, 0) + 1
+            if reported[violation.invariant] <= REPORTED_MAX:
                 self.violations.append(violation)
         entry = self.checkers.setdefault(name, {"seconds": 0, "violations": 0})
         entry["seconds"] = round(entry["seconds"] + time.monotonic() - begin, 3)
@@ -127,7 +127,7 @@ def check_cluster(result, history, path):
         try:
             result.run("porcupine", lambda: porcupine.check(path, history, result.porcupine))
         except porcupine.Unavailable as reason:
-            result.invalid.append(f"Porcupine could not judge: {reason}")
+            result.invalid.append(f"Porcupine could not run: {reason}")
 
 
 def evaluate(
@@ -158,7 +158,7 @@ def evaluate(
         if result.coverage["share"] < least:
             result.invalid.append(
                 f"the nodes' logs cover {result.coverage['share']:.0%} of the acknowledged "
-                f"commits, at least {least:.0%} are wanted"
+                f"commits, at least {least:.0%} are required"
             )
     result.run("replicas", lambda: replicas.check(history, dumps, logs))
     result.run("health", lambda: health.check(history, logs))
@@ -275,7 +275,7 @@ def prepare():
 
 
 def main(arguments):
-    parser = argparse.ArgumentParser(description="Judges a run: its history, logs and dumps.")
+    parser = argparse.ArgumentParser(description="Checks a run: its history, logs and dumps.")
     parser.add_argument("directory", type=pathlib.Path, nargs="?")
     parser.add_argument(
         "--prepare", action="store_true", help="build Porcupine, which needs a network"

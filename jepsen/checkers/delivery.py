@@ -107,7 +107,7 @@ def _offsets(journal):
 
 
 def _input(journal):
-    """The producer is idempotent. The answer to a retry may have no offset, so values count."""
+    """The producer is idempotent. The response to a retry may have no offset, so values count."""
     copies = collections.Counter(line.number for line in journal["input"])
     for line in journal["produced"]:
         if copies[line.number] != 1:

@@ -11,7 +11,7 @@ later, or never. At most WIDTH requests are open at once.
 import random
 
 WIDTH = 5
-MEMBERS_BUGS = ("lost", "rollback", "stale", "nofence", "refused", "invented")
+MEMBERS_BUGS = ("lost", "rollback", "stale", "nofence", "rejected", "invented")
 SIMPLE_BUGS = ("lost", "stale", "undeleted", "forgotten")
 GROUP = "g"
 
@@ -46,7 +46,9 @@ def generate(seed, bug=None, operations=300, kind="members"):
     act = _act_member if kind == "members" else _act_simple
     marks = []
     if kind == "members":
-        marks += _marks(-2, -1, "J0", "join", _join_asked("rival"), "ok", _join_answer("rival", 1))
+        marks += _marks(
+            -2, -1, "J0", "join", _join_request("rival"), "ok", _join_response("rival", 1)
+        )
     for number, (process, call, moment, ret) in enumerate(requests):
         server.steps = number
         marks += act(server, rng, process, call, moment, ret, number)
@@ -66,12 +68,12 @@ def _requests(rng, count):
     return sorted(found, key=lambda request: request[2])
 
 
-def _marks(call, ret, process, f, asked, outcome, answered, error=None):
+def _marks(call, ret, process, f, request, outcome, response, error=None):
     base = {"process": process, "f": f, "node": "n1", "client": "model"}
-    end = {**base, "type": outcome, "value": answered}
+    end = {**base, "type": outcome, "value": response}
     if error is not None:
         end["error"] = error
-    return [(call, {**base, "type": "invoke", "value": asked}), (ret, end)]
+    return [(call, {**base, "type": "invoke", "value": request}), (ret, end)]
 
 
 def _events(marks):
@@ -86,7 +88,7 @@ def _events(marks):
     return events
 
 
-def _join_asked(member):
+def _join_request(member):
     return {
         "group": GROUP,
         "member": member,
@@ -97,7 +99,7 @@ def _join_asked(member):
     }
 
 
-def _join_answer(member, generation):
+def _join_response(member, generation):
     return {
         "gen": generation,
         "protocol": "range",
@@ -132,7 +134,7 @@ def _fetch(server, call, ret, process, bugs):
     )
 
 
-def _commit_asked(number, generation, member):
+def _commit_request(number, generation, member):
     return {
         "group": GROUP,
         "gen": generation,
@@ -158,9 +160,9 @@ def _act_member(server, rng, process, call, moment, ret, number):
                 ret,
                 "P1",
                 "join",
-                _join_asked("rival"),
+                _join_request("rival"),
                 "ok",
-                _join_answer("rival", server.generation),
+                _join_response("rival", server.generation),
             )
         return _zombie(server, call, moment, ret, number)
     return _fetch(server, call, ret, f"P{process}", MEMBERS_BUGS)
@@ -168,26 +170,26 @@ def _act_member(server, rng, process, call, moment, ret, number):
 
 def _own_commit(server, rng, call, moment, ret, number):
     generation = server.generation_at(call)
-    asked = _commit_asked(number, generation, "owner")
+    request = _commit_request(number, generation, "owner")
     if rng.random() < 0.03:
         if rng.random() < 0.5 and generation == server.generation:
             server.put((number, f"op-{number}"))
-        return _marks(call, ret, "P0", "commit", asked, "info", {}, "timeout")
+        return _marks(call, ret, "P0", "commit", request, "info", {}, "timeout")
     if generation != server.generation:
-        return _marks(call, ret, "P0", "commit", asked, "fail", {}, 22)
+        return _marks(call, ret, "P0", "commit", request, "fail", {}, 22)
     if not server.fires("lost"):
         server.put((number, f"op-{number}"))
-    return _marks(call, ret, "P0", "commit", asked, "ok", {"parts": [["t", 0, 0]]})
+    return _marks(call, ret, "P0", "commit", request, "ok", {"parts": [["t", 0, 0]]})
 
 
 def _zombie(server, call, moment, ret, number):
-    asked = _commit_asked(number, server.generation_at(call) - 1, "zombie")
+    request = _commit_request(number, server.generation_at(call) - 1, "zombie")
     if server.fires("nofence"):
         server.put((number, f"op-{number}"))
-        return _marks(call, ret, "P1", "commit", asked, "ok", {"parts": [["t", 0, 0]]})
-    if server.fires("refused"):
+        return _marks(call, ret, "P1", "commit", request, "ok", {"parts": [["t", 0, 0]]})
+    if server.fires("rejected"):
         server.put((number, f"op-{number}"))
-    return _marks(call, ret, "P1", "commit", asked, "fail", {}, 22)
+    return _marks(call, ret, "P1", "commit", request, "fail", {}, 22)
 
 
 def _act_simple(server, rng, process, call, moment, ret, number):
@@ -198,17 +200,17 @@ def _act_simple(server, rng, process, call, moment, ret, number):
         return _fetch(server, call, ret, name, SIMPLE_BUGS)
     is_lost = rng.random() < (0.05 if draw < 0.9 else 0.01)
     if draw < (0.9 if process else 0.95):
-        asked = _commit_asked(number, -1, "")
-        f, value, answered = "commit", (number, f"op-{number}"), {"parts": [["t", 0, 0]]}
+        request = _commit_request(number, -1, "")
+        f, value, response = "commit", (number, f"op-{number}"), {"parts": [["t", 0, 0]]}
     elif draw < 0.97:
-        asked = {"group": GROUP, "parts": [["t", 0]]}
-        f, value, answered = "delete_offsets", None, {"parts": [["t", 0, 0]]}
+        request = {"group": GROUP, "parts": [["t", 0]]}
+        f, value, response = "delete_offsets", None, {"parts": [["t", 0, 0]]}
     else:
-        f, value, asked, answered = "delete_group", None, {"group": GROUP}, {}
+        f, value, request, response = "delete_group", None, {"group": GROUP}, {}
     if is_lost:
         if rng.random() < 0.5:
             server.put(value)
-        return _marks(call, ret, name, f, asked, "info", {}, "timeout")
+        return _marks(call, ret, name, f, request, "info", {}, "timeout")
     if not (server.value != value and server.fires("lost" if f == "commit" else "undeleted")):
         server.put(value)
-    return _marks(call, ret, name, f, asked, "ok", answered)
+    return _marks(call, ret, name, f, request, "ok", response)

@@ -1,11 +1,11 @@
 """Checks `fencing` and `generations`, and the time in which each generation can have existed.
 
 A generation is *seen* when an ok has arrived that presupposes it. When a later generation is
-first seen, the earlier one is over. Requests that name it afterwards must be refused, and what
+first seen, the earlier one is over. Requests that name it afterwards must be rejected, and what
 was accepted under it was accepted before. When a group is deleted its generations start over, so
 nothing is concluded across a deletion.
 
-A node answers heartbeats and SyncGroups from what it knows. A leader that has been replaced and
+A node serves heartbeats and SyncGroups from what it knows. A leader that has been replaced and
 does not know it yet may say ok to an old generation. This does no harm, and is no violation.
 """
 
@@ -26,37 +26,39 @@ class Life:
         self.can_vanish = can_vanish
         self.deletions = [op for op in ops["delete_group"] if op.kind != "fail"]
         self.instances = {}  # member id -> instance
-        self.sights = []  # (ret, gen, op index, op)
+        self.observations = []  # (ret, gen, op index, op)
         self.births = {}  # gen -> the earliest moment at which it can have begun
         self._read_joins(ops["join"])
         self._static = {op.value.get("instance") for op in ops["join"]}
         for f in ("sync", "heartbeat", "commit"):
             for op in ops[f]:
                 if op.kind == "ok" and op.value["gen"] >= 0:
-                    self.sights.append((op.ret, op.value["gen"], op.index, op))
-        self.is_mortal = can_vanish or bool(self.deletions)
+                    self.observations.append((op.ret, op.value["gen"], op.index, op))
+        self.is_deletable = can_vanish or bool(self.deletions)
         self._deaths = self._find_deaths()
         self._gens = [gen for gen, _ in self._deaths]
-        self.seen = Sweep((time, (gen, -time, index, op)) for time, gen, index, op in self.sights)
+        self.seen = Sweep(
+            (time, (gen, -time, index, op)) for time, gen, index, op in self.observations
+        )
 
     def _read_joins(self, joins):
         lost = min((op.call for op in joins if op.is_unknown), default=FOREVER)
         for op in joins:
             if op.kind != "ok":
                 continue
-            gen = op.answer["gen"]
-            self.sights.append((op.ret, gen, op.index, op))
-            # A join whose response was lost may have begun a generation that a later join was told.
+            gen = op.response["gen"]
+            self.observations.append((op.ret, gen, op.index, op))
+            # A join whose response was lost may have begun a generation that a later join received.
             self.births[gen] = min(self.births.get(gen, FOREVER), op.call, lost)
             if op.value.get("instance"):
-                self.instances[op.answer["member"]] = op.value["instance"]
-            for member, instance in op.answer.get("members") or []:
+                self.instances[op.response["member"]] = op.value["instance"]
+            for member, instance in op.response.get("members") or []:
                 if instance:
                     self.instances[member] = instance
 
     def _find_deaths(self):
         firsts = {}
-        for time, gen, _, op in self.sights:
+        for time, gen, _, op in self.observations:
             if gen not in firsts or time < firsts[gen][0]:
                 firsts[gen] = (time, op)
         deaths, best = [], (FOREVER, None)
@@ -68,12 +70,12 @@ class Life:
 
     def death(self, gen):
         """Returns (time, op) of the first sight of a later generation."""
-        if self.is_mortal:
+        if self.is_deletable:
             return FOREVER, None
         return self._deaths[bisect.bisect_right(self._gens, gen) - 1][1]
 
     def birth(self, gen):
-        return NEVER if self.is_mortal else self.births.get(gen, NEVER)
+        return NEVER if self.is_deletable else self.births.get(gen, NEVER)
 
     def name(self, member):
         """A static member keeps its place in the generation under a new member id, so it goes by
@@ -84,7 +86,7 @@ class Life:
         instance = member[: -UUID_CHARS - 1]
         return instance if instance in self._static else member
 
-    def can_be_reborn(self, begin, end):
+    def can_be_recreated(self, begin, end):
         return self.can_vanish or any(op.call <= end and op.ret >= begin for op in self.deletions)
 
 
@@ -130,7 +132,7 @@ class Generations:
             if op.kind != "ok" or gen < 0:
                 continue
             seen = life.seen.before(op.call)
-            if seen and seen[0] > gen and not life.can_be_reborn(seen[3].call, op.ret):
+            if seen and seen[0] > gen and not life.can_be_recreated(seen[3].call, op.ret):
                 other = seen[3]
                 yield Violation(
                     "fencing",
@@ -163,10 +165,10 @@ class Generations:
         for those in joins.values():
             last = {}
             for op in those:
-                last[op.answer["member"]] = max(last.get(op.answer["member"], NEVER), op.ret)
+                last[op.response["member"]] = max(last.get(op.response["member"], NEVER), op.ret)
             for op in sorted(those, key=lambda op: op.ret):
                 for member, ret in last.items():
-                    if member != op.answer["member"] and ret < op.call:
+                    if member != op.response["member"] and ret < op.call:
                         replaced.setdefault(member, op)
         for op in ops["commit"]:
             by = replaced.get(op.value.get("member"))
@@ -174,13 +176,13 @@ class Generations:
                 op.kind == "ok"
                 and by is not None
                 and by.ret < op.call
-                and not life.can_be_reborn(by.call, op.ret)
+                and not life.can_be_recreated(by.call, op.ret)
             ):
                 yield Violation(
                     "fencing",
                     "generations",
                     f"{group}: a commit of member {op.value['member']} was accepted after "
-                    f"{by.answer['member']} had taken its place as {by.value['instance']} at "
+                    f"{by.response['member']} had taken its place as {by.value['instance']} at "
                     f"{self._at(by.ret)}",
                     by.events() + op.events(),
                     by.ret,
@@ -191,7 +193,7 @@ class Generations:
         """A member that has left cannot commit."""
         last_join = collections.defaultdict(lambda: NEVER)
         for op in ops["join"]:
-            for member in {op.value.get("member"), op.answer.get("member")} - {None, ""}:
+            for member in {op.value.get("member"), op.response.get("member")} - {None, ""}:
                 last_join[member] = max(last_join[member], op.call)
         gone = {}
         for op in ops["leave"]:
@@ -223,7 +225,7 @@ class Generations:
         for f in ("join", "heartbeat", "sync"):
             for op in ops[f]:
                 if op.kind == "ok":
-                    signs[op.answer.get("member") or op.value.get("member")].append(op)
+                    signs[op.response.get("member") or op.value.get("member")].append(op)
         for op in simple:
             for member, those in signs.items():
                 before = max(
@@ -254,16 +256,20 @@ class Generations:
 
     def _monotonic(self, group, life, ops):
         joins = [op for op in ops["join"] if op.kind == "ok"]
-        seen = Sweep((op.ret, (op.answer["gen"], -op.index, op)) for op in joins)
+        seen = Sweep((op.ret, (op.response["gen"], -op.index, op)) for op in joins)
         for op in joins:
             best = seen.before(op.call)
-            if best and best[0] > op.answer["gen"] and not life.can_be_reborn(best[2].call, op.ret):
+            if (
+                best
+                and best[0] > op.response["gen"]
+                and not life.can_be_recreated(best[2].call, op.ret)
+            ):
                 other = best[2]
                 yield Violation(
                     "generations",
                     "generations",
-                    f"{group}: a join sent at {self._at(op.call)} was told generation "
-                    f"{op.answer['gen']}, when generation {best[0]} had been told at "
+                    f"{group}: a join sent at {self._at(op.call)} received generation "
+                    f"{op.response['gen']}, when generation {best[0]} had been returned at "
                     f"{self._at(other.ret)}",
                     other.events() + op.events(),
                     other.ret,
@@ -280,7 +286,7 @@ class Generations:
                     first[key] = (what, op)
                     continue
                 before, other = first[key]
-                if before != what and not life.can_be_reborn(other.call, op.ret):
+                if before != what and not life.can_be_recreated(other.call, op.ret):
                     gen, aspect = key[0], key[1]
                     yield Violation(
                         "generations",
@@ -297,30 +303,30 @@ class Generations:
     def _facts(self, life, op):
         if op.f == "sync":
             member = life.name(op.value["member"])
-            yield (op.value["gen"], f"the assignment of {member}"), flat(op.answer["assignment"])
+            yield (op.value["gen"], f"the assignment of {member}"), flat(op.response["assignment"])
             return
-        gen = op.answer["gen"]
-        yield (gen, "the protocol"), op.answer["protocol"]
-        yield (gen, "the leader"), life.name(op.answer["leader"])
-        if op.answer.get("members"):
-            names = [life.name(member) for member, _ in op.answer["members"]]
+        gen = op.response["gen"]
+        yield (gen, "the protocol"), op.response["protocol"]
+        yield (gen, "the leader"), life.name(op.response["leader"])
+        if op.response.get("members"):
+            names = [life.name(member) for member, _ in op.response["members"]]
             yield (gen, "the member set"), frozenset(names)
 
     def _non_members(self, group, life, ops, first):
         for op in ops["join"]:
             if op.kind != "ok":
                 continue
-            members, leader = first.get((op.answer["gen"], "the member set"), (None, None))
+            members, leader = first.get((op.response["gen"], "the member set"), (None, None))
             if (
                 members is None
-                or life.name(op.answer["member"]) in members
-                or life.can_be_reborn(min(op.call, leader.call), max(op.ret, leader.ret))
+                or life.name(op.response["member"]) in members
+                or life.can_be_recreated(min(op.call, leader.call), max(op.ret, leader.ret))
             ):
                 continue
             yield Violation(
                 "generations",
                 "generations",
-                f"{group} generation {op.answer['gen']}: {op.answer['member']} was told "
+                f"{group} generation {op.response['gen']}: {op.response['member']} received "
                 f"that it belongs to it, the leader's list is {_plain(members)}",
                 leader.events() + op.events(),
                 op.call,

@@ -1,4 +1,4 @@
-"""The processes of the nodes are healthy (`process_health`), and nodes refuse damaged disks (a part
+"""The processes of the nodes are healthy (`process_health`), and nodes reject damaged disks (a part
 of `durability`).
 
 If a line of a node's log tells of a crash, a sanitizer's report or a fatal end, a fault that has

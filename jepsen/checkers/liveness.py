@@ -1,8 +1,8 @@
 """`liveness`: the cluster works again after the last fault, and how long each fault kept it from
 working.
 
-The cluster is unavailable while no operation that needs the leader is answered with ok. The
-unavailability of a fault is the longest gap between such answers that begins in the fault or
+The cluster is unavailable while no operation that needs the leader succeeds. The
+unavailability of a fault is the longest gap between such responses that begins in the fault or
 contains its begin. It is only checked for faults that leave a majority of nodes with healthy
 disks, connected to each other and to the clients. For all faults with the same name, the median
 and the worst case are checked, in election timeouts.
@@ -21,7 +21,7 @@ LEADER = 5 * S
 FIRST_COMMIT = 8 * S
 STABLE_SLACK = 10 * S
 TIMEOUT_FACTOR = 2 * S  # a client that gives up earlier has not waited
-ANSWER = 8 * S  # this long after the last fault has ended, every request must be answered
+RESPONSE_DEADLINE = 8 * S  # from this long after the last fault, every request needs a response
 MEDIAN_TIMEOUTS = 2.5
 WORST_TIMEOUTS = 6
 LEAD = 500 * MS  # a fault is written down after it has begun
@@ -52,9 +52,9 @@ NO_MAJORITY = (
 
 
 def has_majority(fault):
-    said = fault.value.get("majority")
-    if said is not None:
-        return bool(said)
+    declared = fault.value.get("majority")
+    if declared is not None:
+        return bool(declared)
     return not any(word in (fault.name or "") for word in NO_MAJORITY)
 
 
@@ -63,7 +63,7 @@ class Liveness:
         self.history = history
         self.timeout = history.options.get("election_timeout_ms", 300) * MS
         self.is_timed = history.options.get("timed", True)
-        self.answers = sorted(
+        self.responses = sorted(
             op.ret for f in ("commit", "fetch") for op in history.by_f[f] if op.kind == "ok"
         )
 
@@ -81,7 +81,7 @@ class Liveness:
         heal = self.history.last_heal()
         if heal is None or self.history.options.get("liveness", True) is False:
             return
-        if self.history.end - heal < ANSWER:
+        if self.history.end - heal < RESPONSE_DEADLINE:
             return  # the run is too short to tell, see vacuity.py
         yield from self._leader(heal)
         yield from self._first_commit(heal)
@@ -105,7 +105,7 @@ class Liveness:
             yield Violation(
                 "liveness",
                 "liveness",
-                f"no leader was seen and nothing was answered within "
+                f"no leader was seen and no request succeeded within "
                 f"{(until - heal) // S} s of the last heal at {self._at(heal)}",
                 [],
                 heal,
@@ -143,14 +143,14 @@ class Liveness:
                 if (
                     op.kind != "ok"
                     or op.call < due
-                    or op.answer.get("state") in ("Stable", "Empty", "Dead")
+                    or op.response.get("state") in ("Stable", "Empty", "Dead")
                 ):
                     continue
                 if not any(op.call - (due - heal) <= change for change in changes):
                     yield Violation(
                         "liveness",
                         "liveness",
-                        f"{group} is {op.answer['state']} at {self._at(op.ret)}, "
+                        f"{group} is {op.response['state']} at {self._at(op.ret)}, "
                         f"after a heal at {self._at(heal)} and without members that come "
                         f"or go",
                         op.events(),
@@ -160,9 +160,9 @@ class Liveness:
                     break
 
     def _unanswered(self, heal):
-        """Clients give up by themselves, so a timeout does not count as an answer."""
+        """Clients give up by themselves, so a timeout does not count as a response."""
         for op in self.history.ops:
-            late = op.call > heal + ANSWER and op.ended - op.call >= TIMEOUT_FACTOR
+            late = op.call > heal + RESPONSE_DEADLINE and op.ended - op.call >= TIMEOUT_FACTOR
             if (
                 late
                 and op.kind in ("info", "fail")
@@ -173,7 +173,7 @@ class Liveness:
                     "liveness",
                     "liveness",
                     f"a {op.f} to {op.node} sent at {self._at(op.call)}, long after "
-                    f"the last heal at {self._at(heal)}, was never answered",
+                    f"the last heal at {self._at(heal)}, got no response",
                     op.events(),
                     op.call,
                     op.ended,
@@ -193,8 +193,8 @@ class Liveness:
     # ---- During faults ----
 
     def gap(self, fault):
-        """(begin, end) of the longest time without an answer that a fault can have caused."""
-        times = self.answers
+        """(begin, end) of the longest time without a response that a fault can have caused."""
+        times = self.responses
         at = max(0, bisect.bisect_right(times, fault.begin) - 1)
         best = (fault.begin, fault.begin)
         while at < len(times):
@@ -209,25 +209,25 @@ class Liveness:
         return best if times else (fault.begin, min(fault.end, self.history.end))
 
     def table(self):
-        """Returns [{fault, count, checked, judged_ms: [...], median_timeouts, worst_timeouts,
+        """Returns [{fault, count, checked, checked_ms: [...], median_timeouts, worst_timeouts,
         ...}], by name."""
         by_name = collections.defaultdict(list)
         for fault in self.history.faults:
             by_name[fault.name].append((fault, self.gap(fault)))
         rows = []
         for name, those in sorted(by_name.items()):
-            judged = [(f, gap) for f, gap in those if has_majority(f) and self._is_undisturbed(f)]
+            checked = [(f, gap) for f, gap in those if has_majority(f) and self._is_undisturbed(f)]
             lengths = [end - begin for _, (begin, end) in those]
             row = {
                 "fault": name,
                 "count": len(those),
-                "judged": len(judged),
+                "checked": len(checked),
                 "median_ms": statistics.median(lengths) / MS,
                 "worst_ms": max(lengths) / MS,
-                "judged_ms": [round((end - begin) / MS) for _, (begin, end) in judged],
+                "checked_ms": [round((end - begin) / MS) for _, (begin, end) in checked],
             }
-            if judged:
-                kept = [end - begin for _, (begin, end) in judged]
+            if checked:
+                kept = [end - begin for _, (begin, end) in checked]
                 row["median_timeouts"] = statistics.median(kept) / self.timeout
                 row["worst_timeouts"] = max(kept) / self.timeout
             rows.append(row)
@@ -253,7 +253,7 @@ class Liveness:
                     "liveness",
                     "liveness",
                     f"{fault.name} of {', '.join(map(str, fault.targets))} at "
-                    f"{self._at(fault.begin)} left a majority connected, but nothing was answered "
+                    f"{self._at(fault.begin)} left a majority connected, but no request succeeded "
                     f"from {self._at(begin)} to {self._at(end)}: "
                     f"{(end - begin) / self.timeout:.1f} election "
                     f"timeouts",
@@ -262,10 +262,10 @@ class Liveness:
                     end,
                 )
         for row in self.table():
-            if row["judged"] >= MIN_SAMPLES and row["median_timeouts"] > MEDIAN_TIMEOUTS:
+            if row["checked"] >= MIN_SAMPLES and row["median_timeouts"] > MEDIAN_TIMEOUTS:
                 yield Violation(
                     "liveness",
                     "liveness",
-                    f"{row['fault']}: the median of {row['judged']} unavailabilities "
+                    f"{row['fault']}: the median of {row['checked']} unavailabilities "
                     f"is {row['median_timeouts']:.2f} election timeouts",
                 )

@@ -2,7 +2,7 @@
 gives the order and the outcomes.
 
 A position is (index, proposal). Each acknowledged commit is in the log exactly once as accepted,
-and no refused commit is accepted anywhere. Positions rise in real time. Each accepted commit
+and no rejected commit is accepted anywhere. Positions rise in real time. Each accepted commit
 names the generation that its group had at this position, and a member of it. Each fetch shows
 the state of one position between its begin and its end.
 
@@ -238,7 +238,7 @@ class LogCheck:
 
     def _commits(self):
         for op in self.history.by_f["commit"]:
-            errors = {(t, p): error for t, p, error in op.answer.get("parts") or []}
+            errors = {(t, p): error for t, p, error in op.response.get("parts") or []}
             for key, value in self._keys(op):
                 places = self.replay.commits.get((key, value), [])
                 error = errors.get(key[1:], 0 if op.kind == "ok" else None)
@@ -252,7 +252,9 @@ class LogCheck:
                 elif len(places) > 1 and not op.may_repeat and value == self._metadata(op, key):
                     detail, invariant = f"stands in the log {len(places)} times", "linearizability"
                 elif op.is_rejection(error) and places and value == self._metadata(op, key):
-                    detail = f"was refused with {op.error or error}, but accepted at {places[0][0]}"
+                    detail = (
+                        f"was rejected with {op.error or error}, but accepted at {places[0][0]}"
+                    )
                     invariant = "no_phantom_reads"
                 if detail:
                     yield Violation(
@@ -323,7 +325,7 @@ class LogCheck:
 
     def _reads(self, op):
         listed = set()
-        for topic, partition, offset, _, metadata, error in op.answer.get("parts") or []:
+        for topic, partition, offset, _, metadata, error in op.response.get("parts") or []:
             listed.add((op.group, topic, partition))
             if error == 0:
                 yield (
@@ -380,28 +382,28 @@ class LogCheck:
         return timeline.values[begin : max(end, begin + 1)][:8]
 
     def _joins(self):
-        """The generation that a join was told is in the log."""
+        """The generation that a join received is in the log."""
         for op in self.history.by_f["join"]:
             if op.kind != "ok" or op.call <= self.covered_from:
                 continue
-            key = (op.group, op.answer["gen"])
+            key = (op.group, op.response["gen"])
             fact = self.replay.contents_of.get(key)
             if fact is None:
                 if self.log.first == 1:
                     yield Violation(
                         "generations",
                         "log",
-                        f"{op.group}: a join was told generation {key[1]}, which is not in the log",
+                        f"{op.group}: a join received generation {key[1]}, which is not in the log",
                         op.events(),
                         op.call,
                         op.ret,
                     )
-            elif fact[0] != op.answer["protocol"]:
+            elif fact[0] != op.response["protocol"]:
                 yield Violation(
                     "generations",
                     "log",
-                    f"{op.group} generation {key[1]}: a join was told protocol "
-                    f"{op.answer['protocol']}, the log says {fact[0]}",
+                    f"{op.group} generation {key[1]}: a join received protocol "
+                    f"{op.response['protocol']}, the log says {fact[0]}",
                     op.events(),
                     op.call,
                     op.ret,

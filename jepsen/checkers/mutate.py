@@ -124,7 +124,7 @@ def other_offset(events, rng):
 
 
 def rejected_but_read(events, rng):
-    """A commit was refused, and its value was read nevertheless."""
+    """A commit was rejected, and its value was read nevertheless."""
     view = View(events)
     read = {part[4] for n, k, _ in _reads(view) for part in [events[n]["value"]["parts"][k]]}
     places = [
@@ -166,7 +166,7 @@ def older_generation(events, rng):
 
 
 def generation_falls(events, rng):
-    """A join is told a lower generation than another client was told before the join was sent."""
+    """A join receives a lower generation than another client received before the join was sent."""
     view = View(events)
     joins = view.completions("join")
     places = [
@@ -212,7 +212,7 @@ def other_assignment(events, rng):
 
 
 def evicted(events, rng):
-    """A heartbeat within the session is answered with UNKNOWN_MEMBER_ID."""
+    """A heartbeat within the session gets UNKNOWN_MEMBER_ID."""
     view = View(events)
     last, places = {}, []
     for n in sorted(view.completions("heartbeat")):
@@ -236,7 +236,7 @@ def evicted(events, rng):
 
 
 def unknown_error(events, rng):
-    """An answer has an error that no server of this kind gives."""
+    """A response has an error that no server of this kind gives."""
     view = View(events)
     n = _pick(rng, list(view.pairs))
 
@@ -246,8 +246,8 @@ def unknown_error(events, rng):
     return None if n is None else _edit(events, n, change)
 
 
-def lost_answer(events, rng):
-    """Neutral: the answer to a commit was lost."""
+def lost_response(events, rng):
+    """Neutral: the response to a commit was lost."""
     view = View(events)
     n = _pick(rng, view.completions("commit"))
     if n is None:
@@ -279,7 +279,7 @@ BREAKING = (
     evicted,
     unknown_error,
 )
-NEUTRAL = (lost_answer, unseen_read)
+NEUTRAL = (lost_response, unseen_read)
 
 
 def mutate(events, mutation, seed):

@@ -6,7 +6,8 @@ a line separated by " | ". Times are in milliseconds.
     WHO TIME WHAT [words]                 a single event
 
 OUTCOME: nothing stands for ok, ? for unknown (by a timeout; ?7 and ?closed by these), and !22 for a
-refusal with error 22. A process that goes on after an unknown outcome gets a new name by itself.
+rejection with error 22. A process that continues after an unknown outcome gets a new name by
+itself.
 
 commit a            to group g, topic t/0, with op id a. The offset is 10 times the letter's place
                     in the alphabet (a1 is one more). Words: `1:b` another partition, `a=77` another
@@ -24,14 +25,14 @@ heartbeat m1 @1, leave m1
 describe Stable m1:0,1 m2:2
 assigned 0,1        Words: gen=1, by=m1. Likewise: revoked 0,1, lost 0,1, processed 0=30,
                     life pause m1
-nemesis kill n1     CALL-RET are its begin and end. Words: leader=n1, majority=no, refuse,
+nemesis kill n1     CALL-RET are its begin and end. Words: leader=n1, majority=no, reject,
                     explains=TEXT
 observed leader n1  Words: term=2, index=5, hash=ff, status=1, signal=6, rss_kb=, fds=
 phase heal
 option key=value    an option of the run in JSON, without WHO and time
 entry 3 commit a @1 by=m1
                     batch 3 in the logs of all nodes, with these records: commit (as above; !22: it
-                    was refused there; gone: the topic was deleted before), generation 2 m1,m2,
+                    was rejected there; gone: the topic was deleted before), generation 2 m1,m2,
                     delete 0, expire 0=3 (which batch 3 has written), drop, read (a marker).
                     `entry n2 3 ...` is on n2 alone. Several records of a batch are on several lines
 log n1 TEXT         a line of a node's log, which is the rest of the line
@@ -66,7 +67,7 @@ class Case:
             who = event.get("process", "")
             if who in retired:
                 event["process"] = who + "'" * retired.get(who, 0)
-            if event.get("type") == "info" and event.get("f") in ANSWERED:
+            if event.get("type") == "info" and event.get("f") in WITH_RESPONSE:
                 retired[who] = retired.get(who, 0) + 1
             events.append({"index": len(events), **event, "time": time * MS})
         return events
@@ -139,15 +140,15 @@ def _parse(line):
         return [
             (begin, 1, n, {"process": who, "type": kind, "f": what, "value": _single(what, words)})
         ]
-    f, asked, answered = OPERATIONS[what](words)
-    client = words.named.get("client", "witness")
-    node = words.named.get("node", "n1") if client == "witness" else None
+    f, request, response = OPERATIONS[what](words)
+    client = words.named.get("client", "test-client")
+    node = words.named.get("node", "n1") if client == "test-client" else None
     base = {"process": who, "node": node, "client": client}
-    marks = [(begin, 0, n, {**base, "type": "invoke", "f": f, "value": asked})]
+    marks = [(begin, 0, n, {**base, "type": "invoke", "f": f, "value": request})]
     if end in ("", "..."):
         return marks
     end = float(end) if "." in end else int(end)
-    completion = {**base, "type": "ok", "f": f, "value": answered}
+    completion = {**base, "type": "ok", "f": f, "value": response}
     if words.unknown:
         completion.update(type="info", error=words.error or "timeout", value={})
     elif words.error is not None:
@@ -214,20 +215,20 @@ def _part(word):
 
 def _commit(words):
     parts = [_part(word) for word in words.plain]
-    asked = {
+    request = {
         **words.request(),
         "parts": [["t", p, offset, -1, name] for p, name, offset, _ in parts],
     }
-    return "commit", asked, {"parts": [["t", p, error] for p, _, _, error in parts]}
+    return "commit", request, {"parts": [["t", p, error] for p, _, _, error in parts]}
 
 
 def _fetch(words):
     is_all = "all" in words.plain
     parts = [_part(word) for word in words.plain if word != "all"]
-    asked = None if is_all else [["t", p] for p, _, _, _ in parts]
+    request = None if is_all else [["t", p] for p, _, _, _ in parts]
     return (
         "fetch",
-        {"group": words.group, "parts": asked},
+        {"group": words.group, "parts": request},
         {"parts": [["t", p, offset, -1, name, error] for p, name, offset, error in parts]},
     )
 
@@ -251,7 +252,7 @@ def _join(words):
     members = [
         pair for pair in named.get("members", member if leader == member else "").split(",") if pair
     ]
-    asked = {
+    request = {
         "group": words.group,
         "member": "" if "new" in words.plain else member,
         "instance": named.get("inst"),
@@ -259,14 +260,14 @@ def _join(words):
         "session_ms": int(named.get("session", 10000)),
         "rebalance_ms": int(named.get("rebalance", 20000)),
     }
-    answered = {
+    response = {
         "gen": words.gen,
         "protocol": named.get("proto", "range"),
         "leader": leader,
         "member": member,
         "members": [[m.partition("/")[0], m.partition("/")[2] or None] for m in members],
     }
-    return "join", asked, answered
+    return "join", request, response
 
 
 def _partitions(text):
@@ -279,8 +280,8 @@ def _sync(words):
         if pair:
             member, _, partitions = pair.partition(":")
             sent[member] = _partitions(partitions)
-    asked = {**words.request(words.plain[0]), "assignments": sent}
-    return "sync", asked, {"assignment": _partitions(words.named.get("got", ""))}
+    request = {**words.request(words.plain[0]), "assignments": sent}
+    return "sync", request, {"assignment": _partitions(words.named.get("got", ""))}
 
 
 def _heartbeat(words):
@@ -308,7 +309,7 @@ def _describe(words):
     )
 
 
-ANSWERED = (
+WITH_RESPONSE = (
     "commit",
     "fetch",
     "delete_offsets",
@@ -365,12 +366,12 @@ def _single(what, words):
 def _nemesis(begin, end, words, n):
     value = {
         "fault": words.plain[0],
-        "targets": [w for w in words.plain[1:] if w != "refuse"],
+        "targets": [w for w in words.plain[1:] if w != "reject"],
         "leader": words.named.get("leader"),
     }
     if "majority" in words.named:
         value["majority"] = words.named["majority"] == "yes"
-    if "refuse" in words.plain:
+    if "reject" in words.plain:
         value["must_reject"] = True
     if "explains" in words.named:
         value["explains"] = [words.named["explains"]]

@@ -8,12 +8,12 @@ from jepsen.checkers.verdict import MS, S, Violation, seconds  # noqa: F401
 
 FOREVER = 1 << 62
 
-# Errors that a server may give to the requests of the workloads, besides the definite refusals. Any
-# other error is a surprise. A run with a surprise has failed until somebody understands it.
+# Errors that a server may give to the requests of the workloads, besides the definite rejections.
+# Any other error is unexpected, and fails the run.
 INDEFINITE = frozenset({-1, 5, 6, 7, 14, 15, 16, 27})
 # "exception": the library of a real client has given up and does not say why.
 ENDINGS = frozenset({"timeout", "closed", "refused", "exception"})
-# Errors that refuse a whole request without any effect, and that only the `abuse` workload should
+# Errors that reject a whole request without any effect, and that only the `abuse` workload should
 # get.
 ABUSE = frozenset({17, 35, 42, 44, 86, 100})
 EXPECTED = form.DEFINITE | INDEFINITE | ENDINGS | ABUSE
@@ -39,7 +39,7 @@ class Op:
         "f",
         "kind",
         "value",
-        "answer",
+        "response",
         "error",
         "node",
         "client",
@@ -53,20 +53,20 @@ class Op:
         self.f = event["f"]
         self.kind = "open"
         self.value = event["value"] or {}
-        self.answer = {}
+        self.response = {}
         self.error = None
         self.node = event.get("node")
         self.client = event.get("client")
 
     @property
     def may_repeat(self):
-        """The library of a real client repeats requests that were not answered, and does not say
+        """The library of a real client repeats requests that got no response, and does not say
         so."""
         return self.node is None
 
     def is_rejection(self, error):
         """Whether [error], of one partition or of the request, says that nothing was done. If the
-        request may have been sent several times, only the last answer is known."""
+        request may have been sent several times, only the last response is known."""
         if self.kind == "info" and self.may_repeat:
             return False
         return self.kind == "fail" or error in WITHOUT_EFFECT
@@ -76,7 +76,7 @@ class Op:
         self.end_index = event["index"]
         self.ended = event["time"]
         self.ret = FOREVER if self.kind == "info" else self.ended
-        self.answer = event.get("value") or {}
+        self.response = event.get("value") or {}
         self.error = event.get("error")
 
     @property
@@ -174,7 +174,7 @@ class History:
         if process in self._open:
             self._problem(event, f"process {process} has an open operation already")
         if process in self._retired:
-            self._problem(event, f"process {process} goes on after an unknown outcome")
+            self._problem(event, f"process {process} continues after an unknown outcome")
         op = Op(event)
         self.ops.append(op)
         self._open[process] = op

@@ -7,20 +7,20 @@ to one journal, so its order is that in which things happened:
     run         the same with --cron, for the time NUMBER
     conflict    a command has found the lock taken
     did         a command is about to report the offset NUMBER
-    saved       the cluster has told a reader the offset NUMBER
+    saved       the cluster has returned to a reader the offset NUMBER
     seen        a watcher knows this owner (or "-") in the version NUMBER
     listed      the same from a lookup, which may be old
-    gone        the cluster has said that the shard is deleted
+    gone        the cluster has reported that the shard is deleted
     make        a shard of this name is about to be made
     restored    the cluster is about to start from a backup with the offset NUMBER
-    hoarded     a member that never released the shard had a lease until the time NUMBER
-    paused      the cluster has said that the shard is paused and released
+    withheld     a member that never released the shard had a lease until the time NUMBER
+    paused      the cluster has reported that the shard is paused and released
     seek        its offset is about to be set to NUMBER; sought: that is acknowledged
     resume      it is about to be resumed, after NUMBER elections
-    drained     the cluster has said that the worker is drained; undrain: that is about to end
+    drained     the cluster has reported that the worker is drained; undrain: that is about to end
     lasted      its member has existed throughout that drain, and NUMBER elections
-    kill, term, stop, cut, remove, twin, delete, hoard, pause, drain    a strike
-    spared      the strike has ended early
+    kill, term, stop, cut, remove, duplicate, delete, withhold, pause, drain    a fault
+    spared      the fault has ended early
     stuck       shards were left alone, or shared unevenly, for far longer than any fault lasts
 
 The workers' log says with which offset a shard was released.
@@ -33,7 +33,7 @@ import re
 from jepsen.checkers.verdict import Violation
 
 Line = collections.namedtuple("Line", "time what worker shard epoch number")
-STRIKES = ("kill", "term", "stop", "cut", "remove", "twin")
+FAULTS = ("kill", "term", "stop", "cut", "remove", "duplicate")
 RELEASED = re.compile(r" released shard=\S+/(\S+) owner_epoch=(\d+) saved=(\d+)$", re.M)
 DAMAGE = re.compile(r"^.*(?:Sanitizer|runtime error:|broken_invariant|ERROR rejected).*$", re.M)
 
@@ -53,14 +53,14 @@ def read(directory):
     }
 
 
-def lease_violations(hoards, takes):
-    for hoard, take in itertools.product(hoards, takes):
-        if take.epoch > hoard.epoch and take.time < hoard.number:
+def lease_violations(withholds, takes):
+    for withhold, take in itertools.product(withholds, takes):
+        if take.epoch > withhold.epoch and take.time < withhold.number:
             yield (
                 "mutual_exclusion",
                 (
-                    f"{take.worker} begins {(hoard.number - take.time) // 10**6} ms before "
-                    f"the lease to {hoard.worker} ends"
+                    f"{take.worker} begins {(withhold.number - take.time) // 10**6} ms before "
+                    f"the lease to {withhold.worker} ends"
                 ),
             )
 
@@ -74,7 +74,7 @@ class Shard:
         self.stored = self.read = self.done = self.time = 0
         self.is_gone = self.is_new = self.is_paused = False
         self.workers = {}  # owner epoch -> whose it is
-        self.takes, self.hoards = [], []  # lines
+        self.takes, self.withholds = [], []  # lines
         self.versions = {}  # version -> the owner epoch in it
         self.seen_version = self.seen_epoch = 0
         self.may_go_back = False  # the watcher has seen no other owner since a restore
@@ -88,7 +88,7 @@ class Shard:
     def take(self, line):
         before, self.owner = self.owner, line
         self.takes.append(line)
-        yield from lease_violations(self.hoards, [line])
+        yield from lease_violations(self.withholds, [line])
         if line.epoch < before.epoch + (line.worker != before.worker):
             yield (
                 "owner_epochs",
@@ -100,8 +100,8 @@ class Shard:
         else:
             yield from self.name(line)
 
-    def hoarded(self, line):
-        self.hoards.append(line)
+    def withheld(self, line):
+        self.withholds.append(line)
         yield from lease_violations([line], self.takes)
         yield from self.name(line)
 
@@ -254,7 +254,7 @@ def check(groups):
         for line in lines:
             if line.what == "stuck":
                 yield Violation(
-                    "liveness", "owners", f"{group} does not get on", [], line.time, line.time
+                    "liveness", "owners", f"{group} makes no progress", [], line.time, line.time
                 )
             elif line.shard != "-":
                 for invariant, text in getattr(shards[line.shard], line.what)(line):
@@ -269,19 +269,19 @@ def check(groups):
 
 
 def takeovers(groups):
-    """Returns {strike: for each one, the nanoseconds until others worked on all of the worker's
+    """Returns {fault: for each one, the nanoseconds until others worked on all of the worker's
     shards}. Faults that have ended before that are left out."""
     found = collections.defaultdict(list)
     for lines, _ in groups.values():
-        owners, strike = {}, None
+        owners, fault = {}, None
         for line in lines:
-            if line.what in (*STRIKES, "spared"):
-                strike = line if line.what in STRIKES and line.worker in owners.values() else None
+            if line.what in (*FAULTS, "spared"):
+                fault = line if line.what in FAULTS and line.worker in owners.values() else None
             elif line.what in ("begin", "run"):
                 owners[line.shard] = line.worker
-                if strike and strike.worker not in owners.values():
-                    found[strike.what].append(line.time - strike.time)
-                    strike = None
+                if fault and fault.worker not in owners.values():
+                    found[fault.what].append(line.time - fault.time)
+                    fault = None
     return found
 
 
@@ -291,13 +291,13 @@ def count(groups):
         (group, line.shard, line.epoch) for group, line in lines if line.what in ("begin", "run")
     }
     return {
-        "strikes": sum(line.what in STRIKES for _, line in lines),
+        "worker_faults": sum(line.what in FAULTS for _, line in lines),
         "handovers": len(epochs) - len({key[:2] for key in epochs}),
-        "dismissals": sum(log.count(" fenced group=") for _, log in groups.values()),
+        "fenced_workers": sum(log.count(" fenced group=") for _, log in groups.values()),
         "offsets_read": sum(line.what == "saved" for _, line in lines),
         "deletions": sum(line.what == "gone" for _, line in lines),
-        "twins": sum(line.what == "twin" for _, line in lines),
-        "hoarded": sum(line.what == "hoarded" for _, line in lines),
+        "duplicates": sum(line.what == "duplicate" for _, line in lines),
+        "withheld": sum(line.what == "withheld" for _, line in lines),
         "pauses": sum(line.what == "paused" for _, line in lines),
         "seeks": sum(line.what == "sought" for _, line in lines),
         "drains": sum(line.what == "lasted" for _, line in lines),

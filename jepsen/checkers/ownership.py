@@ -26,7 +26,7 @@ class Ownership:
     def check(self):
         for group, ops in self.history.by_group.items():
             life = self.generations.lives[group]
-            if not life.is_mortal:
+            if not life.is_deletable:
                 yield from self._assignments(group, life, ops)
         yield from self._callbacks()
         yield from self._processed()
@@ -50,11 +50,11 @@ class Ownership:
         topics, leaders, sets = {}, {}, {}
         for op in ops["join"]:
             if op.kind == "ok":
-                gen = op.answer["gen"]
-                topics[life.name(op.answer["member"])] = op.value.get("topics") or []
-                leaders[gen] = life.name(op.answer["leader"])
-                if op.answer.get("members"):
-                    sets[gen] = {life.name(member) for member, _ in op.answer["members"]}
+                gen = op.response["gen"]
+                topics[life.name(op.response["member"])] = op.value.get("topics") or []
+                leaders[gen] = life.name(op.response["leader"])
+                if op.response.get("members"):
+                    sets[gen] = {life.name(member) for member, _ in op.response["members"]}
         for op in ops["sync"]:
             if op.value.get("assignments") and op.kind != "fail":
                 sent[op.value["gen"]].append(op)
@@ -66,7 +66,7 @@ class Ownership:
         """All assignments that members received fit one of the leader's requests."""
         by_leader = [op for op in sent if leader is None or life.name(op.value["member"]) == leader]
         if not by_leader:
-            if sent and any(flat(op.answer["assignment"]) for _, op in received):
+            if sent and any(flat(op.response["assignment"]) for _, op in received):
                 yield Violation(
                     "partition_ownership",
                     "ownership",
@@ -85,7 +85,7 @@ class Ownership:
             wrong = [
                 (member, got)
                 for member, got in received
-                if flat(got.answer["assignment"]) != wanted.get(member, frozenset())
+                if flat(got.response["assignment"]) != wanted.get(member, frozenset())
             ]
             if not wrong:
                 return
@@ -94,7 +94,7 @@ class Ownership:
         yield Violation(
             "partition_ownership",
             "ownership",
-            f"{group} generation {gen}: {member} got {_plain(got.answer['assignment'])} at "
+            f"{group} generation {gen}: {member} got {_plain(got.response['assignment'])} at "
             f"{self._at(got.ret)}, the leader sent it {_plain_flat(wanted.get(member, ()))}",
             op.events() + got.events(),
             op.call,
@@ -104,7 +104,7 @@ class Ownership:
     def _disjoint(self, group, gen, received):
         owner = {}
         for member, op in received:
-            for partition in flat(op.answer["assignment"]):
+            for partition in flat(op.response["assignment"]):
                 holder, other = owner.setdefault(partition, (member, op))
                 if holder != member:
                     yield Violation(
@@ -126,7 +126,7 @@ class Ownership:
             for topic in topics.get(member, [])
             for p in range(counts.get(topic, 0))
         }
-        given = set().union(*(flat(op.answer["assignment"]) for _, op in received))
+        given = set().union(*(flat(op.response["assignment"]) for _, op in received))
         missing = sorted(wanted - given)
         if missing:
             last = max((op for _, op in received), key=lambda op: op.ret)

@@ -20,7 +20,7 @@ TIMEOUT_S = 10  # operations in one window of a register
 OPERATIONS_MAX = 1_000_000  # operations of all registers; beyond this the run's seed draws a sample
 RUN_S = 300  # of a history
 MEMORY_BYTES = 6 << 30  # limit on addresses; Go reserves more memory than it uses
-TOLD = ("registers", "judged", "operations", "windows", "thinned", "widest")
+STATISTICS = ("registers", "checked", "operations", "windows", "thinned", "widest")
 
 
 class Unavailable(Exception):
@@ -45,8 +45,10 @@ def _run(command, **more):
         return subprocess.run(command, check=True, capture_output=True, text=True, **more).stdout
     except subprocess.CalledProcessError as error:
         # If a Go program dies, its first lines say why; with a compiler it is the last ones.
-        said = error.stderr.strip()
-        raise Unavailable(f"{command[0]} {command[1]}: {said[:200]} ... {said[-300:]}") from None
+        output = error.stderr.strip()
+        raise Unavailable(
+            f"{command[0]} {command[1]}: {output[:200]} ... {output[-300:]}"
+        ) from None
     except subprocess.TimeoutExpired:
         raise Unavailable(f"{command[0]} did not come to an end") from None
 
@@ -65,22 +67,22 @@ def run(paths, retention_ms=None, timeout_s=TIMEOUT_S, **limits):
     ]
     if retention_ms is not None:
         arguments.append(f"-retention={retention_ms}ms")
-    said = _run(
+    output = _run(
         arguments + [str(p) for p in paths], timeout=RUN_S * len(paths), preexec_fn=_limit_memory
     )
-    return [json.loads(line) for line in said.splitlines()]
+    return [json.loads(line) for line in output.splitlines()]
 
 
-def check(path, history, told):
-    """Returns violations. Raises Unavailable. Adds what was checked to [told]."""
+def check(path, history, totals):
+    """Returns violations. Raises Unavailable. Adds what was checked to [totals]."""
     result = run(
         [path],
         history.options.get("retention_ms"),
         operations=OPERATIONS_MAX,
         seed=history.options.get("seed") or 1,
     )[0]
-    for key in TOLD:
-        told[key] = (max if key == "widest" else sum)((told.get(key, 0), result[key]))
+    for key in STATISTICS:
+        totals[key] = (max if key == "widest" else sum)((totals.get(key, 0), result[key]))
     for register in result["illegal"] or []:
         yield Violation(
             "linearizability", "porcupine", f"{register}: not linearizable, says Porcupine"

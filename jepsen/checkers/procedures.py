@@ -89,11 +89,11 @@ def _fencing(history, times):
     generations rise."""
     firsts = {}
     for op in history.ops:
-        told = op.answer if op.f == "join" else op.value
-        if op.kind != "ok" or told.get("gen", -1) < 0:
+        identity = op.response if op.f == "join" else op.value
+        if op.kind != "ok" or identity.get("gen", -1) < 0:
             continue
         cluster = bisect.bisect(times, op.call)
-        for what in (f"member {told['member']}", f"generation {told['gen']}"):
+        for what in (f"member {identity['member']}", f"generation {identity['gen']}"):
             before, first = firsts.setdefault((op.group, what), (cluster, op))
             if before != cluster:
                 firsts[op.group, what] = cluster, op
@@ -108,7 +108,7 @@ def _fencing(history, times):
 
 
 def _invented(history, restore):
-    """A recovery may keep unacknowledged commits, but no refused ones."""
+    """A recovery may keep unacknowledged commits, but no rejected ones."""
     for group, parts in restore["value"]["offsets"].items():
         if group not in history.by_group:
             continue  # a group of workers, which the `owners` checker checks
@@ -124,7 +124,7 @@ def _invented(history, restore):
                     restore,
                     "restore",
                     f"{group}: {restore['value']['node']} has {part}, which "
-                    "was refused or never committed",
+                    "was rejected or never committed",
                 )
 
 

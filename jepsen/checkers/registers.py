@@ -27,13 +27,13 @@ class Access:
 
 
 class Register:
-    """[writes]: by value, without refused ones. [deletes]: accesses with the value NONE."""
+    """[writes]: by value, without rejected ones. [deletes]: accesses with the value NONE."""
 
     def __init__(self, key):
         self.key = key
         self.writes, self.reads, self.deletes = {}, [], []
         self.extra = []  # further writes of the same value
-        self.refused = {}
+        self.rejected = {}
 
     @property
     def is_ambiguous(self):
@@ -89,7 +89,7 @@ class Registers:
 
     def _commit(self, op):
         errors = {
-            (topic, partition): error for topic, partition, error in op.answer.get("parts") or []
+            (topic, partition): error for topic, partition, error in op.response.get("parts") or []
         }
         lo, hi = self.generations.clip(op)
         for topic, partition, offset, epoch, metadata in op.value["parts"]:
@@ -98,7 +98,7 @@ class Registers:
             error = errors.get((topic, partition), 0 if op.kind == "ok" else op.error)
             self._contents[register.key, value] = (offset, _epoch(epoch))
             if op.is_rejection(error):
-                register.refused.setdefault(value, op)
+                register.rejected.setdefault(value, op)
                 continue
             is_sure = op.kind == "ok" and error == 0
             access = Access(op, value, True, is_sure, lo, hi if is_sure else max(hi, lo))
@@ -111,7 +111,7 @@ class Registers:
 
     def _delete_offsets(self, op):
         errors = {
-            (topic, partition): error for topic, partition, error in op.answer.get("parts") or []
+            (topic, partition): error for topic, partition, error in op.response.get("parts") or []
         }
         for topic, partition in op.value["parts"]:
             error = errors.get((topic, partition), 0 if op.kind == "ok" else op.error)
@@ -127,7 +127,7 @@ class Registers:
 
     def _fetch(self, op, keys):
         listed = set()
-        for topic, partition, offset, epoch, metadata, error in op.answer.get("parts") or []:
+        for topic, partition, offset, epoch, metadata, error in op.response.get("parts") or []:
             key = (op.group, topic, partition)
             listed.add(key)
             if error == 0:
@@ -145,13 +145,13 @@ class Registers:
         value = identity(offset, metadata)
         detail = None
         if value not in register.writes:
-            refused = register.refused.get(value)
-            if refused is None:
+            rejected = register.rejected.get(value)
+            if rejected is None:
                 detail, events = "nobody committed that", []
             else:
-                codes = [part[2] for part in refused.answer.get("parts") or [] if part[2]]
-                why = codes[0] if refused.error is None and codes else refused.error
-                detail, events = f"that commit was refused with {why}", refused.events()
+                codes = [part[2] for part in rejected.response.get("parts") or [] if part[2]]
+                why = codes[0] if rejected.error is None and codes else rejected.error
+                detail, events = f"that commit was rejected with {why}", rejected.events()
         elif self._contents[key, value] != (offset, _epoch(epoch)):
             detail = f"it was committed with (offset, leader epoch) {self._contents[key, value]}"
             events = register.writes[value].op.events()

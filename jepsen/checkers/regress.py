@@ -22,14 +22,14 @@ def check_register(register, can_expire=False, origin=0):
         if write is not None:
             marks.append((read.hi, 1, write.lo, n, read))
     asks = [(read.lo, 0, 0, n, read) for n, read in enumerate(register.reads)]
-    latest, found, told = (-FOREVER, None), [], set()
+    latest, found, reported = (-FOREVER, None), [], set()
     for _, is_mark, lo, _, access in sorted(marks + asks, key=lambda m: m[:4]):
         if is_mark:
             latest = max(latest, (lo, access), key=lambda pair: pair[0])
         elif can_expire and access.value == NONE:
             continue
-        elif _last_moment(register, access) < latest[0] and latest[1].value not in told:
-            told.add(latest[1].value)
+        elif _last_moment(register, access) < latest[0] and latest[1].value not in reported:
+            reported.add(latest[1].value)
             found.append(_violation(register, access, latest[1], origin))
     return found
 

@@ -8,7 +8,7 @@ Deletions of unknown outcome are all alike once they were requested, and never e
 matter when a read finds no value: then one of them is used up, if one is left. Of two
 configurations that differ only in this number, the one that has used fewer can do all that the
 other can. The number of configurations depends on how many writes are open at once. Beyond
-STATES_MAX the answer is "not decided", and the run fails.
+STATES_MAX the result is "not decided", and the run fails.
 """
 
 from jepsen.checkers.ops import FOREVER

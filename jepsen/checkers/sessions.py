@@ -1,9 +1,9 @@
 """`no_false_eviction`: a member that sends heartbeats is not removed. `session_expiry`: a silent
 one is.
 
-Only members whose heartbeats are in the history are checked. A member is *heard* when an answer
+Only members whose heartbeats are in the history are checked. A member is *heard* when a response
 proves that its request has arrived: ok, and for a heartbeat also REBALANCE_IN_PROGRESS. A member
-is *removed* when it is told UNKNOWN_MEMBER_ID, or is missing in a generation although it has not
+is *removed* when it receives UNKNOWN_MEMBER_ID, or is missing in a generation although it has not
 left and its instance id did not go to another member.
 
 For `no_false_eviction` the removal must come after a silence of at least one session under one
@@ -27,7 +27,7 @@ class Member:
 
     def __init__(self, name):
         self.name, self.session, self.rebalance, self.instance = name, None, None, None
-        self.heard, self.joins, self.leaves, self.heartbeats, self.refusals = [], [], [], [], []
+        self.heard, self.joins, self.leaves, self.heartbeats, self.rejections = [], [], [], [], []
         self.words = []
 
 
@@ -37,7 +37,7 @@ def members_of(ops):
     for f in ("join", "sync", "heartbeat", "commit", "leave"):
         for op in ops[f]:
             name = (
-                op.answer.get("member")
+                op.response.get("member")
                 if f == "join" and op.kind == "ok"
                 else op.value.get("member")
             )
@@ -67,15 +67,15 @@ def _note(member, f, op):
         member.instance = op.value.get("instance") or member.instance
     if f == "heartbeat":
         member.heartbeats.append(op)
-    errors = [op.error] + [part[-1] for part in op.answer.get("parts") or []]
+    errors = [op.error] + [part[-1] for part in op.response.get("parts") or []]
     if op.kind == "fail" and 25 in errors:
-        member.refusals.append(op)
+        member.rejections.append(op)
 
 
 class Sessions:
     def __init__(self, history, generations):
         self.history, self.generations = history, generations
-        self.takeovers = sorted(time for time, _, _ in history.leaders())
+        self.elections = sorted(time for time, _, _ in history.leaders())
         self.lag = int(history.options.get("observe_lag_ms", 500) * MS)
 
     def check(self):
@@ -95,21 +95,21 @@ class Sessions:
         for member in members.values():
             if not member.heartbeats or member.session is None:
                 continue
-            told = None
-            for op in sorted(member.refusals, key=lambda op: op.ret):
-                if told is not None and not any(
-                    told.ret < j.call < op.call and j.kind == "ok" for j in member.joins
+            reported = None
+            for op in sorted(member.rejections, key=lambda op: op.ret):
+                if reported is not None and not any(
+                    reported.ret < j.call < op.call and j.kind == "ok" for j in member.joins
                 ):
                     continue  # the same removal
-                told = op
+                reported = op
                 heard = self._last_heard(member, op)
                 if heard is None or self._is_excused(life, ops, member, heard, op.ret):
                     continue
                 if not self._was_silent(heard.call, op.ret, member.session * MS):
-                    yield self._early(group, member, heard, op, op.ret, "was told 25")
+                    yield self._early(group, member, heard, op, op.ret, "received 25")
 
     def _last_heard(self, member, op):
-        """The latest request that was certainly heard before the refused one was sent."""
+        """The latest request that was certainly heard before the rejected one was sent."""
         before = [h for h in member.heard if h.ret < op.call]
         if not any(h.f == "join" for h in before):
             return None  # the client did not know yet that it was a member
@@ -118,31 +118,31 @@ class Sessions:
     def _was_silent(self, heard, removed, session):
         """Whether one leader saw a silence of a whole session between these moments."""
         # The heartbeat may have reached a leader that had been replaced and did not know it yet.
-        near = bisect.bisect_left(self.takeovers, heard - S)
+        near = bisect.bisect_left(self.elections, heard - S)
         begin = heard
-        if near < len(self.takeovers) and self.takeovers[near] <= heard:
-            begin = self.takeovers[near] - self.lag
-        for takeover in self.takeovers[bisect.bisect_right(self.takeovers, heard) :]:
-            if takeover >= removed:
+        if near < len(self.elections) and self.elections[near] <= heard:
+            begin = self.elections[near] - self.lag
+        for election in self.elections[bisect.bisect_right(self.elections, heard) :]:
+            if election >= removed:
                 break
-            if takeover - begin >= session - CLOCK:
+            if election - begin >= session - CLOCK:
                 return True
             # The node began to lead up to this long before it was seen to lead.
-            begin = takeover - self.lag
+            begin = election - self.lag
         return removed - begin >= session - CLOCK
 
     def _is_excused(self, life, ops, member, heard, removed):
         since = heard.call
         if any(leave.call <= removed and leave.ret >= since for leave in member.leaves):
             return True
-        if life.can_be_reborn(since, removed):
+        if life.can_be_recreated(since, removed):
             return True
         if member.instance and any(
             j.value.get("instance") == member.instance
             and j.call <= removed
             and j.ret >= since
             and j.kind != "fail"
-            and (j.answer.get("member") or j.value.get("member")) != member.name
+            and (j.response.get("member") or j.value.get("member")) != member.name
             for j in ops["join"]
         ):
             return True
@@ -159,8 +159,8 @@ class Sessions:
         return removed - calm >= member.rebalance * MS
 
     def _early(self, group, member, heard, op, removed, how):
-        takeover = [t for t in self.takeovers if heard.call < t < removed]
-        detail = f", a node took over at {self._at(takeover[-1])}" if takeover else ""
+        election = [t for t in self.elections if heard.call < t < removed]
+        detail = f", a leader was elected at {self._at(election[-1])}" if election else ""
         return Violation(
             "no_false_eviction",
             "sessions",
@@ -176,10 +176,10 @@ class Sessions:
         heartbeats all the time."""
         lists = {}
         for op in ops["join"]:
-            if op.kind == "ok" and op.answer.get("members"):
-                gen = op.answer["gen"]
+            if op.kind == "ok" and op.response.get("members"):
+                gen = op.response["gen"]
                 if gen not in lists or op.ret < lists[gen][1].ret:
-                    lists[gen] = ({life.name(m) for m, _ in op.answer["members"]}, op)
+                    lists[gen] = ({life.name(m) for m, _ in op.response["members"]}, op)
         gens = sorted(lists)
         for before, after in zip(gens, gens[1:]):
             op = lists[after][1]
@@ -193,7 +193,7 @@ class Sessions:
                 heard = [h for h in member.heard if h.ret < op.call]
                 heard = heard or [h for h in member.heard if h.ret < op.ret]
                 if (
-                    any(r.ret < op.ret for r in member.refusals)
+                    any(r.ret < op.ret for r in member.rejections)
                     or not heard
                     or self._is_excused(life, ops, member, heard[-1], op.ret)
                 ):
@@ -205,13 +205,13 @@ class Sessions:
                         heard[-1],
                         op,
                         op.ret,
-                        f"is missing in generation {after}, told",
+                        f"is missing in generation {after}, reported",
                     )
 
     # ---- session_expiry ----
 
     def _real_evictions(self, group, life, ops, members):
-        told = set()
+        reported = set()
         proofs = self._proofs(life, ops)
         for member in members.values():
             if not member.heartbeats or member.session is None or not member.words:
@@ -224,8 +224,8 @@ class Sessions:
                 if following <= due:
                     continue
                 for op in proofs.get(member.name, []):
-                    if due < op.call and op.ret < following and member.name not in told:
-                        told.add(member.name)
+                    if due < op.call and op.ret < following and member.name not in reported:
+                        reported.add(member.name)
                         yield Violation(
                             "session_expiry",
                             "sessions",
@@ -242,10 +242,10 @@ class Sessions:
         the session again, and faults may cause delays."""
         begin = last
         due = begin + session + REAL_EVICTION
-        for takeover in self.takeovers[bisect.bisect_right(self.takeovers, last) :]:
-            if takeover > due:
+        for election in self.elections[bisect.bisect_right(self.elections, last) :]:
+            if election > due:
                 break
-            begin = takeover
+            begin = election
             due = begin + session + REAL_EVICTION
         while True:
             later = begin + session + REAL_EVICTION + self.history.fault_time(begin, due)
@@ -257,19 +257,19 @@ class Sessions:
         """Returns {member: operations which prove that it was a member after they were sent}."""
         found = collections.defaultdict(list)
         for op in ops["describe"]:
-            if op.kind == "ok" and op.answer.get("state") not in ("Dead",):
-                for name, _, _ in op.answer.get("members") or []:
+            if op.kind == "ok" and op.response.get("state") not in ("Dead",):
+                for name, _, _ in op.response.get("members") or []:
                     found[name].append(op)
         sets = {}
         for op in ops["join"]:
-            if op.kind == "ok" and op.answer.get("members"):
-                sets[op.answer["gen"]] = [m for m, _ in op.answer["members"]]
-                for name, _ in op.answer["members"]:
-                    if name != op.answer["member"]:
+            if op.kind == "ok" and op.response.get("members"):
+                sets[op.response["gen"]] = [m for m, _ in op.response["members"]]
+                for name, _ in op.response["members"]:
+                    if name != op.response["member"]:
                         found[name].append(op)
         for op in ops["heartbeat"]:
             # If the group is stable, its members are those of its generation.
-            if op.kind == "ok" and not life.is_mortal:
+            if op.kind == "ok" and not life.is_deletable:
                 for name in sets.get(op.value["gen"], []):
                     # A static member may have been replaced within the generation.
                     if name != op.value["member"] and name not in life.instances:

@@ -20,7 +20,7 @@ RATES = {
     "rollback": 0.8,
     "stale": 0.8,
     "nofence": 1.0,
-    "refused": 0.4,
+    "rejected": 0.4,
     "invented": 1.0,
 }
 

@@ -15,8 +15,8 @@ RECORDED = pathlib.Path(__file__).resolve().parent / "goldens/recorded/smoke.jso
 EACH = 8
 
 # The least share of mutations that must change the verdict. If a read returns an older value or
-# none, concurrent commits can hide this. A generation of one is what the first join of a group is
-# told.
+# none, concurrent commits can hide this. A generation of one is what the first join of a group
+# receives.
 RATES = {
     "stale_read": 1.0,
     "none_read": 1.0,

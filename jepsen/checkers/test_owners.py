@@ -22,9 +22,9 @@ class Owners(unittest.TestCase):
             ([], "run a 1 5 70; run b 1 6 72", ""),
             ([], "gone - 0 0 0; make - 0 0 0; begin b 0 6 0", released),
             ([], "seen a 0 5 5; seen - 0 0 7; listed a 0 5 5; seen b 0 9 9", ""),
-            ([], "hoarded h 0 6 4; begin b 0 7 2", ""),  # it begins at the time 4
-            (["mutual_exclusion"], "hoarded h 0 6 5; begin b 0 7 2", ""),
-            (["mutual_exclusion"], "begin b 0 7 2; hoarded h 0 6 4", ""),
+            ([], "withheld h 0 6 4; begin b 0 7 2", ""),  # it begins at the time 4
+            (["mutual_exclusion"], "withheld h 0 6 5; begin b 0 7 2", ""),
+            (["mutual_exclusion"], "begin b 0 7 2; withheld h 0 6 4", ""),
             ([], "paused - 0 0 0; begin a 1 6 0; resume - 0 0 0; begin b 0 6 2", ""),
             (["pause"], "paused - 0 0 0; did a 0 5 3", ""),
             (["pause"], "paused - 0 0 0; begin b 0 6 2", ""),
@@ -39,7 +39,7 @@ class Owners(unittest.TestCase):
             (["drain"], "drained a - 0 0; did a 0 5 3; undrain a - 0 0; lasted a - 0 0", ""),
             ([], "saved - 0 0 2; restored - 0 0 1; saved - 0 0 1; begin b 0 6 1", released),
             ([], "run a 1 5 72; restored - 1 0 70000; run b 1 6 71", ""),
-            (["mutual_exclusion"], "hoarded h 0 6 9; restored - 0 0 1; begin b 0 7 1", ""),
+            (["mutual_exclusion"], "withheld h 0 6 9; restored - 0 0 1; begin b 0 7 1", ""),
             ([], "seen b 0 6 6; restored - 0 0 1; seen b 0 6 6; seen a 0 5 8", ""),
             (
                 ["watch_consistency"],
@@ -89,15 +89,15 @@ class Owners(unittest.TestCase):
         self.assertEqual(
             owners.count(groups),
             {
-                "strikes": 2,
+                "worker_faults": 2,
                 "handovers": 3,
                 "cron_runs": 0,
-                "dismissals": 0,
+                "fenced_workers": 0,
                 "offsets_read": 0,
                 "deletions": 0,
                 "versions_seen": 0,
-                "twins": 0,
-                "hoarded": 0,
+                "duplicates": 0,
+                "withheld": 0,
                 "pauses": 0,
                 "seeks": 0,
                 "drains": 0,

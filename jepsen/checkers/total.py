@@ -64,7 +64,7 @@ def add_up(runs):
             entry = by_fault[row["fault"]]
             entry[0] += row["count"]
             timeout = result["options"].get("election_timeout_ms", 300)
-            entry[1] += [ms / timeout for ms in row.get("judged_ms", [])]
+            entry[1] += [ms / timeout for ms in row.get("checked_ms", [])]
     return total, by_fault, verdicts
 
 
@@ -89,7 +89,7 @@ def report(runs):
         for reason in result["invalid"][:3]:
             yield f"{directory}: coverage: {reason}"
     yield ""
-    yield "| fault | times | judged | median | worst |"
+    yield "| fault | times | checked | median | worst |"
     yield "|---|---|---|---|---|"
     for fault, (count, gaps) in sorted(by_fault.items()):
         median = f"{statistics.median(gaps):.2f}" if gaps else "–"

@@ -61,19 +61,19 @@ def check(history, logs=None, fleet=None, records=None, accounts=()):
         if name not in counts:
             reasons.append(f"there is a floor for {name}, which nobody counts")
         elif counts[name] < floor:
-            reasons.append(f"{name} is {counts[name]}, at least {floor} are wanted")
+            reasons.append(f"{name} is {counts[name]}, at least {floor} are required")
     return reasons
 
 
 def _codes(op):
-    return {op.error} | {part[-1] for part in op.answer.get("parts") or []}
+    return {op.error} | {part[-1] for part in op.response.get("parts") or []}
 
 
 def _rebalances(history):
     first = {}
     for op in history.by_f["join"]:
         if op.kind == "ok":
-            key = (op.group, op.answer["gen"])
+            key = (op.group, op.response["gen"])
             first[key] = min(first.get(key, op.ret), op.ret)
     return sum(history.in_fault(time) for time in first.values())
 

@@ -1,4 +1,4 @@
-"""Is each register linearizable? An exact answer in O(n log n), for registers whose values are
+"""Is each register linearizable? An exact result in O(n log n), for registers whose values are
 unique.
 
 The method is that of Gibbons and Korach. All accesses to one value form a cluster. Let f be the

@@ -169,7 +169,7 @@ class Program:
         if report.get("text"):
             self._note(f"{who}: {process.number}: {report['text']}")
 
-    # What it is told
+    # Commands
 
     def tell(self, line):
         with self._writing:

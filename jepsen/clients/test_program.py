@@ -19,9 +19,9 @@ COMMIT = 'say("invoke", op=1, f="commit", parts=[["t",0,5,-1,"a-1/1"]], member="
 
 class ProgramTest(unittest.TestCase):
     def run_program(self, script, kind="sarama"):
-        self.book = FakeHistory()
+        self.history = FakeHistory()
         argv = [sys.executable, "-c", TALKER + script]
-        program = Program(Recorder(self.book), kind, ["a-1"], {"a-1": "g"}, argv, "/dev/null")
+        program = Program(Recorder(self.history), kind, ["a-1"], {"a-1": "g"}, argv, "/dev/null")
         program.start()
         self.addCleanup(program.process.stdin.close)
         self.addCleanup(program.process.stdout.close)
@@ -31,10 +31,10 @@ class ProgramTest(unittest.TestCase):
     def ended(self, program):
         program.reader.join(timing.RESPONSE_S)
         self.assertFalse(program.reader.is_alive())
-        self.assertEqual(unpaired(self.book.events), [])
+        self.assertEqual(unpaired(self.history.events), [])
 
     def events(self, *fs):
-        return [e for e in self.book.events if e["f"] in fs]
+        return [e for e in self.history.events if e["f"] in fs]
 
     def test_a_commit(self):
         self.ended(
@@ -80,7 +80,7 @@ class ProgramTest(unittest.TestCase):
         )
         self.assertEqual([e["value"]["what"] for e in self.events("life")], ["start", "kill"])
 
-    def test_a_pause_is_told(self):
+    def test_a_pause_is_recorded(self):
         program = self.run_program("wait()")
         program.pause()
         program.pause()

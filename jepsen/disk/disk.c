@@ -76,16 +76,16 @@ static bool fail(struct disk *disk, const char *operation, const char *times)
     return false;
 }
 
-static bool limit_space(struct disk *disk, const char *amount, const char *hardness)
+static bool limit_space(struct disk *disk, const char *amount, const char *mode)
 {
     uint64_t bytes = FAULTS_SPACE_ANY;
     if (amount == NULL ||
         (strcmp(amount, "any") != 0 && !control_number(amount, FAULTS_SPACE_ANY - 1, &bytes)) ||
-        (hardness != NULL && strcmp(hardness, "hard") != 0)) {
+        (mode != NULL && strcmp(mode, "hard") != 0)) {
         return false;
     }
     disk->faults.space_bytes = bytes;
-    disk->faults.is_full_hard = hardness != NULL;
+    disk->faults.is_full_hard = mode != NULL;
     return true;
 }
 
@@ -106,10 +106,10 @@ static void say_counters(const struct disk *disk, struct buf *response)
         control_say(response, "%s=%llu ", operation_names[i], (unsigned long long)f->operations[i]);
     }
     control_say(response,
-                "durable_writes=%llu failed=%llu refused=%llu lost_syncs=%llu delayed=%llu "
+                "durable_writes=%llu failed=%llu rejected=%llu lost_syncs=%llu delayed=%llu "
                 "crashes=%llu lost_pages=%llu lost_names=%llu dirty_pages=%llu dirty_names=%llu\n",
                 (unsigned long long)f->durable_writes, (unsigned long long)f->failed,
-                (unsigned long long)f->refused, (unsigned long long)f->lost_syncs,
+                (unsigned long long)f->rejected, (unsigned long long)f->lost_syncs,
                 (unsigned long long)f->delayed, (unsigned long long)f->crashes,
                 (unsigned long long)f->lost_pages, (unsigned long long)f->lost_names,
                 (unsigned long long)files_dirty_pages(&disk->files),
@@ -156,7 +156,7 @@ static bool act(struct disk *disk, char *line, struct buf *response)
     return true;
 }
 
-void disk_answer(void *ctx, char *line, struct buf *response)
+void disk_respond(void *ctx, char *line, struct buf *response)
 {
     struct disk *disk = ctx;
     pthread_mutex_lock(&disk->lock);

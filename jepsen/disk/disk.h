@@ -20,7 +20,7 @@ struct disk {
  * Returns 0 or a negative errno. */
 int disk_open(struct disk *disk, const char *store);
 
-/* Answers a command (lossfs.c lists them). For control_serve(). */
-void disk_answer(void *ctx, char *line, struct buf *response);
+/* Responds to a command (lossfs.c lists them). For control_serve(). */
+void disk_respond(void *ctx, char *line, struct buf *response);
 
 #endif

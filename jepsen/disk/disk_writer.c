@@ -11,7 +11,7 @@
  *   none               no sync at all
  *   rename             each record is a file of its own, "record": written beside it, synced,
  *                      renamed over it, the directory synced
- *   rename-careless    the same without the directory */
+ *   rename-unsynced    the same without the directory */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/aio_abi.h>

@@ -27,7 +27,7 @@ int faults_allocate(struct faults *faults, uint64_t bytes, bool is_overwrite)
     bool is_rejected = is_overwrite ? faults->space_bytes == 0 && faults->is_full_hard
                                     : faults->space_bytes == 0 || bytes > faults->space_bytes;
     if (is_rejected) {
-        faults->refused++;
+        faults->rejected++;
         return -ENOSPC;
     }
     faults->space_bytes -= is_overwrite ? 0 : bytes;

@@ -30,7 +30,7 @@ struct faults {
     uint64_t operations[FAULT_OPERATIONS];
     uint64_t durable_writes; /* with O_DSYNC or O_SYNC */
     uint64_t failed;
-    uint64_t refused; /* no space */
+    uint64_t rejected; /* no space */
     uint64_t lost_syncs;
     uint64_t delayed;
     uint64_t crashes;

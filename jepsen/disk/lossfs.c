@@ -24,7 +24,7 @@
  *   stat               counters
  *
  * Links, renaming of directories, holes, special files, and fstat() of a file without a name are
- * not supported, and are refused. */
+ * not supported, and are rejected. */
 #define FUSE_USE_VERSION 312
 #include <dirent.h>
 #include <errno.h>
@@ -411,7 +411,7 @@ static int on_utimens(const char *path, const struct timespec times[2], struct f
 _Noreturn static void *take_commands(void *ctx)
 {
     for (;;) {
-        control_serve(control, disk_answer, ctx);
+        control_serve(control, disk_respond, ctx);
     }
 }
 

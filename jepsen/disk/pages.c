@@ -85,13 +85,13 @@ static void write_back(int fd, const struct page *page, size_t from, size_t len)
 
 void pages_restore(const struct pages *pages, int fd, uint64_t *rng)
 {
-    enum { WRITTEN, LOST, TORN, FATES };
+    enum { WRITTEN, LOST, TORN, OUTCOMES };
     for (size_t i = 0; i < pages->count; i++) {
-        uint64_t fate = rng == NULL ? LOST : rng_below(rng, FATES);
-        if (fate == LOST) {
+        uint64_t outcome = rng == NULL ? LOST : rng_below(rng, OUTCOMES);
+        if (outcome == LOST) {
             write_back(fd, &pages->items[i], 0, PAGE_BYTES);
         }
-        for (size_t at = 0; fate == TORN && at < PAGE_BYTES; at += SECTOR_BYTES) {
+        for (size_t at = 0; outcome == TORN && at < PAGE_BYTES; at += SECTOR_BYTES) {
             if (rng_below(rng, 2) == 0) {
                 write_back(fd, &pages->items[i], at, SECTOR_BYTES);
             }

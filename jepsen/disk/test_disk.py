@@ -52,10 +52,10 @@ class Crashes(unittest.TestCase):
     def crash_writer(self, how, milliseconds, torn=None):
         """Runs the program, kills it, and takes the power away. Returns (the last number that it
         acknowledged, what is left)."""
-        writer, said = self.start_writer(how)
+        writer, acked = self.start_writer(how)
         time.sleep(milliseconds / 1000)
         writer.kill()
-        said += writer.stdout.read().split()
+        acked += writer.stdout.read().split()
         writer.stdout.close()
         writer.wait()
         if torn is None:
@@ -66,7 +66,7 @@ class Crashes(unittest.TestCase):
         for path in self.mount.iterdir():
             path.unlink()
         sync_directory(self.mount)
-        return int(said[-1]), found
+        return int(acked[-1]), found
 
     def whole_records(self):
         path = self.mount / "log"
@@ -91,14 +91,14 @@ class Crashes(unittest.TestCase):
             how = ways[number % len(ways)]
             torn = number if number % 2 else None
             with self.subTest(how=how, number=number):
-                said, found = self.crash_writer(how, 15 + number % 20, torn)
-                self.assertGreaterEqual(found, said)
+                acked, found = self.crash_writer(how, 15 + number % 20, torn)
+                self.assertGreaterEqual(found, acked)
 
     def test_who_does_not_sync_loses(self):
-        for how in ("none", "rename-careless"):
-            said, found = self.crash_writer(how, 60)
-            self.assertGreater(said, 5)
-            self.assertLess(found, said, how)
+        for how in ("none", "rename-unsynced"):
+            acked, found = self.crash_writer(how, 60)
+            self.assertGreater(acked, 5)
+            self.assertLess(found, acked, how)
 
     def test_a_torn_crash_keeps_a_part(self):
         kept = {self.crash_torn(seed) for seed in range(12)}
@@ -120,17 +120,17 @@ class Crashes(unittest.TestCase):
         for how in ("fsync", "dsync", "aio", "rename"):
             for torn in (None, 1, 2, 3):
                 with self.subTest(how=how, torn=torn):
-                    said, found = self.cut_writer(how, torn)
-                    self.assertGreater(said, 5)
-                    self.assertGreaterEqual(found, said)
+                    acked, found = self.cut_writer(how, torn)
+                    self.assertGreater(acked, 5)
+                    self.assertGreaterEqual(found, acked)
 
     def cut_writer(self, how, torn):
-        writer, said = self.start_writer(how)
+        writer, acked = self.start_writer(how)
         time.sleep(0.04)
         self.disk.cut(torn)
         time.sleep(0.02)  # it acknowledges nothing any more, because its next write fails
         writer.kill()
-        said += writer.stdout.read().split()
+        acked += writer.stdout.read().split()
         writer.stdout.close()
         writer.wait()
         self.disk.heal()
@@ -138,7 +138,7 @@ class Crashes(unittest.TestCase):
         for path in self.mount.iterdir():
             path.unlink()
         sync_directory(self.mount)
-        return int(said[-1]), found
+        return int(acked[-1]), found
 
     # Single rules
 
@@ -275,8 +275,8 @@ class Crashes(unittest.TestCase):
 
     def test_a_disk_that_lies(self):
         self.disk.lose_syncs()
-        said, found = self.crash_writer("dsync", 100)
-        self.assertGreater(said, 5)
+        acked, found = self.crash_writer("dsync", 100)
+        self.assertGreater(acked, 5)
         self.assertEqual(found, 0)
         self.assertGreater(self.disk.counters()["lost_syncs"], 5)
 

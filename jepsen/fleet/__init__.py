@@ -1,7 +1,8 @@
-"""Groups of `rosterctl work`, whose workers are struck one after the other.
+"""Groups of `rosterctl work`, whose workers get faults one after the other.
 
-Each group has a thread, which waits until the shards are shared evenly, strikes a worker that has
-some, and waits for the takeover. It writes GROUP.journal and GROUP.log for checkers/owners.py.
+Each group has a thread, which waits until the shards are shared evenly, injects a fault into a
+worker that has some, and waits for the takeover. It writes GROUP.journal and GROUP.log for
+checkers/owners.py.
 """
 
 import collections
@@ -42,7 +43,7 @@ class Group:
         self.journal.touch()
         self.names = (f"w{number}" for number in itertools.count(1))
         self.workers, self.owners, self.read_bytes = {}, {}, 0
-        self.twins = set()
+        self.duplicates = set()
         self.operator = Operator(self)
 
     def note(self, what, worker="-", shard="-", number=0, epoch=0):
@@ -74,16 +75,17 @@ class Group:
             self.lab.programs.shard_command,
             self.journal,
             name,
-            self.rng.choice(("polite", "polite", "stubborn")),
+            self.rng.choice(("graceful", "graceful", "ignore-term")),
         ]
         with open(self.journal.with_suffix(".log"), "ab") as log:
             process = subprocess.Popen(self.lab.client_command(place, argv), stdout=log, stderr=log)
         self.workers[name] = Worker(process, place, member_name)
         return name
 
-    def replace_fenced_twins(self):
-        """A twin exits if the first process takes the name while the twin has no session."""
-        for name in self.twins & self.workers.keys():
+    def replace_fenced_duplicates(self):
+        """A duplicate exits if the first process takes the name while the duplicate has no
+        session."""
+        for name in self.duplicates & self.workers.keys():
             if self.workers[name].process.poll() == 1:
                 self.add_worker(self.workers.pop(name).place)
 
@@ -103,7 +105,7 @@ class Group:
         self.owners.pop(shard, None)
 
     def is_even(self):
-        self.replace_fenced_twins()
+        self.replace_fenced_duplicates()
         assignments = self.assignments()
         counts = [assignments[name] for name in self.workers]
         return sum(counts) == len(self.shards) and max(counts) - min(counts) <= 1
@@ -128,20 +130,20 @@ class Group:
             for place in self.places:
                 self.add_worker(place)
             self.settle()
-            while strike := self.fleet.draw(self.rng):
+            while fault := self.fleet.draw(self.rng):
                 time.sleep(self.rng.uniform(0, self.fleet.rest_s))
                 name = self.rng.choice(sorted(set(self.owners.values())))
-                if self.kind == "named" and strike != "pause":
-                    strike = self.rng.choice((strike, "delete"))
+                if self.kind == "named" and fault != "pause":
+                    fault = self.rng.choice((fault, "delete"))
                 # A stuck member would never get a single shard.
-                strike = "twin" if strike == "hoard" and len(self.shards) == 1 else strike
-                self.note(strike, name)
-                getattr(self, strike)(name)
+                fault = "duplicate" if fault == "withhold" and len(self.shards) == 1 else fault
+                self.note(fault, name)
+                getattr(self, fault)(name)
                 self.settle()
         except Stuck:
             self.note("stuck")
 
-    # The strikes
+    # The faults
 
     def kill(self, name, number=signal.SIGKILL):
         worker = self.workers.pop(name)
@@ -158,7 +160,7 @@ class Group:
         self.workers[name].process.send_signal(signal.SIGCONT)
 
     def cut(self, name):
-        """Packets are lost in both directions, or only the answers are. The worker must have its
+        """Packets are lost in both directions, or only the responses are. The worker must have its
         place to itself."""
         place, net = [self.workers[name].place], self.lab.net
         self.rng.choice((net.both, net.set))(list(self.lab.nodes), place, drop=1)
@@ -171,15 +173,15 @@ class Group:
         self.fleet.ask(lambda client: client.leave(self.name, [("", member_name)]))
         time.sleep(1)
 
-    def twin(self, name):
+    def duplicate(self, name):
         """A second process has the worker's name. The one that joins later fences the other."""
         first = self.workers.pop(name)
-        self.twins.add(self.add_worker(first.place, first.member_name))
+        self.duplicates.add(self.add_worker(first.place, first.member_name))
         time.sleep(self.rng.uniform(0.3, 1) * SESSION_S)
         first.process.terminate()
         self.wait(lambda: first.process.poll() is not None)
 
-    def hoard(self, _):
+    def withhold(self, _):
         """A further member takes a shard, and its release never comes."""
         StuckMember(self, SESSION_S * 1000).live()
 
@@ -213,18 +215,18 @@ class Group:
 
 
 class Stuck(Exception):
-    """A group does not get on."""
+    """A group makes no progress."""
 
 
 class Fleet:
-    """[kinds]: of the groups. [strikes]: names of Group's methods, of which [count] happen at most,
+    """[kinds]: of the groups. [faults]: names of Group's methods, of which [count] happen at most,
     each after a pause of up to [rest_s]. [is_watched]: groups with several shards have a Router."""
 
     def __init__(
-        self, lab, seed, out, kinds, strikes, count=float("inf"), rest_s=4.0, is_watched=False
+        self, lab, seed, out, kinds, faults, count=float("inf"), rest_s=4.0, is_watched=False
     ):
         self.lab, self.seed, self.out = lab, seed, out / "fleet"
-        self.strikes, self.left, self.rest_s, self.lock = strikes, count, rest_s, threading.Lock()
+        self.faults, self.left, self.rest_s, self.lock = faults, count, rest_s, threading.Lock()
         self.out.mkdir()
         lab.create_topic(TOPIC, SHARDS)
         places = itertools.cycle(lab.client_places)
@@ -241,14 +243,14 @@ class Fleet:
             if is_watched and len(group.shards) > 1
         ]
         self.readers += [
-            pool.submit(self.watch, group.operator) for group in self.groups if "pause" in strikes
+            pool.submit(self.watch, group.operator) for group in self.groups if "pause" in faults
         ]
 
     def draw(self, rng):
         with self.lock:
             self.left -= 1
             is_over = self.left < 0 or not threading.main_thread().is_alive()
-            return None if is_over else rng.choice(self.strikes)
+            return None if is_over else rng.choice(self.faults)
 
     def ask(self, call):
         """Tries a call of Kafka's protocol once, at the node that was last seen to lead."""
@@ -290,7 +292,7 @@ class Fleet:
             self.left = 0
 
     def finish(self):
-        """Waits for the last strike, and until all shards are worked on again. Ends the workers."""
+        """Waits for the last fault, and until all shards are worked on again. Ends the workers."""
         for future in (*self.lives, *self.readers):
             future.result()
         processes = [worker.process for group in self.groups for worker in group.workers.values()]

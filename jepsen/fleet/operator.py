@@ -1,6 +1,6 @@
 """An operator who pauses, seeks and drains in one group, through the admin port of any node.
 
-A request with an unknown outcome may take effect much later. It must not disturb later strikes, so:
+A request with an unknown outcome may take effect much later. It must not disturb later faults, so:
 
 - each pause has its own reason, and a resume names it;
 - after such a drain or undrain the worker is replaced;
@@ -21,7 +21,7 @@ class Operator:
         self.group, self.lab, self.rng = group, group.lab, group.rng
         self.reasons = map(str, itertools.count())
         self.pausable = list(group.shards)
-        self.is_in_doubt = False  # a change of this strike has an unknown outcome
+        self.is_in_doubt = False  # a change of this fault has an unknown outcome
         self.late_reasons = set()  # of finished pauses that may take effect again
 
     def call(self, path, body=None):
@@ -95,7 +95,7 @@ class Operator:
             self.group.note("sought", shard=shard, number=offset)
 
     def step(self):
-        """Resumes late pauses. Runs beside the strikes."""
+        """Resumes late pauses. Runs beside the faults."""
         time.sleep(1)
         status, policy = self.call("/policy")
         for pause in policy["pauses"] if status == 200 else ():

@@ -1,7 +1,7 @@
 """Follows the owners of a group, and asks another node each time, also nodes that are cut off.
 
 Beside that it looks the whole list up. It writes both into the group's journal, so that
-checkers/owners.py can compare them with each other and with what the commands were told.
+checkers/owners.py can compare them with each other and with what the commands received.
 """
 
 NOBODY = {"address": "-", "owner_epoch": 0}
@@ -13,8 +13,8 @@ class Router:
         self.version, self.owners = 0, {}
 
     def ask(self, query):
-        status, told = self.group.fleet.call("GET", self.path + query)
-        return told if status == 200 else None
+        status, response = self.group.fleet.call("GET", self.path + query)
+        return response if status == 200 else None
 
     def write(self, what, version, owners):
         for shard in self.group.shards:
@@ -22,9 +22,9 @@ class Router:
             self.group.note(what, owner["address"], shard, version, owner["owner_epoch"])
 
     def step(self):
-        if told := self.ask(f"?version={self.version}&wait_ms=300"):
-            self.owners = {**(self.owners if "since" in told else {}), **told["owners"]}
-            self.version = told["version"]
+        if response := self.ask(f"?version={self.version}&wait_ms=300"):
+            self.owners = {**(self.owners if "since" in response else {}), **response["owners"]}
+            self.version = response["version"]
             self.write("seen", self.version, self.owners)
-        if told := self.ask(""):
-            self.write("listed", told["version"], told["owners"])
+        if response := self.ask(""):
+            self.write("listed", response["version"], response["owners"])

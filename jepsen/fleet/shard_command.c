@@ -1,8 +1,8 @@
-/* The command that the workers of a fleet run: shard_command JOURNAL WORKER polite|stubborn.
+/* The command that the workers of a fleet run: shard_command JOURNAL WORKER graceful|ignore-term.
  *
  * It holds a lock of the kernel on its shard until it is dead, so an overlap of two commands shows
- * however short it is. It writes what it does into the journal (checkers/owners.py). A stubborn one
- * ignores SIGTERM. */
+ * however short it is. It writes what it does into the journal (checkers/owners.py). With
+ * ignore-term it ignores SIGTERM. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -18,7 +18,7 @@ static const struct timespec item_time = {.tv_nsec = 400000000};
 static const char *worker;
 static int journal;
 
-static const char *told(const char *name)
+static const char *required_env(const char *name)
 {
     const char *value = getenv(name);
     ensure(value != NULL);
@@ -30,7 +30,7 @@ static void note(const char *what, long long number)
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
     dprintf(journal, "%lld%09ld %s %s %s %s %lld\n", (long long)now.tv_sec, now.tv_nsec, what,
-            worker, told("ROSTER_SHARD"), told("ROSTER_OWNER_EPOCH"), number);
+            worker, required_env("ROSTER_SHARD"), required_env("ROSTER_OWNER_EPOCH"), number);
 }
 
 int main(int argc, char **argv)
@@ -42,23 +42,24 @@ int main(int argc, char **argv)
     sigaddset(&term, SIGTERM);
     sigprocmask(SIG_BLOCK, &term, NULL);
     signal(SIGPIPE, SIG_IGN); /* only its shim shall end it when the worker has died */
-    snprintf(path, sizeof path, "%s.%s.lock", argv[1], told("ROSTER_SHARD"));
+    snprintf(path, sizeof path, "%s.%s.lock", argv[1], required_env("ROSTER_SHARD"));
     int lock = open(path, O_CREAT | O_WRONLY, 0600);
     journal = open(argv[1], O_APPEND | O_WRONLY);
     worker = argv[2];
     ensure(lock >= 0 && journal >= 0);
-    long long offset = strtoll(told("ROSTER_OFFSET"), NULL, 10);
+    long long offset = strtoll(required_env("ROSTER_OFFSET"), NULL, 10);
     if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
         note("conflict", offset);
         return EXIT_FAILURE;
     }
     if (getenv("ROSTER_TIME") != NULL) {
-        note("run", strtoll(told("ROSTER_TIME"), NULL, 10));
+        note("run", strtoll(required_env("ROSTER_TIME"), NULL, 10));
         return nanosleep(&item_time, NULL);
     }
     note("begin", offset);
-    for (bool goes_on = true; goes_on;) {
-        goes_on = sigtimedwait(&term, NULL, &item_time) < 0 || strcmp(argv[3], "stubborn") == 0;
+    for (bool continues = true; continues;) {
+        continues =
+            sigtimedwait(&term, NULL, &item_time) < 0 || strcmp(argv[3], "ignore-term") == 0;
         note("did", ++offset);
         dprintf(1, "offset %lld\n", offset);
     }

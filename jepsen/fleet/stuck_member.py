@@ -29,15 +29,18 @@ class StuckMember:
         """Sends one heartbeat."""
         sent = time.monotonic_ns()
         heartbeat = {**self.about, "version": self.version, "leaving": bool(self.leases)}
-        status, told = self.group.fleet.call("PUT", self.path, heartbeat)
+        status, response = self.group.fleet.call("PUT", self.path, heartbeat)
         if status == 200:
-            self.version, self.assignment = told["version"], told.get("shards", self.assignment)
+            self.version, self.assignment = (
+                response["version"],
+                response.get("shards", self.assignment),
+            )
             epochs = {shard: start["owner_epoch"] for shard, start in self.assignment.items()}
-            for held in {**epochs, **told.get("release", {})}.items():
-                self.leases[held] = sent + told["valid_ms"] * 10**6
+            for held in {**epochs, **response.get("release", {})}.items():
+                self.leases[held] = sent + response["valid_ms"] * 10**6
         return status == 410
 
     def live(self):
         self.group.wait(self.is_fenced)
         for (shard, epoch), end in self.leases.items():
-            self.group.note("hoarded", self.name, shard.split("/")[1], end, epoch)
+            self.group.note("withheld", self.name, shard.split("/")[1], end, epoch)

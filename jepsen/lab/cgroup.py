@@ -1,4 +1,4 @@
-"""A node's cgroups (version 1), with its share of the processor and the freezer."""
+"""A node's cgroups (version 1), with its share of the CPU and the freezer."""
 
 import time
 
@@ -25,7 +25,7 @@ class Cgroup:
         return ["sh", "-c", script + 'exec "$@"', "sh"]
 
     def limit(self, share):
-        """Limits the group to this share of one processor; None: no limit."""
+        """Limits the group to this share of one CPU; None: no limit."""
         quota = -1 if share is None else int(share * PERIOD_US)
         (self.paths["cpu"] / "cpu.cfs_quota_us").write_text(str(quota), encoding="ascii")
 

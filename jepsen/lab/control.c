@@ -64,7 +64,7 @@ static void write_all(int fd, const struct buf *response)
 }
 
 void control_serve(int listener,
-                   void (*answer)(void *ctx, char *line, struct buf *response),
+                   void (*respond)(void *ctx, char *line, struct buf *response),
                    void *ctx)
 {
     int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
@@ -77,7 +77,7 @@ void control_serve(int listener,
     char line[CONTROL_LINE_MAX];
     if (read_line(fd, line)) {
         struct buf response = BUF_EMPTY;
-        answer(ctx, line, &response);
+        respond(ctx, line, &response);
         write_all(fd, &response);
         buf_close(&response);
     }

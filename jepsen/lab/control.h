@@ -1,6 +1,6 @@
 /* Commands for the lab's programs. A client connects to a Unix socket, sends one line of text, and
- * gets an answer of any number of lines. Then the connection is closed. An answer that begins with
- * "error" is a refusal. */
+ * gets a response of any number of lines. Then the connection is closed. A response that begins
+ * with "error" is a rejection. */
 #ifndef JEPSEN_LAB_CONTROL_H
 #define JEPSEN_LAB_CONTROL_H
 
@@ -14,10 +14,10 @@ enum { CONTROL_LINE_MAX = 4096, CONTROL_TIMEOUT_MS = 1000 };
 /* Returns a listening socket at [path], or a negative errno. An existing file there is replaced. */
 int control_listen(const char *path);
 
-/* Takes one connection, waits for its line (for CONTROL_TIMEOUT_MS at most) and answers it. The
+/* Takes one connection, waits for its line (for CONTROL_TIMEOUT_MS at most) and responds to it. The
  * function that is called may change [line]. */
 void control_serve(int listener,
-                   void (*answer)(void *ctx, char *line, struct buf *response),
+                   void (*respond)(void *ctx, char *line, struct buf *response),
                    void *ctx);
 
 /* Appends text to a response. */

@@ -1,4 +1,4 @@
-"""Sends commands to the lab's programs: a line to a Unix socket, and an answer until its end
+"""Sends commands to the lab's programs: a line to a Unix socket, and a response until its end
 (control.h).
 """
 
@@ -12,7 +12,7 @@ class Rejected(Exception):
 
 
 def ask(path, line):
-    """The answer's text."""
+    """The response's text."""
     with socket.socket(socket.AF_UNIX) as connection:
         connection.settimeout(MAX_WAIT_S)
         connection.connect(str(path))
@@ -20,13 +20,13 @@ def ask(path, line):
         parts = []
         while part := connection.recv(65536):
             parts.append(part)
-    answer = b"".join(parts).decode()
-    if not answer or answer.startswith("error"):
-        raise Rejected(f"{line}: {answer.strip() or 'no answer'}")
-    return answer
+    response = b"".join(parts).decode()
+    if not respond or response.startswith("error"):
+        raise Rejected(f"{line}: {response.strip() or 'no response'}")
+    return response
 
 
 def numbers(line):
-    """{key: number} for the words key=number of an answer."""
+    """{key: number} for the words key=number of a response."""
     pairs = (word.split("=", 1) for word in line.split() if "=" in word)
     return {key: int(value) for key, value in pairs}

@@ -88,7 +88,7 @@ class Kafka(brokers.Kafka):
         ]
         with Connection(self.host_of(1), self.port(1), brokers.START_S) as connection:
             if any(errors := acls.create(connection, rights)):
-                raise brokers.KafkaError(f"Kafka refuses the ACLs: {errors}")
+                raise brokers.KafkaError(f"Kafka rejects the ACLs: {errors}")
 
 
 class GatewayLab(Lab):

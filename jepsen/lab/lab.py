@@ -8,7 +8,7 @@ cgroups and a wall clock. There are also places for clients.
 Clients use nodes, client_places and client_command() (see workloads.start()).
 
 If a node ends by itself, it is started again after RESTART_S, as a service manager would do.
-After kill() it stays down until run(). A node that refuses its directory stays down, and is
+After kill() it stays down until run(). A node that rejects its directory stays down, and is
 `damaged` until rejoin().
 
 In [out] there are nodes/<name>/log and roster.properties, and logdump/<name>.jsonl after stop().
@@ -160,8 +160,8 @@ class Lab(Cluster):
         for i in self.ids:
             path = self.log(i)
             lines = path.read_text(errors="replace").splitlines() if path.exists() else []
-            told = [line for line in lines if " status role=" not in line]
-            parts.append(f"--- node {i}, {self.state(i)}:\n" + "\n".join(told[-8:]))
+            relevant = [line for line in lines if " status role=" not in line]
+            parts.append(f"--- node {i}, {self.state(i)}:\n" + "\n".join(relevant[-8:]))
         return "\n".join(parts)
 
     # What clients need
@@ -307,7 +307,7 @@ class Lab(Cluster):
         self.observe(self.names[i], "rejoined")
 
     def wait_back(self, i, timeout_s=REJOIN_S):
-        """Waits until a node serves. If it refuses its directory, it rejoins."""
+        """Waits until a node serves. If it rejects its directory, it rejoins."""
 
         def is_back():
             return i in self.damaged or self._serves(i)

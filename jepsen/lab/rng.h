@@ -20,7 +20,7 @@ static inline uint64_t rng_below(uint64_t *state, uint64_t n)
     return rng_next(state) % n;
 }
 
-/* True in [ppm] of a million cases. Draws no number if the answer is certain. */
+/* True in [ppm] of a million cases. Draws no number if the result is certain. */
 static inline bool rng_hits(uint64_t *state, uint32_t ppm)
 {
     return ppm != 0 && (ppm >= 1000000 || rng_below(state, 1000000) < ppm);

@@ -26,19 +26,21 @@ time.sleep(60)
 
 
 class Health(unittest.TestCase):
-    def core(self, n, sick=(), cuts=()):
+    def core(self, n, unhealthy=(), cuts=()):
         cuts = {frozenset(cut) for cut in cuts}
         return health.core(
-            range(1, n + 1), lambda i: i not in sick, lambda a, b: frozenset((a, b)) not in cuts
+            range(1, n + 1),
+            lambda i: i not in unhealthy,
+            lambda a, b: frozenset((a, b)) not in cuts,
         )
 
     def test_cores(self):
         self.assertEqual(self.core(3), [1, 2, 3])
-        self.assertEqual(self.core(3, sick=[2]), [1, 3])
-        self.assertEqual(self.core(3, sick=[2, 3]), [])
+        self.assertEqual(self.core(3, unhealthy=[2]), [1, 3])
+        self.assertEqual(self.core(3, unhealthy=[2, 3]), [])
         self.assertEqual(self.core(3, cuts=[(1, 2), (1, 3)]), [2, 3])
-        self.assertEqual(self.core(3, sick=[2], cuts=[(1, 3)]), [])
-        self.assertEqual(self.core(5, sick=[1, 2]), [3, 4, 5])
+        self.assertEqual(self.core(3, unhealthy=[2], cuts=[(1, 3)]), [])
+        self.assertEqual(self.core(5, unhealthy=[1, 2]), [3, 4, 5])
 
     def test_a_ring_has_none(self):
         ring = [(1, 3), (1, 4), (2, 4), (2, 5), (3, 5)]

@@ -28,7 +28,7 @@ class Watch:
         self.leading = {}  # node -> term
         self.led_by = None  # the last node that was seen to lead
         self.ends = {}  # node -> when it was seen to be down
-        self.states = {}  # node -> (index, hash) as it has last said
+        self.states = {}  # node -> (index, hash) as it has last reported
         self.counts = {}  # event -> how often
         self.failure = None  # an error of the watch itself
         self.asked_s = 0.0
@@ -131,7 +131,7 @@ class Watch:
         is_damaged = DAMAGED in line
         if is_damaged:
             self.lab.damaged.add(i)
-        self.lab.observe(name, "refused", message=line, is_damaged=is_damaged)
+        self.lab.observe(name, "cannot_start", message=line, is_damaged=is_damaged)
 
     def _on_other(self, _i, name, line, _fields):
         self.lab.observe(name, line.split(" ", 3)[2], message=line)

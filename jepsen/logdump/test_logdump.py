@@ -1,4 +1,4 @@
-"""Tests logdump with real nodes: it prints what was committed, and refuses damaged files.
+"""Tests logdump with real nodes: it prints what was committed, and rejects damaged files.
 
 LOGDUMP and ROSTERD name the programs.
 """
@@ -18,7 +18,7 @@ TOPICS = ("jobs", "mails")
 
 
 def dump(directory, *options, leaks=False):
-    """Returns (exit status, lines, problem). [leaks]: the library leaks memory if it refuses its
+    """Returns (exit status, lines, problem). [leaks]: the library leaks memory if it rejects its
     files."""
     environment = {**os.environ}
     if leaks:

@@ -82,7 +82,7 @@ class Fault:
 
 
 class Restarting(Fault):
-    """A fault whose targets (ids in self.hit) must answer again at the end. If one refuses its
+    """A fault whose targets (ids in self.hit) must respond again at the end. If one rejects its
     directory, the documented steps are followed."""
 
     recovery_s = 60.0

@@ -9,7 +9,7 @@ HEADER_BYTES = 8  # of a segment: its format
 
 
 class Damage(Restarting):
-    """A file of one node is damaged, then the node is started. It must refuse the directory and say
+    """A file of one node is damaged, then the node is started. It must reject the directory and say
     what to do, and this is done in the end."""
 
     claims = frozenset({DISK, NODES})

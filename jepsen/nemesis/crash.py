@@ -19,10 +19,10 @@ class Kill(Restarting):
 
     def begin(self):
         self.hit = self.choose()
-        self.strike()
+        self.inject()
         return {"targets": self.names(self.hit)}
 
-    def strike(self):
+    def inject(self):
         for i in self.hit:
             self.lab.kill(i)
 
@@ -114,7 +114,7 @@ class KillInSnapshot(Kill):
         return False
 
     def files(self, i):
-        """Looks into the backing store, which answers without the disk's delay."""
+        """Looks into the backing store, which responds without the disk's delay."""
         folder = self.lab.disks[i].store / "data/data/raft/raft"
         return (
             {
@@ -149,7 +149,7 @@ class KillInRebalance(Kill):
 class PowerLoss(Kill):
     claims = frozenset({NODES, DISK})
 
-    def strike(self):
+    def inject(self):
         self.is_torn = self.rng.random() < 0.5
         self.lost = self.lab.power_off(self.hit, self.rng if self.is_torn else None)
 

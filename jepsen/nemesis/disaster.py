@@ -72,7 +72,7 @@ class Disaster(Fault):
         self.lab.wait_whole()
 
     def begin_command(self):
-        """Returns the running command and the id that it has printed. A recovery is refused until
+        """Returns the running command and the id that it has printed. A recovery is rejected until
         the survivors have noticed the loss."""
         deadline, line = time.monotonic() + WAIT_S, ""
         while time.monotonic() < deadline:

@@ -77,10 +77,10 @@ class Slow(Flaky):
         return {"rate_bytes": self.rng.choice((20_000, 100_000, 500_000))}
 
 
-class Clog(Flaky):
+class Hold(Flaky):
     """Frames are held back. At the end they all arrive at once, in order."""
 
-    name = "flaky-clog"
+    name = "flaky-hold"
     seconds = (1, 8)
 
     def rule(self):
@@ -104,4 +104,4 @@ class Mixed(Flaky):
         }
 
 
-FAULTS = [Loss, Delay, Reorder, Duplicate, Corrupt, Slow, Clog, Mixed]
+FAULTS = [Loss, Delay, Reorder, Duplicate, Corrupt, Slow, Hold, Mixed]

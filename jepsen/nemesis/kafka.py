@@ -59,8 +59,8 @@ class Partition(BrokerFault):
 
 
 class Isolate(Partition):
-    """A broker loses the other brokers and, in half of the cases, the nodes. Otherwise it goes on
-    answering as the coordinator of groups that have another one."""
+    """A broker loses the other brokers and, in half of the cases, the nodes. Otherwise it continues
+    responding as the coordinator of groups that have another one."""
 
     name = "isolate-broker"
     seconds = (5, 30)

@@ -1,4 +1,4 @@
-"""Mistakes that operators are told not to make. Only a suite of its own has them."""
+"""Mistakes that the operator's guide warns against. Only a suite of its own has them."""
 
 import shutil
 import time

@@ -36,7 +36,7 @@ class Schedule:
         self.phase("faults")
         deadline = time.monotonic() + seconds
         while self.faults and time.monotonic() < deadline:
-            self.strike(deadline)
+            self.inject(deadline)
             self.wait(self.rng.uniform(*CALM_S))
         if not self.faults:
             self.wait(seconds)
@@ -83,7 +83,7 @@ class Schedule:
                     return fault
         return None
 
-    def strike(self, deadline):
+    def inject(self, deadline):
         """One step with one or two faults, from the first harm to the last recovery."""
         first = self.draw()
         if first is None:
@@ -108,7 +108,8 @@ class Schedule:
             self._guarded(f"{fault.name}: recovery", fault.recover)
 
     def _guarded(self, what, action):
-        """If the cluster does not do something in time, this is a finding, and the run goes on."""
+        """If the cluster does not do something in time, this is a finding, and the run
+        continues."""
         try:
             return action()
         except ClusterError as problem:

@@ -93,8 +93,8 @@ class Faults(unittest.TestCase):
 
     @staticmethod
     def is_committed(client, number, size_bytes):
-        answer = client.commit("g", {("t", 0): (number, -1, "x" * size_bytes)})
-        return set(answer.values()) == {0}
+        response = client.commit("g", {("t", 0): (number, -1, "x" * size_bytes)})
+        return set(response.values()) == {0}
 
     def inject(self, kind, seed=1):
         """Runs a fault from begin to recovery. Returns its parameters, or None if it was not
@@ -128,7 +128,7 @@ class Faults(unittest.TestCase):
         self.lab.wait_leader(10)
         for i in self.lab.ids:
             self.lab.wait_back(i, 20)
-        # A node with an old directory answers until a peer tells it so. Then it ends, and rejoins.
+        # A node with an old directory responds until a peer tells it so. Then it ends, and rejoins.
         self.lab.wait_agreed(self.lab.ids)
         for i in self.lab.ids:
             self.assertTrue(self.lab.is_healthy(i), (i, self.lab.impairments))
@@ -177,14 +177,14 @@ class Faults(unittest.TestCase):
                         self.lab.kill(i)
                         self.lab.run(i)
                     self.check_whole()
-                refused = self.lab.watch.counts.get("cannot_start", 0)
+                rejected = self.lab.watch.counts.get("cannot_start", 0)
                 for _ in range(10):  # a snapshot may just have closed the file that the fault needs
                     self.commit(6)
                     if (begun := self.inject(kind)) is not None:
                         break
                 self.assertIsNotNone(begun, "it was not possible")
                 if begun.get("must_reject"):
-                    self.assertGreater(self.lab.watch.counts.get("cannot_start", 0), refused)
+                    self.assertGreater(self.lab.watch.counts.get("cannot_start", 0), rejected)
                 self.check_whole()
 
     def test_clocks(self):

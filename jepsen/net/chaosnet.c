@@ -82,11 +82,11 @@ static void pass(struct net *net, size_t from, size_t to, uint8_t *bytes, size_t
     size_t count = link_decide(link, len, now, &net->rng, copies);
     for (size_t i = 0; i < count; i++) {
         bytes[copies[i].corrupt_at] ^= copies[i].corrupt_xor;
-        if (copies[i].fate == LINK_HELD) {
+        if (copies[i].outcome == LINK_HELD) {
             link_hold(link, bytes, len);
-        } else if (copies[i].fate == LINK_DUE && copies[i].due_ns <= now) {
+        } else if (copies[i].outcome == LINK_DUE && copies[i].due_ns <= now) {
             deliver(net, to, bytes, len);
-        } else if (copies[i].fate == LINK_DUE) {
+        } else if (copies[i].outcome == LINK_DUE) {
             frames_put(&net->frames, copies[i].due_ns, at, bytes, len);
         }
         bytes[copies[i].corrupt_at] ^= copies[i].corrupt_xor;
@@ -208,7 +208,7 @@ static void send_held(struct net *net, uint32_t at)
 static void clear(struct net *net, uint32_t at)
 {
     link_clear(&net->links[at]);
-    frames_hurry(&net->frames, at);
+    frames_make_due(&net->frames, at);
     send_due(net);
     send_held(net, at);
 }
@@ -250,7 +250,7 @@ static void act(struct net *net,
     }
 }
 
-static void answer(void *ctx, char *line, struct buf *response)
+static void respond(void *ctx, char *line, struct buf *response)
 {
     struct net *net = ctx;
     const char *what = control_word(&line);
@@ -321,7 +321,7 @@ static void run(struct net *net)
         for (int i = 0; i < n; i++) {
             uint32_t source = events[i].data.u32;
             if (source == SOURCE_CONTROL) {
-                control_serve(net->control, answer, net);
+                control_serve(net->control, respond, net);
             } else if (source < net->ports_count) {
                 read_port(net, source);
             }

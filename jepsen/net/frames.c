@@ -88,7 +88,7 @@ uint64_t frames_next_ns(const struct frames *frames)
     return frames->count == 0 ? UINT64_MAX : frames->items[0].due_ns;
 }
 
-void frames_hurry(struct frames *frames, uint32_t link)
+void frames_make_due(struct frames *frames, uint32_t link)
 {
     for (size_t i = 0; i < frames->count; i++) {
         if (frames->items[i].link == link) {

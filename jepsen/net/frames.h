@@ -38,6 +38,6 @@ bool frames_take(struct frames *frames, uint64_t now_ns, struct frame *frame);
 uint64_t frames_next_ns(const struct frames *frames);
 
 /* Makes all frames of a link due at once, in their order. */
-void frames_hurry(struct frames *frames, uint32_t link);
+void frames_make_due(struct frames *frames, uint32_t link);
 
 #endif

@@ -34,7 +34,7 @@ static void decide_due(struct link *link,
     uint64_t due_ns = now_ns;
     if (rule->rate_bytes != 0 && !pass_rate(link, len, now_ns, &due_ns)) {
         link->counters.overflowed++;
-        copy->fate = LINK_GONE;
+        copy->outcome = LINK_GONE;
         return;
     }
     due_ns += rule->delay_us * 1000;
@@ -49,7 +49,7 @@ static void decide_due(struct link *link,
         link->last_due_ns = due_ns;
     }
     link->counters.delivered++;
-    copy->fate = LINK_DUE;
+    copy->outcome = LINK_DUE;
     copy->due_ns = due_ns;
 }
 
@@ -59,7 +59,7 @@ static void decide_copy(struct link *link,
                         uint64_t *rng,
                         struct link_copy *copy)
 {
-    *copy = (struct link_copy){.fate = LINK_DUE};
+    *copy = (struct link_copy){.outcome = LINK_DUE};
     if (len > LINK_PROTECTED_BYTES && rng_hits(rng, link->rule.corrupt_ppm)) {
         link->counters.corrupted++;
         copy->corrupt_at =
@@ -70,10 +70,10 @@ static void decide_copy(struct link *link,
         decide_due(link, len, now_ns, rng, copy);
     } else if (link->held.len + len > LINK_HELD_BYTES_MAX) {
         link->counters.overflowed++;
-        copy->fate = LINK_GONE;
+        copy->outcome = LINK_GONE;
     } else {
         link->counters.held++;
-        copy->fate = LINK_HELD;
+        copy->outcome = LINK_HELD;
     }
 }
 

@@ -57,10 +57,10 @@ struct link {
     struct buf held; /* for each frame its length (u32 in host order) and its bytes */
 };
 
-enum link_fate { LINK_GONE, LINK_HELD, LINK_DUE };
+enum link_outcome { LINK_GONE, LINK_HELD, LINK_DUE };
 
 struct link_copy {
-    enum link_fate fate;
+    enum link_outcome outcome;
     uint64_t due_ns;     /* LINK_DUE: when it is due */
     size_t corrupt_at;   /* 0: not */
     uint8_t corrupt_xor; /* not 0 */

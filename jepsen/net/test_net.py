@@ -60,8 +60,8 @@ class Switch(unittest.TestCase):
         with echo, out:
             echo.bind((address(target), 7))
             times, over = [], threading.Event()
-            answerer = threading.Thread(target=self.answer, args=(echo, over))
-            answerer.start()
+            responder = threading.Thread(target=self.respond, args=(echo, over))
+            responder.start()
             sender = threading.Thread(
                 target=self.send_times, args=(out, (address(target), 7), count, interval_s)
             )
@@ -69,11 +69,11 @@ class Switch(unittest.TestCase):
             for sent_ns in self.receive(out, lambda: not sender.is_alive() and until(len(times))):
                 times.append((time.monotonic_ns() - sent_ns) / 1e6)
             over.set()
-            answerer.join()
+            responder.join()
         return len(times), min(times, default=None)
 
     @staticmethod
-    def answer(echo, over):
+    def respond(echo, over):
         echo.settimeout(QUIET_S)
         while not over.is_set():
             with contextlib.suppress(socket.timeout):

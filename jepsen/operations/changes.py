@@ -2,7 +2,7 @@
 
 At least three of the lab's nodes are members. The others run as learners, with their old data or
 emptied. A change is repeated until it succeeds, since a fault may interrupt it or be a reason to
-refuse it. At the end all nodes are members again.
+reject it. At the end all nodes are members again.
 """
 
 import json

@@ -34,8 +34,8 @@ type value struct {
 type request struct {
 	call, ended int64
 	f, outcome  string
-	asked       value
-	answered    value
+	request     value
+	response    value
 	error       int64
 }
 
@@ -61,11 +61,11 @@ func readRequests(path string) ([]*request, error) {
 		}
 		process := string(e.Process)
 		if e.Type == "invoke" {
-			open[process] = &request{call: e.Time, ended: forever, f: e.F, outcome: "info", asked: e.Value}
+			open[process] = &request{call: e.Time, ended: forever, f: e.F, outcome: "info", request: e.Value}
 			all = append(all, open[process])
 		} else if r := open[process]; r != nil && r.f == e.F {
 			delete(open, process)
-			r.outcome, r.answered = e.Type, e.Value
+			r.outcome, r.response = e.Type, e.Value
 			_ = json.Unmarshal(e.Error, &r.error)
 			if e.Type != "info" {
 				r.ended = e.Time
@@ -113,9 +113,9 @@ type builder struct {
 // The keys of what a request asks for.
 func (r *request) keys() []string {
 	var keys []string
-	for _, raw := range r.asked.Parts {
+	for _, raw := range r.request.Parts {
 		topic, partition := place(raw)
-		keys = append(keys, name(r.asked.Group, topic, partition))
+		keys = append(keys, name(r.request.Group, topic, partition))
 	}
 	return keys
 }
@@ -137,7 +137,7 @@ func (b *builder) declare(r *request) {
 	for _, key := range r.keys() {
 		if b.registers[key] == nil {
 			b.registers[key] = &register{}
-			b.ofGroup[r.asked.Group] = append(b.ofGroup[r.asked.Group], key)
+			b.ofGroup[r.request.Group] = append(b.ofGroup[r.request.Group], key)
 		}
 	}
 }
@@ -145,7 +145,7 @@ func (b *builder) declare(r *request) {
 func (b *builder) put(key string, r *request, do action) {
 	if b.registers[key] == nil {
 		b.registers[key] = &register{}
-		b.ofGroup[r.asked.Group] = append(b.ofGroup[r.asked.Group], key)
+		b.ofGroup[r.request.Group] = append(b.ofGroup[r.request.Group], key)
 	}
 	b.registers[key].steps = append(b.registers[key].steps, step{r.call, r.ended, do})
 }
@@ -166,7 +166,7 @@ func (b *builder) add(r *request) {
 			}
 		}
 	case "delete_group":
-		for _, key := range b.ofGroup[r.asked.Group] {
+		for _, key := range b.ofGroup[r.request.Group] {
 			if r.outcome != "fail" {
 				b.put(key, r, action{kind: "delete", whole: true, sure: r.outcome == "ok"})
 			}
@@ -176,12 +176,12 @@ func (b *builder) add(r *request) {
 
 func errorsOf(r *request) map[string]int64 {
 	errors := map[string]int64{}
-	for _, raw := range r.answered.Parts {
+	for _, raw := range r.response.Parts {
 		var fields []interface{}
 		if json.Unmarshal(raw, &fields) == nil && len(fields) > 2 {
 			topic, partition := place(raw)
 			code, _ := fields[len(fields)-1].(float64)
-			errors[name(r.asked.Group, topic, partition)] = int64(code)
+			errors[name(r.request.Group, topic, partition)] = int64(code)
 		}
 	}
 	return errors
@@ -192,19 +192,19 @@ func (b *builder) addCommit(r *request) {
 		return
 	}
 	errors := errorsOf(r)
-	for _, raw := range r.asked.Parts {
+	for _, raw := range r.request.Parts {
 		var fields []interface{}
 		if json.Unmarshal(raw, &fields) != nil || len(fields) < 5 {
 			continue
 		}
 		topic, partition := place(raw)
-		key := name(r.asked.Group, topic, partition)
+		key := name(r.request.Group, topic, partition)
 		if definite[errors[key]] {
 			continue
 		}
 		gen := int64(-1)
-		if r.asked.Gen != nil {
-			gen = *r.asked.Gen
+		if r.request.Gen != nil {
+			gen = *r.request.Gen
 		}
 		b.put(key, r, action{kind: "commit", value: content(fields[2], fields[3], fields[4]), gen: gen,
 			sure: r.outcome == "ok" && errors[key] == 0})
@@ -213,20 +213,20 @@ func (b *builder) addCommit(r *request) {
 
 func (b *builder) addFetch(r *request) {
 	listed := map[string]bool{}
-	for _, raw := range r.answered.Parts {
+	for _, raw := range r.response.Parts {
 		var fields []interface{}
 		if json.Unmarshal(raw, &fields) != nil || len(fields) < 6 {
 			continue
 		}
 		topic, partition := place(raw)
-		key := name(r.asked.Group, topic, partition)
+		key := name(r.request.Group, topic, partition)
 		listed[key] = true
 		if code, _ := fields[5].(float64); code == 0 {
 			b.put(key, r, action{kind: "fetch", value: content(fields[2], fields[3], fields[4])})
 		}
 	}
-	if r.asked.Parts == nil {
-		for _, key := range append([]string(nil), b.ofGroup[r.asked.Group]...) {
+	if r.request.Parts == nil {
+		for _, key := range append([]string(nil), b.ofGroup[r.request.Group]...) {
 			if !listed[key] {
 				b.put(key, r, action{kind: "fetch"})
 			}
@@ -249,7 +249,7 @@ func content(offset, epoch, metadata interface{}) string {
 }
 
 // A generation begins between the first join that can have caused it and the first ok that knows
-// it; and, since generations rise, after the call of every request that an older one answered, and
+// it; and, since generations rise, after the call of every request that an older one accepted, and
 // before the first ok that knows a newer one.
 func (b *builder) addGenerations(requests []*request) {
 	type birth struct{ call, seen, last int64 }
@@ -257,18 +257,18 @@ func (b *builder) addGenerations(requests []*request) {
 	lost := map[string]int64{}
 	for _, r := range requests {
 		if r.f == "join" && r.outcome == "info" {
-			if first, known := lost[r.asked.Group]; !known || r.call < first {
-				lost[r.asked.Group] = r.call
+			if first, known := lost[r.request.Group]; !known || r.call < first {
+				lost[r.request.Group] = r.call
 			}
 		}
 		gen, known := r.presupposes()
 		if !known {
 			continue
 		}
-		if births[r.asked.Group] == nil {
-			births[r.asked.Group] = map[int64]birth{}
+		if births[r.request.Group] == nil {
+			births[r.request.Group] = map[int64]birth{}
 		}
-		now, old := births[r.asked.Group][gen]
+		now, old := births[r.request.Group][gen]
 		if !old {
 			now = birth{forever, forever, math.MinInt64 / 2}
 		}
@@ -281,7 +281,7 @@ func (b *builder) addGenerations(requests []*request) {
 		if r.call > now.last {
 			now.last = r.call
 		}
-		births[r.asked.Group][gen] = now
+		births[r.request.Group][gen] = now
 	}
 	for group, those := range births {
 		order := make([]int64, 0, len(those))
@@ -322,14 +322,14 @@ func (b *builder) addGenerations(requests []*request) {
 	}
 }
 
-// The generation that an ok answer presupposes.
+// The generation that an ok response presupposes.
 func (r *request) presupposes() (int64, bool) {
 	if r.outcome != "ok" {
 		return 0, false
 	}
-	from := r.asked.Gen
+	from := r.request.Gen
 	if r.f == "join" {
-		from = r.answered.Gen
+		from = r.response.Gen
 	}
 	if from == nil || *from < 0 {
 		return 0, false
@@ -347,7 +347,7 @@ func (r *request) presupposes() (int64, bool) {
 func (reg *register) operations(retention time.Duration) []porcupine.Operation {
 	read := map[string]int64{}
 	writers := map[string]int{}
-	mortal := retention > 0
+	deletable := retention > 0
 	for _, s := range reg.steps {
 		if s.do.kind == "fetch" {
 			if first, known := read[s.do.value]; !known || s.ended < first {
@@ -357,11 +357,11 @@ func (reg *register) operations(retention time.Duration) []porcupine.Operation {
 		if s.do.kind == "commit" {
 			writers[s.do.value]++
 		}
-		mortal = mortal || s.do.whole
+		deletable = deletable || s.do.whole
 	}
 	var operations []porcupine.Operation
 	for _, s := range reg.steps {
-		if mortal && s.do.kind == "generation" {
+		if deletable && s.do.kind == "generation" {
 			continue
 		}
 		if s.do.kind == "commit" || s.do.kind == "delete" {
@@ -375,10 +375,10 @@ func (reg *register) operations(retention time.Duration) []porcupine.Operation {
 					s.ended = first
 				}
 				if s.ended < s.call {
-					s.ended = s.call // read before it was asked: illegal either way
+					s.ended = s.call // read before it was sent: illegal either way
 				}
 			}
-			if mortal {
+			if deletable {
 				s.do.gen = -1
 			}
 			if s.do.kind == "delete" && !s.do.sure {
@@ -393,7 +393,7 @@ func (reg *register) operations(retention time.Duration) []porcupine.Operation {
 	return operations
 }
 
-// Each operation gets the lowest client that is free: Porcupine wants to know who asked.
+// Each operation gets the lowest client that is free: Porcupine wants to know the caller.
 func giveClients(operations []porcupine.Operation) {
 	var busy []int64
 	for i := range operations {

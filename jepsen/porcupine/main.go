@@ -31,7 +31,7 @@ type limits struct {
 type verdict struct {
 	File       string   `json:"file"`
 	Registers  int      `json:"registers"`
-	Judged     int      `json:"judged"` // registers; the others are beyond the limit on operations
+	Checked    int      `json:"checked"` // registers; the others are beyond the limit on operations
 	Operations int      `json:"operations"`
 	Windows    int      `json:"windows"`
 	Thinned    int      `json:"thinned"` // reads that were left out
@@ -40,7 +40,7 @@ type verdict struct {
 	Unknown    []string `json:"unknown"`
 }
 
-func judge(path string, limits limits) (verdict, error) {
+func checkFile(path string, limits limits) (verdict, error) {
 	result := verdict{File: path}
 	registers, err := readRegisters(path)
 	if err != nil {
@@ -59,7 +59,7 @@ func judge(path string, limits limits) (verdict, error) {
 		if limits.operations > 0 && result.Operations+len(operations) > limits.operations {
 			continue
 		}
-		result.Judged++
+		result.Checked++
 		result.Operations += len(operations)
 		switch result.decide(operations, limits, rng) {
 		case porcupine.Illegal:
@@ -132,12 +132,12 @@ func main() {
 	flag.IntVar(&limits.length, "length", 2000, "of a window, operations")
 	flag.IntVar(&limits.width, "width", 5, "operations at once, as far as leaving out reads helps")
 	flag.IntVar(&limits.operations, "operations", 0,
-		"of all registers: more are not judged, the seed says which; 0: all")
+		"of all registers: more are not checked, the seed says which; 0: all")
 	flag.Int64Var(&limits.seed, "seed", 1, "random seed")
 	flag.Parse()
 	out := json.NewEncoder(os.Stdout)
 	for _, path := range flag.Args() {
-		result, err := judge(path, limits)
+		result, err := checkFile(path, limits)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)

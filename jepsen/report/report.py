@@ -35,7 +35,7 @@ svg .label { fill: var(--soft) } svg .number { fill: var(--bad); font-weight: 70
 .leads { fill: var(--good) }
 .rate { fill: var(--rate) } .gap { fill: var(--gap) } .gen { stroke: var(--ink) }
 .mark { stroke: var(--bad); stroke-width: 1.5 } .started { fill: var(--good) }
-.exited, .refused { fill: var(--bad) } .snapshot_installed { fill: var(--odd) }
+.exited, .cannot_start { fill: var(--bad) } .snapshot_installed { fill: var(--odd) }
 .key { margin-right: 14px; white-space: nowrap } .key i { display: inline-block; width: 11px;
   height: 11px; margin-right: 5px; border-radius: 2px }
 table { border-collapse: collapse; font-variant-numeric: tabular-nums; min-width: 320px }
@@ -45,7 +45,7 @@ pre { background: var(--box); padding: 8px 12px; overflow-x: auto; font-size: 12
 .low { color: var(--bad); font-weight: 600 }
 """
 
-SAID = {
+HEADLINES = {
     "valid": "Valid: nothing that was promised was broken",
     "violation": "Violation: a guarantee was violated",
     "invalid": "Invalid: too little happened to prove anything",
@@ -75,7 +75,7 @@ def render(history, result):
 
 
 def gaps(history):
-    """Times longer than an election timeout in which no commit or fetch was answered with ok."""
+    """Times longer than an election timeout in which no commit or fetch succeeded."""
     timeout = history.options.get("election_timeout_ms", 300) * MS
     times = sorted(op.ret for f in ("commit", "fetch") for op in history.by_f[f] if op.kind == "ok")
     return [(a, b) for a, b in zip(times, times[1:]) if b - a > timeout]
@@ -83,21 +83,21 @@ def gaps(history):
 
 def verdict(history, summary):
     options, numbers = history.options, summary["counts"]
-    said = [
+    facts = [
         f"suite {options.get('suite', '–')}",
         f"seed {options.get('seed', '–')}",
         f"{options.get('git', '–')}",
         f"{(history.end - history.begin) / S:.0f} s",
         f"{numbers['history_events']:,} events",
-        f"{numbers['ok']:,} answered ok",
+        f"{numbers['ok']:,} successful",
         f"{numbers['acknowledged']:,} commits acknowledged",
         f"{numbers['faults']} faults",
         f"{numbers['leader_changes']} leader changes",
     ]
     reasons = "".join(f"<p>{html.escape(reason)}</p>" for reason in summary["invalid"])
     return (
-        f'<div class="verdict {summary["verdict"]}"><h1>{SAID[summary["verdict"]]}</h1>'
-        f'<p class="soft">{html.escape(" · ".join(said))}</p>{reasons}</div>'
+        f'<div class="verdict {summary["verdict"]}"><h1>{HEADLINES[summary["verdict"]]}</h1>'
+        f'<p class="soft">{html.escape(" · ".join(facts))}</p>{reasons}</div>'
     )
 
 
@@ -138,7 +138,7 @@ def event_line(history, op, other, index):
     return (
         f"{op.index}-{op.end_index}: {(op.call - history.begin) / S:.3f} to {end} s, process "
         f"{op.process} on {op.node}: {op.f} {json.dumps(op.value)} -> {op.kind}{error} "
-        f"{json.dumps(op.answer) if op.answer else ''}"
+        f"{json.dumps(op.response) if op.response else ''}"
     )
 
 
@@ -166,7 +166,7 @@ def unavailability(rows):
         [
             html.escape(str(row["fault"])),
             row["count"],
-            row["judged"],
+            row["checked"],
             number(row, "median_ms", 0),
             number(row, "worst_ms", 0),
             number(row, "median_timeouts", 2),
@@ -176,9 +176,9 @@ def unavailability(rows):
     ]
     return (
         "<h2>Unavailability by fault</h2><p class='soft'>The longest time without an "
-        "answer around each fault. Judged are faults that leave a healthy majority connected, in "
+        "response around each fault. Faults that leave a healthy majority are checked, in "
         "election timeouts.</p>"
-        + table(["fault", "times", "judged", "median ms", "worst ms", "median", "worst"], cells)
+        + table(["fault", "times", "checked", "median ms", "worst ms", "median", "worst"], cells)
     )
 
 

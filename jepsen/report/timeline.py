@@ -1,5 +1,5 @@
-"""The timeline of a run as one SVG: faults and leaders by node, answers per second, times without
-answers, generations by group, and the places of violations. All rows have the same axis of time.
+"""The timeline of a run as one SVG: faults and leaders by node, responses per second, times without
+responses, generations by group, and the places of violations. All rows have the same axis of time.
 """
 
 import collections
@@ -139,7 +139,7 @@ class Timeline:
             if event["value"].get("node") == target and event["value"].get("event") in (
                 "started",
                 "exited",
-                "refused",
+                "cannot_start",
                 "snapshot_installed",
             ):
                 self.point(event)
@@ -154,7 +154,7 @@ class Timeline:
         )
 
     def rate(self):
-        self.heading("Operations answered ok, per second")
+        self.heading("Successful operations, per second")
         width = max(self.span // 400, S // 10)
         counts = collections.Counter(
             (op.ret - self.history.begin) // width for op in self.history.ops if op.kind == "ok"
@@ -173,12 +173,12 @@ class Timeline:
         self.y = base + 4
 
     def unavailable(self):
-        self.heading("Nothing answered, for longer than an election timeout")
+        self.heading("No request succeeded, for longer than an election timeout")
         for begin, end in self.gaps:
             self.bar(
                 begin, end, self.y, 10, "gap", f"{(end - begin) / 1e6:.0f} ms from {self.at(begin)}"
             )
-        self.label("no answers", self.y + 9)
+        self.label("no responses", self.y + 9)
         self.y += 14
 
     def generations(self):
@@ -186,7 +186,7 @@ class Timeline:
         for op in self.history.by_f["join"]:
             if op.kind == "ok":
                 known = first[op.group]
-                known[op.answer["gen"]] = min(known.get(op.answer["gen"], op.ret), op.ret)
+                known[op.response["gen"]] = min(known.get(op.response["gen"], op.ret), op.ret)
         if not first:
             return
         self.heading(

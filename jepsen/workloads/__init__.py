@@ -48,11 +48,11 @@ WORKLOADS = {
     "backups": None,  # backups: backups.Backups, likewise
     "few_workers": None,  # fewer workers, without named shards
 }
-STRIKES = ("kill", "term", "stop", "remove", "twin", "hoard")
-FLEETS = {  # the kinds of groups, and the strikes
-    "workers": (("shards",) * 4 + ("named", "named", "single", "cron", "cron"), STRIKES),
-    "operated_workers": (("shards",) * 2 + ("named",) * 2, STRIKES + ("pause", "drain") * 5),
-    "few_workers": (("shards", "shards", "single", "cron"), STRIKES),
+FAULTS = ("kill", "term", "stop", "remove", "duplicate", "withhold")
+FLEETS = {  # the kinds of groups, and the faults
+    "workers": (("shards",) * 4 + ("named", "named", "single", "cron", "cron"), FAULTS),
+    "operated_workers": (("shards",) * 2 + ("named",) * 2, FAULTS + ("pause", "drain") * 5),
+    "few_workers": (("shards", "shards", "single", "cron"), FAULTS),
 }
 REAL_CLIENT_TOPICS = {"real_clients": 6}
 TOPIC_S = 30.0
@@ -117,7 +117,7 @@ class Running:
             self.topics.update(REAL_CLIENT_TOPICS)
         self.rng = world.rng("hooks")
         self.loop = asyncio.new_event_loop()
-        self.thread = threading.Thread(target=self._run, name="witness", daemon=True)
+        self.thread = threading.Thread(target=self._run, name="test-client", daemon=True)
 
     def _run(self):
         asyncio.set_event_loop(self.loop)

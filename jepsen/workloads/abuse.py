@@ -1,5 +1,5 @@
 """The `abuse` workload abuses the protocol beside a group that works. Rejected requests must change
-nothing. If a request is refused in part, the answer must say in which part.
+nothing. If a request is rejected in part, the response must say in which part.
 """
 
 import asyncio
@@ -31,7 +31,7 @@ class Abuse(GroupWorkload):
 
     async def _abuse(self):
         admin, shape = Admin(self.world, self.world.place(0)), self.shapes[0]
-        tricks = [
+        invalid_requests = [
             self._false_generation,
             self._no_member,
             self._no_generation,
@@ -49,7 +49,7 @@ class Abuse(GroupWorkload):
                 continue
             settled = [member for member in self.of(shape) if member.is_settled and member.owned]
             if settled:
-                await self.rng.choice(tricks)(admin, self.rng.choice(settled))
+                await self.rng.choice(invalid_requests)(admin, self.rng.choice(settled))
 
     def _row(self, op="a", partition=None):
         partition = self.rng.randrange(4) if partition is None else partition
@@ -73,8 +73,8 @@ class Abuse(GroupWorkload):
         await admin.commit("abuse-0", [self._row()])
 
     async def _long_text(self, admin, member):
-        """Metadata with the longest length, and with one byte more. Only the answer says which
-        commit was refused, so each has a partition of its own."""
+        """Metadata with the longest length, and with one byte more. Only the response says which
+        commit was rejected, so each has a partition of its own."""
         length = METADATA_BYTES_MAX + self.rng.choice((0, 1))
         row = self._row(partition=self.rng.choice(sorted(member.owned))[1])
         long = row[:4] + (row[4].ljust(length, "."),)

@@ -152,8 +152,8 @@ class Client:
         begin, mechanism = time.monotonic_ns(), self.rng.choice(MECHANISMS)
         try:
             client = self.lab.connect(self.i, TIMEOUT_S, (account.name, password, mechanism))
-        except logins.Rejected as refusal:
-            if refusal.error != AUTHENTICATION_FAILED:
+        except logins.Rejected as rejection:
+            if rejection.error != AUTHENTICATION_FAILED:
                 raise
             client = None
         except OSError:
@@ -253,7 +253,7 @@ class Accounts:
             file.write(json.dumps(line) + "\n")
 
     def sleep(self, seconds):
-        """Returns whether the workload goes on."""
+        """Returns whether the workload continues."""
         return not self.is_calm.wait(seconds) and threading.main_thread().is_alive()
 
     def calm(self):

@@ -4,7 +4,7 @@ import asyncio
 
 from . import link as links
 from . import ops
-from .member_state import ANSWERS, Next
+from .member_state import ACTIONS, Next
 from .world import BACKOFF_S
 
 REQUEST_S = 2.0
@@ -24,8 +24,8 @@ class Admin:
         if self.link is None or self.link.is_lost:
             self.link = await self.world.coordinator(self.place)
         found = await operation(self.process, self.link, *args, self.request_s)
-        if found.error in ANSWERS and ANSWERS[found.error] in (Next.FIND, Next.RETRY):
-            if ANSWERS[found.error] is Next.FIND:
+        if found.error in ACTIONS and ACTIONS[found.error] in (Next.FIND, Next.RETRY):
+            if ACTIONS[found.error] is Next.FIND:
                 self.link.drop()
             await asyncio.sleep(BACKOFF_S)
         return found
@@ -67,7 +67,7 @@ async def read_for_ever(world, place, groups, rng, every_s):
 
 async def read_from_everyone(world, place, groups, rng, every_s):
     """An operator who asks each node in turn, whether it leads or not. A node that was replaced as
-    leader and does not know it must not answer from its old state."""
+    leader and does not know it must not respond from its old state."""
     process, kept = world.recorder.process(), {}
     try:
         while True:

@@ -1,5 +1,5 @@
 """The register of commits. Every partition has one owner, which commits rising offsets and
-reads them back. Operators read the offsets as well. A zombie of a past generation goes on
+reads them back. Operators read the offsets as well. A zombie of a past generation continues
 committing.
 """
 
@@ -10,12 +10,12 @@ from .group_workload import GroupWorkload
 
 GROUPS, MEMBERS, PARTITIONS = 8, 3, 6
 READERS = 3
-ZOMBIE_S = (4.0, 12.0)  # how long one goes on
+ZOMBIE_S = (4.0, 12.0)  # how long one continues
 CHURN_S = (8.0, 20.0)  # time between two rebalances that this workload causes
 
 
 async def run_zombie(world, place, shape, identity, owned, rng):
-    """A zombie. Its commits name a past generation and must be refused."""
+    """A zombie. Its commits name a past generation and must be rejected."""
     admin = Admin(world, place)
     loop = asyncio.get_running_loop()
     until = loop.time() + rng.uniform(*ZOMBIE_S)
@@ -76,7 +76,7 @@ class Commits(GroupWorkload):
             if self.rng.random() < 0.5:  # it is still a member, and names a past generation
                 self._ask_for_a_rebalance(shape)
             else:  # it is no member any more, and another one has its place
-                await self.depart(member, politely=True)
+                await self.depart(member, gracefully=True)
                 self.join(shape, pace_s=self.pace_s)
             self.world.spawn(
                 run_zombie(

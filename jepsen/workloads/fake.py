@@ -48,7 +48,7 @@ def committed(errors):
 class Node:
     """Listens on a port of its own. [script]: {api key: [response body, SILENCE, HANG_UP or
     NOISE]}; the last one is used for all further requests. `seen` collects (api key, body) of the
-    requests. FindCoordinator is answered with this node, and not collected."""
+    requests. FindCoordinator returns this node, and is not collected."""
 
     def __init__(self, script):
         self.script = {key: list(responses) for key, responses in script.items()}
@@ -104,7 +104,7 @@ class FakeHistory:
         with self.lock:
             self.events.append({"process": process, "type": type_, "f": f, "value": value, **more})
 
-    def told(self, *fs):
+    def outcomes(self, *fs):
         """Returns (type, f, error) of all completions, or of those of [fs]."""
         return [
             (e["type"], e["f"], e.get("error"))

@@ -62,9 +62,9 @@ class GroupWorkload:
     def of(self, shape):
         return [member for member in self.members if member.shape is shape]
 
-    async def depart(self, member, politely):
+    async def depart(self, member, gracefully):
         self.members.remove(member)
-        await (member.leave() if politely else member.kill())
+        await (member.leave() if gracefully else member.kill())
 
     def replace(self, member):
         """A fault has killed [member], and another one takes its slot."""

@@ -22,8 +22,8 @@ _libc = ctypes.CDLL(None, use_errno=True)
 
 
 class Lost(Exception):
-    """The connection has ended before a call was answered: "timeout", "closed", "garbled" (bytes
-    that are no answer), or "refused" if there was no connection on which to send the call."""
+    """The connection has ended before a call got a response: "timeout", "closed", "garbled" (bytes
+    that are no response), or "refused" if there was no connection on which to send the call."""
 
     def __init__(self, reason):
         super().__init__(reason)
@@ -109,9 +109,9 @@ class Link(asyncio.Protocol):
                 return
             frame = bytes(self._received[4 : 4 + length])
             del self._received[: 4 + length]
-            self._answer(frame)
+            self._on_response(frame)
 
-    def _answer(self, frame):
+    def _on_response(self, frame):
         _, future = self._waiting.popleft()
         if not future.done():  # otherwise nobody waits for it any more
             future.set_result(frame)
@@ -120,7 +120,7 @@ class Link(asyncio.Protocol):
         self._end("closed")
 
     def drop(self, reason="closed"):
-        """Ends the connection at once. All callers that wait are told why."""
+        """Ends the connection at once. All callers that wait get the reason."""
         if self.transport is not None:
             self.transport.abort()
         self._end(reason)
@@ -179,7 +179,7 @@ class Link(asyncio.Protocol):
         self.transport.write(data)
 
 
-async def connect(place, node, address, timeout_s, client_id="witness"):
+async def connect(place, node, address, timeout_s, client_id="test-client"):
     """Returns a Link. Raises Lost."""
     tls = (
         {"ssl": place.login.tls, "server_hostname": node, "ssl_handshake_timeout": timeout_s}

@@ -1,6 +1,6 @@
 """A member of a group that behaves like client libraries. A workload may stop, kill or copy it.
 
-run() keeps it in its group until it is told to leave. While it is settled, the workload's
+run() keeps it in its group until it is asked to leave. While it is settled, the workload's
 work(member) runs beside the heartbeats. work() ends when `member.is_settled` is false, and only
 then does the member join again, as a client commits before it gives its partitions back.
 """
@@ -11,7 +11,7 @@ from tests.harness import groups
 
 from . import ops
 from .link import Lost
-from .member_state import ANSWERS, MemberState, Next
+from .member_state import ACTIONS, MemberState, Next
 from .world import BACKOFF_S
 
 WORK_END_S = 10.0
@@ -53,7 +53,7 @@ class Member(MemberState):
         self.last_id = ""
         self.awake = asyncio.Event()  # cleared while the member is paused
         self.awake.set()
-        self.nudged = asyncio.Event()  # set if the member must not wait for the next heartbeat
+        self.wakeup = asyncio.Event()  # set if the member must not wait for the next heartbeat
 
     def start(self):
         self.world.members[self.name] = self
@@ -63,7 +63,7 @@ class Member(MemberState):
 
     def _life(self, what):
         self.world.recorder.life(
-            "witness",
+            "test-client",
             what,
             [self.last_id or self.name],
             name=self.name,
@@ -82,7 +82,7 @@ class Member(MemberState):
         if not self.awake.is_set():
             self._life("resume")
             self.awake.set()
-            self.nudge()
+            self.wake()
 
     async def kill(self):
         """Gone without a word."""
@@ -95,7 +95,7 @@ class Member(MemberState):
         leaving."""
         self.is_leaving, self.is_settled = True, False
         self.awake.set()
-        self.nudge()
+        self.wake()
         _, pending = await asyncio.wait([self.task], timeout=timeout_s)
         if not pending:
             self._life("close")
@@ -113,13 +113,13 @@ class Member(MemberState):
             self.process.release()
             self.committer.release()
 
-    def nudge(self):
-        self.nudged.set()
+    def wake(self):
+        self.wakeup.set()
 
     def rejoin(self):
         """Starts a rebalance by a JoinGroup, if the member leads or has changed."""
         self.is_settled = False
-        self.nudge()
+        self.wake()
 
     # Its life
 
@@ -135,7 +135,7 @@ class Member(MemberState):
                     return
                 await self._recover(action)
             await self._work_ended()
-            await self._say_goodbye()
+            await self._send_leave()
         finally:
             self.is_settled = False
             if self.link is not None:
@@ -150,8 +150,8 @@ class Member(MemberState):
     async def _stay(self):
         """Waits for the time of the next heartbeat, and sends it."""
         try:
-            await asyncio.wait_for(self.nudged.wait(), self.shape.heartbeat_s)
-            self.nudged.clear()
+            await asyncio.wait_for(self.wakeup.wait(), self.shape.heartbeat_s)
+            self.wakeup.clear()
         except asyncio.TimeoutError:
             pass
         await self.awake.wait()
@@ -213,7 +213,7 @@ class Member(MemberState):
             late.cancel()
         await asyncio.gather(task, return_exceptions=True)
 
-    async def _say_goodbye(self):
+    async def _send_leave(self):
         if self.instance is None and self.id and not self.link.is_lost:
             try:
                 await ops.leave(
@@ -231,7 +231,7 @@ class Member(MemberState):
             await asyncio.sleep(min(left, REST_S))
 
     async def commit(self, rows):
-        """[rows] as for ops.commit. Handles the answer for the member."""
+        """[rows] as for ops.commit. Handles the response for the member."""
         await self.awake.wait()
         if self.link is None or self.link.is_lost:
             return ops.Outcome("unsent", "refused", {})
@@ -252,14 +252,14 @@ class Member(MemberState):
         return found
 
     def _heard(self, found):
-        if found.error not in ANSWERS or self.is_leaving:
+        if found.error not in ACTIONS or self.is_leaving:
             return
         action = self.on_response(found.error)
         self.is_stopped = action is Next.STOP
         if action is Next.FIND and self.link is not None:
             self.link.drop()
         if action is not Next.GO_ON:
-            self.nudge()
+            self.wake()
 
     def rows(self, partitions, kind, rng):
         """Rows to commit for some of the member's partitions, with the next offset of each feed."""

@@ -1,13 +1,13 @@
-"""What a member of a classic group does after an answer. This is the test client's state machine,
+"""What a member of a classic group does after a response. This is the test client's state machine,
 and it is pure.
 
     outside --join ok--> joined --sync ok--> settled
        ^                    |                   |
-       +---- an answer that says otherwise -----+
+       +---- a response that says otherwise ----+
 
 If the coordinator does not know the member, the member starts again with an empty id. If its
 generation is over or its group rebalances, it joins again under its id. If it cannot reach the
-coordinator, it looks for it and goes on as before, since its group may not have noticed.
+coordinator, it looks for it and continues as before, since its group may not have noticed.
 """
 
 import enum
@@ -30,10 +30,10 @@ class Next(enum.Enum):
     JOIN = "join"  # under the present id
     FIND = "find"  # look for the coordinator, then repeat the request
     RETRY = "retry"  # repeat it at the same coordinator, a little later
-    STOP = "stop"  # another member has this instance id, or the request is refused for good
+    STOP = "stop"  # another member has this instance id, or the request is rejected permanently
 
 
-ANSWERS = {
+ACTIONS = {
     NONE: Next.GO_ON,
     MEMBER_ID_REQUIRED: Next.JOIN,
     REBALANCE_IN_PROGRESS: Next.JOIN,
@@ -57,7 +57,7 @@ class MemberState:
     def __init__(self, instance=None):
         self.instance = instance
         self.id, self.generation = "", NO_GENERATION
-        self.is_settled = False  # the member has its assignment, and was told nothing else since
+        self.is_settled = False  # the member has its assignment, and received nothing else since
         self.owned = frozenset()
 
     def identity(self):
@@ -70,9 +70,9 @@ class MemberState:
         self.owned, self.is_settled = frozenset(owned), True
 
     def on_response(self, error):
-        """Handles the answer to any request except JoinGroup and SyncGroup. Returns what to do
+        """Handles the response to any request except JoinGroup and SyncGroup. Returns what to do
         next."""
-        action = ANSWERS.get(error, Next.STOP)
+        action = ACTIONS.get(error, Next.STOP)
         if action in (Next.JOIN, Next.STOP):
             self.is_settled = False
         if error in (UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID):

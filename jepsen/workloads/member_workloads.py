@@ -44,7 +44,7 @@ class Churn(GroupWorkload):
             found = await admin.ask(self._join, shape, member)
             member = found.value.get("member", "")
         if found.type == "ok":
-            self.world.recorder.life("witness", "kill", [member], group=shape.group)
+            self.world.recorder.life("test-client", "kill", [member], group=shape.group)
         admin.close()
 
     async def _join(self, process, link, shape, member, timeout_s):
@@ -142,6 +142,6 @@ class Static(GroupWorkload):
         member = self.rng.choice(self.of(shape))
         # the member was killed, and its successor comes a little later
         if self.rng.random() < 0.5:
-            await self.depart(member, politely=False)
+            await self.depart(member, gracefully=False)
             await asyncio.sleep(self.rng.uniform(0.0, 1.0))
         self.join(shape, instance=member.instance, pace_s=self.PACE_S)

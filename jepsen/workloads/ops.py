@@ -1,4 +1,4 @@
-"""The operations of a history. Each is one request: invoke, send, check the answer, complete.
+"""The operations of a history. Each is one request: invoke, send, check the response, complete.
 
 Every function takes the process that asks and the link that it uses, and returns an Outcome. If
 the link is lost before the request could be sent, there is no event, and the type is "unsent".
@@ -21,7 +21,7 @@ Outcome = collections.namedtuple("Outcome", "type error value")
 
 
 def outcome(error, value, alive=()):
-    """[error] is Kafka's. [alive]: errors that refuse this request, although they are not definite
+    """[error] is Kafka's. [alive]: errors that reject this request, although they are not definite
     in general."""
     if error == 0:
         return Outcome("ok", None, value)

@@ -1,8 +1,8 @@
-"""The probe, which measures how long nobody is answered. In every place and for each node there
+"""The probe, which measures how long no request succeeds. In every place and for each node there
 is a simple consumer. It reads from this node repeatedly, whether the node leads or not, and
-commits to it while reads are answered. So the first answer of the cluster ends an outage. The
+commits to it while reads succeed. So the first response of the cluster ends an outage. The
 other workloads wait like real clients, and see a longer outage. The probe also shows whether a
-node still answers reads after another one has begun to lead.
+node still serves reads after another one has begun to lead.
 """
 
 import asyncio
@@ -37,7 +37,7 @@ class Asked:
 
     def __init__(self, world, place, group, node):
         self.world, self.place, self.group, self.node = world, place, group, node
-        self.answers = asyncio.Event()  # set while the node answers reads
+        self.is_serving = asyncio.Event()  # set while the node serves reads
 
     async def read(self, offset_s):
         """If the probe is late, it leaves out a round."""
@@ -48,16 +48,16 @@ class Asked:
             link = await self._link(link)
             found = link and await ops.fetch(process, link, self.group, [("probe", 0)], MAX_WAIT_S)
             if found and found.type == "ok":
-                self.answers.set()
+                self.is_serving.set()
             else:
-                self.answers.clear()
+                self.is_serving.clear()
             due = max(due + EVERY_S, loop.time())
             await asyncio.sleep(due - loop.time())
 
     async def commit(self):
         process, link = self.world.recorder.process(), None
         while True:
-            await self.answers.wait()
+            await self.is_serving.wait()
             link = await self._link(link)
             if link is not None:
                 row = (

@@ -45,7 +45,7 @@ class Recorder:
         self._numbers = itertools.count()
         self._ops = itertools.count()
 
-    def process(self, client="witness"):
+    def process(self, client="test-client"):
         with self.lock:
             number = self.free.pop() if self.free else next(self._numbers)
         assert number % PROCESS_STEP < PROCESS_STEP - 1, "more processes at a time than numbers"

@@ -1,5 +1,5 @@
 """Tests the test client: its state machine, its events, and both with a node that gives prepared
-answers.
+responses.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ from jepsen.workloads.fake import (
 )
 from jepsen.workloads.group_workload import GroupWorkload
 from jepsen.workloads.member import Member, Shape, assign_evenly
-from jepsen.workloads.member_state import ANSWERS, MemberState, Next
+from jepsen.workloads.member_state import ACTIONS, MemberState, Next
 from jepsen.workloads.probe import EVERY_S, Probe
 from jepsen.workloads.recorder import Recorder
 from jepsen.workloads.world import World
@@ -51,7 +51,7 @@ class MemberStateTest(unittest.TestCase):
         member_state.synced({("t", 0)})
         return member_state
 
-    def test_what_each_answer_leads_to(self):
+    def test_what_each_response_leads_to(self):
         for error, (action, is_settled, member) in {
             0: (Next.GO_ON, True, "m"),
             27: (Next.JOIN, False, "m"),
@@ -93,22 +93,22 @@ class MemberStateTest(unittest.TestCase):
 
     def test_knows_all_errors_of_a_lost_link(self):
         for reason in ("timeout", "closed", "refused", "garbled"):
-            self.assertIn(reason, ANSWERS)
+            self.assertIn(reason, ACTIONS)
 
 
 class RecorderTest(unittest.TestCase):
     def setUp(self):
-        self.book = FakeHistory()
-        self.recorder = Recorder(self.book)
+        self.history = FakeHistory()
+        self.recorder = Recorder(self.history)
 
     def test_a_number_is_retired_after_info_alone(self):
         process = self.recorder.process()
         for type_ in ("ok", "fail", "info", "ok"):
             process.invoke("fetch", {}, "n1")
             process.complete(type_, {}, "n1")
-        numbers = [event["process"] for event in self.book.events if event["type"] == "invoke"]
+        numbers = [event["process"] for event in self.history.events if event["type"] == "invoke"]
         self.assertEqual(numbers, [0, 0, 0, PROCESS_STEP])
-        self.assertEqual(unpaired(self.book.events), [])
+        self.assertEqual(unpaired(self.history.events), [])
 
     def test_one_request_at_a_time(self):
         process = self.recorder.process()
@@ -161,7 +161,7 @@ class PartsTest(unittest.TestCase):
         found = ops.classify_parts([("t", 0, 3), ("t", 1, 16)])
         self.assertEqual((found.type, found.error), ("info", 16))
 
-    def test_no_parts_is_no_answer(self):
+    def test_no_parts_is_no_response(self):
         self.assertEqual(ops.classify_parts([]).type, "info")
 
     def test_deal(self):
@@ -172,7 +172,7 @@ class PartsTest(unittest.TestCase):
 
 
 class Scripted(unittest.IsolatedAsyncioTestCase):
-    """With a node that gives prepared answers."""
+    """With a node that gives prepared responses."""
 
     async def asyncSetUp(self):
         """Gives the loop a clock that leaves out stalls of the machine. The node runs in the same
@@ -195,8 +195,8 @@ class Scripted(unittest.IsolatedAsyncioTestCase):
     async def begin(self, script):
         self.node = await Node(script).start()
         self.addAsyncCleanup(self.node.stop)
-        self.book = FakeHistory()
-        self.world = World({"n1": self.node.address}, [None], self.book, 1, workloads.Settings())
+        self.history = FakeHistory()
+        self.world = World({"n1": self.node.address}, [None], self.history, 1, workloads.Settings())
         self.link = await links.connect(self.world.place(0), "n1", self.node.address, 1.0)
         self.addCleanup(self.link.drop)
         self.process = self.world.recorder.process()
@@ -210,7 +210,7 @@ class LinkTest(Scripted):
         await self.begin({COMMIT: [committed({("t", 0): 0})]})
         found = await self.commit()
         self.assertEqual(found.type, "ok")
-        invoke, ok = self.book.events
+        invoke, ok = self.history.events
         self.assertEqual(
             invoke["value"],
             {
@@ -235,15 +235,15 @@ class LinkTest(Scripted):
                 await self.begin({COMMIT: [response]})
                 found = await self.commit()
                 self.assertEqual((found.type, found.error), wanted)
-                self.assertEqual(self.book.told(), [(wanted[0], "commit", wanted[1])])
-                self.assertEqual(unpaired(self.book.events), [])
+                self.assertEqual(self.history.outcomes(), [(wanted[0], "commit", wanted[1])])
+                self.assertEqual(unpaired(self.history.events), [])
 
     async def test_what_was_never_sent_is_no_event(self):
         await self.begin({COMMIT: [SILENCE]})
         await self.commit()
         self.assertTrue(self.link.is_lost)
         self.assertEqual((await self.commit()).type, "unsent")
-        self.assertEqual(len(self.book.events), 2)
+        self.assertEqual(len(self.history.events), 2)
 
     async def test_nobody_listens(self):
         await self.begin({})
@@ -257,9 +257,9 @@ class LinkTest(Scripted):
         await asyncio.sleep(0.05)
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
-        self.assertEqual(self.book.told(), [("info", "commit", "closed")])
+        self.assertEqual(self.history.outcomes(), [("info", "commit", "closed")])
 
-    async def test_answers_find_their_requests(self):
+    async def test_responses_find_their_requests(self):
         """Two requests are on one link, and the caller gives up the first."""
         await self.begin({COMMIT: [committed({("t", 0): 22}), committed({("t", 0): 0})]})
         other = self.world.recorder.process()
@@ -268,7 +268,7 @@ class LinkTest(Scripted):
         await asyncio.sleep(0)
         first.cancel()
         self.assertEqual((await second).type, "ok")
-        self.assertEqual(unpaired(self.book.events), [])
+        self.assertEqual(unpaired(self.history.events), [])
 
     async def test_pipelined(self):
         codes = [0, 22, 0, 25, 0]
@@ -302,7 +302,7 @@ class MemberTest(Scripted):
         else:
             self.fail(f"did not happen; the node saw {self.node.keys()}")
         await self.member.leave()
-        self.assertEqual(unpaired(self.book.events), [])
+        self.assertEqual(unpaired(self.history.events), [])
         self.assertEqual(self.world.failures, [])
 
     def joins(self):
@@ -328,8 +328,10 @@ class MemberTest(Scripted):
         self.assertEqual(self.node.keys()[:3], [JOIN, JOIN, SYNC])
         self.assertEqual(self.joins(), ["", "m"])
         self.assertEqual(self.node.keys()[-1], LEAVE)
-        self.assertEqual(self.book.told("join"), [("fail", "join", 79), ("ok", "join", None)])
-        syncs = [e for e in self.book.events if e["f"] == "sync" and e["type"] == "invoke"]
+        self.assertEqual(
+            self.history.outcomes("join"), [("fail", "join", 79), ("ok", "join", None)]
+        )
+        syncs = [e for e in self.history.events if e["f"] == "sync" and e["type"] == "invoke"]
         self.assertEqual(syncs[0]["value"]["assignments"], {"m": [["t", [0, 1]]]})
 
     async def test_joins_again_under_its_id(self):
@@ -343,7 +345,7 @@ class MemberTest(Scripted):
                     until=lambda: len(self.joins()) > 2,
                 )
                 self.assertEqual(self.joins()[2], "m")
-                self.assertIn(("fail", "heartbeat", error), self.book.told())
+                self.assertIn(("fail", "heartbeat", error), self.history.outcomes())
 
     async def test_begins_again_when_unknown(self):
         await self.live(
@@ -352,7 +354,7 @@ class MemberTest(Scripted):
         )
         self.assertEqual(self.joins()[2], "")
 
-    async def test_goes_on_after_another_coordinator(self):
+    async def test_continues_after_another_coordinator(self):
         """The member finds the coordinator again, and its group has noticed nothing."""
         for response in (heartbeat_ack(16), heartbeat_ack(15), HANG_UP, SILENCE):
             with self.subTest(response=response):
@@ -410,7 +412,7 @@ class MemberTest(Scripted):
         )
         self.assertEqual(order[0], 2)
 
-    async def test_static_members_say_no_goodbye(self):
+    async def test_static_members_send_no_leave(self):
         await self.live(
             {
                 JOIN: [joined(0, 1, "m", "m", ["m"])],
@@ -427,7 +429,7 @@ class MemberTest(Scripted):
             {**self.ENTER, HEARTBEAT: [heartbeat_ack(0)]},
             until=lambda: self.node.keys().count(HEARTBEAT) > 1,
         )
-        lives = [e["value"]["what"] for e in self.book.events if e["f"] == "life"]
+        lives = [e["value"]["what"] for e in self.history.events if e["f"] == "life"]
         self.assertEqual(lives, ["start", "close"])
         await self.begin({**self.ENTER, HEARTBEAT: [heartbeat_ack(0)]})
         member = Member(self.world, "w", self.member.shape, self.world.place(0)).start()
@@ -442,7 +444,7 @@ class MemberTest(Scripted):
         self.assertGreater(len(self.node.seen), count)
         await member.kill()
         self.assertNotIn(LEAVE, self.node.keys())
-        self.assertEqual(unpaired(self.book.events), [])
+        self.assertEqual(unpaired(self.history.events), [])
 
     async def test_killed_in_a_join(self):
         await self.begin({JOIN: [SILENCE]})
@@ -451,8 +453,8 @@ class MemberTest(Scripted):
             while JOIN not in self.node.keys():
                 await asyncio.sleep(0.01)
         await member.kill()
-        self.assertEqual(self.book.told("join"), [("info", "join", "closed")])
-        self.assertEqual(unpaired(self.book.events), [])
+        self.assertEqual(self.history.outcomes("join"), [("info", "join", "closed")])
+        self.assertEqual(unpaired(self.history.events), [])
         self.assertEqual(self.world.members, {})
 
 
@@ -465,10 +467,10 @@ class ProbeTest(Scripted):
         self.world.nodes["n2"] = silent.address
         Probe(self.world).start()
         await asyncio.sleep(10 * EVERY_S)
-        self.assertGreater(sum(event["type"] == "ok" for event in self.book.events), 6)
+        self.assertGreater(sum(event["type"] == "ok" for event in self.history.events), 6)
         self.assertEqual(set(self.node.keys()), {groups.OFFSET_FETCH, COMMIT})
         self.assertEqual(set(silent.keys()), {groups.OFFSET_FETCH})
-        self.assertIn(("info", "fetch", "timeout"), self.book.told("fetch"))
+        self.assertIn(("info", "fetch", "timeout"), self.history.outcomes("fetch"))
         self.assertEqual(self.world.failures, [])
 
 

@@ -15,7 +15,7 @@ from .recorder import Recorder
 CONNECT_S = 1.0
 BACKOFF_S = 0.1  # Kafka's retry.backoff.ms
 LOOKUP_S = 0.4  # how long a client waits for one node, since there are others to ask
-LOOKUP_AGE_S = 0.1  # an answer that is younger than this serves all that ask
+LOOKUP_AGE_S = 0.1  # a response that is younger than this serves all that ask
 
 
 class World:
@@ -78,7 +78,7 @@ class World:
         except asyncio.TimeoutError:
             return False
 
-    async def coordinator(self, place, client_id="witness"):
+    async def coordinator(self, place, client_id="test-client"):
         """A new link to the node that coordinates groups, as some node says. Waits until there is
         one."""
         while True:

@@ -356,7 +356,7 @@ def send_request(request, e, measured):
     body = make(e)
     with measured():
         if not e.send(key, version, body, is_flexible):
-            raise RuntimeError("no request was answered")
+            raise RuntimeError("no request got a response")
 
 
 for row in REQUESTS:
@@ -905,7 +905,7 @@ def upgrade_of_many(meanwhile, e, measured):
             members = e.subscribe(group, [{"names": e.topics[:10]}])
         if not members:
             raise RuntimeError("the group has not taken the member")
-        e.dismiss(group, members)
+        e.leave_all(group, members)
         with e.connect() as client:
             client.leave(group, [(member, None) for member in joined.members])
 
@@ -946,7 +946,7 @@ def _(e, measured):
         deleting = pool.submit(delete)
         members = e.subscribe(group, [{"names": e.topics[:10]}])
         deleting.result()
-    e.dismiss(group, members)
+    e.leave_all(group, members)
     with e.connect() as client:
         client.leave(group, [(member, None) for member in joined.members])
     if not members:
@@ -960,13 +960,13 @@ def _(e, measured):
     """Classic members hold every second partition, and leave one after the other. So the new member
     gets neighbours under different owner epochs."""
 
-    def go_to(partitions, answer):
+    def go_to(partitions, response):
         deadline = time.monotonic() + MAX_WAIT_S
-        while len(answer.assigned or ()) < partitions:
-            if answer.error != 0 or time.monotonic() > deadline:
-                raise RuntimeError(f"the member gets no share: error {answer.error}")
-            answer = client.send_heartbeat(group, "m", answer.epoch)
-        return answer
+        while len(response.assigned or ()) < partitions:
+            if response.error != 0 or time.monotonic() > deadline:
+                raise RuntimeError(f"the member gets no share: error {response.error}")
+            response = client.send_heartbeat(group, "m", response.epoch)
+        return response
 
     group, each = e.new_name(), 2500
     every_second = [(e.wide[0], p) for p in range(0, e.width, 2)]
@@ -979,13 +979,13 @@ def _(e, measured):
     with e.connect() as classic, consumers.Client("127.0.0.1", port, MAX_WAIT_S) as client:
         classic.sync(group, joined.generation, joined.member, assignments, "i0")
         with measured():
-            answer = client.send_heartbeat(
+            response = client.send_heartbeat(
                 group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=e.wide[:1]
             )
             for i, member in enumerate(joined.members):
-                answer = go_to(len(every_second) + each * i, answer)
+                response = go_to(len(every_second) + each * i, response)
                 classic.leave(group, [(member, None)])
-            go_to(e.width, answer)
+            go_to(e.width, response)
             client.send_heartbeat(group, "m", consumers.LEAVE)
 
 
@@ -996,7 +996,7 @@ def upgrade_of_one(make_partitions, is_taken, e, measured):
     with measured(), e.connect() as client:
         members = e.subscribe(group, [{"names": []}])
         client.leave(group, [(joined.member, None)])
-    e.dismiss(group, members)
+    e.leave_all(group, members)
     if bool(members) != is_taken:
         raise RuntimeError("the group stays classic" if is_taken else "the group was upgraded")
 
@@ -1031,7 +1031,7 @@ def _(e, measured):
             leader.sync(group, joined.generation, joined.member, assignments, "i0")
             visitors = e.subscribe(group, [{"names": []}])
             goal = e.count("core_targets") + 1
-            e.dismiss(group, visitors)
+            e.leave_all(group, visitors)
             e.until(lambda: e.count("core_targets") >= goal, "the group gets no target")
             with measured():
                 for i, (client, member) in enumerate(zip([leader, *clients], members)):
@@ -1041,7 +1041,7 @@ def _(e, measured):
                         instance=f"i{i}",
                         session_ms=LONG_MS,
                         rebalance_ms=LONG_MS,
-                        protocols=[("range", wish)],
+                        protocols=[("range", subscription)],
                     )
                 log = e.cluster.log(e.cluster.wait_leader())
                 e.until(
@@ -1050,9 +1050,9 @@ def _(e, measured):
                 )
 
     group, topic = e.new_name(), e.new_name()
-    wish = groups.subscription([topic])
+    subscription = groups.subscription([topic])
     e.add_topics([topic], 90_000)
-    joined = e.gather(group, 4999, wish, downgrade)
+    joined = e.gather(group, 4999, subscription, downgrade)
     with e.connect() as client:
         client.leave(group, [(member, None) for member in joined.members])
     delete_topics(e, [[topic]])
@@ -1187,7 +1187,7 @@ def under_lone_members(happen, e, measured):
             time.sleep(2)  # nodes free the groups meanwhile, take them over, or look at them
 
 
-for what, event in ("changes", change_leader), ("stands still", freeze), ("ends", end_leader):
+for what, event in ("changes", change_leader), ("is paused", freeze), ("ends", end_leader):
     attack(
         "ConsumerGroupHeartbeat", f"the leader {what} under 100,000 groups", is_long=True, terms=1
     )(functools.partial(under_lone_members, event))
@@ -1212,7 +1212,7 @@ def _(e, measured):
                 error, epoch, topics = heartbeat_head(*e.send(consumers.HEARTBEAT, 1, [body], True))
                 epochs[member] = epochs[member] if error else epoch
                 lacking -= {member} if topics == len(names) else set()
-        e.dismiss(group, epochs.items())
+        e.leave_all(group, epochs.items())
         return not lacking and len(epochs) == 25
 
     group, names = e.new_name(), e.topics[-10_000:]
@@ -1255,7 +1255,7 @@ def during_backup(e, step):
 
 
 class LargeGroup:
-    """A new group whose member "m" gets so large a share that its answers are only skimmed."""
+    """A new group whose member "m" gets so large a share that its responses are only skimmed."""
 
     def __init__(self, e, names):
         self.e, self.group, self.epochs = e, e.new_name(), {}
@@ -1263,7 +1263,7 @@ class LargeGroup:
         self.join("m")
 
     def send_heartbeat(self, member, **more):
-        """Returns how many topics the assignment has; None: the answer has none."""
+        """Returns how many topics the assignment has; None: the response has none."""
 
         def is_served():
             body = consumers.heartbeat(self.group, member, self.epochs[member], **more)
@@ -1282,14 +1282,14 @@ class LargeGroup:
         self.send_heartbeat(member, **self.whole)
 
     def assignment(self):
-        """Reads a whole answer, which is slow."""
+        """Reads a whole response, which is slow."""
         port = self.e.cluster.ports[self.e.cluster.wait_leader()]
         with consumers.Client("127.0.0.1", port, MAX_WAIT_S) as client:
-            answer = client.send_heartbeat(self.group, "m", self.epochs["m"], **self.whole)
-        if answer.error != 0:
-            raise RuntimeError(f"the member gets error {answer.error}")
-        self.epochs["m"] = answer.epoch
-        return answer.assigned
+            response = client.send_heartbeat(self.group, "m", self.epochs["m"], **self.whole)
+        if response.error != 0:
+            raise RuntimeError(f"the member gets error {response.error}")
+        self.epochs["m"] = response.epoch
+        return response.assigned
 
     def report(self, count):
         """The member must have so many shards, and says that it has them."""
@@ -1309,7 +1309,7 @@ class LargeGroup:
         during_backup(e, lambda: self.send_heartbeat("m", owned=[]))
         self.join("m")
         self.send_heartbeat("m")
-        e.dismiss(group, self.epochs.items())
+        e.leave_all(group, self.epochs.items())
 
 
 @attack(
@@ -1374,7 +1374,7 @@ def lose_topics(large, lists, _):
     for some in reversed(lists):
         delete_topics(large.e, [some])
         large.send_heartbeat("m")
-    large.e.dismiss(large.group, large.epochs.items())
+    large.e.leave_all(large.group, large.epochs.items())
 
 
 for what, then in (
@@ -1413,16 +1413,16 @@ def _(e, measured):
         time.sleep(3)  # the group gets its target
         kept = sorted(first.assigned)[1::2]
         with measured():
-            answer = client.send_heartbeat(group, "m", first.epoch, owned=kept)
+            response = client.send_heartbeat(group, "m", first.epoch, owned=kept)
             deadline = time.monotonic() + MAX_WAIT_S
-            while answer.epoch == first.epoch and time.monotonic() < deadline:
-                answer = client.send_heartbeat(group, "m", first.epoch, owned=kept)
-            client.send_heartbeat(group, "m", answer.epoch, owned=kept)
+            while response.epoch == first.epoch and time.monotonic() < deadline:
+                response = client.send_heartbeat(group, "m", first.epoch, owned=kept)
+            client.send_heartbeat(group, "m", response.epoch, owned=kept)
             time.sleep(0.5)
         client.send_heartbeat(group, "m", consumers.LEAVE)
     delete_topics(e, [[name]])
-    if answer.epoch <= first.epoch or len(answer.assigned or []) != len(kept):
-        raise RuntimeError(f"the member does not lose them in time: error {answer.error}")
+    if response.epoch <= first.epoch or len(response.assigned or []) != len(kept):
+        raise RuntimeError(f"the member does not lose them in time: error {response.error}")
 
 
 def split_all(e, topic, count):
@@ -1452,14 +1452,16 @@ def await_assignment(e, group, names, holds):
     """A member joins, and leaves when [holds] is true of its partitions."""
     port = e.cluster.ports[e.cluster.wait_leader()]
     with consumers.Client("127.0.0.1", port, MAX_WAIT_S) as client:
-        answer = client.send_heartbeat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=names)
+        response = client.send_heartbeat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=names)
         deadline = time.monotonic() + 30
-        while not answer.error and not holds(answer.assigned or []) and time.monotonic() < deadline:
+        while (
+            not respond.error and not holds(response.assigned or []) and time.monotonic() < deadline
+        ):
             time.sleep(0.05)
-            answer = client.send_heartbeat(group, "m", answer.epoch)
+            response = client.send_heartbeat(group, "m", response.epoch)
         client.send_heartbeat(group, "m", consumers.LEAVE)
-    if not holds(answer.assigned or []):
-        raise RuntimeError(f"the member does not get its assignment: error {answer.error}")
+    if not holds(response.assigned or []):
+        raise RuntimeError(f"the member does not get its assignment: error {response.error}")
 
 
 @attack(
@@ -1550,31 +1552,31 @@ def _(e, measured):
     body = compact_array([compact_string(group)]) + b"\0" + tags()
     port = e.cluster.ports[e.cluster.wait_leader()]
     with consumers.Client("127.0.0.1", port, MAX_WAIT_S) as client:
-        answer, changes = (
+        response, changes = (
             client.send_heartbeat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=[]),
             0,
         )
         with measured(), concurrent.futures.ThreadPoolExecutor(1) as pool:
             described = pool.submit(e.send, consumers.DESCRIBE, 1, body, True)
-            while not described.done() and answer.error == 0:
+            while not described.done() and response.error == 0:
                 changes += 1
-                answer = client.send_heartbeat(
-                    group, "m", answer.epoch, rebalance_ms=LONG_MS - changes
+                response = client.send_heartbeat(
+                    group, "m", response.epoch, rebalance_ms=LONG_MS - changes
                 )
             described.result()
-    e.dismiss(group, [*members, ("m", 0)])
-    if answer.error != 0 or changes < AT_ONCE:
-        raise RuntimeError(f"the group has changed {changes} times, with error {answer.error}")
+    e.leave_all(group, [*members, ("m", 0)])
+    if response.error != 0 or changes < AT_ONCE:
+        raise RuntimeError(f"the group has changed {changes} times, with error {response.error}")
 
 
-def life_of_subscribers(make_wishes, e, measured):
-    group, topic, wishes = e.new_name(), "t" + e.new_name(), make_wishes(e)
+def life_of_subscribers(make_subscriptions, e, measured):
+    group, topic, subscriptions = e.new_name(), "t" + e.new_name(), make_subscriptions(e)
     with measured():
-        members = e.subscribe(group, wishes)
+        members = e.subscribe(group, subscriptions)
         e.add_topics([topic], 1)
         e.send(consumers.HEARTBEAT, 1, [consumers.heartbeat(group, *m) for m in members], True)
         time.sleep(2 / e.divisor)  # matches and targets are computed once a second
-    e.dismiss(group, members)
+    e.leave_all(group, members)
     delete_topics(e, [[topic]])
 
 
@@ -1593,17 +1595,17 @@ def life_of_owner(regex, e, measured):
     """As real clients do, the member names topics in no order, and reports what it owns. An
     expression gives it as many as group.consumer.max.member.topics allows."""
 
-    def send_heartbeat(epoch, **wish):
-        answer = client.send_heartbeat(group, "m", epoch, **wish)
-        if answer.error != 0:
-            raise RuntimeError(f"its heartbeat is rejected with error {answer.error}")
-        return answer
+    def send_heartbeat(epoch, **subscription):
+        response = client.send_heartbeat(group, "m", epoch, **subscription)
+        if response.error != 0:
+            raise RuntimeError(f"its heartbeat is rejected with error {response.error}")
+        return response
 
-    def go_to(partitions, answer, owned):
-        while len(owned := owned if answer.assigned is None else answer.assigned) != partitions:
+    def go_to(partitions, response, owned):
+        while len(owned := owned if response.assigned is None else response.assigned) != partitions:
             time.sleep(0.05)
-            answer = send_heartbeat(answer.epoch, owned=owned)
-        return send_heartbeat(answer.epoch, owned=owned), owned
+            response = send_heartbeat(response.epoch, owned=owned)
+        return send_heartbeat(response.epoch, owned=owned), owned
 
     group, names = e.new_name(), random.sample(e.topics, e.part(10_000))
     first, then = (
@@ -1613,10 +1615,10 @@ def life_of_owner(regex, e, measured):
     )
     port = e.cluster.ports[e.cluster.wait_leader()]
     with measured(), consumers.Client("127.0.0.1", port, MAX_WAIT_S) as client:
-        answer, owned = go_to(
+        response, owned = go_to(
             len(names), send_heartbeat(0, rebalance_ms=LONG_MS, owned=[], **first), ()
         )
-        go_to(len(names) - (1000 if regex else 1), send_heartbeat(answer.epoch, **then), owned)
+        go_to(len(names) - (1000 if regex else 1), send_heartbeat(response.epoch, **then), owned)
         send_heartbeat(consumers.LEAVE)
 
 
@@ -1645,7 +1647,7 @@ def _(e, measured):
         for member in members:
             body = consumers.heartbeat(group, *member, rebalance_ms=LONG_MS, regex="t0.*", owned=[])
             e.send(consumers.HEARTBEAT, 1, [body] * 64, True)
-    e.dismiss(group, members)
+    e.leave_all(group, members)
 
 
 @attack("ConsumerGroupHeartbeat", "50 groups bring a slow expression each")
@@ -1662,18 +1664,20 @@ def _(e, measured):
             True,
         )
     for group in names:
-        e.dismiss(group, [("m", 0)])
+        e.leave_all(group, [("m", 0)])
 
 
 def classic_among_subscribers(make_names, e, measured):
     group = e.new_name()
     members = e.subscribe(group, [{"names": []}])
-    wish = groups.subscription(make_names(e))
+    subscription = groups.subscription(make_names(e))
     with measured(), e.connect() as client:
-        joined = client.join(group, instance="i", session_ms=LONG_MS, protocols=[("range", wish)])
+        joined = client.join(
+            group, instance="i", session_ms=LONG_MS, protocols=[("range", subscription)]
+        )
         client.sync(group, joined.generation, joined.member, {}, "i")
         client.leave(group, [(joined.member, None)])
-    e.dismiss(group, members)
+    e.leave_all(group, members)
     if joined.error != 0:
         raise RuntimeError(f"its join is rejected with error {joined.error}")
 
@@ -1693,7 +1697,7 @@ def _(e, measured):
     members = e.subscribe(group, [{"names": e.topics[: e.part(10_000)]}])
     with measured():
         e.send(consumers.DESCRIBE, 0, compact_array([compact_string(group)] * 16) + b"\0\0", True)
-    e.dismiss(group, members)
+    e.leave_all(group, members)
 
 
 # The admin port
@@ -1956,7 +1960,7 @@ def _(e, measured):
         measured,
         *(f"/v1/groups/{group}{page}?limit=500" for page in ("", "/owners", "/offsets")),
     )
-    e.dismiss(group, members)
+    e.leave_all(group, members)
 
 
 @attack("admin", "GET offsets with 4 kB of metadata each", is_sliced=True)

@@ -73,11 +73,11 @@ class KafkaState(LargeState):
         """Sends to the listener and to the endpoint, where the gateway handles the API."""
         actions = next(actions for known, actions in ROUTES.values() if known == key)
         for way, connect in zip(actions, (self.connect, self.at_endpoint)):
-            twin = copy.copy(self)
-            twin.connect = connect
-            if way not in ("LOCAL", "CLOSE") and not twin.send(key, version, bodies, is_flexible):
-                raise RuntimeError("no request was answered")
-            self.closed = twin.closed
+            clone = copy.copy(self)
+            clone.connect = connect
+            if way not in ("LOCAL", "CLOSE") and not clone.send(key, version, bodies, is_flexible):
+                raise RuntimeError("no request got a response")
+            self.closed = clone.closed
 
     def listing(self, names, is_look=False):
         """A response to Metadata v1, or to the leader's refresh. Only the wide topics have more

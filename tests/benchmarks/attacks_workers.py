@@ -26,9 +26,9 @@ OWNERS = "/v1/groups/{group}/owners"
 
 
 def ask(e, method, path, body=None, expected=(200, 204)):
-    """Returns the text of the answer."""
+    """Returns the text of the response."""
 
-    def answer():
+    def attempt():
         port = e.cluster.workers_ports[e.cluster.wait_leader()]
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, MAX_WAIT_S)) as link:
             link.request(
@@ -42,7 +42,7 @@ def ask(e, method, path, body=None, expected=(200, 204)):
         return got[0] != 503
 
     got = []
-    e.until(answer, f"{method} {path} is not served")
+    e.until(attempt, f"{method} {path} is not served")
     if got[0] not in expected:
         raise RuntimeError(f"{method} {path}: {got[0]} {got[1][:200]}")
     return got[1]
@@ -62,7 +62,7 @@ class Worker:
             self.send_heartbeat(delta=True)
 
     def send_heartbeat(self, **more):
-        told = json.loads(
+        response = json.loads(
             ask(
                 self.e,
                 "PUT",
@@ -70,9 +70,9 @@ class Worker:
                 {"version": self.version, "wait_ms": 0, **more},
             )
         )
-        self.version = told["version"]
-        self.shards |= told.get("shards", {})
-        return told
+        self.version = response["version"]
+        self.shards |= response.get("shards", {})
+        return response
 
     def leave(self):
         ask(self.e, "DELETE", MEMBER.format(**self.who))
@@ -131,30 +131,30 @@ def _(e, measured):
         )
 
     def step():
-        told.update(release={}, shards={})
-        told.update(send_heartbeat(first, told["version"], released=asked.copy()))
+        response.update(release={}, shards={})
+        response.update(send_heartbeat(first, response["version"], released=asked.copy()))
         asked.clear()
-        asked.update(told["release"])
+        asked.update(response["release"])
         return asked
 
     group, first, second = e.new_name(), uuid.uuid4(), uuid.uuid4()
     with between_sealed(e) as names, measured():
-        told, asked, far_apart, count = {"version": 0}, {}, {}, 0
+        response, asked, far_apart, count = {"version": 0}, {}, {}, 0
         while count < len(names) * e.width // 2:
             step()
-            count += len(told["shards"])
-            far_apart.update(list(told["shards"].items())[::100])
+            count += len(response["shards"])
+            far_apart.update(list(response["shards"].items())[::100])
         stale = {shard: at["owner_epoch"] + 1 for shard, at in far_apart.items()}
         send_heartbeat(
             first,
-            told["version"],
+            response["version"],
             released=stale,
             load=dict.fromkeys(far_apart, 1),
             offsets={shard: {"owner_epoch": epoch, "offset": 1} for shard, epoch in stale.items()},
         )
         send_heartbeat(
             first,
-            told["version"],
+            response["version"],
             released={shard: at["owner_epoch"] for shard, at in far_apart.items()},
         )
         send_heartbeat(first, 0)
@@ -207,7 +207,7 @@ def _(e, measured):
 @attack("admin", "POST /v1/groups/{group}/offsets, of 500 paused shards of 500 workers")
 def _(e, measured):
     def send_heartbeat(path):
-        told = ask(
+        response = ask(
             e,
             "PUT",
             path,
@@ -219,8 +219,8 @@ def _(e, measured):
                 "released": asked.get(path, {}),
             },
         )
-        asked[path] = json.loads(told).get("release", {})
-        return len(json.loads(told).get("shards", {}))
+        asked[path] = json.loads(response).get("release", {})
+        return len(json.loads(response).get("shards", {}))
 
     topic, group, count, asked = e.new_name(), e.new_name(), e.part(500), {}
     e.add_topics([topic], count)

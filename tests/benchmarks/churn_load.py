@@ -92,10 +92,10 @@ class Workload:
     # Requests
 
     def send(self, port, method, target, body=None):
-        answer = http_api.send(port, method, target, body)
-        if answer.status >= 300:
-            raise Unexpected(f"{method}: {answer.status} {(answer.json or {}).get('error')}")
-        return answer.json
+        response = http_api.send(port, method, target, body)
+        if response.status >= 300:
+            raise Unexpected(f"{method}: {response.status} {(response.json or {}).get('error')}")
+        return response.json
 
     def any_node(self):
         return secrets.choice(self.cluster.ids)
@@ -160,7 +160,7 @@ class Workload:
         with self.connect(name) as client:
             member = str(uuid.uuid4())
             topics = {"names": [topic]} if n % 2 else {"regex": f"{topic}|{name}"}
-            told = expect(
+            response = expect(
                 client.send_heartbeat(
                     group,
                     member,
@@ -175,11 +175,11 @@ class Workload:
             )
             for _ in range(3):
                 yield
-                told = expect(
-                    client.send_heartbeat(group, member, told.epoch, owned=told.assigned),
+                response = expect(
+                    client.send_heartbeat(group, member, response.epoch, owned=response.assigned),
                     "heartbeat",
                 )
-            client.commit_at(group, member, told.epoch, {(topic, 0): n})
+            client.commit_at(group, member, response.epoch, {(topic, 0): n})
             if n % 16:
                 expect(client.send_heartbeat(group, member, consumers.LEAVE), "leave")
 
@@ -194,13 +194,13 @@ class Workload:
             client.join_begin(group, member, **options)
             while not select.select([client.socket], [], [], 0)[0]:
                 yield
-            told = expect(client.join_end(), "join")
-            identity = (told.generation, told.member)
-            assigned = {told.member: groups.assignment([("jobs", 0)])}
+            response = expect(client.join_end(), "join")
+            identity = (response.generation, response.member)
+            assigned = {response.member: groups.assignment([("jobs", 0)])}
             expect(client.sync(group, *identity, assigned, instance), "sync")
             expect(client.commit(group, {("jobs", 0): self.round}, *identity, instance), "commit")
             if is_leaving:
-                expect(client.leave(group, [(told.member, instance)]), "leave")
+                expect(client.leave(group, [(response.member, instance)]), "leave")
 
     # Lifecycles within the permanent groups and topics
 

@@ -3,7 +3,7 @@
  *     LD_PRELOAD=libclock_skip.so CLOCK_SKIP_FILE=/path rosterd …
  *
  * The file has the seconds to add, in 8 bytes in the machine's order. It is mapped into memory;
- * libfaketime would read it on every call, which takes most of a node's processor time. */
+ * libfaketime would read it on every call, which takes most of a node's CPU time. */
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <stdint.h>

@@ -6,7 +6,7 @@ peers while its clients still reach it.
         cluster.isolate(leader)
         cluster.heal(leader)
 
-Each node has two cables, one to the clients' bridge, where this process is as well, and one to
+Each node has two links, one to the clients' bridge, where this process is as well, and one to
 the peers' bridge. Isolating a node unplugs the latter. The kernel then behaves as with a broken
 switch: packets vanish, and connections stay. Nothing outside this process's own network
 namespace changes, and everything disappears with the process. Needs root.
@@ -69,9 +69,9 @@ class Lab(Cluster):
             ("clients", self.client_address(i)),
             ("peers", self.peer_address(i)),
         ):
-            cable = f"{bridge}{i}"
-            ip("link", "add", cable, "type", "veth", "peer", "name", bridge, "netns", holder.pid)
-            ip("link", "set", cable, "master", bridge, "up")
+            link = f"{bridge}{i}"
+            ip("link", "add", link, "type", "veth", "peer", "name", bridge, "netns", holder.pid)
+            ip("link", "set", link, "master", bridge, "up")
             self._in(i, "ip", "address", "add", f"{address}/24", "dev", bridge)
             self._in(i, "ip", "link", "set", bridge, "up")
 

@@ -88,9 +88,9 @@ class LargeState:
         self.groups = [f"g{i}" for i in range(self.part(200_000))]  # with one offset each
         self.names = 0
         self.absent = set()  # nodes that are meant to end
-        # the longest loop iteration that count() was told; a node tells each only once
+        # the longest loop iteration that count() received; a node tells each only once
         self.iteration_us = 0
-        self.closed = 0  # connections that the node closed instead of answering
+        self.closed = 0  # connections that the node closed instead of responding
 
     def part(self, number):
         return number // self.divisor
@@ -128,9 +128,9 @@ class LargeState:
         return [response for response in responses if response is not None]
 
     def count(self, what, node=None):
-        said = status.ask(self.cluster, node or self.cluster.wait_leader(), MAX_WAIT_S)
-        self.iteration_us = max(self.iteration_us, said["longest_iteration_cpu_us"])
-        return said[what]
+        reported = status.ask(self.cluster, node or self.cluster.wait_leader(), MAX_WAIT_S)
+        self.iteration_us = max(self.iteration_us, reported["longest_iteration_cpu_us"])
+        return reported[what]
 
     @contextlib.contextmanager
     def restarting(self, node):
@@ -243,8 +243,8 @@ class LargeState:
         if error != 0:
             raise RuntimeError(f"{group} takes no assignment: error {error}")
 
-    def subscribe(self, group, wishes):
-        """Lets a member join a KIP-848 group for each of [wishes], which are arguments of
+    def subscribe(self, group, subscriptions):
+        """Lets a member join a KIP-848 group for each of [subscriptions], which are arguments of
         consumers.heartbeat(). Returns (member, epoch) pairs."""
 
         def send_heartbeat(response):
@@ -253,14 +253,16 @@ class LargeState:
             return None if error else (response.compact_string(), response.int32())
 
         bodies = [
-            consumers.heartbeat(group, self.new_name(), 0, rebalance_ms=LONG_MS, owned=[], **wish)
-            for wish in wishes
+            consumers.heartbeat(
+                group, self.new_name(), 0, rebalance_ms=LONG_MS, owned=[], **subscription
+            )
+            for subscription in subscriptions
         ]
         return list(
             filter(None, map(send_heartbeat, self.send(consumers.HEARTBEAT, 1, bodies, True)))
         )
 
-    def dismiss(self, group, members):
+    def leave_all(self, group, members):
         self.send(
             consumers.HEARTBEAT,
             1,

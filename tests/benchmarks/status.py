@@ -22,7 +22,7 @@ def ask(cluster, i, timeout_s=10.0):
                 fields = dict(re.findall(r"(\w+)=(\S+)", line))
                 return {k: int(v) if v.isdigit() else v for k, v in fields.items()}
         time.sleep(0.02)
-    raise ClusterError(f"node {i} says nothing of itself\n" + cluster.tails())
+    raise ClusterError(f"node {i} logs no status line\n" + cluster.tails())
 
 
 def wait_equal(cluster, timeout_s=60.0):
@@ -30,11 +30,11 @@ def wait_equal(cluster, timeout_s=60.0):
     Returns the common index."""
     deadline = time.monotonic() + timeout_s * timing.TIMEOUT_FACTOR
     while True:
-        said = {i: ask(cluster, i) for i in cluster.alive()}
-        if len({s["index"] for s in said.values()}) == 1:
-            if len({s["state_hash"] for s in said.values()}) != 1:
-                raise ClusterError(f"states differ at one index: {said}")
-            return next(iter(said.values()))["index"]
+        reported = {i: ask(cluster, i) for i in cluster.alive()}
+        if len({s["index"] for s in reported.values()}) == 1:
+            if len({s["state_hash"] for s in reported.values()}) != 1:
+                raise ClusterError(f"states differ at one index: {reported}")
+            return next(iter(reported.values()))["index"]
         if time.monotonic() > deadline:
-            raise ClusterError(f"nodes do not reach the same index: {said}\n" + cluster.tails())
+            raise ClusterError(f"nodes do not reach the same index: {reported}\n" + cluster.tails())
         time.sleep(0.1)

@@ -17,7 +17,7 @@ CORE, LOG = ("cluster", "coordinators"), ("cluster", "guard")
 OWNERS = ("subscribers", "mixed")
 
 BUGS = {
-    1: Bug("OffsetCommit is answered when it is proposed, not when it is applied", CORE),
+    1: Bug("OffsetCommit gets its response when it is proposed, not when it is applied", CORE),
     2: Bug("a write to the log counts as done before it is on the disk", LOG),
     3: Bug("term and vote are not written down", LOG),
     4: Bug(
@@ -25,13 +25,13 @@ BUGS = {
     ),
     5: Bug("a new leader serves before its barrier has committed", CORE),
     6: Bug("OffsetCommit does not check generation and member", CORE),
-    7: Bug("JoinGroup is answered before the generation is committed", CORE),
+    7: Bug("JoinGroup gets its response before the generation is committed", CORE),
     8: Bug("a new leader does not re-arm the sessions", CORE),
     9: Bug("sessions end by the wall clock", ("cluster",)),
     10: Bug("apply depends on an address", CORE),
     11: Bug("a snapshot leaves out a field", CORE),
     12: Bug("a JoinGroup that is sent again makes a second member", CORE),
-    13: Bug("SyncGroup answers with somebody else's assignment", CORE),
+    13: Bug("SyncGroup responds with somebody else's assignment", CORE),
     14: Bug("an unknown outcome is reported as a failure", CORE),
     15: Bug("a deposed leader forgets its delayed requests", CORE),
     16: Bug("offsets of a group with members expire", CORE),
@@ -54,8 +54,8 @@ BUGS = {
     33: Bug("a node does not save its epoch", ("config_epochs",)),
     34: Bug("the voters of the old epoch stay in the new one", ("config_epochs",)),
     60: Bug("a release counts whatever owner epoch it names", ("workers",)),
-    61: Bug("a lease counts from the answer, not from the heartbeat", ("workers",)),
-    62: Bug("a heartbeat is answered without a proof that the node leads", ("workers",)),
+    61: Bug("a lease counts from the response, not from the heartbeat", ("workers",)),
+    62: Bug("a heartbeat gets its response without a proof that the node leads", ("workers",)),
     63: Bug("a removed worker loses its shards at once", ("workers",)),
     64: Bug("a topic that is made again does not wait for the old one's workers", ("workers",)),
     70: Bug("a proof of SCRAM is compared by length 0", ("logins",)),

@@ -100,6 +100,6 @@ def check_version(bug, rosterd):
 
 
 def cpu_s():
-    """The processor time of all children so far. A busy machine does not change it."""
+    """The CPU time of all children so far. A busy machine does not change it."""
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     return used.ru_utime + used.ru_stime

@@ -1,7 +1,7 @@
 """Takes out each rule and expects its tests to fail; tests/mutation/run --rules.
 
 First it makes sure that the same tests pass while nothing is missing. Each test has a budget of
-processor time.
+CPU time.
 """
 
 import os

@@ -12,10 +12,10 @@ struct append {
     struct raft_io_append *inner;  /* the library's */
     raft_io_append_cb cb;
     struct disk *disk;
-    /* copies, because the library frees its own when it is told that they are written */
+    /* copies, because the library frees its own when it learns that they are written */
     struct raft_entry *entries;
     unsigned n;
-    bool is_told;  /* the library believes that they are written */
+    bool is_acked; /* the library believes that they are written */
     bool is_begun; /* the disk has them */
     struct append *next;
 };
@@ -79,11 +79,11 @@ static void tell_all(struct disk *disk)
 {
     struct append *append = disk->appends;
     while (append != NULL) {
-        if (append->is_told) {
+        if (append->is_acked) {
             append = append->next;
             continue;
         }
-        append->is_told = true;
+        append->is_acked = true;
         append->cb(append->inner, 0);
         append = disk->appends; /* the library may have submitted further writes, or ended some */
     }
@@ -97,7 +97,7 @@ static void written(struct raft_io_append *request, int status)
         at = &(*at)->next;
     }
     *at = append->next;
-    if (!append->is_told) {
+    if (!append->is_acked) {
         append->cb(append->inner, status);
     }
     for (unsigned i = 0; i < append->n; i++) {

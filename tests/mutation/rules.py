@@ -179,12 +179,12 @@ RULES = {
     2204: part("R20", "ListGroups on a follower is an error", "scenario.roles.follower"),
     2205: part(
         "R20",
-        "topic requests on a follower are not told to look for the controller",
+        "topic requests on a follower are not redirected to the controller",
         "scenario.roles.follower",
     ),
-    2206: part("R20", "followers do not answer Fetch", "local.unit"),
+    2206: part("R20", "followers do not serve Fetch", "local.unit"),
     2207: part(
-        "R20", "group requests are not told that there is no leader", "scenario.roles.follower"
+        "R20", "group requests do not report that there is no leader", "scenario.roles.follower"
     ),
     2211: part(
         "R21",
@@ -213,7 +213,7 @@ RULES = {
     2237: part("R23", "a disk that has lost entries stays listed", "raftlog.unit"),
     2238: part("R23", "nodes of two clusters with one name mix their logs", "raftlog.unit"),
     2241: part(
-        "R24", "an early answer without news needs no proof", "scenario.worker.read_barrier"
+        "R24", "an early response without news needs no proof", "scenario.worker.read_barrier"
     ),
     2242: part("R24", "a short session ends before its margin", "scenario.worker.lease_length"),
     2251: part("R25", "a delta builds on the version of a former member", "scenario.worker.late"),
@@ -229,7 +229,7 @@ RULES = {
     2274: part("R27", "a leader that settles accepts any heartbeat", "scenario.access.members"),
     2275: part("R27", "a request is denied by state that may be old", "scenario.access.members"),
     2276: part(
-        "R27", "a member is told of a topic that it may not describe", "scenario.access.patterns"
+        "R27", "a member learns of a topic that it may not describe", "scenario.access.patterns"
     ),
     2277: part(
         "R27", "an expression without a witness matches everything", "scenario.access.patterns"
@@ -262,7 +262,7 @@ RULES = {
         "gateway.offsets RosterDowntime",
     ),
     2301: part("R30", "a mark does not check its member", "scenario.cutover.transactions"),
-    2302: part("R30", "an answer from before a mark settles it", "scenario.cutover.transactions"),
+    2302: part("R30", "a response from before a mark settles it", "scenario.cutover.transactions"),
     2303: part(
         "R30", "a partition is marked that the mirror owes", "scenario.cutover.transactions"
     ),

@@ -118,7 +118,7 @@ class Edits(unittest.TestCase):
         self.assertIn("\n i();\n", edits.plant(two, self.tree())["a.c"])
         self.assertEqual(edits.misfits(two, self.tree()), [])
 
-    def test_each_misfit_is_told(self):
+    def test_each_misfit_is_reported(self):
         three = edits.parse("7 a.c: one\n- x\n\n7 b.c: two\n- x\n\n8 a.c: three\n- g();\n")
         self.assertEqual(
             edits.misfits(three, self.tree()),

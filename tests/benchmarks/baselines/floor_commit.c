@@ -5,9 +5,10 @@
  *     floor_commit leader FILE PORT FOLLOWER_PORT FOLLOWER_PORT
  *
  * The leader takes all requests that it can read and sends the batch to both followers. It writes
- * the batch to its own file, and answers when it and one follower have it on disk. Files are filled
- * with zeros before, and written with O_DIRECT and O_DSYNC, which is the fastest way to be durable.
- * A response has 37 bytes, like OffsetCommit's for one partition, but its list of topics is empty.
+ * the batch to its own file, and responds when it and one follower have it on disk. Files are
+ * filled with zeros before, and written with O_DIRECT and O_DSYNC, which is the fastest way to be
+ * durable. A response has 37 bytes, like OffsetCommit's for one partition, but its list of topics
+ * is empty.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -237,7 +238,7 @@ static size_t read_client(struct client *client, size_t batch_len)
     return take_requests(client, batch_len);
 }
 
-static void answer(struct client *client)
+static void respond(struct client *client)
 {
     static uint8_t responses[RESPONSES_MAX * RESPONSE_BYTES];
     for (size_t i = 0; i < client->pending; i++) {
@@ -326,7 +327,7 @@ static _Noreturn void lead(struct disk disk, const char *port, const int followe
         write_batch(&disk, iteration.len);
         wait_for_one(followers, acks, ++batches);
         for (size_t i = 0; i < iteration.waiting_count; i++) {
-            answer(iteration.waiting[i]);
+            respond(iteration.waiting[i]);
         }
     }
 }

@@ -1,5 +1,5 @@
 /* The least that a request costs: a bare server on libuv that reads frames, looks up one row and
- * answers, without protocol, groups or log. The costs of rosterd's heartbeats are compared with
+ * responds, without protocol, groups or log. The costs of rosterd's heartbeats are compared with
  * this.
  *
  *     floor_echo PORT [RESPONSE_BYTES]
@@ -57,7 +57,7 @@ static uint64_t hash(const uint8_t *data, size_t len)
     return h ^ (h >> 29);
 }
 
-static void answer(const uint8_t *request, size_t len, uint8_t *response)
+static void respond(const uint8_t *request, size_t len, uint8_t *response)
 {
     uint64_t key = hash(request + HEADER_BYTES, len - HEADER_BYTES);
     struct row *row = &rows[key % ROWS];
@@ -135,7 +135,7 @@ static void on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
     size_t out = 0;
     long frame;
     while ((frame = frame_bytes(client->input + at, client->len - at)) > 0) {
-        answer(client->input + at, (size_t)frame, output + out);
+        respond(client->input + at, (size_t)frame, output + out);
         at += (size_t)frame;
         out += response_bytes;
     }

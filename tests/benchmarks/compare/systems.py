@@ -307,7 +307,7 @@ CREATE TABLE shards (name text PRIMARY KEY, owner text, committed bigint) WITH (
     def start(self):
         need("libpq5", "libicu72", "libxml2", "libsystemd0", "tzdata")
         programs = self.unpack("postgresql-15") / "lib/postgresql/15/bin"
-        user = "nobody" if os.geteuid() == 0 else None  # it refuses to run as root
+        user = "nobody" if os.geteuid() == 0 else None  # it does not run as root
         if user:
             shutil.chown(self.directory, user)
         options = {"user": user, "cwd": self.directory, "stderr": subprocess.STDOUT}

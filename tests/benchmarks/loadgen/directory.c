@@ -56,19 +56,19 @@ void directory_close(struct directory *directory)
 
 /* ---- Questions ---- */
 
-static void tell_address(const struct directory_question *question,
-                         const struct find_coordinator_response_coordinator *answer)
+static void report_address(const struct directory_question *question,
+                           const struct find_coordinator_response_coordinator *coordinator)
 {
     char host[HOST_BYTES_MAX];
     struct sockaddr_in address;
-    ensure(answer->host.len < sizeof host);
-    memcpy(host, answer->host.data, answer->host.len);
-    host[answer->host.len] = '\0';
-    ensure(uv_ip4_addr(host, answer->port, &address) == 0);
+    ensure(coordinator->host.len < sizeof host);
+    memcpy(host, coordinator->host.data, coordinator->host.len);
+    host[coordinator->host.len] = '\0';
+    ensure(uv_ip4_addr(host, coordinator->port, &address) == 0);
     question->found(question->ctx, 0, &address);
 }
 
-static void on_answer(void *ctx, const struct link_outcome *outcome)
+static void on_response(void *ctx, const struct link_outcome *outcome)
 {
     struct directory_question *question = ctx;
     if (outcome->end != LINK_RESPONSE) {
@@ -81,11 +81,11 @@ static void on_answer(void *ctx, const struct link_outcome *outcome)
     }
     const struct find_coordinator_response *response = outcome->response;
     ensure(response->coordinators_count == 1);
-    const struct find_coordinator_response_coordinator *answer = &response->coordinators[0];
-    if (answer->error_code != 0) {
-        question->found(question->ctx, answer->error_code, NULL);
+    const struct find_coordinator_response_coordinator *coordinator = &response->coordinators[0];
+    if (coordinator->error_code != 0) {
+        question->found(question->ctx, coordinator->error_code, NULL);
     } else {
-        tell_address(question, answer);
+        report_address(question, coordinator);
     }
 }
 
@@ -109,7 +109,7 @@ void directory_ask(struct directory *directory,
                               .version = FIND_VERSION,
                               .body = &request,
                               .timeout_ms = directory->timeout_ms,
-                              .done = on_answer,
+                              .done = on_response,
                               .ctx = question,
                           });
 }

@@ -39,7 +39,7 @@ bool directory_init(struct directory *directory,
 void directory_close(struct directory *directory);
 
 /* If [error] is 0, the coordinator is at [address]. Otherwise it is Kafka's error code, or -1 if
- * the node did not answer; the member asks again after a pause. */
+ * the node did not respond; the member asks again after a pause. */
 typedef void directory_found(void *ctx, int error, const struct sockaddr_in *address);
 
 struct directory_question {

@@ -78,8 +78,8 @@ static void on_verified(void *ctx, const struct verify_result *result)
     printf("must_be_zero evicted=%llu\n", (unsigned long long)result->evicted);
     printf("must_be_zero unstable=%d\n",
            run->population->options.members - run->population->stable);
-    printf("finished members=%llu open_debts=%llu\n", (unsigned long long)result->members,
-           (unsigned long long)link_debts().open);
+    printf("finished members=%llu abandoned_open=%llu\n", (unsigned long long)result->members,
+           (unsigned long long)link_abandoned().open);
     run->is_clean &= result->evicted == 0 && population_is_stable(run->population) &&
                      run_metrics_is_clean(&run->population->watch);
     uv_stop(run->population->loop);
@@ -97,7 +97,7 @@ static bool is_ready(const struct failover *run)
         return true;
     }
     bool gives_up = (uv_hrtime() - run->calm_since_ns) / 1000000 > CALM_MAX_MS;
-    return gives_up || (population_is_stable(run->population) && link_debts().open == 0);
+    return gives_up || (population_is_stable(run->population) && link_abandoned().open == 0);
 }
 
 static void on_wait_tick(uv_timer_t *timer)

@@ -5,7 +5,7 @@
  *   fault KIND [NS]   a fault happens (at that time of the monotonic clock); a line follows when
  *                     all have recovered from it
  *   status            prints whether all members are stable
- *   verify            holds commits back, reads all offsets, goes on
+ *   verify            holds commits back, reads all offsets, continues
  *   hold, resume      nothing is committed and nobody comes or goes in between
  *   finish            ends churn and commits, verifies offsets and members, prints totals, ends
  * The end of the input is "finish", after --seconds if the run has them. */

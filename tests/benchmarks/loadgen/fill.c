@@ -125,11 +125,11 @@ static void send_commit(struct lane *lane)
 /* ---- Checking ---- */
 
 static uint64_t count_right(const struct lane *lane,
-                            const struct offset_fetch_response_group *answer)
+                            const struct offset_fetch_response_group *entry)
 {
     uint64_t right = 0;
-    for (int32_t t = 0; t < answer->topics_count; t++) {
-        const struct offset_fetch_response_topic *topic = &answer->topics[t];
+    for (int32_t t = 0; t < entry->topics_count; t++) {
+        const struct offset_fetch_response_topic *topic = &entry->topics[t];
         for (int32_t p = 0; p < topic->partitions_count; p++) {
             const struct offset_fetch_response_partition *one = &topic->partitions[p];
             right += one->committed_offset == offset_of(lane->group, one->partition_index);

@@ -37,7 +37,7 @@ static long long number_in(const json_t *object, const char *name)
 
 /* ---- Events ---- */
 
-static void answer_if_due(void)
+static void respond_if_due(void)
 {
     if (fleet.awaited >= 0 && fleet.events_count >= fleet.awaited) {
         buf_append(&fleet.events, "done\n", strlen("done\n"));
@@ -53,9 +53,9 @@ static void note(const char *what, const struct web_client *by, size_t number, c
     if (!fleet.is_joining) {
         char *line = (char *)buf_reserve(&fleet.events, LINE_BYTES);
         fleet.events.len += (size_t)snprintf(line, LINE_BYTES, "%s %lld %zu %.300s\n", what,
-                                             (long long)by->answered_us, number, shard);
+                                             (long long)by->received_us, number, shard);
         fleet.events_count++;
-        answer_if_due();
+        respond_if_due();
     }
 }
 
@@ -98,11 +98,12 @@ static void heartbeat(struct web_client *client)
     free(body);
 }
 
-static void follow_share(struct worker *worker, json_t *told)
+static void follow_share(struct worker *worker, json_t *response)
 {
     struct web_client *client = &worker->web;
-    json_t *shards = json_object_get(told, "shards"), *release = json_object_get(told, "release");
-    bool is_whole = shards != NULL && json_object_get(told, "since") == NULL;
+    json_t *shards = json_object_get(response, "shards"),
+           *release = json_object_get(response, "release");
+    bool is_whole = shards != NULL && json_object_get(response, "since") == NULL;
     const char *shard;
     json_t *value;
     void *next;
@@ -110,13 +111,13 @@ static void follow_share(struct worker *worker, json_t *told)
     {
         if (number_in(worker->share, shard) != number_in(value, "owner_epoch")) {
             json_object_set(worker->share, shard, json_object_get(value, "owner_epoch"));
-            note("gained", client, client->answer_bytes, shard);
+            note("gained", client, client->response_bytes, shard);
         }
     }
     json_object_foreach_safe(worker->share, next, shard, value)
     {
         if (is_whole ? !json_object_get(shards, shard) : !!json_object_get(release, shard)) {
-            note("lost", client, client->answer_bytes, shard);
+            note("lost", client, client->response_bytes, shard);
             json_object_del(worker->share, shard);
         }
     }
@@ -140,7 +141,7 @@ static bool is_settled(const struct worker *worker)
            fleet.count;
 }
 
-static bool take_share(struct web_client *client, json_t *told)
+static bool take_share(struct web_client *client, json_t *response)
 {
     struct worker *worker = (struct worker *)client;
     if (worker->phase == DELETING) {
@@ -156,14 +157,14 @@ static bool take_share(struct web_client *client, json_t *told)
     if (client->failures > 0) {
         note("back", client, (size_t)client->failures, strrchr(worker->path, '-') + 1);
     }
-    worker->version = number_in(told, "version");
-    worker->valid_ms = number_in(told, "valid_ms");
+    worker->version = number_in(response, "version");
+    worker->valid_ms = number_in(response, "valid_ms");
     fleet.expired +=
-        json_object_size(worker->share) > 0 && client->answered_us > worker->lease_end_us;
+        json_object_size(worker->share) > 0 && client->received_us > worker->lease_end_us;
     worker->lease_end_us = client->accepted_us + worker->valid_ms * 1000;
     fleet.settled -= is_settled(worker);
     fleet.owned -= json_object_size(worker->share);
-    follow_share(worker, told);
+    follow_share(worker, response);
     fleet.settled += is_settled(worker);
     fleet.owned += json_object_size(worker->share);
     if (worker->phase == LEAVING && json_object_size(worker->share) == 0 &&
@@ -232,12 +233,12 @@ static void watch(struct web_client *client)
     web_client_send(client, req, "", HOLD_MS);
 }
 
-static bool take_owners(struct web_client *client, json_t *told)
+static bool take_owners(struct web_client *client, json_t *response)
 {
     const char *shard;
     json_t *owner;
-    ((struct watcher *)client)->version = number_in(told, "version");
-    json_object_foreach(json_object_get(told, "owners"), shard, owner)
+    ((struct watcher *)client)->version = number_in(response, "version");
+    json_object_foreach(json_object_get(response, "owners"), shard, owner)
     {
         note("seen", client, 0, shard);
     }
@@ -266,11 +267,11 @@ static void create(struct web_client *client)
     web_client_send(client, "POST /v1/topics/bots/shards", ((struct maker *)client)->body, HOLD_MS);
 }
 
-static bool take_created(struct web_client *client, json_t *told)
+static bool take_created(struct web_client *client, json_t *response)
 {
-    (void)told;
+    (void)response;
     fleet.awaited = 0;
-    note("made", client, (size_t)(client->answered_us - client->sent_us), "-");
+    note("made", client, (size_t)(client->received_us - client->sent_us), "-");
     return false;
 }
 
@@ -313,7 +314,7 @@ static void obey(void *loop, const char *line)
     } else {
         ensure(sscanf(line, "await %ld", &fleet.awaited) == 1);
     }
-    answer_if_due();
+    respond_if_due();
 }
 
 bool fleet_run(const char *nodes, unsigned session_ms)

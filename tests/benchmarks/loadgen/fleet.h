@@ -1,8 +1,8 @@
 /* Thousands of clients of the workers' port: workers on the topic "bots", and watchers of the group
  * "g0". They keep the rules of docs/reference/workers.md, and let go of a shard at once.
  *
- * Each command on standard input is answered by "done", after the events since the last answer.
- * NODE is a place in the list of nodes, from 0.
+ * Each command on standard input is acknowledged by "done", after the events since the last
+ * response. NODE is a place in the list of nodes, from 0.
  *
  *   create NODE FIRST END            makes the shards from bot-FIRST to before bot-END
  *   join NODE COUNT GROUPS SHARDS    starts workers, and waits until each has so many shards
@@ -15,10 +15,10 @@
  *
  * An event is a line with a word, a time in microseconds since 1970, a number and a name:
  *
- *   made TIME MICROSECONDS -    the call of "create" was answered, after so long
+ *   made TIME MICROSECONDS -    the call of "create" got a response, after so long
  *   joined TIME EXPIRED -       the last worker has its shards, and so many leases have expired in
  *                               this command, which makes no other events
- *   gained TIME BYTES SHARD     an answer of that size has given a worker the shard
+ *   gained TIME BYTES SHARD     a response of that size has given a worker the shard
  *   lost TIME BYTES SHARD       or asked for it
  *   back TIME ATTEMPTS WORKER   a worker's heartbeat was accepted, after so many had failed
  *   seen TIME 0 SHARD           a watcher has heard of the shard's owner */

@@ -43,13 +43,13 @@ static struct pending *free_pending;
 static struct buf output;
 static struct arena arena;
 static int32_t next_correlation_id;
-static struct link_debts debts;
+static struct link_abandoned abandoned;
 static uint64_t patience_ms = 30000;
 static bool has_tls;
 
-struct link_debts link_debts(void)
+struct link_abandoned link_abandoned(void)
 {
-    return debts;
+    return abandoned;
 }
 
 void link_set_patience_ms(uint64_t ms)
@@ -91,7 +91,7 @@ static struct pending *take_pending(struct link *link)
         if (link->first == NULL) {
             link->last = &link->first;
         }
-        debts.open -= link->is_lingering;
+        abandoned.open -= link->is_lingering;
     }
     return pending;
 }
@@ -196,7 +196,7 @@ void link_retire(struct link *link)
     }
     link->is_lingering = true;
     link->patience_ends_ms = uv_now(link->timer.loop) + patience_ms;
-    debts.open += count_pending(link);
+    abandoned.open += count_pending(link);
     arm(link);
 }
 
@@ -233,7 +233,7 @@ static void on_timer(uv_timer_t *timer)
         return;
     }
     if (link->is_lingering && link->patience_ends_ms <= now_ms) {
-        debts.unanswered += count_pending(link);
+        abandoned.unanswered += count_pending(link);
         free_link(link);
         return;
     }

@@ -58,11 +58,11 @@ void link_retire(struct link *link);
 
 /* Requests on lingering links, and those that got neither a response nor a closed connection in
  * time. */
-struct link_debts {
+struct link_abandoned {
     uint64_t open;
     uint64_t unanswered;
 };
-struct link_debts link_debts(void);
+struct link_abandoned link_abandoned(void);
 /* How long a lingering link waits, 30 s by default. */
 void link_set_patience_ms(uint64_t ms);
 

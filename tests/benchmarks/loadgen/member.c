@@ -151,7 +151,7 @@ static void rejoin(struct member *member)
 
 /* Handles an error that ends the membership or the generation. A consumer cannot handle any other
  * error, so it behaves as if the coordinator were gone. */
-static void expelled(struct member *member, int error)
+static void on_evicted(struct member *member, int error)
 {
     if (error == KAFKA_UNKNOWN_MEMBER_ID) {
         member->id_len = 0;
@@ -184,7 +184,7 @@ static void keep_others(struct member *member, const struct join_group_response 
     }
 }
 
-/* A generation has one leader and one set of members for ever (guarantee 2). */
+/* A generation has one leader and one set of members forever (guarantee 2). */
 static void check_generation(struct member *member, int32_t generation, struct span leader)
 {
     struct population_group *group = member->group;
@@ -267,7 +267,7 @@ static void on_join(void *ctx, const struct link_outcome *outcome)
             break;
         default:
             uncaused(member, response->error_code, "join");
-            expelled(member, response->error_code);
+            on_evicted(member, response->error_code);
     }
 }
 
@@ -300,7 +300,7 @@ static void on_sync(void *ctx, const struct link_outcome *outcome)
     if (error != KAFKA_REBALANCE_IN_PROGRESS || is_settled(member)) {
         uncaused(member, error, "sync");
     }
-    expelled(member, error);
+    on_evicted(member, error);
 }
 
 /* ---- Heartbeats ---- */
@@ -328,7 +328,7 @@ static void on_heartbeat(void *ctx, const struct link_outcome *outcome)
     if (error != KAFKA_REBALANCE_IN_PROGRESS || is_settled(member)) {
         uncaused(member, error, "heartbeat");
     }
-    expelled(member, error);
+    on_evicted(member, error);
 }
 
 static void send_heartbeat(struct member *member)

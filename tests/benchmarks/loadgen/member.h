@@ -6,7 +6,7 @@
  *              ^______________________________|
  *
  * In every phase except AWAY the member may have no link. It then looks for the coordinator, with
- * growing pauses, and goes on where it was. */
+ * growing pauses, and continues where it was. */
 #ifndef TESTS_BENCHMARKS_LOADGEN_MEMBER_H
 #define TESTS_BENCHMARKS_LOADGEN_MEMBER_H
 

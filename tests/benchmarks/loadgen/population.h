@@ -48,7 +48,7 @@ struct population_group {
     int members_count;
     bool churns;
     bool is_formed;       /* all its members have been stable at the same time */
-    int32_t generation;   /* the highest generation that a member was told */
+    int32_t generation;   /* the highest generation that a member received */
     uint64_t leader_hash; /* the member id of that generation's leader */
     int32_t settled_at;   /* the generation that a stable group must keep; -1: not settled */
     int stable;           /* members that are */
@@ -80,7 +80,7 @@ bool population_init(struct population *population,
                      const char *bootstrap);
 
 /* Forms all groups, some at a time. With [parks], each member gives its link back when its group
- * has formed, and sends nothing any more; otherwise it goes on. [on_formed] is called once, when
+ * has formed, and sends nothing any more; otherwise it continues. [on_formed] is called once, when
  * all groups have formed. */
 void population_form(struct population *population,
                      bool parks,

@@ -76,8 +76,8 @@ static uint64_t since_us(uint64_t ns)
 static void complete(struct run_metrics *watch, struct watch_fault *fault)
 {
     bool is_complete = fault->heartbeat_us > 0 && fault->commit_us > 0 && fault->everyone_us > 0;
-    if (is_complete && !fault->is_told) {
-        fault->is_told = true;
+    if (is_complete && !fault->is_reported) {
+        fault->is_reported = true;
         run_metrics_print_fault(fault, watch->faults_count);
     }
 }
@@ -90,7 +90,7 @@ void run_metrics_heartbeat(struct run_metrics *watch,
     watch->heartbeats++;
     histogram_add(&watch->heartbeat_latency, since_us(sent_ns));
     struct watch_fault *fault = last_fault(watch);
-    if (fault == NULL || fault->is_told) {
+    if (fault == NULL || fault->is_reported) {
         return;
     }
     if (fault->heartbeat_us == 0 && opened_ns > fault->at_ns) {
@@ -155,13 +155,13 @@ void run_metrics_print_totals(const struct run_metrics *watch)
            (unsigned long long)watch->generations_changed);
     printf("must_be_zero generation_conflicts=%llu\n",
            (unsigned long long)watch->generation_conflicts);
-    printf("must_be_zero unanswered=%llu\n", (unsigned long long)link_debts().unanswered);
+    printf("must_be_zero unanswered=%llu\n", (unsigned long long)link_abandoned().unanswered);
 }
 
 bool run_metrics_is_clean(const struct run_metrics *watch)
 {
     uint64_t sum = watch->other_errors + watch->generations_changed + watch->generation_conflicts +
-                   link_debts().unanswered;
+                   link_abandoned().unanswered;
     for (int i = 0; i < CODES; i++) {
         sum += watch->uncaused[i];
     }

@@ -24,7 +24,7 @@ struct watch_fault {
     uint64_t commit_us;
     uint64_t everyone_us; /* until every member that was stable was heard again */
     int waiting;          /* of those, not heard yet */
-    bool is_told;
+    bool is_reported;
 };
 
 struct run_metrics {
@@ -34,7 +34,7 @@ struct run_metrics {
     uint64_t commits_dropped; /* the outcome is unknown, and the generation is over */
     uint64_t retries;         /* lookups after a loss */
     uint64_t joins;
-    uint64_t rounds; /* generations that members were told */
+    uint64_t rounds; /* generations that members received */
 
     /* Must be zero. */
     /* ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID and similar errors that the member did not cause */

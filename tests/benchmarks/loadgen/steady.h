@@ -1,6 +1,6 @@
-/* Closed loops, which measure a server's processor time per request. Every connection always has
+/* Closed loops, which measure a server's CPU time per request. Every connection always has
  * [depth] requests on it. The first line of output says when the loop begins, and the last one when
- * it has ended. So a script can read the server's processor time in between. */
+ * it has ended. So a script can read the server's CPU time in between. */
 #ifndef TESTS_BENCHMARKS_LOADGEN_STEADY_H
 #define TESTS_BENCHMARKS_LOADGEN_STEADY_H
 

@@ -35,7 +35,7 @@ struct member {
     int32_t epoch;
     int32_t *partitions;
     int32_t count;
-    bool is_told; /* the coordinator knows which partitions it has */
+    bool is_reported; /* the coordinator knows which partitions it has */
 };
 
 struct range {
@@ -87,7 +87,7 @@ static void take(struct member *member,
         }
         member->count = topic->partitions_count;
     }
-    member->is_told = false;
+    member->is_reported = false;
 }
 
 static void on_left(struct member *member)
@@ -98,7 +98,7 @@ static void on_left(struct member *member)
     link_close(member->link);
 }
 
-static void on_beaten(void *ctx, const struct link_outcome *outcome)
+static void on_heartbeat(void *ctx, const struct link_outcome *outcome)
 {
     struct member *member = ctx;
     const struct consumer_group_heartbeat_response *response = outcome->response;
@@ -120,7 +120,7 @@ static void on_beaten(void *ctx, const struct link_outcome *outcome)
     }
     member->stage = STAGE_MEMBER;
     member->epoch = response->member_epoch;
-    member->is_told = true;
+    member->is_reported = true;
     if (response->assignment != NULL) {
         take(member, response->assignment);
         heartbeat(member);
@@ -136,7 +136,7 @@ static void send_heartbeat(struct member *member, struct consumer_group_heartbea
     link_send(member->link, &(struct link_request){.api_key = API_ConsumerGroupHeartbeat,
                                                    .version = HEARTBEAT_VERSION,
                                                    .body = request,
-                                                   .done = on_beaten,
+                                                   .done = on_heartbeat,
                                                    .ctx = member});
 }
 
@@ -155,7 +155,7 @@ static void heartbeat(struct member *member)
         request.subscribed_topic_names = &name;
         request.subscribed_topic_names_count = 1;
     }
-    if (!member->is_told) {
+    if (!member->is_reported) {
         request.topic_partitions = &owned;
         request.topic_partitions_count = member->count > 0;
     }
@@ -184,7 +184,7 @@ static bool is_settled(const struct range *range)
         }
         epoch = epoch == 0 ? member->epoch : epoch;
         held += member->count;
-        if (member->stage != STAGE_MEMBER || !member->is_told || member->epoch != epoch ||
+        if (member->stage != STAGE_MEMBER || !member->is_reported || member->epoch != epoch ||
             member->count < least || member->count > least + 1) {
             return false;
         }

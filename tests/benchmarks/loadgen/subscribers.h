@@ -1,5 +1,5 @@
 /* The members of one server-assigned group (KIP-848), each with a connection of its own. They send
- * heartbeats as often as they are told to, give up and take partitions as they are told, and report
+ * heartbeats at the given interval, give up and take partitions as assigned, and report
  * this at once.
  *
  * Commands on standard input; each ends in one line, "settled members=N ms=N", when all members

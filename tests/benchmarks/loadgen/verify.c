@@ -53,12 +53,12 @@ static void retry(struct verify *verify)
 /* ---- Offsets ---- */
 
 /* [offset] is -1 if there is none. [is_own]: the metadata is that of our commit. */
-static int64_t fetched_offset(const struct offset_fetch_response_group *answer,
+static int64_t fetched_offset(const struct offset_fetch_response_group *entry,
                               int partition,
                               bool *is_own)
 {
-    for (int32_t t = 0; t < answer->topics_count; t++) {
-        const struct offset_fetch_response_topic *topic = &answer->topics[t];
+    for (int32_t t = 0; t < entry->topics_count; t++) {
+        const struct offset_fetch_response_topic *topic = &entry->topics[t];
         for (int32_t p = 0; p < topic->partitions_count; p++) {
             if (topic->partitions[p].partition_index == partition) {
                 char expected[32];
@@ -74,7 +74,7 @@ static int64_t fetched_offset(const struct offset_fetch_response_group *answer,
 
 static void compare_offsets(struct verify *verify,
                             const struct population_group *group,
-                            const struct offset_fetch_response_group *answer)
+                            const struct offset_fetch_response_group *entry)
 {
     for (int p = 0; p < verify->population->options.partitions; p++) {
         const struct population_offset *known = &group->offsets[p];
@@ -82,7 +82,7 @@ static void compare_offsets(struct verify *verify,
             continue;
         }
         bool is_own = true;
-        int64_t offset = fetched_offset(answer, p, &is_own);
+        int64_t offset = fetched_offset(entry, p, &is_own);
         verify->result.offsets += known->acked > 0;
         bool is_lost = known->acked > 0 && offset < known->acked;
         if (is_lost) {
@@ -96,10 +96,10 @@ static void compare_offsets(struct verify *verify,
 
 /* ---- Members ---- */
 
-static bool has_member(const struct describe_groups_response_group *answer, struct span id)
+static bool has_member(const struct describe_groups_response_group *entry, struct span id)
 {
-    for (int32_t i = 0; i < answer->members_count; i++) {
-        if (span_equal(answer->members[i].member_id, id)) {
+    for (int32_t i = 0; i < entry->members_count; i++) {
+        if (span_equal(entry->members[i].member_id, id)) {
             return true;
         }
     }
@@ -108,7 +108,7 @@ static bool has_member(const struct describe_groups_response_group *answer, stru
 
 static void compare_members(struct verify *verify,
                             const struct population_group *group,
-                            const struct describe_groups_response_group *answer)
+                            const struct describe_groups_response_group *entry)
 {
     for (int i = 0; i < group->members_count; i++) {
         const struct member *member = &group->members[i];
@@ -116,10 +116,10 @@ static void compare_members(struct verify *verify,
             continue;
         }
         verify->result.members++;
-        if (!has_member(answer, member_id(member))) {
+        if (!has_member(entry, member_id(member))) {
             fprintf(stderr, "evicted group=%s member=%.*s state=%.*s\n", group->name,
-                    (int)member->id_len, member->id, (int)answer->group_state.len,
-                    (const char *)answer->group_state.data);
+                    (int)member->id_len, member->id, (int)entry->group_state.len,
+                    (const char *)entry->group_state.data);
             verify->result.evicted++;
         }
     }

@@ -1,4 +1,4 @@
-/* Compares the coordinator's answers with what the members know. No acknowledged commit may be
+/* Compares the coordinator's responses with what the members know. No acknowledged commit may be
  * lost, and no stable member may be missing. */
 #ifndef TESTS_BENCHMARKS_LOADGEN_VERIFY_H
 #define TESTS_BENCHMARKS_LOADGEN_VERIFY_H

@@ -10,7 +10,13 @@
 
 #include "rpc/base/ensure.h"
 
-enum { SPARE_FILES = 100, REST_MS = 50, ANSWER_MS = 1000, EVENTS_AT_ONCE = 64, READ_BYTES = 65536 };
+enum {
+    SPARE_FILES = 100,
+    REST_MS = 50,
+    RESPONSE_MS = 1000,
+    EVENTS_AT_ONCE = 64,
+    READ_BYTES = 65536
+};
 
 /* The sockets have a poll set of their own, because libuv spends further system calls on each. */
 static struct {
@@ -47,7 +53,7 @@ static void hang_up(struct web_client *client)
     uv_timer_stop(&client->timer);
 }
 
-/* The node has answered, and sends the client elsewhere. */
+/* The node has responded, and sends the client elsewhere. */
 static void set_aside(struct web_client *client)
 {
     if (all.clients_count + all.idle_count + SPARE_FILES < all.files_max) {
@@ -74,7 +80,7 @@ static void try_next_node(struct web_client *client)
 
 static bool receive(struct web_client *client);
 
-/* The answer may have come while this program was busy with other clients. */
+/* The response may have come while this program was busy with other clients. */
 static void on_timeout(uv_timer_t *timer)
 {
     if (!receive((struct web_client *)timer)) {
@@ -120,7 +126,7 @@ void web_client_send(struct web_client *client, const char *req, const char *bod
                                           req, strlen(body), body);
     client->sent_us = web_client_now_us();
     uv_update_time(client->timer.loop);
-    uv_timer_start(&client->timer, on_timeout, (uint64_t)hold_ms + ANSWER_MS, 0);
+    uv_timer_start(&client->timer, on_timeout, (uint64_t)hold_ms + RESPONSE_MS, 0);
     if (is_new && client->idle[client->node] != 0) {
         client->fd = client->idle[client->node];
         client->idle[client->node] = 0;
@@ -145,24 +151,24 @@ void web_client_interrupt(struct web_client *client)
 
 /* ---- In ---- */
 
-static void accept_answer(struct web_client *client, const char *body)
+static void accept_response(struct web_client *client, const char *body)
 {
-    json_t *told = json_loadb(body, client->answer_bytes, 0, NULL);
-    ensure(told != NULL || client->answer_bytes == 0);
+    json_t *response = json_loadb(body, client->response_bytes, 0, NULL);
+    ensure(response != NULL || client->response_bytes == 0);
     client->accepted_us = client->sent_us;
     client->received.len = 0;
-    bool goes_on = client->kind->take(client, told);
-    json_decref(told);
+    bool continues = client->kind->take(client, response);
+    json_decref(response);
     client->failures = 0;
-    if (goes_on) {
+    if (continues) {
         client->kind->ask(client);
     } else {
         hang_up(client);
     }
 }
 
-/* Returns false if the answer is not complete. */
-static bool take_answer(struct web_client *client)
+/* Returns false if the response is not complete. */
+static bool take_response(struct web_client *client)
 {
     const char *head = (const char *)client->received.data;
     const char *end = strstr(head, "\r\n\r\n");
@@ -171,13 +177,13 @@ static bool take_answer(struct web_client *client)
         return false;
     }
     const char *body = end + strlen("\r\n\r\n");
-    client->answer_bytes = length == NULL ? 0 : strtoul(strchr(length, ':') + 1, NULL, 10);
-    if (client->received.len < (size_t)(body - head) + client->answer_bytes) {
+    client->response_bytes = length == NULL ? 0 : strtoul(strchr(length, ':') + 1, NULL, 10);
+    if (client->received.len < (size_t)(body - head) + client->response_bytes) {
         return false;
     }
     long status = strtol(head + strlen("HTTP/1.1"), NULL, 10);
     if (status == 200 || status == 204) {
-        accept_answer(client, body);
+        accept_response(client, body);
     } else if (status == 307) {
         set_aside(client);
         follow(client, head);
@@ -186,7 +192,7 @@ static bool take_answer(struct web_client *client)
         try_next_node(client);
     } else {
         fprintf(stderr, "Status %ld came %lld ms after the last accepted request was sent: %s\n",
-                status, (long long)(client->answered_us - client->accepted_us) / 1000, body);
+                status, (long long)(client->received_us - client->accepted_us) / 1000, body);
         exit(1);
     }
     return true;
@@ -210,11 +216,11 @@ static bool receive(struct web_client *client)
             return true;
         }
         struct cmsghdr *first = CMSG_FIRSTHDR(&message);
-        client->answered_us = first == NULL ? web_client_now_us()
+        client->received_us = first == NULL ? web_client_now_us()
                                             : us_of(*(struct timeval *)(void *)CMSG_DATA(first));
         buf_append(&client->received, bytes, (size_t)count);
         *buf_reserve(&client->received, 1) = '\0';
-    } while (!take_answer(client));
+    } while (!take_response(client));
     return true;
 }
 

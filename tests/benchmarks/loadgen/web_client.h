@@ -1,9 +1,9 @@
 /* A client of the workers' port, with a connection of its own. It has one request under way, and
- * repeats it by the rule "retry" of reference/workers.md until a node answers with 200. Each client
- * finds the leader by itself. As the libraries do, it keeps the connection to a node that has sent
- * it elsewhere. Any answer that no repetition would mend ends the process.
+ * repeats it by the rule "retry" of reference/workers.md until a node responds with 200. Each
+ * client finds the leader by itself. As the libraries do, it keeps the connection to a node that
+ * has sent it elsewhere. Any response that no repetition would mend ends the process.
  *
- * Times are microseconds since 1970. An answer counts from when the kernel has received it, so its
+ * Times are microseconds since 1970. A response counts from when the kernel has received it, so its
  * time does not include its wait for this program. */
 #ifndef TESTS_BENCHMARKS_LOADGEN_WEB_CLIENT_H
 #define TESTS_BENCHMARKS_LOADGEN_WEB_CLIENT_H
@@ -22,11 +22,11 @@ struct web_client_kind {
     /* Calls web_client_send(). */
     void (*ask)(struct web_client *client);
     /* Gets the response body, NULL for 204. Returns whether to ask again, or else to disconnect. */
-    bool (*take)(struct web_client *client, json_t *told);
+    bool (*take)(struct web_client *client, json_t *response);
 };
 
 struct web_client {
-    uv_timer_t timer; /* must be the first field; ends a rest, or the wait for an answer */
+    uv_timer_t timer; /* must be the first field; ends a rest, or the wait for a response */
     const struct web_client_kind *kind;
     int fd;       /* -1: it has no connection */
     int node;     /* the place in the list of nodes */
@@ -34,9 +34,9 @@ struct web_client {
     int failures; /* attempts since the last 200 */
     int idle[WEB_CLIENT_NODES]; /* a connection to each other node; 0: none */
     struct buf unsent, received;
-    int64_t sent_us, answered_us;
+    int64_t sent_us, received_us;
     int64_t accepted_us; /* when the last request that got 200 was sent */
-    size_t answer_bytes;
+    size_t response_bytes;
 };
 
 /* [nodes] is "127.0.0.1:9095,…". Returns false if it is not. */
@@ -47,7 +47,7 @@ int64_t web_client_now_us(void);
 void web_client_start(struct web_client *client, const struct web_client_kind *kind, int node);
 /* Abandons the request under way, and asks again on a new connection. */
 void web_client_interrupt(struct web_client *client);
-/* [req] is the method and the target. The node may hold the answer for [hold_ms]. */
+/* [req] is the method and the target. The node may hold the response for [hold_ms]. */
 void web_client_send(struct web_client *client, const char *req, const char *body, int64_t hold_ms);
 
 #endif

@@ -108,7 +108,7 @@ func (l *library) Close() {
 
 type listener func(context.Context, *kgo.Client, map[string][]int32)
 
-func listen(told func([]worker.Place, string, int32)) listener {
+func listen(callback func([]worker.Place, string, int32)) listener {
 	return func(_ context.Context, client *kgo.Client, byTopic map[string][]int32) {
 		places := []worker.Place{}
 		for topic, partitions := range byTopic {
@@ -117,7 +117,7 @@ func listen(told func([]worker.Place, string, int32)) listener {
 			}
 		}
 		member, generation := client.GroupMetadata()
-		told(places, member, generation)
+		callback(places, member, generation)
 	}
 }
 
@@ -125,8 +125,8 @@ func main() {
 	w := worker.New()
 	l := &library{group: w.Args["group"]}
 	ready := make(chan struct{})
-	later := func(told func([]worker.Place, string, int32)) listener {
-		inner := listen(told)
+	later := func(callback func([]worker.Place, string, int32)) listener {
+		inner := listen(callback)
 		return func(ctx context.Context, client *kgo.Client, byTopic map[string][]int32) {
 			<-ready
 			inner(ctx, client, byTopic)

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// unknown is the position of a partition whose committed offset was not told yet.
+// unknown is the position of a partition whose committed offset is not known yet.
 const unknown = -1
 
 // Fields are what an event carries beside its name.
@@ -98,7 +98,7 @@ func Version(path string) string {
 	return "unknown"
 }
 
-// Tell reports an event and goes on.
+// Tell reports an event and continues.
 func (w *Worker) Tell(event string, more Fields) {
 	w.output.Lock()
 	defer w.output.Unlock()
@@ -181,7 +181,7 @@ func (w *Worker) Revoked(places []Place, member string, generation int32) {
 	w.forget("revoked", places, member, generation)
 }
 
-// Lost is told that partitions belong to somebody else.
+// Lost reports that partitions belong to somebody else.
 func (w *Worker) Lost(places []Place, member string, generation int32) {
 	w.feed.Lock()
 	defer w.feed.Unlock()

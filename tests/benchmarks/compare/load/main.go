@@ -60,7 +60,7 @@ type client struct {
 	latencies []time.Duration
 }
 
-var measuring, answered, stopped atomic.Bool
+var measuring, responded, stopped atomic.Bool
 
 func servers() []string { return strings.Split(*addresses, ",") }
 
@@ -120,7 +120,7 @@ func (c *client) run(due time.Time, interval time.Duration, stop <-chan struct{}
 		c.check(c.advance(context.Background()))
 		if measuring.Load() {
 			c.latencies = append(c.latencies, time.Since(begun))
-			answered.Store(true)
+			responded.Store(true)
 		}
 	}
 }
@@ -167,7 +167,7 @@ func measure(clients []client) map[string]float64 {
 		measuring.Store(true)
 		fmt.Println("start")
 		fmt.Scanln()
-		for !answered.Load() {
+		for !responded.Load() {
 			time.Sleep(time.Millisecond)
 		}
 		measuring.Store(false)

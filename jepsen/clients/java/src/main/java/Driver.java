@@ -57,7 +57,7 @@ public class Driver {
         worker.start();
     }
 
-    /** Reports an event and goes on. */
+    /** Reports an event and continues. */
     synchronized void tell(String who, String event, String fields) {
         System.out.println("{\"event\":\"" + event + "\",\"who\":" + Json.quote(who)
             + (fields.isEmpty() ? "" : ",") + fields + "}");
