@@ -74,6 +74,8 @@ void batch_seal(const struct batch_header *header, struct span body, struct buf 
 
     uint16_t flags = 0;
     size_t len = put_body(body, out, &flags);
+    /* libraft accepts an entry whose length is no multiple of 8, but drops it as a torn write at
+     * the next start. */
     static const uint8_t zeros[PAD];
     buf_append(out, zeros, padded(len) - len);
     out->data[start + 7] = (uint8_t)(flags | (header->ends_epoch ? FLAG_ENDS_EPOCH : 0));
@@ -86,6 +88,7 @@ enum batch_error batch_check(struct span entry)
     if (entry.len < BATCH_HEADER_LEN || entry.len % PAD != 0 || bytes_be32(entry.data) != magic) {
         return BATCH_MALFORMED;
     }
+    /* Checked before the version, so that corruption is not reported as a newer release. */
     if (bytes_be32(entry.data + SUM_AT) != sum_of(entry)) {
         return BATCH_BAD_SUM;
     }

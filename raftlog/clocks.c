@@ -89,6 +89,8 @@ int64_t raftlog_expiry_clock_ms(struct raftlog *log)
         return -1;
     }
     int64_t stamp_ms = next_stamp_ms(log);
+    /* Expiry cannot be undone, so it ignores even a forward jump that the timestamps have accepted:
+     * R19 (wall clock). */
     int64_t steady_ms = read_ms(CLOCK_MONOTONIC) + log->clock.lowest_offset_ms;
     return steady_ms < stamp_ms ? steady_ms : stamp_ms;
 }

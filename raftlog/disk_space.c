@@ -42,6 +42,8 @@ void raftlog_disk_space_tick(struct raftlog *log)
     uint64_t free_bytes = (uint64_t)found.f_bavail * found.f_frsize;
     log->free_bytes = free_bytes;
     uint64_t min_bytes = log->options.free_bytes_min;
+    /* A failed write is fatal, G6 (fail-stop), so the node stops proposing while there is still
+     * room. */
     if (!log->is_disk_low && free_bytes < min_bytes) {
         log->is_disk_low = true;
         report_log(&log->report, RAFTLOG_ERROR,

@@ -62,6 +62,8 @@ bool raftlog_libraft_open(struct raftlog *log, char *message, size_t len)
     log->open_parts++;
     raft_set_election_timeout(&log->raft, log->options.election_timeout_ms);
     raft_set_heartbeat_timeout(&log->raft, log->options.heartbeat_ms);
+    /* Otherwise a node that returns from a partition would depose a healthy leader with its higher
+     * term (Raft thesis, section 9.6). */
     raft_set_pre_vote(&log->raft, true);
     fsm_set_thresholds(&log->fsm);
     return true;

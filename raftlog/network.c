@@ -217,6 +217,8 @@ static void preconnect(struct raftlog *log, uint64_t node_id)
     }
 }
 
+/* Followers send each other nothing until an election. Connecting in advance keeps the handshakes
+ * out of the failover time. */
 void raftlog_network_tick(struct raftlog *log)
 {
     if (!log->is_started || log->is_closing || log->raft.state != RAFT_FOLLOWER) {
@@ -339,6 +341,7 @@ void raftlog_set_registration(struct raftlog *log, struct span registration)
 {
     ensure(registration.len <= HELLO_REGISTRATION_MAX);
     log->options.registration = registration;
+    /* A registration travels only in a hello, so the peers are made to reconnect. */
     if (log->has_control) {
         peer_control_close_inbound(&log->control);
     }

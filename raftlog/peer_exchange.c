@@ -22,6 +22,7 @@ static void record_acked_indexes(struct raftlog *log)
     for (unsigned i = 0; i < raft->configuration.n; i++) {
         struct peer *peer = peers_find(&log->peers, raft->configuration.servers[i].id);
         raft_index index = raft->leader_state.progress[i].match_index;
+        /* A later leader may truncate uncommitted entries, which must not look like data loss. */
         index = index < raft->commit_index ? index : raft->commit_index;
         if (peer != NULL && index > peer->acked_index) {
             peer->acked_index = index;
@@ -38,6 +39,7 @@ static void check_acked_index(struct raftlog *log, uint64_t peer_id, uint64_t ac
     if (!log->is_started || !has_vote || acked_index <= raftlog_libraft_last_index(log)) {
         return;
     }
+    /* The marker makes the next start rejoin, which is the only recovery path: G6 (fail-stop). */
     int rv = data_dir_set_marker(&log->data, DATA_DIR_MARKER_REJOIN);
     report_fatal(&log->report,
                  "raftlog_entries_lost dir=%s last_index=%" PRIu64 " acknowledged=%" PRIu64
@@ -310,6 +312,8 @@ void raftlog_peer_exchange_on_status(void *ctx,
     if (peer == NULL || !on_status_epoch(log, peer, status)) {
         return;
     }
+    /* Only a response can be dated: it was written after our request was sent. A peer's own request
+     * may have been delayed for any time. */
     if (round_trip_ms >= 0) {
         peer->alive_at_ms = uv_now(log->loop) - (uint64_t)round_trip_ms;
         peer->reported_term = status->term;

@@ -65,6 +65,7 @@ bool wall_clock_has_majority(const struct wall_clock *clock)
 
 int64_t wall_clock_median_ms(const struct wall_clock *clock)
 {
+    /* Of two, the lower is safer: a timestamp that is too high can never be taken back. */
     return clock->offsets_ms[(clock->known_count - 1) / 2];
 }
 

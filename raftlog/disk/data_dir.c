@@ -170,6 +170,8 @@ bool data_dir_open(struct data_dir *data,
             return disk_error_format(message, message_len, -errno, "cannot create %s", dirs[i]);
         }
     }
+    /* A new directory is durable only once its parent is synced. The node's user need not be
+     * allowed to read that parent. */
     char parent[DATA_DIR_PATH_MAX];
     int rv = join(parent, dir, "..") ? raft_files_sync(parent) : -ENAMETOOLONG;
     rv = rv == 0 || rv == -EACCES ? raft_files_sync(data->dir) : rv;

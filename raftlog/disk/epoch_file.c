@@ -18,6 +18,7 @@ int epoch_file_read(const struct data_dir *data, uint64_t *disk, struct config_e
     struct buf bytes = BUF_EMPTY;
     int rv = raft_files_read(data->dir, "config_epoch", &bytes);
     *disk = 0;
+    /* A damaged file counts as missing. assign_disk_id() decides whether the node may start so. */
     if (rv == 0 && bytes.len >= RECORD_AT && bytes_be32(bytes.data) == sum_of(&bytes)) {
         struct span record = span_of(bytes.data + RECORD_AT, bytes.len - RECORD_AT);
         *disk = bytes_be64(bytes.data + DISK_AT);

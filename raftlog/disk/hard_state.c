@@ -35,6 +35,7 @@ enum hard_state_match hard_state_compare(const struct hard_state *hard_state,
     if (!hard_state->is_known) {
         return HARD_STATE_UNKNOWN;
     }
+    /* This file is written first, so a crash can leave libraft's behind it, but never ahead. */
     if (found->term > hard_state->term) {
         return HARD_STATE_DAMAGED;
     }

@@ -26,6 +26,7 @@ static void skip_unwanted(struct search *search)
     }
 }
 
+/* An open segment stores no indexes, so entries are recognized by their content. */
 static void match_entry(void *ctx, uint64_t term, struct span bytes)
 {
     struct search *search = ctx;

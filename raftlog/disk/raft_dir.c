@@ -77,6 +77,8 @@ static int inspect_segments(const char *path,
         if (segment.is_cut) {
             name_file(found, files->open[i]);
         }
+        /* A crash tears only the last write, and does not shorten a preallocated file. With entries
+         * in a later segment, libraft would load those at the indexes of the missing ones. */
         if (segment.is_cut || (has_bad && segment.has_batches)) {
             found->health = RAFT_DIR_CORRUPT;
             return 0;

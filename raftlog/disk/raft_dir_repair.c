@@ -233,7 +233,10 @@ static int fill_gap(struct repair *r, size_t next)
     return found != NULL && count == closed[next].first - first ? close_file(r, found, first) : 0;
 }
 
-/* Open segments that begin before the newest closed one ends. */
+/* Open segments that begin before the newest closed one ends. libraft failed to close them, and
+ * would load them as the newest entries: L9 (unclosed file). If the snapshot and the closed
+ * segments form a complete log, such a file is redundant. Otherwise it may hold the missing
+ * entries. */
 static int repair_behind_closed(struct repair *r)
 {
     const struct raft_files_range *closed = r->files.closed;
@@ -276,6 +279,8 @@ static int repair_behind_snapshot(struct repair *r)
     for (size_t i = 0; rv == 0 && i < r->open_count; i++) {
         if (entry_position_is_older(&r->open[i].first, &end) ||
             entry_position_is_older(&r->open[i].sample, &end)) {
+            /* A segment that may extend beyond the snapshot could hold acknowledged entries, and
+             * nothing tells their indexes. It can be neither removed nor loaded. */
             return entry_position_is_older(&r->open[i].last, &end)
                        ? remove_file(r, r->open[i].name, is_stale)
                        : set_result(r, r->open[i].name, "", -EUCLEAN);

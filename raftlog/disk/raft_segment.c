@@ -125,6 +125,10 @@ void raft_segment_inspect(const uint8_t *bytes, size_t len, struct raft_segment 
     }
     segment->is_cut = segment->has_batches && is_cut(bytes + at, len - at);
     segment->has_bad = !is_zero(bytes + at, len - at);
+    /* libraft silently drops everything from a bad batch on. That is right for a torn write, which
+     * was never acknowledged, and which leaves a sector of the preallocated zeros. A bad batch
+     * without such a sector, or with a valid one after it, may have been acknowledged: R18 (lost
+     * disks). */
     segment->has_lost = segment->has_bad && !is_torn_batch(bytes, len, at);
     /* Lengths are multiples of 8, and so is the place of each batch. */
     for (; segment->has_bad && !segment->has_lost && at + RAFT_SEGMENT_BATCH_LEN <= len; at += 8) {

@@ -27,6 +27,8 @@ bool guard_acks_admit(struct guard *guard, const struct raft_message *message)
 {
     const struct raft *raft = guard->raft;
     const struct raft_append_entries_result *ack = &message->append_entries_result;
+    /* Rejections and responses of other terms commit nothing. libraft needs them to find where the
+     * logs match, or to step down. */
     if (!guard_has(guard, GUARD_OWN_TERM) || raft->state != RAFT_LEADER ||
         ack->term != raft->current_term || ack->rejected != 0 ||
         guard->ready_term == raft->current_term) {

@@ -66,6 +66,8 @@ static void repeat_to_follower(struct guard *guard)
 {
     struct raft *raft = guard->raft;
     const char *address = raft->follower_state.current_leader.address;
+    /* A previous index of 0 passes the consistency check on any log. The commit index is one that
+     * this node has already accepted, and committed entries are never replaced. */
     struct raft_message heartbeat = {
         .type = RAFT_IO_APPEND_ENTRIES,
         .server_id = raft->follower_state.current_leader.id,
@@ -91,6 +93,7 @@ static void repeat_to_leader(struct guard *guard)
         .server_address = "",
         .append_entries_result = {.term = raft->current_term, .last_log_index = raft->last_stored}};
     bool was_heard = raft->leader_state.progress[at].recent_recv;
+    /* libraft ignores an acknowledgement that does not raise the match index. */
     raft->leader_state.progress[at].match_index--;
     guard->recv(guard->io, &ack);
     if (raft->state == RAFT_LEADER) {

@@ -3,6 +3,8 @@
  * heartbeat. */
 #include "raftlog/guard/guard_rules.h"
 
+/* Beyond the message, the follower may still have entries of a deposed leader. A higher commit
+ * index would make it apply those (Raft thesis, figure 3.1). */
 void guard_chunk_limit_commit(struct raft_append_entries *append)
 {
     raft_index upto = append->prev_log_index + append->n_entries;

@@ -10,6 +10,9 @@ static int append_entries(struct raft_io *io,
                           raft_io_append_cb cb)
 {
     struct guard *guard = guard_of(io);
+    /* libraft appends only after the consistency check has passed, so the log matches the leader's
+     * through this message (Raft thesis, section 3.5). G3 (clamped acknowledgements) needs to know
+     * that when the write completes, by which time the message is gone. */
     if (guard->handling != NULL && guard->handling->type == RAFT_IO_APPEND_ENTRIES) {
         guard_verified_update(guard, &guard->handling->append_entries);
     }
@@ -84,6 +87,8 @@ static int set_vote(struct raft_io *io, raft_id id)
     return rv;
 }
 
+/* A leader with a hung disk still sends heartbeats, so no other node would replace it, although it
+ * commits nothing. */
 void guard_disk_tick(struct guard *guard)
 {
     bool has_write = guard->appends != 0 || guard->waiting != NULL;

@@ -135,6 +135,9 @@ bool guard_epoch_admit(const struct guard *guard, const struct raft_message *mes
     const struct config_epoch *epoch = guard->epoch;
     bool is_of_epoch =
         config_epoch_of_term(term_of(message)) == (epoch == NULL ? 0 : epoch->number);
+    /* A message of a later epoch has a higher term, which libraft would adopt while it still has
+     * the old voters. Two different majorities could then elect leaders in one term. The node
+     * learns of the epoch from a hello or status instead. */
     if (guard->is_ending || !is_of_epoch) {
         return false;
     }
@@ -146,6 +149,8 @@ bool guard_epoch_admit(const struct guard *guard, const struct raft_message *mes
         /* With a member's id, its responses would be attributed to the listed disk. */
         return config_epoch_find(epoch, guard->raft->id) == NULL;
     }
+    /* Raft compares a candidate's log only with the voter's own (Raft thesis, section 3.6.1), and a
+     * new voter may have none yet. This keeps it from voting for a log without the base. */
     return epoch == NULL || message->type != RAFT_IO_REQUEST_VOTE ||
            has_base(epoch, &message->request_vote);
 }

@@ -32,6 +32,8 @@ void guard_leader_died(struct guard *guard, raft_id id)
     raft_time left_ms = delay_ms(guard, id);
     unsigned timeout_ms = raft->follower_state.randomized_election_timeout;
     raft_time now_ms = raft->io->time(raft->io);
+    /* libraft has no call to start an election, so its timer is backdated to expire in
+     * [left_ms]. */
     if (left_ms < timeout_ms && now_ms + left_ms > timeout_ms) {
         raft_time start_ms = now_ms + left_ms - timeout_ms;
         if (start_ms < raft->election_timer_start) {

@@ -28,6 +28,8 @@ static bool admit(struct guard *guard, struct raft_message *message)
         case RAFT_IO_REQUEST_VOTE_RESULT:
             return guard_split_vote_admit(guard, &message->request_vote_result);
         case RAFT_IO_TIMEOUT_NOW: /* leadership transfer */
+            /* This starts an election at once, in which the node would vote for itself: G8
+             * (rejoin). */
             return !guard->is_rejoining && !guard->hold_votes;
         case RAFT_IO_APPEND_ENTRIES:
             return guard_compacted_skip(guard, &message->append_entries);
@@ -92,6 +94,8 @@ static int send_message(struct raft_io *io,
     } else if (copy.type == RAFT_IO_APPEND_ENTRIES && guard_has(guard, GUARD_CHUNK)) {
         guard_chunk_cut(guard, &copy.append_entries);
     } else if (copy.type == RAFT_IO_INSTALL_SNAPSHOT && guard->epoch != NULL) {
+        /* The receiver accepts no other list, and takes the real voters from its epoch: G12 (one
+         * epoch). */
         copy.install_snapshot.conf = *guard->initial_voters;
     }
     return guard->original.send(io, request, &copy, cb);

@@ -28,6 +28,7 @@ static bool may_write(const struct guard *guard, enum guard_write_kind kind)
 
 int guard_order(struct guard *guard, const struct guard_write *write)
 {
+    /* Once a write waits, all later ones queue behind it, since libraft relies on their order. */
     if (!guard_has(guard, GUARD_ONE_TRUNCATE) ||
         (guard->waiting == NULL && may_write(guard, write->kind))) {
         return guard_write(guard, write);

@@ -32,6 +32,9 @@ static void barrier_done(struct raft_barrier *request, int status)
     free(barrier);
 }
 
+/* A new leader has all committed entries, but does not know which they are until one of its own
+ * term commits (Raft thesis, sections 3.6.2 and 6.4). Serving earlier would mean deciding on a
+ * state that may lack acknowledged writes. */
 static void submit_barrier(struct guard *guard)
 {
     struct barrier *barrier = calloc(1, sizeof *barrier);
@@ -49,6 +52,7 @@ static void submit_barrier(struct guard *guard)
 void guard_poll_step_down(struct guard *guard)
 {
     const struct raft *raft = guard->raft;
+    /* The term is compared too, since leadership may have been lost and won between two polls. */
     if (guard->leading_term != 0 &&
         (raft->state != RAFT_LEADER || raft->current_term != guard->leading_term)) {
         guard->leading_term = 0;
@@ -67,7 +71,9 @@ static void poll_leader(struct guard *guard)
     }
 }
 
-/* G8 (rejoin): has a node whose disk was lost stored all that its leader had? */
+/* G8 (rejoin): has a node whose disk was lost stored all that its leader had? The leader has every
+ * committed entry, so the node then again has all that its lost acknowledgements helped to
+ * commit. */
 static void poll_rejoin(struct guard *guard)
 {
     const struct raft *raft = guard->raft;

@@ -6,6 +6,7 @@
 
 static void advance_verified(struct guard *guard, raft_index upto)
 {
+    /* A match with one leader's log says nothing about the next leader's. */
     if (guard->verified_term != guard->raft->current_term) {
         guard->verified_term = guard->raft->current_term;
         guard->verified = 0;

@@ -22,6 +22,8 @@ static void append_done(struct raft_io_append *request, int status)
     struct append *append = (struct append *)request;
     struct guard *guard = append->guard;
     const struct raft *raft = guard->raft;
+    /* libraft would continue, and store the next entries at the failed ones' indexes: S3
+     * (follower's failed write). */
     if (status != 0) {
         guard_stop(guard, "a write to the log failed");
     }
@@ -37,6 +39,7 @@ static void append_done(struct raft_io_append *request, int status)
     }
     append->cb(append->inner, status);
     free(append);
+    /* The first log entry lists the initial voters, which libraft adopts when it stores it. */
     guard_epoch_restore_voters(guard);
     guard_acks_release(guard);
     guard_poll(guard);
@@ -70,6 +73,8 @@ static int write_truncation(struct guard *guard, raft_index index)
         guard_stop(guard, "the log was to be truncated while a snapshot is written");
     }
     const struct guard_events *events = guard->events;
+    /* Recorded first, so that the next start can finish an interrupted truncation: L8 (torn
+     * truncation). */
     int rv = events->truncating != NULL ? events->truncating(guard->ctx, index) : 0;
     if (rv != 0) {
         guard_stop(guard, "recording a log truncation failed");

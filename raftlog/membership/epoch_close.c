@@ -26,7 +26,9 @@ void raftlog_epoch_close_begin(struct raftlog *log, const struct config_epoch *n
     raftlog_network_broadcast_status(log);
 }
 
-/* Whether the node runs, and the disk that it has now holds all that is committed. */
+/* Whether the node runs, and the disk that it has now holds all that is committed. libraft's match
+ * index alone could stem from a process that has since died or lost its disk, so the node must also
+ * have answered a status request since the close began. */
 static bool is_ready(const struct raftlog *log, uint64_t id)
 {
     const struct peer *peer = raftlog_members_find(log, id);
@@ -90,6 +92,7 @@ static void give_up(struct raftlog *log, size_t ready)
 void raftlog_epoch_close_poll(struct raftlog *log)
 {
     struct epoch_close *epoch_close = &log->epoch_close;
+    /* The base must be the last entry that is ever acknowledged in this epoch. */
     if (!epoch_close->is_active || epoch_close->is_submitted || !guard_is_serving(&log->guard) ||
         log->submission.is_in_flight || log->submission.queue.count > 0) {
         return;
@@ -104,6 +107,9 @@ void raftlog_epoch_close_poll(struct raftlog *log)
                 first_candidate == 0 || id == log->options.node_id ? id : first_candidate;
         }
     }
+    /* The old and new voters need not overlap, so Raft's election rule does not carry committed
+     * entries over. A majority of the new voters must have them before the old ones stop: R23
+     * (configuration epochs). */
     if (2 * ready > epoch_close->next.count) {
         submit(log, first_candidate);
     } else if (epoch_close->due_ms == 0) {
@@ -113,6 +119,7 @@ void raftlog_epoch_close_poll(struct raftlog *log)
     }
 }
 
+/* A new disk votes only in a new epoch, whose terms are above any in which the lost disk voted. */
 void raftlog_epoch_close_tick(struct raftlog *log)
 {
     for (size_t i = 0; log->epoch.number > 0 && i < log->peers.count; i++) {

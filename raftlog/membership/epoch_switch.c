@@ -63,6 +63,8 @@ static void begin(struct raftlog *log)
                      "node, and its disk has lost the log; restore a backup",
                      next->number, log->data.dir);
     }
+    /* Persisted first. Otherwise a node could vote in the new epoch, crash, and restart with the
+     * old voters: R23 (configuration epochs). */
     save(log, next);
     log->epoch = *next;
     log->epoch_switch.is_first_candidate = log->epoch.first_candidate == id;
@@ -90,6 +92,7 @@ static void campaign_if_first(struct raftlog *log)
     }
     if (2 * begun > log->epoch.count) {
         log->epoch_switch.is_first_candidate = false;
+        /* A higher term means that an election has already begun. */
         if (log->raft.current_term == config_epoch_first_term(log->epoch.number)) {
             guard_epoch_campaign(&log->guard);
         }
@@ -98,6 +101,7 @@ static void campaign_if_first(struct raftlog *log)
 
 void raftlog_epoch_switch_poll(struct raftlog *log)
 {
+    /* libraft's configuration and commit index must not change under a write in progress. */
     if (log->guard.is_ending && guard_epoch_is_idle(&log->guard)) {
         begin(log);
     }

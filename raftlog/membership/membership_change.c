@@ -167,6 +167,8 @@ static bool check_new_node(struct plan *plan, uint64_t id)
         return set_outcome(plan, RAFTLOG_REJECTED,
                            "The disk of node %" PRIu64 " is nearly full. Make room on it.", id);
     }
+    /* A voter that is far behind cannot help to commit, so adding it would reduce the cluster's
+     * fault tolerance (Raft thesis, section 4.2.1). */
     return log->epoch.number == 0 || raftlog_members_keeps_up(log, id) ||
            set_outcome(plan, RAFTLOG_PENDING, "Node %" PRIu64 " is copying the state.", id);
 }

@@ -216,6 +216,7 @@ struct dial *dial_start(uv_loop_t *loop,
                                         .ai_addr = (struct sockaddr *)&dial->target.resolved};
         dial->next = &dial->given;
     }
+    /* Through a timer, so that [done] never runs before the caller has the result of this call. */
     if (!dial->is_resolving) {
         uv_timer_start(&dial->timer, on_no_lookup, 0, 0);
     }

@@ -160,6 +160,8 @@ static enum hello_status validate(const struct handshake *handshake, const struc
     if (handshake->role == HELLO_DIALER) {
         return hello->node_id == handshake->peer_id ? HELLO_OK : HELLO_WRONG_NODE;
     }
+    /* TLS could not check the dialer's name, since only its hello says which node it claims to
+     * be. */
     bool has_certificate = handshake->socket->params.protection == RAFTLOG_BY_CERTIFICATES;
     return !has_certificate || is_named(handshake, hello) ? HELLO_OK : HELLO_WRONG_NAME;
 }
@@ -332,6 +334,8 @@ static enum hello_status take_opening(struct handshake *handshake)
 static void follow_opening(struct handshake *handshake)
 {
     bool is_dialer = handshake->role == HELLO_DIALER;
+    /* A node dials with its first secret and accepts any, so secrets can be rotated node by
+     * node. */
     if (is_dialer) {
         choose_secret(handshake, handshake->self->security->secrets[0]);
     }

@@ -134,6 +134,7 @@ static void prove(enum hello_role role,
                   struct span message,
                   uint8_t proof[HELLO_PROOF_LEN])
 {
+    /* The label keeps a node's own proof from being reflected back to it. */
     const char *label = role == HELLO_DIALER ? "roster peer dialer\n" : "roster peer acceptor\n";
     struct buf text = begin_text(label, transcript);
     buf_append(&text, transcript->binding.data, transcript->binding.len);

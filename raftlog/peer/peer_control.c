@@ -84,6 +84,8 @@ static void on_out_ended(struct peer_link *link)
 static void try_quickly(struct peer_control_out *out, int error)
 {
     struct peer_control *control = out->control;
+    /* A refused connection shows that nothing listens any more. A timeout may be only a slow
+     * network, and is left to the election timer. */
     if (error == UV_ECONNREFUSED) {
         out->quick_tries = 0;
         control->events->died(control->ctx, out->node_id);

@@ -56,6 +56,7 @@ static void on_handshake_done(void *ctx, const struct handshake_result *result)
     free(pending);
 }
 
+/* A flood of connections evicts its own handshakes before those of real peers. */
 static size_t eviction_rank(const struct peer_listener_pending *pending)
 {
     return handshake_is_preauthenticated(pending->handshake) ? 0 : 1 + pending->same_network;

@@ -185,6 +185,8 @@ static enum peer_message_error check_entry(const struct peer_message_sender *sen
         case RAFT_BARRIER:
             return entry.len == BARRIER_LEN ? PEER_MESSAGE_OK : PEER_MESSAGE_BAD_ENTRY;
         default:
+            /* Voters change only by epoch, R23 (configuration epochs), so any other list must not
+             * reach libraft, which would adopt it. */
             return is_our_configuration(sender, entry) ? PEER_MESSAGE_OK
                                                        : PEER_MESSAGE_BAD_CONFIGURATION;
     }

@@ -109,6 +109,8 @@ static void on_dialed(void *ctx, const struct handshake_result *result)
     int status = result->error == UV_ECANCELED ? RAFT_CANCELED : RAFT_NOCONNECTION;
     uv_stream_t *stream = NULL;
     if (result->socket != NULL) {
+        /* Inbound messages always need a pump, which validates them: N1 (trusted messages).
+         * Outbound ones need it only for TLS. */
         bool is_plain = result->socket->params.protection == RAFTLOG_PLAIN;
         stream = is_plain ? peer_socket_stream(result->socket) : start_pump(transport, result);
     }

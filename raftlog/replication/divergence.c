@@ -65,6 +65,8 @@ enum divergence_result divergence_record_other(struct divergence *divergence,
     }
     size_t with_us = 1 + count_equal(row, row->ours);
     size_t against_us = count_equal(row, hash);
+    /* One against one does not show who is wrong. If both exited, a single bad node would cost a
+     * cluster of three its majority. */
     if (against_us >= 2 && against_us > with_us) {
         return DIVERGENCE_MINORITY;
     }

@@ -101,6 +101,7 @@ static void end_waits(struct raftlog *log, struct entry_read *entry_read)
     entry_read->waiting_count = 0;
     for (unsigned i = 0; i < count; i++) {
         struct sending *sending = entry_read->waiting[i];
+        /* A leader that was deposed during the read must not send its old messages. */
         bool is_current = entry_read->is_read && !log->is_closing &&
                           log->raft.state == RAFT_LEADER &&
                           log->raft.current_term == sending->message.append_entries.term;

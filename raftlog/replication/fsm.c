@@ -56,10 +56,15 @@ static void apply_batch(struct fsm *fsm, struct batch *batch)
     const struct raftlog_events *events = fsm->report->events;
     void *ctx = fsm->report->ctx;
     int64_t last_ms = fsm->stamp_ms;
+    /* Time in the state never goes back, even if a new leader's clock is behind: R19 (wall
+     * clock). */
     if (batch->header.stamp_ms > fsm->stamp_ms) {
         fsm->stamp_ms = batch->header.stamp_ms;
     }
     fsm->index++;
+    /* Proposal numbers are unique only within a leadership. Without the session, an entry from
+     * before a restart could complete an unrelated request with the same number: R10 (matching
+     * responses). */
     struct raftlog_entry entry = {.index = fsm->index,
                                   .term = batch->header.term,
                                   .stamp_ms = fsm->stamp_ms,
@@ -88,10 +93,12 @@ static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void *
 {
     struct fsm *fsm = fsm_of(raft);
     *result = NULL;
-    /* libraft may have stepped down earlier in the very call that applies this. */
+    /* libraft may have stepped down earlier in the very call that applies this. The owner must
+     * learn that first, or it would handle another leader's entry as a leader. */
     guard_poll_step_down(fsm->guard);
     struct batch batch;
     enum batch_error error = batch_open(&batch, span_of(buf->base, buf->len), &fsm->scratch);
+    /* Skipping a committed entry would make this replica diverge. */
     if (error != BATCH_OK) {
         report_fatal(fsm->report,
                      "raftlog_entry_bad index=%llu error='%s': a committed entry cannot be read; "
@@ -101,6 +108,8 @@ static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void *
     }
     guard_apply_budget_charge(fsm->guard,
                               batch.body.len + (size_t)batch.header.count * FSM_PROPOSAL_COST);
+    /* A closing entry changes neither the state nor the batch index, because the next epoch may
+     * replace it in the log: G12 (one epoch). */
     if (batch.header.ends_epoch) {
         uint64_t number;
         struct span record;
@@ -171,6 +180,7 @@ static int on_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
     fsm->log_bytes = 0;
     fsm->replay_bytes = 0;
     if (fsm->job.frozen == NULL) {
+        /* libraft treats any error other than RAFT_BUSY as fatal on a follower. */
         fsm->job.is_running = false;
         log_too_large(fsm);
         return RAFT_BUSY;

@@ -115,6 +115,8 @@ void raftlog_leader_transfer_poll(struct raftlog *log)
     guard_poll(&log->guard);
     uint64_t now_ms = uv_now(log->loop);
     bool is_leader = log->raft.state == RAFT_LEADER;
+    /* libraft's callback does not tell success from a timeout, so the new leader is the
+     * evidence. */
     if (!is_leader && log->guard.leader_id != 0) {
         finish(log, true);
         return;
@@ -123,6 +125,8 @@ void raftlog_leader_transfer_poll(struct raftlog *log)
         finish(log, false);
         return;
     }
+    /* libraft accepts no entries during a transfer. Accepted proposals are therefore committed
+     * first, or a planned restart would fail them. */
     bool has_work = log->submission.is_in_flight || log->submission.queue.count > 0 ||
                     log->epoch_close.is_active || log->guard.is_ending;
     if (is_leader && !leader_transfer->is_requested && !has_work && log->raft.transfer == NULL &&

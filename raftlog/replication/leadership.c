@@ -79,6 +79,7 @@ static void on_stepped_down(void *ctx)
 {
     struct raftlog *log = ctx;
     log->fsm.session = 0;
+    /* They were decided on this leadership's state, and must not be submitted in a later term. */
     raftlog_submission_drop(log);
     log->epoch_close.is_active = false;
     log->epoch_close.is_submitted = false;

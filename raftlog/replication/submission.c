@@ -30,6 +30,7 @@ static enum raftlog_error enqueue(struct raftlog *log,
     if (log->is_disk_low || proposal_queue_bytes(queue) + proposal_queue_cost(data) > bytes_max) {
         return RAFTLOG_FULL;
     }
+    /* Both wait for the queue to drain, which it might never do under load. */
     if (log->leader_transfer.is_active || log->epoch_close.is_active) {
         return RAFTLOG_NOT_LEADER;
     }
@@ -42,6 +43,8 @@ enum raftlog_error raftlog_propose(struct raftlog *log, uint64_t number, struct 
     return enqueue(log, number, data, log->options.queue_bytes_max);
 }
 
+/* The first part of a split proposal was accepted. Rejecting a later one for lack of room would
+ * leave the record incomplete: R8 (large decisions). */
 enum raftlog_error raftlog_propose_more(struct raftlog *log, uint64_t number, struct span data)
 {
     return enqueue(log, number, data, SIZE_MAX);
@@ -104,6 +107,7 @@ static void submit(struct raftlog *log)
 
 void raftlog_submission_close_epoch(struct raftlog *log, struct span record)
 {
+    /* The highest number sorts it last in its term, on which raft_dir_repair.c relies. */
     proposal_queue_push(&log->submission.queue, UINT64_MAX, record);
     submit(log);
 }

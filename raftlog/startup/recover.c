@@ -67,6 +67,9 @@ static bool determine_join_state(struct raftlog *log,
             log->startup.join_state = found->term == 0 ? HELLO_EMPTY : HELLO_BOOTSTRAPPED;
             break;
         case DATA_DIR_MARKER_VOTER:
+            /* The marker outlives the log files, so it shows that this node has voted and
+             * acknowledged before. Starting as a voter without that data could lose committed
+             * entries: R18 (lost disks). */
             if (found->term == 0 || found->health == RAFT_DIR_LOST_TAIL) {
                 ok = mark_rejoining(log, message, len);
             }
@@ -105,6 +108,8 @@ static bool read_epoch(struct raftlog *log, char *message, size_t len)
 static bool assign_disk_id(struct raftlog *log, char *message, size_t len)
 {
     bool is_empty = log->startup.join_state == HELLO_EMPTY;
+    /* An epoch is saved before any of its terms, and an identity before any log. So the file was
+     * lost, and the configured nodes may not be the voters. */
     if (config_epoch_of_term(log->startup.term) > log->epoch.number ||
         (!is_empty && log->epoch.identity == 0)) {
         snprintf(message, len, "%s/config_epoch is damaged or missing: %s", log->data.dir,

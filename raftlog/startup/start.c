@@ -163,6 +163,7 @@ static bool bootstrap(struct raftlog *log, char *message, size_t len)
     log->startup.join_state = HELLO_BOOTSTRAPPED;
     log->startup.term = 1;
     report_log(&log->report, RAFTLOG_INFO, "raftlog_bootstrapped nodes=%zu", log->peers.count + 1);
+    /* The marker comes last. After a crash before it, the next start discards these files. */
     return set_marker(log, DATA_DIR_MARKER_FRESH, message, len);
 }
 
@@ -251,6 +252,8 @@ static bool take_term(struct raftlog *log, uint64_t term, char *message, size_t 
     log->startup.join_state = HELLO_REJOINING;
     log->startup.needs_term = false;
     log->startup.term = term;
+    /* No marker with a term above 1 means "rejoining, term taken" (recover.c), so a restart does
+     * not depose the leader again. */
     return log->data.marker == DATA_DIR_MARKER_NONE ||
            set_marker(log, DATA_DIR_MARKER_NONE, message, len);
 }

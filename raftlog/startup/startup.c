@@ -46,10 +46,14 @@ static enum startup_step take_term(const struct peer_summary *peer_summary,
     return STARTUP_TAKE_TERM;
 }
 
+/* An empty disk is either new or wiped, and only the peers can tell which. A wiped node that
+ * bootstrapped would vote with an empty log: R18 (lost disks). */
 static enum startup_step decide_empty(const struct peer_summary *peer_summary,
                                       uint64_t own,
                                       uint64_t *term)
 {
+    /* Only the lowest id generates an identity, or nodes that start together would each form their
+     * own cluster. */
     if (peer_summary->has_two_identities ||
         (peer_summary->identity == 0 && peer_summary->has_lower_id)) {
         return STARTUP_WAIT;
@@ -60,9 +64,12 @@ static enum startup_step decide_empty(const struct peer_summary *peer_summary,
     }
     size_t bare =
         peer_summary->by_join_state[HELLO_EMPTY] + peer_summary->by_join_state[HELLO_BOOTSTRAPPED];
+    /* A majority is not enough: an unreachable peer may be the one that has the cluster's data. */
     return bare == peer_summary->count ? STARTUP_BOOTSTRAP : STARTUP_WAIT;
 }
 
+/* Nobody votes until all have bootstrapped. That is what lets decide_empty() conclude from a single
+ * voter that an empty disk was wiped. */
 static enum startup_step decide_bootstrapped(const struct peer_summary *peer_summary)
 {
     size_t formed =
