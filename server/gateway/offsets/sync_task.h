@@ -54,7 +54,7 @@ void sync_tasks_close(struct offset_sync *sync);
 void sync_tasks_schedule(struct offset_sync *sync, struct deadline *deadline, int64_t ms);
 int64_t sync_tasks_now_ms(const struct offset_sync *sync);
 
-/* [range] starts asynchronously. The task takes ownership of the caller's reference to
+/* [run] starts asynchronously. The task takes ownership of the caller's reference to
  * [group_sync]. */
 struct sync_task *sync_task_new(struct offset_sync *sync,
                                 struct group_sync *group_sync,
