@@ -33,7 +33,7 @@ static int return_preloaded(struct raft_io *io,
     return from->rv;
 }
 
-/* tests/benchmarks/cost counts this function by its name. */
+/* tests/benchmarks/cost.py counts this function by its name. */
 static __attribute__((noinline)) void load_ahead(struct raftlog *log)
 {
     struct preload_log *to = &log->preload.log;

@@ -1,4 +1,4 @@
-"""The planted bugs (edits.txt), and the suites that must catch each of them."""
+"""The mutations (edits.txt), and the suites that must catch each of them."""
 
 import collections
 import os
@@ -61,7 +61,7 @@ BUGS = {
     70: Bug("a proof of SCRAM is compared by length 0", ("logins",)),
     71: Bug("a follower verifies a login without asking its leader", ("users",)),
     90: Bug("TLS has no session id context", ("tls",)),
-    # jepsen/planted hunts those that have no suite here.
+    # jepsen/mutation.py tests those that have no suite here.
     50: Bug("the commands of a stopped worker continue", ()),
     51: Bug("a removed worker's shards are free at once", ()),
     52: Bug("a worker gets a lease longer than its session", ()),

@@ -1,6 +1,6 @@
-"""Builds the product with a planted bug, or without one.
+"""Builds the product with a mutation, or without one.
 
-The bug is planted into a copy of the tree, below .build/planted, and the product itself has no
+The mutation is applied to a copy of the tree, below .build/mutation, and the product itself has no
 trace of it. When another bug follows, only files that differ are written again, so little is
 compiled again.
 """
@@ -14,13 +14,13 @@ import subprocess
 from tests.mutation import edits
 from tests.mutation.edits import ROOT
 
-PLACE = ROOT / ".build" / "planted"
+PLACE = ROOT / ".build" / "mutation"
 BUILD = PLACE / "build"
 
 # Folders that are no part of the tree (.gitignore), because they are built or fetched.
 SKIPPED = {".build", ".cache", ".git", "__pycache__", "node_modules"}
 
-# `rosterd --version` tells that a bug is planted. .ci/full looks for these words in what is
+# `rosterd --version` tells that a mutation is applied. .ci/full looks for these words in what is
 # shipped.
 VERSION = ("rpc/build.h.in", '@PROJECT_VERSION@"', '@PROJECT_VERSION@+ROSTER_BUG={}"')
 
@@ -34,19 +34,19 @@ def files_of(root):
     return found
 
 
-def planted(bug):
+def mutated_files(bug):
     """Returns {file: its text} for the files that differ from the tree's."""
     if bug == 0:
         return {}
-    texts = edits.plant([edit for edit in edits.load() if edit.bug == bug])
+    texts = edits.apply([edit for edit in edits.load() if edit.bug == bug])
     file, plain, marked = VERSION
     texts[file] = (ROOT / file).read_text(encoding="utf-8").replace(plain, marked.format(bug))
     return texts
 
 
 def mirror(bug, tree, texts=None):
-    """Makes [tree] a copy of ours, with [bug] planted in it. [texts] replace whole files."""
-    texts, ours = planted(bug) | (texts or {}), files_of(ROOT)
+    """Makes [tree] a copy of ours, with [bug] applied. [texts] replace whole files."""
+    texts, ours = mutated_files(bug) | (texts or {}), files_of(ROOT)
     for gone in files_of(tree) - ours:
         (tree / gone).unlink()
     for file in ours:
@@ -91,7 +91,7 @@ def build(bug, targets, place=PLACE, texts=None):
 
 
 def check_version(bug, rosterd):
-    """Checks that the program says which bug is planted, if there is one, and only then."""
+    """Checks that the program says which mutation is applied, if there is one, and only then."""
     version = subprocess.run([rosterd, "--version"], capture_output=True, text=True).stdout
     found = re.search(r"\+ROSTER_BUG=(\d+)$", version, re.M)
     has_mark = b"ROSTER_BUG=" in rosterd.read_bytes()

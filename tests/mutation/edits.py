@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The planted bugs, as edits of the product's text. They stand in edits.txt:
+"""The mutations, as edits of the product's text. They stand in edits.txt:
 
     6 server/core/state/apply/apply_offsets.c: commits of an older generation are applied
       if (group == NULL) {
@@ -89,7 +89,7 @@ def change(edit, text):
     return "\n".join(lines[: at - len(old_lines(edit))] + new + lines[at:])
 
 
-def plant(edits, root=ROOT):
+def apply(edits, root=ROOT):
     """Returns {file: its text with [edits] made}."""
     texts = {}
     for edit in edits:
@@ -103,13 +103,13 @@ def plant(edits, root=ROOT):
 
 
 def misfits(edits, root=ROOT):
-    """Returns what is wrong with each edit. Each bug is planted into the tree as it is."""
+    """Returns what is wrong with each edit. Each mutation is applied to the tree as it is."""
     found = []
     for bug in dict.fromkeys(edit.bug for edit in edits):
         fitting = []
         for edit in (edit for edit in edits if edit.bug == bug):
             try:
-                plant([*fitting, edit], root)
+                apply([*fitting, edit], root)
                 fitting.append(edit)
             except Misfit as misfit:
                 found.append(str(misfit))

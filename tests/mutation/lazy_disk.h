@@ -1,4 +1,4 @@
-/* Planted bug 2: acknowledges log appends immediately and writes them on the next tick, so a power
+/* Mutation 2: acknowledges log appends immediately and writes them on the next tick, so a power
  * failure loses acknowledged entries. */
 #ifndef TESTS_MUTATION_LAZY_DISK_H
 #define TESTS_MUTATION_LAZY_DISK_H

@@ -2,16 +2,16 @@
 
 import pathlib
 import re
-import runpy
 import sys
 import tempfile
 import types
 import unittest
 
-from tests.mutation import bugs, build, edits, hunt_rules, rules
+from jepsen.mutation import PLAN
+from tests.mutation import bugs, build, edits, run_rules, rules
 
 
-class Planted(unittest.TestCase):
+class Plans(unittest.TestCase):
     def test_there_are_edits_for_the_bugs_of_the_tables_and_no_others(self):
         self.assertEqual({edit.bug for edit in edits.load()}, {*bugs.BUGS, *rules.RULES})
 
@@ -40,21 +40,20 @@ class Planted(unittest.TestCase):
             "/x/g.txt:7: not as expected\nexpected:\n1 a\n1 b\ngot:\n1 a\n1 c\n\n"
             "/x/g.txt:9: not as expected\nexpected:\ngot:\n\n"
         )
-        self.assertEqual(hunt_rules.words_of(transcript), "g.txt:7: '1 c' for '1 b'")
+        self.assertEqual(run_rules.words_of(transcript), "g.txt:7: '1 c' for '1 b'")
         unit = (
             "[----] ./a/test_a.c:3: Assertion Failed\n[----]   \n[----]   1 is not 2\n[FAIL] a::b"
         )
-        self.assertEqual(hunt_rules.words_of(unit), "test_a.c:3: 1 is not 2")
+        self.assertEqual(run_rules.words_of(unit), "test_a.c:3: 1 is not 2")
         self.assertEqual(
-            hunt_rules.words_of("FAIL: test_a (t.A)\nAssertionError: 1 != 2"),
+            run_rules.words_of("FAIL: test_a (t.A)\nAssertionError: 1 != 2"),
             "AssertionError: 1 != 2",
         )
-        self.assertEqual(hunt_rules.words_of("nothing"), "fails")
+        self.assertEqual(run_rules.words_of("nothing"), "fails")
 
     def test_each_bug_has_a_suite_and_the_short_plan_is_part_of_the_long(self):
-        chaos = runpy.run_path(str(bugs.ROOT / "jepsen/planted"))["PLAN"]
         for bug, about in bugs.BUGS.items():
-            self.assertTrue(about.suites or bug in chaos, bug)
+            self.assertTrue(about.suites or bug in PLAN, bug)
             self.assertLessEqual(set(about.suites), set(bugs.SUITES), bug)
         for bug, suite in bugs.SHORT:
             self.assertIn(suite, bugs.BUGS[bug].suites)
@@ -115,7 +114,7 @@ class Edits(unittest.TestCase):
 
     def test_the_edits_of_a_bug_are_made_one_after_the_other(self):
         two = edits.parse("7 a.c: one\n- g();\n+ h();\n\n7 a.c: two\n- h();\n+ i();\n")
-        self.assertIn("\n i();\n", edits.plant(two, self.tree())["a.c"])
+        self.assertIn("\n i();\n", edits.apply(two, self.tree())["a.c"])
         self.assertEqual(edits.misfits(two, self.tree()), [])
 
     def test_each_misfit_is_reported(self):

@@ -21,4 +21,4 @@ add_test(NAME libraries.work COMMAND /usr/bin/python3 ${clients}/conformance/run
     -- ${CMAKE_CURRENT_SOURCE_DIR}/work_counter)
 set_tests_properties(libraries.work PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;ROSTERCTL=$<TARGET_FILE:rosterctl>")
-add_test(NAME libraries.edits COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted --check)
+add_test(NAME libraries.edits COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/mutation.py --check)

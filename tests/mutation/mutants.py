@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """Makes small changes to the riskiest files, one at a time, and lists those that no test notices.
 
-    mutants SEED COUNT   makes so many random changes
-    mutants all          makes every possible change, and leaves out the long tests
+    python3 -m tests.mutation.mutants SEED COUNT   makes so many random changes
+    python3 -m tests.mutation.mutants all          makes every change, without the long tests
 
 A change swaps an operator or leaves out a call. The same seed makes the same changes, as long as
 the files stay the same. Read each survivor: either a test is missing, or the change makes no

@@ -1,7 +1,7 @@
-#!/usr/bin/python3
 """Measures what the gateway costs, side by side with direct connections.
 
-    gateway [--binary ROSTERD]... [--seconds S] [--rounds N] [--only REGEX]
+    python3 -m tests.benchmarks.gateway [--binary ROSTERD]... [--seconds S] [--rounds N]
+        [--only REGEX]
 
 One node stands in front of one broker: a real Kafka, and then a source and sink that does nothing
 with the records, and so is quicker. Each is measured plain, and with TLS on both sides of the node.

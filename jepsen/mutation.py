@@ -1,13 +1,9 @@
-#!/usr/bin/python3
-"""Plants bugs (tests/mutation) and expects runs of real nodes with faults to reveal them.
+"""Applies mutations (tests/mutation) and expects runs of real nodes with faults to reveal them.
 
-    jepsen/planted                    every bug of PLAN
-    jepsen/planted --bugs 4,18        only these
-    jepsen/planted --time 150         seconds of faults in a run
-    jepsen/planted --runs 3           number of runs before a bug counts as not noticed
+    python3 -m jepsen.mutation [--bugs 4,18] [--time SECONDS] [--runs N]
 
 Each bug meets only the faults that it needs to show. Runs that have noticed a bug are kept below
-.build/chaos as planted-BUG. The exit status is 1 if a bug was not noticed.
+.build/chaos as mutation-BUG. The exit status is 1 if a bug was not noticed.
 """
 
 import argparse
@@ -89,7 +85,9 @@ PLAN = {
 
 
 def parse(argv):
-    parser = argparse.ArgumentParser(prog="jepsen/planted", description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(
+        prog="python3 -m jepsen.mutation", description=__doc__.splitlines()[0]
+    )
     parser.add_argument("--bugs", default=",".join(map(str, PLAN)), help="numbers, with commas")
     parser.add_argument("--time", type=float, default=150)
     parser.add_argument("--runs", type=int, default=3)
@@ -132,7 +130,7 @@ def hunt(bug, options):
     binary, rosterctl = programs_with(bug)
     began_s = time.monotonic()
     for run in range(1, options.runs + 1):
-        out = RESULTS / f"planted-{bug}"
+        out = RESULTS / f"mutation-{bug}"
         command = [
             HERE / "run",
             suite,

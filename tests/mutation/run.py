@@ -1,26 +1,16 @@
-#!/usr/bin/python3
-"""Plants each bug, and expects the tests to find it.
+"""Applies each mutation, and requires the tests to detect it. See README.md.
 
-    tests/mutation/run                       all bugs in all of their suites
-    tests/mutation/run --bugs 2,19           only these
-    tests/mutation/run --suites guard,disk   only in these suites
-    tests/mutation/run --budget 60           seconds of one core, for each bug in each suite
-    tests/mutation/run --short               a few bugs of different layers, for .ci/full
-    tests/mutation/run --rules [--short]     rules in place of bugs
+A suite runs seed after seed, until one fails that passes without the mutation. The exit status is 1
+if a required suite (bugs.py) exceeds its budget first, or if a seed fails without a mutation.
 
-It tries seed after seed until one fails that passes without the bug. It counts as a failure if a
-suite that must notice a bug does not do so within the budget, or if a seed fails without a bug.
-bugs.py says which suite must notice which bug, and which may.
-
-With --rules it takes out the rules that close known holes, one by one, and a test of each must
-fail (rules.py, hunt_rules.py). --bugs, --budget and --short also work with it.
+With --rules, it disables parts of the safety rules instead (rules.py, run_rules.py).
 """
 
 import argparse
 import shutil
 import sys
 
-from tests.mutation import hunt_rules
+from tests.mutation import run_rules
 from tests.mutation.bugs import BUGS, SHORT, SUITES
 from tests.mutation.build import BUILD, PLACE, build, cpu_s
 
@@ -100,7 +90,7 @@ def check_sound(names, options, bad):
 
 def parse(arguments):
     parser = argparse.ArgumentParser(
-        description="Plants each bug and expects the tests to find it."
+        description="Applies each mutation and expects the tests to find it."
     )
     parser.add_argument("--bugs", help="numbers, with commas")
     parser.add_argument("--suites", help=", ".join(SUITES))
@@ -132,7 +122,7 @@ def plan_of(options):
 def main(*arguments):
     options = parse(arguments)
     if options.rules:
-        return hunt_rules.main(options)
+        return run_rules.main(options)
     plan = plan_of(options)
     if not plan:
         print("nothing to do")

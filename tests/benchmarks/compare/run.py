@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Measures Roster beside Kafka, etcd, Redis and PostgreSQL, and the capacity of one cluster.
 
 On Debian 12 it installs and builds what it needs, and leaves no service behind. It writes

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Kills, stops and cuts off workers under `rosterctl work` at random, on three healthy nodes.
 
 Prints how long it takes until others work on all of a worker's shards. Fails if two commands ever
@@ -8,7 +7,6 @@ it also fails if a takeover after kill -9 took more than a second. Needs root.
 
 import argparse
 import pathlib
-import runpy
 import shutil
 import sys
 
@@ -17,6 +15,7 @@ from jepsen.checkers import owners
 from jepsen.checkers.verdict import MS, S
 from jepsen.lab import lab as labs
 from jepsen.lab import sandbox
+from jepsen.main import build_programs
 from tests.harness import timing
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -26,7 +25,7 @@ GROUPS_MAX = 20  # each worker takes one of the switch's 64 ports
 
 
 def parse():
-    parser = argparse.ArgumentParser(prog="jepsen/takeover", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m jepsen.takeover", description=__doc__)
     parser.add_argument("--faults", type=int, default=1000)
     parser.add_argument(
         "--groups",
@@ -64,7 +63,7 @@ def main():
     options = parse()
     if not sandbox.is_inside():
         sandbox.require_root()
-        build = runpy.run_path(str(HERE / "run"))["build_programs"](options.build)
+        build = build_programs(options.build)
         sandbox.enter([*sys.orig_argv[1:], "--build", str(build)])
     sandbox.enter()
     out = HERE.parent / ".build/chaos" / f"takeover-{options.seed}"

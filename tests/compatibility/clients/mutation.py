@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
-"""Tests the checker: builds rosterd with planted bugs, and expects the scenarios to reveal each of
+"""Tests the checker: builds rosterd with mutations, and expects the scenarios to reveal each of
 them.
 
-    tests/compatibility/clients/planted            all three bugs
-    tests/compatibility/clients/planted 8          only this one
+    python3 -m tests.compatibility.clients.mutation            all three bugs
+    python3 -m tests.compatibility.clients.mutation 8          only this one
 
 For each bug, one client plays the scenarios that should show it. One of the named rules must
 complain. If the run passes, or only other rules complain, this counts as a failure.

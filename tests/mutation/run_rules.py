@@ -1,4 +1,4 @@
-"""Takes out each rule and expects its tests to fail; tests/mutation/run --rules.
+"""Takes out each rule and expects its tests to fail; python3 -m tests.mutation.run --rules.
 
 First it makes sure that the same tests pass while nothing is missing. Each test has a budget of
 CPU time.

@@ -1,14 +1,13 @@
-#!/usr/bin/python3
 """Runs suites in turn for a long time, and stops at the first violation.
 
-    jepsen/soak --hours H [--suites A,B,...] [--out DIR] [--seed N] [--time S] [--commits N]
-                [--build DIR]
+    python3 -m jepsen.soak --hours H [--suites A,B,...] [--out DIR] [--seed N]
+        [--time S] [--commits N] [--build DIR]
 
 Each run has a seed of its own, which is drawn from --seed and printed. DIR (.build/soak) gets a
 directory for each run. It keeps results.json, options.json and lab.json of valid runs, and all
 files of others. Runs that are there already count in the totals at the end, so you may stop the
 command and start it again. The exit status is that of jepsen/run after a violation, and
-otherwise that of jepsen/checkers/total.
+otherwise that of checkers/total.py.
 """
 
 import argparse
@@ -19,6 +18,7 @@ import subprocess
 import sys
 import time
 
+from jepsen.checkers import total
 from jepsen.suites import SUITES
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -46,7 +46,9 @@ VALID, VIOLATION = 0, 1
 
 
 def parse(argv):
-    parser = argparse.ArgumentParser(prog="jepsen/soak", description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(
+        prog="python3 -m jepsen.soak", description=__doc__.splitlines()[0]
+    )
     parser.add_argument("--hours", type=float, required=True)
     parser.add_argument("--suites", default=",".join(ROTATION), help="names, with commas")
     parser.add_argument("--out", type=pathlib.Path, default=ROOT / ".build/soak")
@@ -102,8 +104,8 @@ def main(argv):
     while time.monotonic() < deadline and status != VIOLATION:
         status = play(options.suites[number % len(options.suites)], rng.randrange(1 << 32), options)
         number += 1
-    total = subprocess.run([HERE / "checkers/total", options.out], check=False).returncode
-    return VIOLATION if status == VIOLATION else total
+    totals_status = total.main([str(options.out)])
+    return VIOLATION if status == VIOLATION else totals_status
 
 
 if __name__ == "__main__":

@@ -1,8 +1,7 @@
-#!/usr/bin/python3
 """Shows that each check of the conformance suite can fail, and names the right rule.
 
-    tests/integration/libraries/planted ROSTERD [SCENARIO...]
-    tests/integration/libraries/planted --check             only looks whether the edits still fit
+    python3 -m tests.integration.libraries.mutation ROSTERD [SCENARIO...]
+    python3 -m tests.integration.libraries.mutation --check    only checks that the edits apply
 
 Each bug is one edit of a copy of the Python library. It takes some minutes.
 """
