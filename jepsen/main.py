@@ -47,7 +47,7 @@ PACKAGES = (
     "liblz4-dev",
     "libssl-dev",
     "libpcre2-dev",
-    "libhttp-parser-dev",
+    "node-llhttp",
     "libjansson-dev",
     "libcjose-dev",
     "libcurl4-openssl-dev",

@@ -5,8 +5,8 @@
 #ifndef SERVER_HTTP_RESPOND_H
 #define SERVER_HTTP_RESPOND_H
 
-#include <http_parser.h> /* names the statuses */
 #include <jansson.h>
+#include <llhttp.h> /* names the statuses */
 #include <stdint.h>
 
 #include "rpc/base/span.h"

@@ -4,7 +4,7 @@ dev=$PWD/.build/dev         # gcc, with sanitizers
 shipped=$PWD/.build/shipped # clang, with the options of a release
 
 deploy/need gcc libc6-dev cmake ninja-build pkg-config libraft-dev libuv1-dev liblz4-dev libssl-dev \
-    libpcre2-dev libhttp-parser-dev libjansson-dev libcjose-dev libcurl4-openssl-dev libcriterion-dev curl python3 \
+    libpcre2-dev node-llhttp libjansson-dev libcjose-dev libcurl4-openssl-dev libcriterion-dev curl python3 \
     python3-gevent python3-kafka python3-confluent-kafka python3-pyflakes procps iproute2 strace libfaketime tzdata \
     python3-pytest python3-pytest-xdist python3-jsonschema python3-prometheus-client
 

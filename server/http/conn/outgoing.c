@@ -66,10 +66,48 @@ static void put_challenges(struct buf *out, const struct config_listener *listen
                                 : "\r\nWWW-Authenticate: Certificate realm=\"Roster\"");
 }
 
+/* llhttp_status_name() returns identifiers, and aborts on an unknown status. A reason phrase may be
+ * empty (RFC 9112, 4). */
+static const char *reason_phrase(unsigned status)
+{
+    static const struct {
+        unsigned status;
+        const char *phrase;
+    } reasons[] = {
+        {200, "OK"},
+        {201, "Created"},
+        {202, "Accepted"},
+        {204, "No Content"},
+        {307, "Temporary Redirect"},
+        {400, "Bad Request"},
+        {401, "Unauthorized"},
+        {403, "Forbidden"},
+        {404, "Not Found"},
+        {405, "Method Not Allowed"},
+        {409, "Conflict"},
+        {410, "Gone"},
+        {413, "Payload Too Large"},
+        {414, "URI Too Long"},
+        {415, "Unsupported Media Type"},
+        {421, "Misdirected Request"},
+        {429, "Too Many Requests"},
+        {431, "Request Header Fields Too Large"},
+        {500, "Internal Server Error"},
+        {503, "Service Unavailable"},
+        {504, "Gateway Timeout"},
+    };
+    for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
+        if (reasons[i].status == status) {
+            return reasons[i].phrase;
+        }
+    }
+    return "";
+}
+
 static void put_head(struct buf *out, const struct exchange *exchange)
 {
     put_number(out, "HTTP/1.1 ", exchange->status);
-    put_header(out, " ", http_status_str((enum http_status)exchange->status));
+    put_header(out, " ", reason_phrase(exchange->status));
     put_header(out, "\r\nDate: ", date_of(exchange->port));
     put_header(out, "\r\nContent-Type: ", exchange->type);
     put_header(out, "\r\nLocation: ", exchange->location);

@@ -43,19 +43,13 @@ struct feed_context {
     struct span name; /* of the header whose value comes next */
 };
 
-static int on_target(http_parser *lib, const char *at, size_t len)
-{
-    ((struct feed_context *)lib->data)->part->target = span_of(at, len);
-    return 0;
-}
-
-static int on_name(http_parser *lib, const char *at, size_t len)
+static int on_name(llhttp_t *lib, const char *at, size_t len)
 {
     ((struct feed_context *)lib->data)->name = span_of(at, len);
     return 0;
 }
 
-static int on_value(http_parser *lib, const char *at, size_t len)
+static int on_value(llhttp_t *lib, const char *at, size_t len)
 {
     struct feed_context *feed_context = lib->data;
     struct parser_part *part = feed_context->part;
@@ -74,14 +68,22 @@ static int on_value(http_parser *lib, const char *at, size_t len)
     return 0;
 }
 
-static int on_length(http_parser *lib)
+static int on_length(llhttp_t *lib)
 {
     struct parser *parser = ((struct feed_context *)lib->data)->parser;
     parser->data_left = lib->content_length;
     return 0;
 }
 
-static int on_end(http_parser *lib)
+/* llhttp clears its flags at the end of a request, which may follow at once. */
+static int on_head(llhttp_t *lib)
+{
+    struct parser *parser = ((struct feed_context *)lib->data)->parser;
+    parser->keeps_alive = lib->http_minor == 1 && llhttp_should_keep_alive(lib);
+    return 0;
+}
+
+static int on_end(llhttp_t *lib)
 {
     ((struct feed_context *)lib->data)->parser->is_complete = true;
     return 0;
@@ -90,18 +92,14 @@ static int on_end(http_parser *lib)
 /* Returns false if the bytes are wrong. */
 static bool feed(struct parser *parser, struct span bytes, struct parser_part *part)
 {
-    static const http_parser_settings settings = {.on_url = on_target,
-                                                  .on_header_field = on_name,
-                                                  .on_header_value = on_value,
-                                                  .on_chunk_header = on_length,
-                                                  .on_message_complete = on_end};
     struct feed_context feed_context = {parser, part, SPAN_EMPTY};
-    http_parser *lib = &parser->lib;
+    llhttp_t *lib = &parser->lib;
     lib->data = &feed_context;
-    size_t taken = http_parser_execute(lib, &settings, (const char *)bytes.data, bytes.len);
+    llhttp_errno_t error = llhttp_execute(lib, (const char *)bytes.data, bytes.len);
     lib->data = NULL;
-    if (taken < bytes.len || HTTP_PARSER_ERRNO(lib) != HPE_OK) {
-        part->error = http_errno_description(HTTP_PARSER_ERRNO(lib));
+    /* llhttp pauses after a request with Upgrade, which a server may ignore (RFC 9110, 7.8). */
+    if (error != HPE_OK && error != HPE_PAUSED_UPGRADE) {
+        part->error = llhttp_get_error_reason(lib);
     }
     part->status = HTTP_STATUS_BAD_REQUEST;
     return part->error == NULL;
@@ -169,15 +167,30 @@ static const char *fault_of(const struct parser *parser, struct span line)
 
 /* ---- The request ---- */
 
+/* llhttp rejects a target that is not ASCII, but curl sends UTF-8 in a query without encoding it.
+ * Such bytes cannot affect framing, so llhttp checks only what precedes them. */
+static struct span ascii_prefix(struct span target)
+{
+    size_t len = 0;
+    while (len < target.len && target.data[len] < 0x80) {
+        len++;
+    }
+    return span_of(target.data, len);
+}
+
 /* The library knows only some methods, and treats CONNECT in a way of its own. The routes decide
  * which ones exist, so the library is told the same one for all. */
 static enum parser_event read_head(struct parser *parser,
                                    struct span head,
                                    struct parser_part *part)
 {
-    const http_parser *lib = &parser->lib;
+    const llhttp_t *lib = &parser->lib;
     part->method = take(&head, token_before(head, ' '));
-    if (!feed(parser, SPAN_LITERAL("PUT"), part) || !feed(parser, head, part)) {
+    take(&head, 1);
+    const uint8_t *blank = memchr(head.data, ' ', head.len); /* is_request_line() found it */
+    part->target = take(&head, (size_t)(blank - head.data));
+    if (!feed(parser, SPAN_LITERAL("PUT "), part) ||
+        !feed(parser, ascii_prefix(part->target), part) || !feed(parser, head, part)) {
         return PARSER_ERROR;
     }
     struct span coding = part->headers[HEADER_TRANSFER_ENCODING];
@@ -187,7 +200,6 @@ static enum parser_event read_head(struct parser *parser,
         return reject(part, HTTP_STATUS_BAD_REQUEST,
                       "Transfer-Encoding must be chunked, in HTTP/1.1, without Content-Length");
     }
-    parser->keeps_alive = lib->http_minor == 1 && http_should_keep_alive(lib);
     parser->data_left = has_length ? lib->content_length : 0;
     parser->place = PARSER_AT_CHUNK; /* any other body is complete with its data */
     return PARSER_HEAD;
@@ -210,8 +222,13 @@ static enum parser_event reject_length(const struct parser *parser, struct parse
 
 void parser_init(struct parser *parser, size_t head_bytes)
 {
+    static const llhttp_settings_t settings = {.on_header_field = on_name,
+                                               .on_header_value = on_value,
+                                               .on_headers_complete = on_head,
+                                               .on_chunk_header = on_length,
+                                               .on_message_complete = on_end};
     *parser = (struct parser){.head_bytes = head_bytes};
-    http_parser_init(&parser->lib, HTTP_REQUEST);
+    llhttp_init(&parser->lib, HTTP_REQUEST, &settings);
 }
 
 enum parser_event parser_next(struct parser *parser, struct span *bytes, struct parser_part *part)

@@ -1,13 +1,13 @@
 /* An incremental parser for one HTTP/1.1 or 1.0 request (RFC 9112). It does no I/O.
  *
  * To prevent request smuggling, a proxy and the node must agree on where a request ends.
- * libhttp-parser is lenient, so it gets only unambiguous lines: they end in CR LF, have no other
- * control character but tabs, are not folded, and have nothing between a header name and its
- * colon. */
+ * Releases of llhttp differ in what they tolerate, so it gets only unambiguous lines: they end in
+ * CR LF, have no other control character but tabs, are not folded, and have nothing between a
+ * header name and its colon. */
 #ifndef SERVER_HTTP_CONN_PARSER_H
 #define SERVER_HTTP_CONN_PARSER_H
 
-#include <http_parser.h>
+#include <llhttp.h>
 #include <stdbool.h>
 
 #include "rpc/base/span.h"
@@ -44,7 +44,7 @@ enum parser_event {
 };
 
 struct parser {
-    http_parser lib;
+    llhttp_t lib;
     size_t head_bytes;
     enum { PARSER_IN_HEAD, PARSER_AT_CHUNK, PARSER_IN_CHUNK, PARSER_IN_TRAILER } place;
     size_t checked;     /* bytes of whole lines at the beginning of what is left */

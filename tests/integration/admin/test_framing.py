@@ -107,6 +107,7 @@ class Framing(http_api.SingleNodeTest):
             [201, 200],
         )
         self.assertEqual(self.statuses(b"GET /livez HTTP/1.0\r\n\r\n"), [200])
+        self.assertEqual(self.statuses("GET /é HTTP/1.1\r\n\r\n".encode()), [404, 200])
         self.assertRegex(
             self.responses(b"HEAD /openapi.json HTTP/1.1\r\n\r\n"),
             rb"Content-Length: \d{4,}\r\n(.+\r\n)*\r\nHTTP/1.1 200 ",
