@@ -1,14 +1,16 @@
 # Roster: a replicated coordinator for consumer groups.
 #
-#   cmake -S . -B .build/dev -DROSTER_SANITIZE=ON   the tests' build
-#   cmake -S . -B .build/release                    what is shipped
+#   cmake --preset dev && cmake --build --preset dev && ctest --preset dev
+#
+# `cmake --list-presets` shows the other builds.
 cmake_minimum_required(VERSION 3.25)
 project(roster VERSION 0.1.0 LANGUAGES C)
 
 option(ROSTER_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
-option(ROSTER_WERROR "Treat warnings as errors" ON)
+option(ROSTER_WERROR "Treat warnings as errors" OFF)
 option(ROSTER_TESTS "Build the tests" ON)
 option(ROSTER_FUZZ "Build the libFuzzer targets (clang only)" OFF)
+set(ROSTER_RAFT_SOURCE "" CACHE PATH "Source of canonical/raft 0.15.0, instead of the system's libraft")
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -25,14 +27,7 @@ pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4>=1.9)
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8>=10.42)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson>=2.14)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.88)
-# The guard reads the library's structures, so it must know this very layout (architecture.md).
-# Only in its archive can its slow checksum be replaced (raftlog/disk/raft_crc.h).
-pkg_check_modules(RAFT REQUIRED raft=0.15.0)
-find_library(RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBDIR} REQUIRED)
-add_library(raft_library STATIC IMPORTED)
-set_target_properties(raft_library PROPERTIES IMPORTED_LOCATION ${RAFT_ARCHIVE})
-target_include_directories(raft_library INTERFACE ${RAFT_INCLUDE_DIRS})
-target_link_libraries(raft_library INTERFACE PkgConfig::UV PkgConfig::LZ4)
+include(raftlog/libraft.cmake)
 
 add_library(roster_options INTERFACE)
 target_compile_definitions(roster_options INTERFACE _GNU_SOURCE)
@@ -70,9 +65,15 @@ if(ROSTER_TESTS)
     set(Python3_ROOT_DIR /usr CACHE PATH "The Python that has the packages for the tests")
     find_package(Python3 REQUIRED COMPONENTS Interpreter)
     pkg_check_modules(CRITERION REQUIRED IMPORTED_TARGET criterion)
-    if(ROSTER_SANITIZE) # An assertion expands to twenty lines of code, which run once.
-        target_compile_options(PkgConfig::CRITERION INTERFACE -O0)
-    endif()
+    # An assertion expands to twenty lines of code, which run once. They compile faster without
+    # optimization, and with calls in place of AddressSanitizer's inline checks.
+    target_compile_options(PkgConfig::CRITERION INTERFACE -O0 -U_FORTIFY_SOURCE
+        "$<$<C_COMPILER_ID:GNU>:-Wno-format-truncation;--param=asan-instrumentation-with-call-threshold=0>")
+    # The tests import the distribution's packages, which another Python on PATH would not find.
+    set(Python3_ROOT_DIR /usr CACHE PATH "Prefix of the Python that runs the tests")
+    set(Python3_FIND_VIRTUALENV STANDARD)
+    set(Python3_FIND_UNVERSIONED_NAMES FIRST)
+    find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
     add_subdirectory(tests)
     add_subdirectory(jepsen)
 elseif(CMAKE_CROSSCOMPILING) # for tests/compatibility/architectures

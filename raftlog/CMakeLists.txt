@@ -1,5 +1,5 @@
 # The replicated log on canonical/raft. Knows no groups. The guard reads the library's structures,
-# so the version is pinned (see the top-level CMakeLists.txt) and guard/guard.c checks their layout.
+# so the version is pinned (see libraft.cmake) and guard/guard.c checks their layout.
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET GLOBAL libcrypto>=3.0)
 add_library(raftlog STATIC
     batch.c

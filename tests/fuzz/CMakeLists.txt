@@ -1,7 +1,7 @@
 # Fuzz targets. Each is a file with LLVMFuzzerTestOneInput().
 #
 #   always             a test replays its corpus, with a main() of our own
-#   -DROSTER_FUZZ=ON   (clang) also builds the libFuzzer program fuzz_<name>, with the libraries under
+#   the preset fuzz    also builds the libFuzzer program fuzz_<name>, with the libraries under
 #                      test compiled for coverage; run it as fuzz_<name> tests/fuzz/corpus/<name>
 #
 # roster_fuzz(<name> <source> <library under test>...), corpus in corpus/<name>.
@@ -25,6 +25,7 @@ function(roster_fuzz name source)
     endforeach()
     list(REMOVE_ITEM needs ${ARGN})
     add_executable(fuzz_${name} ${sources})
+    add_dependencies(fuzzers fuzz_${name})
     target_link_libraries(fuzz_${name} PRIVATE ${needs})
     target_compile_options(fuzz_${name} PRIVATE -fsanitize=fuzzer,address,undefined
                            -fno-sanitize-recover=all)
@@ -32,7 +33,9 @@ function(roster_fuzz name source)
 endfunction()
 
 if(ROSTER_FUZZ AND NOT CMAKE_C_COMPILER_ID MATCHES "Clang")
-    message(FATAL_ERROR "ROSTER_FUZZ needs clang: configure with CC=clang")
+    message(FATAL_ERROR "ROSTER_FUZZ needs clang: use `cmake --preset fuzz`")
+elseif(ROSTER_FUZZ)
+    add_custom_target(fuzzers)
 endif()
 
 foreach(area auth rewrite rpc core raftlog tls gateway http)

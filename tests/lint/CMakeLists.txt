@@ -10,3 +10,5 @@ add_test(NAME lint.purity
 python_test(cluster.tables lint test_tables.py)
 add_test(NAME lint.python COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/python_names.py
          ${PROJECT_SOURCE_DIR})
+add_test(NAME lint.labels COMMAND ${CMAKE_COMMAND} -E chdir ${PROJECT_BINARY_DIR}
+         ${CMAKE_COMMAND} -P ${CMAKE_CURRENT_SOURCE_DIR}/labels.cmake)

@@ -28,12 +28,14 @@ add_executable(sim
     trace.c
     workloads.c
     world.c)
-add_dependencies(sim server tls server_base threads kafka_local core raftlog rpc)
+add_dependencies(sim server tls server_base threads kafka_local core raftlog rpc raft_library)
 target_include_directories(sim PRIVATE ${UV_INCLUDE_DIRS})
+target_include_directories(sim SYSTEM PRIVATE
+    $<TARGET_PROPERTY:raft_library,INTERFACE_INCLUDE_DIRECTORIES>)
 target_link_libraries(sim PRIVATE roster_options
     -Wl,--start-group $<TARGET_FILE:server> $<TARGET_FILE:tls> $<TARGET_FILE:server_base>
     $<TARGET_FILE:threads> $<TARGET_FILE:kafka_local> $<TARGET_FILE:core>
-    $<TARGET_FILE:raftlog> $<TARGET_FILE:rpc> -Wl,--end-group ${RAFT_ARCHIVE} PkgConfig::LZ4 PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::PCRE2)
+    $<TARGET_FILE:raftlog> $<TARGET_FILE:rpc> -Wl,--end-group $<TARGET_FILE:raft_library> PkgConfig::LZ4 PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::PCRE2)
 
 # Functions that a node must not get from the real machine (heap.c, system.c, files.c, aio.c,
 # stream.c, pool.c), and functions whose calls an oracle sees (coordinator_tap.c).
@@ -62,4 +64,4 @@ string(REPLACE ";" "," SIM_WRAPPED_LIST "${SIM_WRAPPED}")
 add_test(NAME sim.isolation
     COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/check_isolation ${SIM_WRAPPED_LIST}
         $<TARGET_FILE:server> $<TARGET_FILE:server_base> $<TARGET_FILE:kafka_local> $<TARGET_FILE:core>
-        $<TARGET_FILE:raftlog> $<TARGET_FILE:rpc> ${RAFT_ARCHIVE})
+        $<TARGET_FILE:raftlog> $<TARGET_FILE:rpc> $<TARGET_FILE:raft_library>)

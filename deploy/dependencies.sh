@@ -1,0 +1,20 @@
+# shellcheck shell=bash disable=SC2034
+# What a build needs on this system, for bash scripts that run in the root of the tree. Sets the
+# package lists build_tools and build_libraries, and raft_source, which is empty if a package is used.
+if ! mkdir -p .build 2>/dev/null || [ ! -w .build ]; then
+    echo "$PWD/.build cannot be written to: use a clone of your own." >&2
+    exit 1
+fi
+
+is_debian_12() { grep -qs '^12\.' /etc/debian_version; }
+
+build_tools=(gcc cmake ninja-build pkg-config)
+build_libraries=(libc6-dev libuv1-dev liblz4-dev libssl-dev libpcre2-dev libjansson-dev libcjose-dev
+    libcurl4-openssl-dev)
+if is_debian_12; then
+    build_libraries+=(libraft-dev node-llhttp)
+    raft_source=${ROSTER_RAFT_SOURCE-}
+else
+    build_libraries+=(libllhttp-dev)
+    raft_source=$(deploy/raft)
+fi
