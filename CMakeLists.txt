@@ -62,8 +62,6 @@ add_subdirectory(raftlog)
 add_subdirectory(server)
 if(ROSTER_TESTS)
     enable_testing()
-    set(Python3_ROOT_DIR /usr CACHE PATH "The Python that has the packages for the tests")
-    find_package(Python3 REQUIRED COMPONENTS Interpreter)
     pkg_check_modules(CRITERION REQUIRED IMPORTED_TARGET criterion)
     # An assertion expands to twenty lines of code, which run once. They compile faster without
     # optimization, and with calls in place of AddressSanitizer's inline checks.

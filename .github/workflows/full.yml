@@ -47,3 +47,9 @@ jobs:
           name: mutation
           path: .build/mutation.txt
           include-hidden-files: true
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: logs
+          path: .build/logs
+          include-hidden-files: true

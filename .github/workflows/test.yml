@@ -24,3 +24,9 @@ jobs:
           persist-credentials: false
       - run: .ci/run
       - run: deploy/site/build
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: logs
+          path: .build/logs
+          include-hidden-files: true

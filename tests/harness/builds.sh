@@ -1,63 +1,64 @@
-# The two builds that tests use, for bash scripts that run in the root of the tree. Installs the
-# Debian packages that they need.
-dev=$PWD/.build/dev         # gcc, with sanitizers
-shipped=$PWD/.build/shipped # clang, with the options of a release
+# shellcheck shell=bash disable=SC2034
+# Builds the presets of CMakePresets.json, for bash scripts that run in the root of the tree.
+# Installs the Debian packages that the tests need.
+. deploy/dependencies.sh
+dev=$PWD/.build/dev
+shipped=$PWD/.build/shipped
 
-deploy/need gcc libc6-dev cmake ninja-build pkg-config libraft-dev libuv1-dev liblz4-dev libssl-dev \
-    libpcre2-dev node-llhttp libjansson-dev libcjose-dev libcurl4-openssl-dev libcriterion-dev curl python3 \
-    python3-gevent python3-kafka python3-confluent-kafka python3-pyflakes procps iproute2 strace libfaketime tzdata \
-    python3-pytest python3-pytest-xdist python3-jsonschema python3-prometheus-client
+deploy/need "${build_tools[@]}" "${build_libraries[@]}" libcriterion-dev curl procps iproute2 strace \
+    libfaketime tzdata python3 python3-{pytest,pytest-xdist,jsonschema,prometheus-client} \
+    python3-{gevent,kafka,confluent-kafka,pyflakes}
 
 # CI compiles the server several times. With the cache, a machine compiles only what has changed
 # since its last run, wherever the clone lies.
 if [ "${CI-}" ]; then
     deploy/need ccache
     export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
+    export ROSTER_WERROR=ON # for deploy/build
 fi
 
-# Stack traces need only line numbers, which saves a fifth of a build. A debugger needs
-# ROSTER_DEBUG=1.
-configure() {
-    cmake -S . -G Ninja "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g1 -DNDEBUG${ROSTER_DEBUG:+ -g2}" "$@" \
-        >/dev/null
-}
-
-configure_dev() {
-    configure -B "$dev" -DCMAKE_C_COMPILER=gcc -DROSTER_SANITIZE=ON
+configure() { # PRESET OPTION...
+    cmake --preset "$@" -DROSTER_RAFT_SOURCE="$raft_source" \
+        ${ROSTER_DEBUG:+"-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g -DNDEBUG"} >/dev/null
 }
 
 configure_shipped() {
-    deploy/need clang libclang-rt-14-dev
-    configure -B "$shipped" -DCMAKE_C_COMPILER=clang
+    deploy/need clang libclang-rt-dev
+    configure shipped
 }
 
-# Prints the programs of the tests that ctest selects by these options: the targets of the build that
-# stand in their commands or environments.
-programs() { # BUILD OPTION...
-    local build=$1 names
-    shift
-    names=$(ctest --test-dir "$build" -N "$@" | sed -n 's/^ *Test *#[0-9]*: \(.*\)/([=[\1]=]/p')
-    grep -rhF --include=CTestTestfile.cmake "$names" "$build" | grep -o "$build/[^\";, ]*" |
+# Prints the names of the tests that ctest selects by these options.
+test_names() { # PRESET OPTION...
+    ctest --preset "$@" -N | sed -n 's/^ *Test *#[0-9]*: //p'
+}
+
+# Installs the packages that only single tests use. Debian starts the first two as services.
+install_for() { # PRESET OPTION...
+    local names
+    names=$(test_names "$@")
+    [[ $names != *workers.forwarding* ]] || deploy/need nginx haproxy
+    [[ $names != *admin.command_line* ]] || deploy/need zsh fish
+}
+
+# Builds the targets that appear in the commands or environments of the selected tests. ctest's own
+# listing omits the command of a test whose program is not built yet.
+build_for() { # PRESET OPTION...
+    local build=$PWD/.build/$1 targets
+    install_for "$@"
+    mapfile -t targets < <(test_names "$@" | sed 's/.*/([=[&]=]/' |
+        grep -rhF --include=CTestTestfile.cmake -f - "$build" | grep -o "$build/[^\";, ]*" |
         sed "s|^$build/||" | sort -u |
-        comm -12 - <(ninja -C "$build" -t targets all | sed -n 's/: [^:]*$//p' | sort -u)
-}
-
-# Builds what the tests need that ctest selects by these options.
-build_for() { # BUILD OPTION...
-    local build=$1 targets
-    shift
-    # Debian starts these as services, so they are installed only for the test that uses them.
-    if ctest --test-dir "$build" -N "$@" | grep -q 'workers\.forwarding'; then deploy/need nginx haproxy; fi
-    if ctest --test-dir "$build" -N "$@" | grep -q 'admin\.command_line'; then deploy/need zsh fish; fi
-    mapfile -t targets < <(programs "$build" "$@")
-    [ ${#targets[@]} -eq 0 ] || ninja -C "$build" "${targets[@]}"
+        comm -12 - <(ninja -C "$build" -t targets all | sed -n 's/: [^:]*$//p' | sort -u))
+    [ ${#targets[@]} -eq 0 ] || cmake --build --preset "$1" --target "${targets[@]}" -- -k 0
 }
 
 # The tests of the codec and the core, and the simulations, built as shipped. Without sanitizers they
 # run more seeds and measure memory. It also builds the programs that Kafka clients are tested with.
+# This is a step (steps.sh).
 shipped_tests() {
-    local tests='^(scenario|rpc|core|sim|random)' targets
-    mapfile -t targets < <(programs "$shipped" -R "$tests")
-    nice -n 19 ninja -C "$shipped" rosterd rosterctl "${targets[@]}"
-    nice -n 19 ctest --test-dir "$shipped" --output-on-failure --no-tests=error -j 2 -R "$tests"
+    local tests='^(scenario|rpc|core|sim|random)'
+    lower_priority
+    cmake --build --preset shipped --target rosterd rosterctl -- -k 0
+    build_for shipped -R "$tests"
+    run_ctest shipped -j 2 -R "$tests"
 }

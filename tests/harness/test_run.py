@@ -1,0 +1,117 @@
+"""What tests/run prints, and its exit status, on a small CMake project."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+
+import pytest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+COPIED = (
+    "CMakePresets.json",
+    "deploy/dependencies.sh",
+    "tests/run",
+    "tests/harness/builds.sh",
+    "tests/harness/steps.sh",
+    "tests/harness/summary.py",
+)
+PROJECT = """
+cmake_minimum_required(VERSION 3.25)
+project(small NONE)
+enable_testing()
+add_custom_target(rosterd test ! -e ${PROJECT_SOURCE_DIR}/broken)
+add_custom_target(rosterctl)
+function(test name label)
+    add_test(NAME ${name} COMMAND ${ARGN})
+    set_tests_properties(${name} PROPERTIES LABELS ${label})
+endfunction()
+test(any.name unit true)
+test(scenario.one scenario true)
+test(lint.one lint true)
+test(core.random.classic simulation true)
+test(sim.long simulation true)
+test(cluster.rebalance integration true)
+test(cluster.long integration true)
+test(cluster.longer integration true)
+"""
+FAKED = (
+    "deploy/need",
+    "deploy/raft",
+    "tests/compatibility/clients/run",
+    "tests/simulation/cluster/agree",
+    ".build/dev/tests/simulation/core/sim_random",
+    ".build/shipped/tests/simulation/core/sim_random",
+)
+
+
+@pytest.fixture
+def run(tmp_path):
+    for name in COPIED + FAKED:
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+    for name in COPIED:
+        shutil.copy(ROOT / name, tmp_path / name)
+    for name in FAKED:
+        (tmp_path / name).symlink_to("/bin/echo" if name.endswith("sim_random") else "/bin/true")
+
+    def run(*arguments, tests=""):
+        (tmp_path / "CMakeLists.txt").write_text(PROJECT + tests)
+        done = subprocess.run(
+            [tmp_path / "tests/run", *arguments],
+            env={"PATH": os.environ["PATH"]},
+            stdout=subprocess.PIPE,
+            text=True,
+        )
+        return done.returncode, re.sub(r"( in)? +\d+ s\b", "", done.stdout).splitlines()
+
+    return run
+
+
+def test_a_line_for_each_step_and_the_total(run):
+    status, (*steps, last) = run()
+    assert status == 0
+    assert [line.split()[0] for line in steps] == ["ok"] * 8
+    assert (
+        last
+        == "PASSED: 5 passed of 8 tests. Not run: 2 integration, 1 simulation (tests/run --all)."
+    )
+
+
+def test_all_failures_are_shown_and_each_test_counts_once(run):
+    status, lines = run(
+        "--all",
+        tests="""
+        test(cluster.bad integration sh -c "echo the reason && false")
+        test(core.dev_only unit test ${ROSTER_SANITIZE})
+        test(missing unit /no/program)
+        """,
+    )
+    assert status == 1
+    assert "    the reason" in lines
+    assert not any("cluster.long" in line for line in lines)
+    assert {line.split()[1] for line in lines[:-1] if line.startswith("FAILED")} == {
+        "integration_tests",
+        "shipped_tests",
+        "unit_tests",
+    }
+    assert lines[-1].endswith(
+        "8 passed, 3 failed of 11 tests. Not run: the slower suites (.ci/full)."
+    )
+
+
+def test_a_step_fails_with_its_first_command(run, tmp_path):
+    (tmp_path / "tests/simulation/cluster/agree").unlink()
+    status, lines = run("--all")
+    assert status == 1
+    assert lines[-1].startswith("FAILED (builds_agree): 8 passed")
+
+
+def test_a_failed_build_ends_the_run(run, tmp_path):
+    (tmp_path / "broken").touch()
+    status, lines = run()
+    assert (status, lines[-1]) == (1, "FAILED (build_programs): no test results.")
+
+
+def test_a_selection_must_match(run):
+    assert run("nothing") == (2, [])
