@@ -37,21 +37,6 @@ ROOT = HERE.parent
 
 BUILD = ROOT / ".build/jepsen"
 PACKAGES = (
-    "cmake",
-    "ninja-build",
-    "gcc",
-    "libc6-dev",
-    "pkg-config",
-    "libraft-dev",
-    "libuv1-dev",
-    "liblz4-dev",
-    "libssl-dev",
-    "libpcre2-dev",
-    "node-llhttp",
-    "libjansson-dev",
-    "libcjose-dev",
-    "libcurl4-openssl-dev",
-    "libcriterion-dev",
     "fuse3",
     "libfuse3-dev",
     "libfaketime",
@@ -107,9 +92,8 @@ def build_programs(build=None):
     if build is None:
         build = BUILD
         need(*PACKAGES)
-        subprocess.run(
-            ["cmake", "-S", ROOT, "-B", build, "-G", "Ninja"], check=True, stdout=subprocess.DEVNULL
-        )
+        configure = '. tests/harness/builds.sh; configure release -B "$0" -DROSTER_TESTS=ON'
+        subprocess.run(["bash", "-ec", configure, build], cwd=ROOT, check=True)
         subprocess.run(
             [
                 "cmake",

@@ -14,7 +14,8 @@ if(ROSTER_RAFT_SOURCE)
     add_library(raft_library STATIC ${raft_sources})
     target_include_directories(raft_library SYSTEM PUBLIC ${ROSTER_RAFT_SOURCE}/include)
     # As in Debian's package, whatever the build type.
-    target_compile_definitions(raft_library PRIVATE _GNU_SOURCE NDEBUG LZ4_AVAILABLE LZ4_ENABLED)
+    target_compile_definitions(raft_library PRIVATE _GNU_SOURCE NDEBUG LZ4_AVAILABLE LZ4_ENABLED
+        HAVE_LINUX_AIO_ABI_H)
     target_compile_options(raft_library PRIVATE -O2 -fno-lto -fno-strict-aliasing
         -fstack-protector-strong -fstack-clash-protection -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
     target_link_libraries(raft_library PUBLIC PkgConfig::UV PkgConfig::LZ4)

@@ -7,9 +7,9 @@ python_test(libraries.routing integration ${clients}/python/tests/test_routing.p
 set(scenarios alone handover slow finish lossy unseen nodes removed ousted denied proxy failing late
     killed dns token empty final drain deadline prepare discard pinned)
 list(TRANSFORM scenarios PREPEND --scenario=)
-add_test(NAME libraries.conformance COMMAND /usr/bin/python3 ${clients}/conformance/run ${scenarios}
-    -- /usr/bin/python3 ${clients}/python/tests/counter.py)
-add_test(NAME libraries.page COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/page.py)
+add_test(NAME libraries.conformance COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}
+    -- ${Python3_EXECUTABLE} ${clients}/python/tests/counter.py)
+add_test(NAME libraries.page COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/page.py)
 set_tests_properties(libraries.page libraries.python libraries.processes libraries.conformance
     libraries.routing PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")
@@ -17,8 +17,9 @@ set_tests_properties(libraries.page libraries.python libraries.processes librari
 set(scenarios removed ousted denied proxy failing late killed dns token empty final drain deadline
     prepare pinned)
 list(TRANSFORM scenarios PREPEND --scenario=)
-add_test(NAME libraries.work COMMAND /usr/bin/python3 ${clients}/conformance/run ${scenarios}
+add_test(NAME libraries.work COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}
     -- ${CMAKE_CURRENT_SOURCE_DIR}/work_counter)
 set_tests_properties(libraries.work PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;ROSTERCTL=$<TARGET_FILE:rosterctl>")
 add_test(NAME libraries.edits COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/mutation.py --check)
+set_tests_properties(libraries.edits PROPERTIES LABELS lint)
