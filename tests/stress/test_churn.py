@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A soak test: checks that memory, disk and descriptors level off under churn.
 
     churn [--short] [--minutes N] [--build DIR] [--out DIR]

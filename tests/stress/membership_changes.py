@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Changes the nodes of a cluster repeatedly under load, and kills nodes meanwhile.
 
     changes [--build DIR] [--changes 200] [--members 2000] [--offsets 1000000] [--kills 0.3] …

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """One KIP-848 group has 10,000 members and 50,000 partitions, and a connection for each
 member. All members join at once, then one more joins, then one leaves. Measures how long it
 takes until all have their assignments, the leader's CPU time, and its longest loop iteration.

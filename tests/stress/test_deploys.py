@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Counts the moves per shard in rolling deploys on three nodes, without and with delay and drain.
 
     deploys [--only workers|classic|consumer] ROSTERD

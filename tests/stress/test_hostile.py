@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Sends the costliest requests of every API and HTTP route (attacks.py), 16 at once, to nodes with
 default limits and a large state (large_state.py). A bystander sends heartbeats and commits
 meanwhile.

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """What TLS costs, and that neither its handshakes nor unauthenticated clients harm members.
 
     tls [--binary ROSTERD] [--build DIR] [--short] [--members N] [--attackers N] [PART ...]
