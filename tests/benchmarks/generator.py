@@ -1,6 +1,4 @@
-"""Runs roster_load and the minimal programs, and measures the CPU time of processes.
-bench, failover and power use it.
-"""
+"""Runs roster_load and the minimal programs, and measures the CPU time of processes."""
 
 import os
 import pathlib

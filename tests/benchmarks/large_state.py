@@ -1,4 +1,4 @@
-"""The large state that tests/benchmarks/hostile attacks, and the means to send many requests at
+"""The large state that tests/stress/test_hostile.py attacks, and the means to send many requests at
 once."""
 
 import base64

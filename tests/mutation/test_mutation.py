@@ -8,7 +8,7 @@ import types
 import unittest
 
 from jepsen.mutation import PLAN
-from tests.mutation import bugs, build, edits, run_rules, rules
+from tests.mutation import bugs, build, edits, rules, run_rules
 
 
 class Plans(unittest.TestCase):

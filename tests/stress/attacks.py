@@ -1,4 +1,4 @@
-"""The costliest requests that are known, for tests/benchmarks/hostile.
+"""The costliest requests that are known, for tests/stress/test_hostile.py.
 
 To add an attack, write a function that takes the LargeState, and mark it with @attack. It prepares
 what it needs, and does what is to be measured inside `with measured():`. It leaves topics and

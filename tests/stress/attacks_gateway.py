@@ -1,4 +1,5 @@
-"""The costliest requests that a gateway relays, rewrites or declines, for tests/benchmarks/hostile
+"""The costliest requests that a gateway relays, rewrites or declines, for
+tests/stress/test_hostile.py
 --gateway. They meet one node in front of a fake for Kafka, at its listener and at an endpoint.
 The fake gives the costliest responses. The numbers in the texts are those of the full form.
 """
@@ -13,7 +14,12 @@ import struct
 import time
 import urllib.request
 
-from tests.benchmarks.attacks import (
+from tests.benchmarks.generator import ROOT
+from tests.benchmarks.large_state import AT_ONCE, MAX_WAIT_S, LargeState, creation
+from tests.harness import apis, groups
+from tests.harness.fake_kafka import HOST, FakeKafka, GatewayCluster
+from tests.harness.wire import array, compact_array, compact_string, int16, int32, string
+from tests.stress.attacks import (
     LONGEST,
     REQUESTS,
     STRUCTS,
@@ -24,11 +30,6 @@ from tests.benchmarks.attacks import (
     scattered,
     words,
 )
-from tests.benchmarks.generator import ROOT
-from tests.benchmarks.large_state import AT_ONCE, MAX_WAIT_S, LargeState, creation
-from tests.harness import apis, groups
-from tests.harness.fake_kafka import HOST, FakeKafka, GatewayCluster
-from tests.harness.wire import array, compact_array, compact_string, int16, int32, string
 
 ATTACKS = []
 # API: its key, and its actions at a listener and at an endpoint.

@@ -8,7 +8,8 @@ import socket
 import time
 import uuid
 
-from tests.benchmarks.attacks import (
+from tests.benchmarks.large_state import AT_ONCE, LONG_MS, MAX_WAIT_S, at_once, noise
+from tests.stress.attacks import (
     ask_admin,
     attack,
     between_sealed,
@@ -19,7 +20,6 @@ from tests.benchmarks.attacks import (
     end_leader,
     room_for_partitions,
 )
-from tests.benchmarks.large_state import AT_ONCE, LONG_MS, MAX_WAIT_S, at_once, noise
 
 MEMBER = "/v1/groups/{group}/members/{member}"
 OWNERS = "/v1/groups/{group}/owners"

@@ -1,44 +1,27 @@
 """A cluster whose nodes live in network namespaces of their own. So a node can be cut off from its
 peers while its clients still reach it.
 
-    lab.enter()                          # first thing in main(): re-executes in a private namespace
-    with lab.Lab(3, binary) as cluster:
-        cluster.isolate(leader)
-        cluster.heal(leader)
-
 Each node has two links, one to the clients' bridge, where this process is as well, and one to
-the peers' bridge. Isolating a node unplugs the latter. The kernel then behaves as with a broken
-switch: packets vanish, and connections stay. Nothing outside this process's own network
-namespace changes, and everything disappears with the process. Needs root.
+the peers' bridge. Isolating a node disables the latter. The kernel then behaves as with a broken
+switch: packets vanish, and connections stay. The calling process needs root, and a network
+namespace of its own.
 """
 
 import os
-import shutil
 import subprocess
-import sys
 
 from tests.harness.cluster import Cluster
 from tests.harness.wire import Connection
 
-ENTERED = "ROSTER_LAB"
 CLIENT_PORT = 9092
 PEER_PORT = 9093
-
-
-def enter():
-    if os.environ.get(ENTERED):
-        return
-    if os.geteuid() != 0 or not shutil.which("unshare") or not shutil.which("ip"):
-        sys.exit("network namespaces need root, unshare and ip")
-    os.environ[ENTERED] = "1"
-    os.execvp("unshare", ["unshare", "-n", sys.executable, *sys.orig_argv[1:]])
 
 
 def ip(*words):
     subprocess.run(["ip", *map(str, words)], check=True)
 
 
-class Lab(Cluster):
+class PartitionableCluster(Cluster):
     def __init__(self, n, binary, **more):
         self.holders = {}  # processes that keep the nodes' namespaces alive
         where = {i: (self.client_address(i), CLIENT_PORT) for i in range(1, n + 1)}
@@ -85,31 +68,16 @@ class Lab(Cluster):
     def _in(self, i, *words):
         subprocess.run([*self._prefix(i), *words], check=True)
 
-    def _configure(self, i):
-        super()._configure(i)
-        own = {
+    def settings_of(self, i):
+        return {
+            **self.settings,
             "cluster.nodes": ",".join(f"{j}@{self.peer_address(j)}:{PEER_PORT}" for j in self.ids),
             "peer.listen": self.peer_address(i),
             "listeners": f"PLAINTEXT://{self.client_address(i)}:{CLIENT_PORT}",
         }
-        lines = [
-            line
-            for line in self.config(i).read_text().splitlines()
-            if line.split("=", 1)[0] not in own
-        ]
-        lines += [f"{name}={value}" for name, value in own.items()]
-        self.config(i).write_text("\n".join(lines) + "\n")
 
-    def spawn(self, i):
-        if self.is_alive(i):
-            return
-        with open(self.log(i), "ab") as log:
-            self.processes[i] = subprocess.Popen(
-                [*self._prefix(i), self.binary, "--config", str(self.config(i))],
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-            )
+    def command(self, i):
+        return [*self._prefix(i), *super().command(i)]
 
     def connect(self, i, timeout_s=5.0):
         return Connection(self.client_address(i), CLIENT_PORT, timeout_s)

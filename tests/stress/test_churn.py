@@ -1,36 +1,36 @@
 """A soak test: checks that memory, disk and descriptors level off under churn.
 
-    churn [--short] [--minutes N] [--build DIR] [--out DIR]
-    churn --report DIR
-
 Three nodes with the default retention settings serve the workload of churn_load.py for 90 minutes.
---short has fewer rounds, and advances the nodes' clocks instead of waiting between them.
+The short form has fewer rounds, and advances the nodes' clocks instead of waiting between them.
 It also shortens the log and the retention of offsets, and abandons groups that have offsets.
---out keeps the nodes' files and samples.csv in a new directory. --report evaluates such a
-directory, also during the run.
+The samples are in samples.csv, in the test's temporary directory.
 
 The time after the longest retention is divided in halves. On every node, the minimum of a resource
 in the second half may exceed that in the first only by its tolerance. Minima ignore requests in
 flight and the log's growth between snapshots.
 """
 
-import argparse
 import csv
 import ctypes
 import mmap
 import os
-import pathlib
 import struct
-import sys
 import time
 
-from tests.benchmarks.churn_load import ERRORS, SESSION_ROUNDS, Workload
-from tests.benchmarks.generator import cpu_s, default_build
+import pytest
+
+from tests.benchmarks.generator import cpu_s
 from tests.harness import base
 from tests.harness.cluster import Cluster
 from tests.harness.metrics import Metrics
+from tests.harness.programs import BUILD, ROSTERD
+from tests.stress.churn_load import ERRORS, SESSION_ROUNDS, Workload
+from tests.stress.load import IS_FULL
+
+pytestmark = pytest.mark.slow
 
 ROUND_S, SHORT_ROUND_S = 2.5, 15
+DURATION_S = 90 * 60
 SAMPLE_S = 15
 SETTLED_S = 65 * 60  # the number of a deleted shard is reused after an hour
 PERIOD_S = 10 * 60  # of the scan that deletes empty groups
@@ -56,13 +56,13 @@ class Nodes(Cluster):
 
     round_s = ROUND_S
 
-    def __init__(self, build, directory):
-        self.build, self.reserved = build, base.Ports()
+    def __init__(self, directory):
+        self.reserved = base.Ports()
         self.session_ms = int(SESSION_ROUNDS * self.round_s * 1000)
         port = self.reserved.base
         super().__init__(
             3,
-            build / "server/rosterd",
+            ROSTERD,
             port,
             directory,
             {
@@ -77,7 +77,7 @@ class Nodes(Cluster):
         )
 
     def environment(self):
-        return {"LD_PRELOAD": str(self.build / "tests/benchmarks/libmalloc_count.so")}
+        return {"LD_PRELOAD": str(BUILD / "tests/benchmarks/libmalloc_count.so")}
 
     def spawn(self, i):
         super().spawn(
@@ -126,7 +126,7 @@ class AcceleratedNodes(Nodes):
         }
 
     def environment(self):
-        library = self.build / "tests/benchmarks/libclock_skip.so"
+        library = BUILD / "tests/benchmarks/libclock_skip.so"
         return {
             "LD_PRELOAD": f"{super().environment()['LD_PRELOAD']} {library}",
             "CLOCK_SKIP_FILE": self.directory / "clock",
@@ -222,32 +222,10 @@ def report(directory):
         yield "the leader changed, which frees its memory"
 
 
-def soak(options):
-    """Yields the problems."""
-    kind = AcceleratedNodes if options.short else Nodes
-    if options.out:
-        options.out.mkdir(parents=True)
-    with kind(options.build.resolve(), options.out) as nodes:
-        with open(nodes.directory / "samples.csv", "w", buffering=1, encoding="ascii") as file:
-            run(nodes, options.minutes * 60, file)
-        yield from report(nodes.directory)
-        tails = nodes.tails()
-        if any(nodes.stop().values()):
-            yield f"a node has failed\n{tails}"
-
-
-def main():
-    parser = argparse.ArgumentParser(usage=__doc__)
-    parser.add_argument("--short", action="store_true")
-    parser.add_argument("--minutes", type=int, default=90)
-    parser.add_argument("--build", type=pathlib.Path, default=default_build())
-    parser.add_argument("--out", type=pathlib.Path)
-    parser.add_argument("--report", type=pathlib.Path)
-    options = parser.parse_args()
-    problems = list(report(options.report) if options.report else soak(options))
-    print("\n".join(f"FAILED: {problem}" for problem in problems) or "passed")
-    return 1 if problems else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+def test_resources_level_off(tmp_path):
+    with (Nodes if IS_FULL else AcceleratedNodes)(tmp_path) as nodes:
+        with open(tmp_path / "samples.csv", "w", buffering=1, encoding="ascii") as file:
+            run(nodes, DURATION_S, file)
+        problems = list(report(tmp_path))
+        assert not any(nodes.stop().values()), nodes.tails()
+    assert not problems

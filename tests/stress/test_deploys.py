@@ -1,29 +1,30 @@
 """Counts the moves per shard in rolling deploys on three nodes, without and with delay and drain.
 
-    deploys [--only workers|classic|consumer] ROSTERD
-
 workers            20 workers and 2,000 shards, with each strategy of a Deployment
 classic, consumer  ten Java consumers of that protocol and 100 partitions. They share a JVM and thus
                    an address, so they are drained by rack instead of by host
 
-Exits with 1 unless each shard moves exactly once with delay and drain.
+Each shard must move exactly once with delay and drain.
 """
 
-import argparse
 import contextlib
-import os
 import pathlib
 import subprocess
-import sys
 import threading
+
+import pytest
 
 from tests.harness import brokers, rollout
 from tests.harness.cluster import Cluster
+from tests.harness.programs import ROSTERD
+from tests.stress.load import IS_FULL
+
+pytestmark = pytest.mark.slow
 
 HERE = pathlib.Path(__file__).resolve().parent
 
 
-PORT = int(os.environ.get("ROSTER_LOAD_PORT", "24800"))
+PORT = 24800
 SETTINGS = {
     "group.max.rebalances.per.minute": 0,
     "group.consumer.heartbeat.interval.ms": 500,
@@ -86,13 +87,13 @@ class JavaPod:
         self.jvm.toggle(self)
 
 
-def measure(rosterd, members, strategy, drains):
+def measure(members, strategy, drains):
     """Returns the mean and the maximum of the moves per shard."""
     replicas, shards = (20, 2000) if members == "workers" else (10, 100)
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(
             Cluster(
-                3, rosterd, PORT, settings=SETTINGS, admin_base=PORT + 20, workers_base=PORT + 30
+                3, ROSTERD, PORT, settings=SETTINGS, admin_base=PORT + 20, workers_base=PORT + 30
             )
         )
         cluster.create_topic("jobs", shards)
@@ -105,27 +106,16 @@ def measure(rosterd, members, strategy, drains):
     return sum(moves * count for moves, count in counts.items()) / shards, max(counts)
 
 
-def main():
-    parts = {"workers": rollout.STRATEGIES, "classic": ["default"], "consumer": ["default"]}
-    parser = argparse.ArgumentParser(usage=__doc__)
-    parser.add_argument("--only", choices=parts)
-    parser.add_argument("rosterd")
-    arguments = parser.parse_args()
-    print("members   strategy     moves (most)  with delay and drain")
-    has_failed = False
-    for members in [arguments.only] if arguments.only else parts:
-        for strategy in parts[members]:
-            plain, drained = (
-                measure(arguments.rosterd, members, strategy, drains) for drains in (False, True)
-            )
-            print(
-                f"{members:10}{strategy:13}{plain[0]:.2f} ({plain[1]:2})     "
-                f"{drained[0]:.2f} ({drained[1]})",
-                flush=True,
-            )
-            has_failed |= drained != (1, 1)
-    sys.exit(has_failed)
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize(
+    "members, strategy",
+    [
+        *(("workers", strategy) for strategy in rollout.STRATEGIES),
+        ("classic", "default"),
+        ("consumer", "default"),
+    ],
+)
+def test_each_shard_moves_once(members, strategy):
+    if IS_FULL:
+        mean, most = measure(members, strategy, drains=False)
+        print(f"moves per shard without delay and drain: mean {mean:.2f}, max {most}")
+    assert measure(members, strategy, drains=True) == (1, 1)

@@ -2,46 +2,47 @@
 default limits and a large state (large_state.py). A bystander sends heartbeats and commits
 meanwhile.
 
-    hostile [--binary ROSTERD] [--short] [--nodes N | --gateway] [--rounds N]
-            [--only REGEX]
-
 Prints a row for each attack: the longest iteration of any node's loop in CPU time, the
 changes of the term, and the bystander's longest wait. A busy machine lengthens loop iterations now
 and then, so times are those of the best round. Iterations above the goal of 50 ms are bold. A
 virtual machine's host may stop a CPU in the middle of a loop iteration, which counts as the
 loop iteration's time. So the row also tells how much of the CPUs' time the host has stolen in
-that round. --gateway plays attacks_gateway.py instead.
+that round. TestGateway runs attacks_gateway.py.
 
-The exit status is 1 if a node ends, nodes differ, a proposal is too large for the log, the
-bystander loses its place, long work is not sliced, or an API has no attack. It is also 1 if the
-term changes unasked, or a loop iteration takes half an election timeout. --short checks no times:
-it attacks one node with a tenth of the state and of each request, and leaves out the longest
-attacks.
+A test fails if a node exits, nodes differ, a proposal is too large for the log, the bystander is
+evicted, long work is not sliced, or an API has no attack. It also fails if the term changes
+unexpectedly, or a loop iteration takes half an election timeout. The short form checks no times: it
+attacks one node with a tenth of the state and of each request, and omits the longest attacks.
 """
 
-import argparse
 import contextlib
 import itertools
 import multiprocessing
-import os
 import pathlib
 import re
-import resource
-import subprocess
-import sys
 import time
 
-from tests.benchmarks import attacks_gateway, attacks_workers, status  # noqa: F401
-from tests.benchmarks.attacks import ATTACKS
-from tests.benchmarks.generator import ROOT, default_build
+import pytest
+
+from tests.benchmarks import status
+from tests.benchmarks.generator import ROOT
 from tests.benchmarks.large_state import MAX_WAIT_S, LargeState
 from tests.harness import groups
 from tests.harness.cluster import Cluster
+from tests.harness.programs import ROSTERD
+from tests.stress import (
+    attacks_gateway,
+    attacks_workers,  # noqa: F401 (adds to ATTACKS)
+)
+from tests.stress.attacks import ATTACKS
+from tests.stress.load import IS_FULL, ONE_ADDRESS
 
-PORT = int(os.environ.get("ROSTER_LOAD_PORT", "24600"))
+pytestmark = pytest.mark.slow
+
+PORT = 24600
 GOAL_MS, MAX_MS = 50, 150
 REQUEST_TIMED_OUT = 7
-QUOTA = "coordinator.max.percent.per.ip"
+NODES, DIVISOR = (3, 1) if IS_FULL else (1, 10)
 HEAD = (
     "| API | request | longest iteration, ms | stolen, % | new terms | bystander's wait, ms "
     "| closed |\n|---|---|---|---|---|---|---|"
@@ -129,12 +130,12 @@ class Meter:
             )
 
 
-def play(attack, fixture, bystander, arguments):
+def problems_of(attack, fixture, bystander):
     """Prints the attack's row. Yields what is wrong."""
     meter = Meter(fixture, bystander)
     fixture.closed = 0
     try:
-        for _ in range(arguments.rounds or (1 if arguments.short else 3)):
+        for _ in range(3 if IS_FULL else 1):
             attack.run(fixture, meter.measured)
             if min(meter.iterations_ms) <= GOAL_MS:
                 break
@@ -152,9 +153,7 @@ def play(attack, fixture, bystander, arguments):
     )
     if attack.is_sliced and meter.pauses == 0:
         yield "the work was not sliced"
-    if not arguments.short and (
-        meter.terms > attack.terms * len(meter.iterations_ms) or iteration_ms > MAX_MS
-    ):
+    if IS_FULL and (meter.terms > attack.terms * len(meter.iterations_ms) or iteration_ms > MAX_MS):
         yield f"an iteration took {iteration_ms:.0f} ms, and the term changed {meter.terms} times"
 
 
@@ -172,78 +171,75 @@ def unattacked():
     return {*apis, *(f"{method or 'GET'} {path}" for method, path in routes)} - known
 
 
-def run_attack(fixture, attacks, arguments):
-    """Yields what is wrong."""
-    cluster = fixture.cluster
-    fixture.fill()
-    bystander = Bystander(fixture)
-    bystander.process.start()
-    print(HEAD)
-    for attack in sorted(attacks, key=lambda attack: attack.api):
-        name = f"{attack.api}, {attack.what}"
-        fits = not (attack.is_long and arguments.short) and attack.terms < len(cluster.ids)
-        if fits and re.search(arguments.only, name):
-            yield from (f"{name}: {why}" for why in play(attack, fixture, bystander, arguments))
-    bystander.process.kill()
-    bystander.process.join()
-    status.wait_equal(cluster)
-    if bystander.error.value:
-        yield f"the bystander got the error {bystander.error.value}"
-    fixture.check_alive()
-    if any(b"proposal_too_large" in cluster.log(i).read_bytes() for i in cluster.ids):
-        yield "a proposal was too large for the log"
+def test_every_api_has_an_attack():
+    assert not unattacked(), "add them to attacks.py"
+    assert not attacks_gateway.unattacked(), "add them to attacks_gateway.py"
 
 
-def main():
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
-    parser.add_argument("--binary", default=pathlib.Path(default_build()) / "server/rosterd")
-    parser.add_argument("--short", action="store_true")
-    parser.add_argument("--nodes", type=int)
-    parser.add_argument("--gateway", action="store_true")
-    parser.add_argument("--rounds", type=int, help="at most; one that meets the goal is the last")
-    parser.add_argument("--only", default="", help="attacks whose rows match this expression")
-    arguments = parser.parse_args()
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    nodes = 1 if arguments.gateway else arguments.nodes or (1 if arguments.short else 3)
-    settings = {"group.initial.rebalance.delay.ms": 0}
-    settings |= {
+def settings_for(nodes):
+    settings = {
+        **ONE_ADDRESS,
+        "group.initial.rebalance.delay.ms": 0,
         "authorizer.class.name": "StandardAuthorizer",
         "allow.everyone.if.no.acl.found": "true",
+        "admin.request.timeout.ms": MAX_WAIT_S * 1000,  # long pages wait for each other
     }
-    settings["admin.request.timeout.ms"] = MAX_WAIT_S * 1000  # long pages wait for each other
-    usage = subprocess.run([arguments.binary, "--help"], capture_output=True, text=True, check=True)
-    if QUOTA in usage.stdout:  # one address plays all that have filled the cluster together
-        settings[QUOTA] = 100
-    if nodes == 1:  # so that a busy machine does not make it think that it has been replaced
+    if nodes == 1:  # so that it does not step down on a busy machine
         settings |= {"raft.election.timeout.ms": 10_000, "group.min.session.timeout.ms": 40_000}
-    if arguments.short:  # the largest generation is still larger than this
+    if not IS_FULL:  # the largest generation is still larger than this
         settings["raft.queue.max.bytes"] = 3 << 20
-    wrong = [
-        f"{name} has no attack in tests/benchmarks/attacks.py" for name in sorted(unattacked())
+    return settings
+
+
+def parameters(attacks, nodes):
+    return [
+        pytest.param(attack, id=f"{attack.api}, {attack.what}")
+        for attack in sorted(attacks, key=lambda attack: attack.api)
+        if (IS_FULL or not attack.is_long) and attack.terms < nodes
     ]
-    wrong += [
-        f"{name} has no attack in tests/benchmarks/attacks_gateway.py"
-        for name in sorted(attacks_gateway.unattacked())
-    ]
-    divisor = 10 if arguments.short else 1
-    if arguments.gateway:
-        with attacks_gateway.fixture(arguments.binary, PORT, settings, divisor) as fixture:
-            wrong += run_attack(fixture, attacks_gateway.ATTACKS, arguments)
-    else:
+
+
+@pytest.fixture(scope="class")
+def bystander(state):
+    """Fills the cluster, and checks it after the last attack."""
+    cluster = state.cluster
+    state.fill()
+    member = Bystander(state)
+    member.process.start()
+    print(HEAD)
+    yield member
+    member.process.kill()
+    member.process.join()
+    status.wait_equal(cluster)
+    assert member.error.value == 0
+    state.check_alive()
+    assert not any(b"proposal_too_large" in cluster.log(i).read_bytes() for i in cluster.ids)
+
+
+class TestCluster:
+    @pytest.fixture(scope="class")
+    def state(self):
         with Cluster(
-            nodes,
-            arguments.binary,
+            NODES,
+            ROSTERD,
             PORT,
-            settings=settings,
+            settings=settings_for(NODES),
             admin_base=PORT + 70,
             workers_base=PORT + 80,
         ) as cluster:
-            wrong += run_attack(LargeState(cluster, divisor), ATTACKS, arguments)
-    print("\n".join(f"FAIL {why}" for why in wrong) or "pass")
-    return 1 if wrong else 0
+            yield LargeState(cluster, DIVISOR)
+
+    @pytest.mark.parametrize("attack", parameters(ATTACKS, NODES))
+    def test_attack(self, attack, state, bystander):
+        assert not list(problems_of(attack, state, bystander))
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+class TestGateway:
+    @pytest.fixture(scope="class")
+    def state(self):
+        with attacks_gateway.fixture(ROSTERD, PORT, settings_for(1), DIVISOR) as state:
+            yield state
+
+    @pytest.mark.parametrize("attack", parameters(attacks_gateway.ATTACKS, 1))
+    def test_attack(self, attack, state, bystander):
+        assert not list(problems_of(attack, state, bystander))

@@ -1,9 +1,7 @@
 """What TLS costs, and that neither its handshakes nor unauthenticated clients harm members.
 
-    tls [--binary ROSTERD] [--build DIR] [--short] [--members N] [--attackers N] [PART ...]
-
   cost      the CPU time of heartbeats over TLS and over the plain listener of one node, in
-            turns; TLS may take 1.5 times as much (not checked with --short). First 2,000 members
+            turns; TLS may take 1.5 times as much (only with ROSTER_FULL=1). First 2,000 members
             heartbeat five times a second on either. Then 64 connections send heartbeats as fast as
             they can, for a tenth of a second on either, a hundred times
   memory    the memory of an idle connection, of one that stops in its handshake, and the CPU
@@ -22,13 +20,11 @@ Nothing may happen to the members (README.md), whose sessions last 10 seconds.
 Members give a connection up after one second, as kafkajs does.
 """
 
-import argparse
 import base64
 import contextlib
 import json
 import multiprocessing
 import os
-import resource
 import selectors
 import signal
 import socket
@@ -36,18 +32,22 @@ import ssl
 import statistics
 import struct
 import subprocess
-import sys
-import tempfile
 import time
+import types
+
+import pytest
 
 from tests.benchmarks import status
-from tests.benchmarks.generator import TOPIC, Generator, Programs, cpu_s, default_build, pairs
-from tests.benchmarks.steady_load import members_at_work
+from tests.benchmarks.generator import TOPIC, cpu_s, pairs
 from tests.compatibility.clients import clients
 from tests.harness import certificates
 from tests.harness.cluster import Cluster
 from tests.harness.metrics import Metrics
+from tests.harness.programs import ROSTERD
 from tests.harness.wire import Connection
+from tests.stress.load import IS_FULL, active_members, generate
+
+pytestmark = pytest.mark.slow
 
 PORT, TLS_PORT, ADMIN_PORT = 28500, 28520, 28530
 RATIO_MOST, MOMENT_S = 1.5, 0.1
@@ -61,7 +61,7 @@ class Secured(Cluster):
     def __init__(self, n, run, **settings):
         super().__init__(
             n,
-            run.binary,
+            ROSTERD,
             PORT,
             admin_base=ADMIN_PORT,
             settings={
@@ -124,8 +124,7 @@ def heartbeat_us(cluster, heartbeating):
 
 def at_one_rate(run, cluster, listeners):
     def of(number, where, more):
-        with Generator(
-            run.programs,
+        with generate(
             "failover",
             where,
             groups=run.members // 5,
@@ -155,8 +154,7 @@ def at_full_speed(run, cluster, listeners):
         for number, (where, more) in enumerate(listeners):
             generators.append(
                 held.enter_context(
-                    Generator(
-                        run.programs,
+                    generate(
                         "heartbeat",
                         where,
                         groups=100,
@@ -198,7 +196,7 @@ def cost(run):
             f"lie between {low:.2f} and {high:.2f}",
             flush=True,
         )
-        if ratio > RATIO_MOST and not run.short:
+        if ratio > RATIO_MOST and IS_FULL:
             problems.append(f"{how}, TLS takes more than {RATIO_MOST} times as much")
     return problems
 
@@ -324,17 +322,15 @@ def under_attack(run, cluster, name, count, waits):
 
 
 @contextlib.contextmanager
-def at_work(run, **settings):
+def under_load(run, **settings):
     with Secured(3, run, **settings) as cluster:
         cluster.create_topic(TOPIC, 10)
-        with members_at_work(
-            run.programs, cluster, run.members, 200, tls=True, session_ms=10000
-        ) as generator:
+        with active_members(cluster, run.members, tls=True, session_ms=10000) as generator:
             yield cluster, generator
 
 
 def flood(run):
-    with at_work(run, **{"max.connections.unauthenticated": run.attackers * 4096 // 10000}) as (
+    with under_load(run, **{"max.connections.unauthenticated": run.attackers * 4096 // 10000}) as (
         cluster,
         _,
     ):
@@ -434,7 +430,7 @@ def failover(run):
         )
         return leader("roster_members_evicted_total")
 
-    with at_work(run) as (cluster, generator):
+    with under_load(run) as (cluster, generator):
         evicted = sum(end(cluster.wait_leader(), "kill", signal.SIGKILL) for _ in range(3))
         left = set(cluster.ids)
         while left:  # The leader goes first whenever it can, which is the worst order.
@@ -450,7 +446,7 @@ def kafkajs(run):
     clients.install(clients.KAFKAJS)
     problems = []
     with (
-        at_work(run) as (cluster, generator),
+        under_load(run) as (cluster, generator),
         subprocess.Popen(
             [
                 "node",
@@ -481,38 +477,20 @@ def kafkajs(run):
                 flush=True,
             )
             if heard["lost"] or heard["most_timeouts"] > KAFKAJS_TIMEOUTS_MOST:
-                problems.append("kafkajs has suffered from a failover")
+                problems.append("kafkajs members were lost or timed out too often")
             cluster.wait_agreed()
     return problems
 
 
-def main():
-    parts = {part.__name__: part for part in (cost, memory, flood, probes, failover, kafkajs)}
-    parser = argparse.ArgumentParser()
-    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(parts))
-    parser.add_argument("--build", default=default_build(), help="has the load generator")
-    parser.add_argument("--binary", help="rosterd; by default that of the build")
-    parser.add_argument("--short", action="store_true", help="a tenth of the size")
-    parser.add_argument("--members", type=int)
-    parser.add_argument("--attackers", type=int)
-    run = parser.parse_args()
-    if set(run.parts) - set(parts):
-        parser.error(f"the parts are {', '.join(parts)}")
-    run.programs = Programs(run.build)
-    run.binary = os.path.abspath(run.binary or run.programs.rosterd)
-    run.members = run.members or (200 if run.short else 2000)
-    run.attackers = run.attackers or (1000 if run.short else 10000)
-    run.seconds = 5 if run.short else 25
-    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    with tempfile.TemporaryDirectory() as directory:
-        run.ca = certificates.Authority(directory)
-        run.own = run.ca.node()
-        problems = [words for name in run.parts or parts for words in parts[name](run)]
-    print("FAIL " + "; ".join(problems) if problems else "pass")
-    return 1 if problems else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+@pytest.mark.parametrize("part", [cost, memory, flood, probes, failover, kafkajs])
+def test_tls(part, tmp_path):
+    ca = certificates.Authority(str(tmp_path))
+    run = types.SimpleNamespace(
+        ca=ca,
+        own=ca.node(),
+        members=2000 if IS_FULL else 200,
+        attackers=10_000 if IS_FULL else 1000,
+        seconds=25 if IS_FULL else 5,
+    )
+    problems = part(run)
+    assert not problems

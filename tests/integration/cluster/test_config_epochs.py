@@ -1,5 +1,5 @@
 """A cluster changes its nodes: R23 (configuration epochs). Crashes in each phase are the work of
-tests/simulation/cluster and of tests/benchmarks/changes.
+tests/simulation/cluster and of tests/stress/test_faults.py.
 """
 
 import json
