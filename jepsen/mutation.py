@@ -2,8 +2,8 @@
 
     python3 -m jepsen.mutation [--bugs 4,18] [--time SECONDS] [--runs N]
 
-Each bug meets only the faults that it needs to show. Runs that have noticed a bug are kept below
-.build/chaos as mutation-BUG. The exit status is 1 if a bug was not noticed.
+Each bug meets only the faults that it needs to show. Runs that have detected a bug are kept below
+.build/chaos as mutation-BUG. The exit status is 1 if a bug was not detected.
 """
 
 import argparse
@@ -16,7 +16,7 @@ import sys
 import time
 
 from tests.mutation.bugs import BUGS
-from tests.mutation.build import PLACE, build
+from tests.mutation.build import PLACE, Inconclusive, build
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent
@@ -102,7 +102,7 @@ def parse(argv):
 
 
 def programs_with(bug):
-    """The paths of rosterd and rosterctl. Several hunts may run at the same time."""
+    """The paths of rosterd and rosterctl. Several processes may call this at the same time."""
     names = ("rosterd", "rosterctl")
     BINARIES.mkdir(parents=True, exist_ok=True)
     with open(BINARIES / "lock", "w", encoding="utf-8") as lock:
@@ -111,8 +111,8 @@ def programs_with(bug):
         return [shutil.copy2(made / "server" / name, BINARIES / f"{name}-{bug}") for name in names]
 
 
-def words_of(out):
-    """What the run said."""
+def message_of(out):
+    """The most specific violation of a run."""
     results, lab = out / "results.json", out / "lab.json"
     if results.exists():
         found = json.loads(results.read_text(encoding="utf-8"))["violations"]
@@ -124,8 +124,8 @@ def words_of(out):
     return "the lab ended without a verdict"
 
 
-def hunt(bug, options):
-    """Returns a result for tests/mutation, or None."""
+def detect(bug, options):
+    """Returns the first run that detects the mutation, or None."""
     suite, faults = PLAN[bug]
     binary, rosterctl = programs_with(bug)
     began_s = time.monotonic()
@@ -158,11 +158,10 @@ def hunt(bug, options):
         (out / "output.log").write_text(done.stdout, encoding="utf-8")
         if done.returncode == 1:
             return {
-                "bug": bug,
                 "suite": f"chaos: {suite}",
                 "seeds": run,
                 "seconds": round(time.monotonic() - began_s),
-                "words": words_of(out),
+                "message": message_of(out),
             }
         if done.returncode != 0:
             print(f"        run {run}: status {done.returncode}: {done.stdout[-300:]}", flush=True)
@@ -178,17 +177,22 @@ def main(argv):
     RESULTS.mkdir(parents=True, exist_ok=True)
     missed = 0
     for bug in options.bugs:
-        result = hunt(bug, options)
+        try:
+            result = detect(bug, options)
+        except Inconclusive as error:
+            print(f"FAILED  bug {bug:2}: {error}", flush=True)
+            missed += 1
+            continue
         missed += result is None
         if result is None:
             print(
-                f"FAILED  bug {bug:2} {BUGS[bug].what}: not noticed in {options.runs} runs",
+                f"FAILED  bug {bug:2} {BUGS[bug].what}: not detected in {options.runs} runs",
                 flush=True,
             )
             continue
         print(
             f"ok      bug {bug:2} {result['suite']}: run {result['seeds']}, "
-            f"{result['seconds']} s: {result['words'][:160]}",
+            f"{result['seconds']} s: {result['message'][:160]}",
             flush=True,
         )
     return 1 if missed else 0

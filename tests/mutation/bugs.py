@@ -2,15 +2,15 @@
 
 import collections
 import os
-import pathlib
 import re
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from tests.mutation.build import Inconclusive
+from tests.mutation.edits import ROOT
 
-# For each bug of edits.txt: what is wrong, which suites must notice it, and which may. A suite only
-# may notice a bug that shows rarely, or that needs something the suite seldom does.
+# For each bug of edits.txt: what is wrong, which suites must detect it, and which may. A suite only
+# may detect a bug that shows rarely, or that needs something the suite seldom does.
 Bug = collections.namedtuple("Bug", "what suites also", defaults=((),))
 
 CORE, LOG = ("cluster", "coordinators"), ("cluster", "guard")
@@ -99,13 +99,6 @@ class Suite:
         self.failure = re.compile(failure, re.M)
         self.seeds_max = seeds_max
 
-    def exists(self):
-        """Whether this tree makes the program."""
-        return any(
-            re.search(rf"add_executable\({self.program}\b", cmake.read_text(encoding="utf-8"))
-            for cmake in (ROOT / self.folder).rglob("CMakeLists.txt")
-        )
-
     def programs(self, build):
         return [path for path in (build / self.folder).rglob(self.program) if path.is_file()]
 
@@ -129,7 +122,7 @@ class Suite:
                 cwd=ROOT / "tests/integration",
             )
         except subprocess.TimeoutExpired:
-            return "does not end"
+            return "timed out"
         if done.returncode == 0:
             return None
         output = done.stdout + "\n" + done.stderr
@@ -137,7 +130,7 @@ class Suite:
         if found is None and done.returncode < 0:
             return f"ended by signal {-done.returncode}"
         if found is None:
-            raise RuntimeError(
+            raise Inconclusive(
                 f"{self.what}, seed {seed}: status {done.returncode} without a "
                 f"verdict:\n{output[-2000:]}"
             )

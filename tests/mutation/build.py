@@ -16,6 +16,13 @@ from tests.mutation.edits import ROOT
 
 PLACE = ROOT / ".build" / "mutation"
 BUILD = PLACE / "build"
+CMAKE_OPTIONS = (
+    "-GNinja",
+    "-DROSTER_WERROR=OFF",
+    "-DROSTER_SANITIZE=OFF",
+    "-DCMAKE_BUILD_TYPE=RelWithDebInfo",
+    "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O1",
+)
 
 # Folders that are no part of the tree (.gitignore), because they are built or fetched.
 SKIPPED = {".build", ".cache", ".git", "__pycache__", "node_modules"}
@@ -23,6 +30,10 @@ SKIPPED = {".build", ".cache", ".git", "__pycache__", "node_modules"}
 # `rosterd --version` tells that a mutation is applied. .ci/full looks for these words in what is
 # shipped.
 VERSION = ("rpc/build.h.in", '@PROJECT_VERSION@"', '@PROJECT_VERSION@+ROSTER_BUG={}"')
+
+
+class Inconclusive(Exception):
+    """A mutation could not be tested. That counts as a failure, and the run continues."""
 
 
 def files_of(root):
@@ -34,19 +45,19 @@ def files_of(root):
     return found
 
 
-def mutated_files(bug):
+def mutated_files(bug, is_marked):
     """Returns {file: its text} for the files that differ from the tree's."""
-    if bug == 0:
-        return {}
     texts = edits.apply([edit for edit in edits.load() if edit.bug == bug])
+    if bug == 0 or not is_marked:
+        return texts
     file, plain, marked = VERSION
     texts[file] = (ROOT / file).read_text(encoding="utf-8").replace(plain, marked.format(bug))
     return texts
 
 
-def mirror(bug, tree, texts=None):
+def mirror(bug, tree, texts=None, is_marked=True):
     """Makes [tree] a copy of ours, with [bug] applied. [texts] replace whole files."""
-    texts, ours = mutated_files(bug) | (texts or {}), files_of(ROOT)
+    texts, ours = mutated_files(bug, is_marked) | (texts or {}), files_of(ROOT)
     for gone in files_of(tree) - ours:
         (tree / gone).unlink()
     for file in ours:
@@ -63,28 +74,21 @@ def build(bug, targets, place=PLACE, texts=None):
     run at the same time need different [place]s."""
     tree, made = place / "tree", place / "build"
     try:
-        mirror(bug, tree, texts)
-    except edits.Misfit as misfit:
-        raise SystemExit(misfit) from None
-    for command in (
-        [
-            "cmake",
-            "-S",
-            tree,
-            "-B",
-            made,
-            "-G",
-            "Ninja",
-            "-DROSTER_WERROR=OFF",
-            "-DROSTER_SANITIZE=OFF",
-            "-DCMAKE_BUILD_TYPE=RelWithDebInfo",
-            "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O1",
-        ],
-        ["cmake", "--build", made, "-j", "2", "--target", *sorted(targets)],
-    ):
-        done = subprocess.run(command, capture_output=True, text=True)
+        # A new version makes CMake configure again, and only rosterd needs the mark.
+        mirror(bug, tree, texts, is_marked="rosterd" in targets)
+    except edits.PatchError as error:
+        raise Inconclusive(error) from None
+    commands = [["cmake", "--build", made, "-j", "2", "--target", *sorted(targets)]]
+    if bug == 0 or not (made / "build.ninja").exists():
+        commands.insert(0, ["cmake", "-S", tree, "-B", made, *CMAKE_OPTIONS])
+    # With relative paths, the builds in all places share their cache entries.
+    environment = {**os.environ, "CCACHE_BASEDIR": str(place), "CCACHE_NOHASHDIR": "1"}
+    if shutil.which("ccache"):
+        environment.setdefault("CMAKE_C_COMPILER_LAUNCHER", "ccache")
+    for command in commands:
+        done = subprocess.run(command, capture_output=True, text=True, env=environment)
         if done.returncode != 0:
-            raise SystemExit(f"bug {bug} does not build:\n{done.stdout[-4000:]}{done.stderr}")
+            raise Inconclusive(f"the build failed:\n{done.stdout[-4000:]}{done.stderr}")
     if "rosterd" in targets:
         check_version(bug, made / "server/rosterd")
     return made
@@ -96,7 +100,7 @@ def check_version(bug, rosterd):
     found = re.search(r"\+ROSTER_BUG=(\d+)$", version, re.M)
     has_mark = b"ROSTER_BUG=" in rosterd.read_bytes()
     if (int(found[1]) if found else 0) != bug or has_mark != (bug != 0):
-        raise SystemExit(f"bug {bug}: the binary says {version!r}")
+        raise Inconclusive(f"rosterd has the wrong version: {version!r}")
 
 
 def cpu_s():

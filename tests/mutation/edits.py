@@ -27,7 +27,7 @@ FILE = HERE / "edits.txt"
 Edit = collections.namedtuple("Edit", "bug file what lines")
 
 
-class Misfit(Exception):
+class PatchError(Exception):
     """An edit that cannot be made."""
 
 
@@ -37,10 +37,10 @@ def parse(text):
         head, *lines = block.split("\n")
         found = re.fullmatch(r"(\d+) (\S+): (\S.*)", head)
         if found is None:
-            raise Misfit(f'edits.txt: not "NUMBER FILE: WHAT IT DOES": {head!r}')
+            raise PatchError(f'edits.txt: not "NUMBER FILE: WHAT IT DOES": {head!r}')
         edit = Edit(int(found[1]), found[2], found[3], [(line[0], line[1:]) for line in lines])
         if not all(mark in " -+" for mark, _ in edit.lines) or not old_lines(edit):
-            raise Misfit(
+            raise PatchError(
                 f"edits.txt: {head!r} needs lines that begin with ' ', '-' or '+', "
                 "not all of them with '+'"
             )
@@ -71,7 +71,7 @@ def find(edit, lines):
         if missing
         else f"its lines do not follow each other: {old[0]!r} ..."
     )
-    raise Misfit(f"bug {edit.bug}, {edit.file}: {edit.what}: {reason}")
+    raise PatchError(f"bug {edit.bug}, {edit.file}: {edit.what}: {reason}")
 
 
 def change(edit, text):
@@ -96,13 +96,13 @@ def apply(edits, root=ROOT):
         if edit.file not in texts:
             path = root / edit.file
             if not path.is_file():
-                raise Misfit(f"bug {edit.bug}, {edit.file}: {edit.what}: there is no such file")
+                raise PatchError(f"bug {edit.bug}, {edit.file}: {edit.what}: there is no such file")
             texts[edit.file] = path.read_text(encoding="utf-8")
         texts[edit.file] = change(edit, texts[edit.file])
     return texts
 
 
-def misfits(edits, root=ROOT):
+def patch_errors(edits, root=ROOT):
     """Returns what is wrong with each edit. Each mutation is applied to the tree as it is."""
     found = []
     for bug in dict.fromkeys(edit.bug for edit in edits):
@@ -111,8 +111,8 @@ def misfits(edits, root=ROOT):
             try:
                 apply([*fitting, edit], root)
                 fitting.append(edit)
-            except Misfit as misfit:
-                found.append(str(misfit))
+            except PatchError as error:
+                found.append(str(error))
     return found
 
 
@@ -121,11 +121,11 @@ def main(*options):
         print(__doc__)
         return 2
     try:
-        found = misfits(load())
-    except Misfit as misfit:
-        found = [str(misfit)]
-    for words in found:
-        print(words)
+        found = patch_errors(load())
+    except PatchError as error:
+        found = [str(error)]
+    for message in found:
+        print(message)
     return 1 if found else 0
 
 

@@ -1,4 +1,4 @@
-"""Makes small changes to the riskiest files, one at a time, and lists those that no test notices.
+"""Makes small changes to the riskiest files, one at a time, and lists those that no test detects.
 
     python3 -m tests.mutation.mutants SEED COUNT   makes so many random changes
     python3 -m tests.mutation.mutants all          makes every change, without the long tests
@@ -164,7 +164,7 @@ def tests_of(made, selection):
 
 def passes(test, **environment):
     """A change may loop forever. Its limit is one of CPU time, so that a busy machine does
-    not make it look noticed."""
+    not make it look detected."""
 
     def set_limits():
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))

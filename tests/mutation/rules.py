@@ -1,12 +1,13 @@
-"""The rules that close known holes. Each can be taken out by an edit of its own (2rrp in edits.txt:
-rule rr, part p), and this file names the tests that fail without it. The names are ctest's, or
-one of Python's tests behind the name of its file: "server.daemon Signals.test_standing_still".
+"""The rules of docs/internals/invariants.md. Each can be disabled by an edit of its own (2rrp in
+edits.txt: rule rr, part p), and this file names the tests that fail without it. The names are
+ctest's, or one of Python's tests behind the name of its file: "server.daemon
+Signals.test_standing_still".
 """
 
 import collections
 
-# For each edit: what is missing then, and the tests that must notice, with the most telling ones
-# first.
+# For each edit: what is missing then, and the tests that must detect it, with the most specific
+# ones first.
 Part = collections.namedtuple("Part", "rule what checks")
 
 SCENARIO = "scenario."
@@ -25,7 +26,7 @@ RULES = {
     ),
     2012: part(
         "R1",
-        "a rebalance that began under the last leader is not gone on with",
+        "a rebalance that began under the last leader is not continued",
         "scenario.failover.joins",
     ),
     2013: part(

@@ -12,80 +12,67 @@ import sys
 
 from tests.mutation import run_rules
 from tests.mutation.bugs import BUGS, SHORT, SUITES
-from tests.mutation.build import BUILD, PLACE, build, cpu_s
+from tests.mutation.build import BUILD, PLACE, Inconclusive, build, cpu_s
 
-SOUND = PLACE / "sound"  # the same programs without a bug
-SOUND_SEEDS = 30  # seeds of each suite that must pass without a bug
+BASELINE = PLACE / "baseline"  # the same programs without a mutation
+BASELINE_SEEDS = 30  # seeds of each suite that must pass without a mutation
 
 
 def run_seed(name, build, seed, options, bad):
     """Returns the suite's message. Returns None if it has passed, or says the same without the
     bug."""
-    words = SUITES[name].run(build, seed, 4 * options.budget)
-    if words is not None:
-        without = SUITES[name].run(SOUND, seed, 4 * options.budget)
+    message = SUITES[name].run(build, seed, 4 * options.budget)
+    if message is not None:
+        without = SUITES[name].run(BASELINE, seed, 4 * options.budget)
         if without is not None:
             bad[name, seed] = without
             return None
-    return words
+    return message
 
 
-def hunt(bug, name, options, bad):
-    """Returns a result, or the number of seeds that did not notice."""
+def search(name, options, bad):
+    """Runs seeds until one detects the mutation. Returns (whether one did, a description)."""
     began, seed = cpu_s(), 0
     while cpu_s() - began < options.budget and seed != SUITES[name].seeds_max:
         seed += 1
-        words = run_seed(name, BUILD, seed, options, bad)
-        seconds = round(cpu_s() - began, 1)
-        if words is not None and seconds <= options.budget:
-            return {"bug": bug, "suite": name, "seeds": seed, "seconds": seconds, "words": words}
-    return seed
+        message = run_seed(name, BUILD, seed, options, bad)
+        seconds = cpu_s() - began
+        if message is not None and seconds <= options.budget:
+            return True, f"seed {seed}, {seconds:.1f} s: {message[:100]}"
+    return False, f"not detected in {seed} seeds"
 
 
-def report(bug, name, result):
-    is_found, must = isinstance(result, dict), name in BUGS[bug].suites
-    found = (
-        f"seed {result['seeds']}, {result['seconds']} s: {result['words'][:100]}"
-        if is_found
-        else f"not noticed in {result} seeds"
-    )
-    print(
-        f"{'ok' if is_found else 'FAILED' if must else '-':7}bug {bug:2} {name:13} {found}",
-        flush=True,
-    )
-
-
-def hunt_all(plan, options, bad):
-    """Returns (results, missing results)."""
-    results, missed = [], 0
-    for bug in dict.fromkeys(bug for bug, _ in plan):
-        names = [name for other, name in plan if other == bug]
+def is_detected(bug, names, options, bad):
+    """Whether all required suites among [names] detect the mutation."""
+    verdicts = []
+    try:
         build(bug, {SUITES[name].program for name in names})
         for name in names:
-            result = hunt(bug, name, options, bad)
-            report(bug, name, result)
-            is_found = isinstance(result, dict)
-            missed += not is_found and name in BUGS[bug].suites
-            results += [result] if is_found else []
-    return results, missed
+            is_found, detail = search(name, options, bad)
+            verdicts.append("ok" if is_found else "FAILED" if name in BUGS[bug].suites else "-")
+            print(f"{verdicts[-1]:7}bug {bug:2} {name:13} {detail}", flush=True)
+    except Inconclusive as error:
+        print(f"FAILED bug {bug:2}: {error}", flush=True)
+        return False
+    return "FAILED" not in verdicts
 
 
-def build_sound(names):
-    """Builds the programs without a bug, and moves them away."""
+def build_baseline(names):
+    """Builds the programs without a mutation, and moves them away."""
     build(0, {SUITES[name].program for name in names})
     for name in names:
         [program] = SUITES[name].programs(BUILD)
-        place = SOUND / program.relative_to(BUILD)
+        place = BASELINE / program.relative_to(BUILD)
         place.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(program, place)
 
 
-def check_sound(names, options, bad):
+def check_baseline(names, options, bad):
     for name in names:
-        for seed in range(1, min(SOUND_SEEDS, SUITES[name].seeds_max or SOUND_SEEDS) + 1):
-            words = SUITES[name].run(SOUND, seed, 4 * options.budget)
-            if words is not None:
-                bad[name, seed] = words
+        for seed in range(1, min(BASELINE_SEEDS, SUITES[name].seeds_max or BASELINE_SEEDS) + 1):
+            message = SUITES[name].run(BASELINE, seed, 4 * options.budget)
+            if message is not None:
+                bad[name, seed] = message
 
 
 def parse(arguments):
@@ -94,11 +81,12 @@ def parse(arguments):
     )
     parser.add_argument("--bugs", help="numbers, with commas")
     parser.add_argument("--suites", help=", ".join(SUITES))
-    parser.add_argument(
-        "--budget", type=float, default=60.0, help="seconds of one core per bug and suite"
-    )
+    parser.add_argument("--budget", type=float, default=60.0, help="CPU seconds per bug and suite")
     parser.add_argument("--short", action="store_true", help="a few bugs of different layers")
-    parser.add_argument("--rules", action="store_true", help="rules that are taken out, not bugs")
+    parser.add_argument(
+        "--required", action="store_true", help="skip the optional suites and the baseline seeds"
+    )
+    parser.add_argument("--rules", action="store_true", help="disable safety rules instead")
     return parser.parse_args(arguments)
 
 
@@ -113,10 +101,9 @@ def plan_of(options):
         plan = [(bug, name) for bug, name in plan if bug in wanted]
     if options.suites:
         plan = [(bug, name) for bug, name in plan if name in options.suites.split(",")]
-    missing = {name for _, name in plan if not SUITES[name].exists()}
-    for name in sorted(missing):
-        print(f"suite {name} is not in this tree")
-    return [(bug, name) for bug, name in plan if name not in missing]
+    if options.required:
+        plan = [(bug, name) for bug, name in plan if name in BUGS[bug].suites]
+    return plan
 
 
 def main(*arguments):
@@ -125,19 +112,20 @@ def main(*arguments):
         return run_rules.main(options)
     plan = plan_of(options)
     if not plan:
-        print("nothing to do")
+        print("no mutation matches these options")
         return 2
     names = sorted({name for _, name in plan})
     bad = {}
-    build_sound(names)
-    results, missed = hunt_all(plan, options, bad)
-    if not options.short:
-        check_sound(names, options, bad)
-    for (name, seed), words in sorted(bad.items()):
-        print(f"FAILED without a bug: {name}, seed {seed}: {words[:100]}")
+    build_baseline(names)
+    bugs = {bug: [name for other, name in plan if other == bug] for bug, _ in plan}
+    missed = [bug for bug in bugs if not is_detected(bug, bugs[bug], options, bad)]
+    if not (options.short or options.required):
+        check_baseline(names, options, bad)
+    for (name, seed), message in sorted(bad.items()):
+        print(f"FAILED without a mutation: {name}, seed {seed}: {message[:100]}")
     print(
-        f"{len(results)} of {len(plan)} noticed, {missed} missing;"
-        f" {len(bad)} seeds fail without a bug"
+        f"{len(bugs) - len(missed)} of {len(bugs)} mutations detected, missed: {missed};"
+        f" {len(bad)} seeds fail without a mutation"
     )
     return 1 if missed or bad else 0
 

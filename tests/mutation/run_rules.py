@@ -1,4 +1,4 @@
-"""Takes out each rule and expects its tests to fail; python3 -m tests.mutation.run --rules.
+"""Disables each part of a rule, and requires its tests to fail. Implements run.py --rules.
 
 First it makes sure that the same tests pass while nothing is missing. Each test has a budget of
 CPU time.
@@ -10,11 +10,11 @@ import subprocess
 import sys
 
 from tests.mutation.bugs import ROOT
-from tests.mutation.build import BUILD, PLACE, build, cpu_s
+from tests.mutation.build import BUILD, PLACE, Inconclusive, build, cpu_s
 from tests.mutation.rules import RULES, SHORT, program_of
 
 # The lines of output that say what is wrong, by the kind of test. The first match counts.
-SAID = tuple(
+FAILURES = tuple(
     re.compile(pattern, re.M)
     for pattern in (
         r"(\w+\.c:\d+: )Assertion Failed\n\[----\] *\n\[----\] +(.+)$",  # a unit test
@@ -38,18 +38,18 @@ def first_difference(output):
     if found is None:
         return None
     place, expected, got = found.group(1), found.group(2).split("\n"), found.group(3).split("\n")
-    for said, due in zip(got + [""] * len(expected), expected):
-        if said != due:
-            return f"{place}: {said.strip() or 'nothing'!r} for {due.strip() or 'nothing'!r}"
+    for actual, wanted in zip(got + [""] * len(expected), expected):
+        if actual != wanted:
+            return f"{place}: {actual.strip() or 'nothing'!r} for {wanted.strip() or 'nothing'!r}"
     return f"{place}: {got[len(expected)]!r} for 'nothing'"
 
 
-def words_of(output):
-    words = first_difference(output)
-    for pattern in SAID:
-        found = None if words else pattern.search(output)
-        words = "".join(found.groups()) if found else words
-    plain = (words or "fails").replace(f"{PLACE}/tree/", "").replace(f"{ROOT}/", "")
+def message_of(output):
+    message = first_difference(output)
+    for pattern in FAILURES:
+        found = None if message else pattern.search(output)
+        message = "".join(found.groups()) if found else message
+    plain = (message or "fails").replace(f"{PLACE}/tree/", "").replace(f"{ROOT}/", "")
     return " ".join(plain.split())
 
 
@@ -84,11 +84,11 @@ def run(check, timeout_s, **more):
             timeout=timeout_s,
         )
     except subprocess.TimeoutExpired:
-        return "does not end"
+        return "timed out"
     output = done.stdout + "\n" + done.stderr
     if any(
-        words in output
-        for words in (
+        message in output
+        for message in (
             "No tests were found",
             "Not Run",
             "ModuleNotFoundError",
@@ -96,50 +96,60 @@ def run(check, timeout_s, **more):
             "ERROR collecting",
         )
     ):
-        raise SystemExit(f"{check}: there is no such test\n{output}")
-    return None if done.returncode == 0 else words_of(output)
+        raise Inconclusive(f"{check}: there is no such test\n{output}")
+    return None if done.returncode == 0 else message_of(output)
 
 
-def try_part(bug, budget_s):
-    """Returns (results, tests that did not notice)."""
-    results, missed = [], []
-    build(bug, {program_of(check) for check in RULES[bug].checks})
-    for check in RULES[bug].checks:
-        began = cpu_s()
-        words = run(check, 4 * budget_s, ROSTER_TIMES="judge")  # does not wait long in vain
-        seconds = round(cpu_s() - began, 1)
-        is_found = words is not None and seconds <= budget_s
-        print(
-            f"{'ok' if is_found else 'FAILED':7}{RULES[bug].rule:4}{bug} {check}: "
-            f"{words[:100] if is_found else 'not noticed'}",
-            flush=True,
-        )
-        if is_found:
-            results.append({"bug": bug, "suite": check, "seconds": seconds, "words": words})
-        else:
-            missed.append(check)
-    return results, missed
+def targets_of(checks):
+    targets = {program_of(check) for check in checks}
+    return targets | {"rosterctl"} if "rosterd" in targets else targets
 
 
-def failing_without(checks, budget_s):
-    """Returns the tests that fail although nothing is missing."""
-    build(0, {program_of(check) for check in checks})
-    return [check for check in sorted(checks) if run(check, 40 * budget_s) is not None]
+def detects(bug, check, budget_s):
+    began = cpu_s()
+    message = run(check, 4 * budget_s, ROSTER_TIMES="judge")  # shortens the timeouts
+    is_found = message is not None and cpu_s() - began <= budget_s
+    print(
+        f"{'ok' if is_found else 'FAILED':7}{RULES[bug].rule:4}{bug} {check}: "
+        f"{message[:100] if is_found else 'not detected'}",
+        flush=True,
+    )
+    return is_found
+
+
+def is_detected(bug, budget_s):
+    """Whether each test of this part fails without it."""
+    try:
+        build(bug, targets_of(RULES[bug].checks))
+        return all([detects(bug, check, budget_s) for check in RULES[bug].checks])
+    except Inconclusive as error:
+        print(f"FAILED {RULES[bug].rule:4}{bug}: {error}", flush=True)
+        return False
+
+
+def passes_unmutated(check, budget_s):
+    try:
+        message = run(check, 40 * budget_s)
+    except Inconclusive as error:
+        message = str(error)
+    if message is not None:
+        print(f"FAILED without a mutation: {check}: {message}", flush=True)
+    return message is None
 
 
 def main(options):
     bugs = list(SHORT) if options.short else list(RULES)
     if options.bugs:
         bugs = [bug for bug in bugs if str(bug) in options.bugs.split(",")]
-    bad = failing_without({check for bug in bugs for check in RULES[bug].checks}, options.budget)
-    for check in bad:
-        print(f"FAILED without a bug: {check}")
-    missed = 0
-    for bug in bugs:
-        results, unnoticed = try_part(bug, options.budget)
-        missed += len(unnoticed)
+    if not bugs:
+        print("no mutation matches these options")
+        return 2
+    checks = sorted({check for bug in bugs for check in RULES[bug].checks})
+    build(0, targets_of(checks))
+    bad = [check for check in checks if not passes_unmutated(check, options.budget)]
+    missed = [bug for bug in bugs if not is_detected(bug, options.budget)]
     print(
-        f"{len(bugs)} parts of {len({RULES[bug].rule for bug in bugs})} rules taken out, "
-        f"{missed} tests did not notice; {len(bad)} tests fail without a bug"
+        f"{len(bugs) - len(missed)} of {len(bugs)} mutations detected, missed: {missed}; "
+        f"{len(bad)} tests fail without a mutation"
     )
     return 1 if missed or bad else 0

@@ -6,6 +6,7 @@ import sys
 import tempfile
 import types
 import unittest
+from unittest import mock
 
 from jepsen.mutation import PLAN
 from tests.mutation import bugs, build, edits, rules, run_rules
@@ -15,7 +16,7 @@ class Plans(unittest.TestCase):
     def test_there_are_edits_for_the_bugs_of_the_tables_and_no_others(self):
         self.assertEqual({edit.bug for edit in edits.load()}, {*bugs.BUGS, *rules.RULES})
 
-    def test_each_rule_is_taken_out(self):
+    def test_each_rule_is_disabled(self):
         all_rules = {f"R{number}" for number in range(1, 34)}
         self.assertEqual({part.rule for part in rules.RULES.values()}, all_rules)
         for bug, part in rules.RULES.items():
@@ -35,21 +36,21 @@ class Plans(unittest.TestCase):
                 name = test if name == test else f"tests/scenarios/{name.replace('.', '/')}.txt"
                 self.assertIn(f"`{name}`", rows[part.rule], f"{part.rule}: {check}")
 
-    def test_what_a_test_said(self):
+    def test_message_of_a_test(self):
         transcript = (
             "/x/g.txt:7: not as expected\nexpected:\n1 a\n1 b\ngot:\n1 a\n1 c\n\n"
             "/x/g.txt:9: not as expected\nexpected:\ngot:\n\n"
         )
-        self.assertEqual(run_rules.words_of(transcript), "g.txt:7: '1 c' for '1 b'")
+        self.assertEqual(run_rules.message_of(transcript), "g.txt:7: '1 c' for '1 b'")
         unit = (
             "[----] ./a/test_a.c:3: Assertion Failed\n[----]   \n[----]   1 is not 2\n[FAIL] a::b"
         )
-        self.assertEqual(run_rules.words_of(unit), "test_a.c:3: 1 is not 2")
+        self.assertEqual(run_rules.message_of(unit), "test_a.c:3: 1 is not 2")
         self.assertEqual(
-            run_rules.words_of("FAIL: test_a (t.A)\nAssertionError: 1 != 2"),
+            run_rules.message_of("FAIL: test_a (t.A)\nAssertionError: 1 != 2"),
             "AssertionError: 1 != 2",
         )
-        self.assertEqual(run_rules.words_of("nothing"), "fails")
+        self.assertEqual(run_rules.message_of("nothing"), "fails")
 
     def test_each_bug_has_a_suite_and_the_short_plan_is_part_of_the_long(self):
         for bug, about in bugs.BUGS.items():
@@ -58,20 +59,31 @@ class Plans(unittest.TestCase):
         for bug, suite in bugs.SHORT:
             self.assertIn(suite, bugs.BUGS[bug].suites)
 
+    def test_a_run_continues_after_a_failed_build_and_a_miss(self):
+        options = types.SimpleNamespace(short=False, bugs="2021,2022,2023", budget=60)
+        builds = [None, build.Inconclusive("the build failed"), None, None]
+        with (
+            mock.patch.object(run_rules, "build", side_effect=builds),
+            mock.patch.object(run_rules, "run", side_effect=[None, None, "fails"]),
+            mock.patch("builtins.print") as printed,
+        ):
+            self.assertEqual(run_rules.main(options), 1)
+        self.assertIn("1 of 3 mutations detected, missed: [2021, 2022]", printed.call_args.args[0])
+
     def suite(self, program):
         suite = bugs.Suite("", "tests", "none", None, r"^seed \d+: (.+)$")
         suite.command = types.MethodType(lambda *_: [sys.executable, "-c", program], suite)
         return suite
 
-    def test_what_a_seed_said(self):
+    def test_message_of_a_seed(self):
         run = lambda program: self.suite(program).run(bugs.ROOT, 1, 5)  # noqa: E731
         self.assertIsNone(run("print('seed 1: nothing')"))
         self.assertEqual(run("print('seed 1: it  broke'); exit(1)"), "it broke")
         self.assertEqual(run("import os; os.kill(os.getpid(), 6)"), "ended by signal 6")
-        with self.assertRaises(RuntimeError):
+        with self.assertRaises(build.Inconclusive):
             run("exit(2)")
         self.assertEqual(
-            self.suite("import time; time.sleep(9)").run(bugs.ROOT, 1, 0.2), "does not end"
+            self.suite("import time; time.sleep(9)").run(bugs.ROOT, 1, 0.2), "timed out"
         )
 
 
@@ -92,17 +104,19 @@ class Edits(unittest.TestCase):
         )
 
     def test_what_does_not_fit_is_named(self):
-        for lines, words in (
+        for lines, message in (
             ("- h();", "the file has no line 'h();'"),
             ("  {", "fits in lines 2, 8: "),
             ("  return 1;\n  return 2;", "its lines do not follow each other"),
         ):
-            with self.assertRaisesRegex(edits.Misfit, re.escape(f"a.c: what it does: {words}")):
+            with self.assertRaisesRegex(
+                edits.PatchError, re.escape(f"a.c: what it does: {message}")
+            ):
                 self.change(lines)
 
     def test_what_cannot_be_read(self):
         for text in ("7 a.c:\n- x", "a.c: what\n- x", "7 a.c: what\n+ x", "7 a.c: what\n* x"):
-            with self.assertRaises(edits.Misfit):
+            with self.assertRaises(edits.PatchError):
                 edits.parse(text)
 
     def tree(self):
@@ -115,12 +129,12 @@ class Edits(unittest.TestCase):
     def test_the_edits_of_a_bug_are_made_one_after_the_other(self):
         two = edits.parse("7 a.c: one\n- g();\n+ h();\n\n7 a.c: two\n- h();\n+ i();\n")
         self.assertIn("\n i();\n", edits.apply(two, self.tree())["a.c"])
-        self.assertEqual(edits.misfits(two, self.tree()), [])
+        self.assertEqual(edits.patch_errors(two, self.tree()), [])
 
-    def test_each_misfit_is_reported(self):
+    def test_each_error_is_reported(self):
         three = edits.parse("7 a.c: one\n- x\n\n7 b.c: two\n- x\n\n8 a.c: three\n- g();\n")
         self.assertEqual(
-            edits.misfits(three, self.tree()),
+            edits.patch_errors(three, self.tree()),
             ["bug 7, a.c: one: the file has no line 'x'", "bug 7, b.c: two: there is no such file"],
         )
 
@@ -136,8 +150,8 @@ class Edits(unittest.TestCase):
         }
         self.assertEqual(differing, {"rpc/build.h.in", "raftlog/guard/guard_disk.c"})
         self.assertIn('@+ROSTER_BUG=3"', (tree / "rpc/build.h.in").read_text())
-        sound = tree / "rpc/base/buf.c"
-        written = sound.stat().st_mtime_ns
+        baseline = tree / "rpc/base/buf.c"
+        written = baseline.stat().st_mtime_ns
         build.mirror(0, tree)
-        self.assertEqual(sound.stat().st_mtime_ns, written)
+        self.assertEqual(baseline.stat().st_mtime_ns, written)
         self.assertNotIn("ROSTER_BUG", (tree / "rpc/build.h.in").read_text())
