@@ -21,7 +21,7 @@ def ask(path, line):
         while part := connection.recv(65536):
             parts.append(part)
     response = b"".join(parts).decode()
-    if not respond or response.startswith("error"):
+    if not response or response.startswith("error"):
         raise Rejected(f"{line}: {response.strip() or 'no response'}")
     return response
 

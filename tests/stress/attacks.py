@@ -1455,7 +1455,9 @@ def await_assignment(e, group, names, holds):
         response = client.send_heartbeat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=names)
         deadline = time.monotonic() + 30
         while (
-            not respond.error and not holds(response.assigned or []) and time.monotonic() < deadline
+            not response.error
+            and not holds(response.assigned or [])
+            and time.monotonic() < deadline
         ):
             time.sleep(0.05)
             response = client.send_heartbeat(group, "m", response.epoch)

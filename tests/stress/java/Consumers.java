@@ -11,7 +11,8 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
- * Runs consumers for ../deploys. Arguments: BOOTSTRAP PROTOCOL. Each input line is a name, and starts
+ * Runs consumers for ../test_deploys.py. Arguments: BOOTSTRAP PROTOCOL.
+ * Each input line is a name, and starts
  * or stops that consumer. Each assignment prints "NAME PARTITION...". The name is also the rack.
  */
 public class Consumers {
