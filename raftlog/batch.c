@@ -74,8 +74,8 @@ void batch_seal(const struct batch_header *header, struct span body, struct buf 
 
     uint16_t flags = 0;
     size_t len = put_body(body, out, &flags);
-    /* libraft accepts an entry whose length is no multiple of 8, but drops it as a torn write at
-     * the next start. */
+    /* libraft needs a length that is a multiple of 8. Built without assertions, it writes any other
+     * entry, and drops it as a torn write at the next start. */
     static const uint8_t zeros[PAD];
     buf_append(out, zeros, padded(len) - len);
     out->data[start + 7] = (uint8_t)(flags | (header->ends_epoch ? FLAG_ENDS_EPOCH : 0));

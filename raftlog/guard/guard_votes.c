@@ -6,7 +6,8 @@ bool guard_votes_reject(struct guard *guard, const struct raft_request_vote *mes
     const struct raft *raft = guard->raft;
     /* An election is safe because some voter of any majority has each committed entry, and rejects
      * candidates without it (Raft thesis, section 3.6.1). A node that has lost entries may be the
-     * only such voter, and would no longer reject them. */
+     * only such voter, and would no longer reject them. After a start, hold_votes covers the time
+     * until the peers have reported whether this node has lost any. */
     if (guard->is_rejoining || guard->hold_votes) { /* G8 (rejoin) */
         guard->counts[GUARD_NO_VOTE]++;
         return true;

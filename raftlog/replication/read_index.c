@@ -36,8 +36,9 @@ bool raftlog_is_current(struct raftlog *log, uint64_t since_ms)
         return false;
     }
     /* Followers that have heard from their leader grant no vote for an election timeout (Raft
-     * thesis, section 4.2.3), so within that time no other leader is expected. This depends on
-     * clocks, unlike a read barrier. */
+     * thesis, section 4.2.3), so within that time no other leader is expected. Unlike a read
+     * barrier, this is no guarantee: it depends on clocks, and a leadership transfer or
+     * guard_leader_died() permits earlier votes. */
     if (guard_is_serving(&log->guard)) {
         return guard_lag_ms(&log->guard) <= log->options.election_timeout_ms;
     }

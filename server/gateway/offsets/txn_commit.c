@@ -9,6 +9,9 @@
  *      Kafka.
  *   5. A log entry revalidates the member and the series, and marks the partitions as pending.
  *
+ * A series is a run of transactional commits to a partition, which a plain commit ends. Steps 3 and
+ * 5 use the same request: a partition that names no series gets one.
+ *
  * Success is reported only after step 5. A client that gets an error there aborts. */
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
@@ -181,7 +184,7 @@ static int16_t commit_offsets(struct sync_task *task, const struct request *req)
         }
         /* A mirror write in flight could reach Kafka after the transaction's offsets, and replace
          * them. Nothing yields between this check and relay_and_mark(), which keeps the mirror
-         * out. */
+         * out. [group] is NULL if it is missing or not imported. */
         if (group == NULL || task->group_sync->is_writing) {
             continues = sync_task_sleep(task, WAIT_POLL_MS);
             continue;
@@ -195,7 +198,7 @@ static int16_t commit_offsets(struct sync_task *task, const struct request *req)
                     ? relay_and_mark(task, req, plain)
                     : sync_task_call(task, REQUEST_OFFSET_SYNC_TXN_MARK, plain).error_code;
         /* A successful mark without a relay was only step 3. UNSTABLE_OFFSET_COMMIT means that a
-         * plain commit intervened and ended the series, so the offsets must be sent again. */
+         * plain commit or a deletion has ended the series, so the offsets must be sent again. */
         if (error == KAFKA_NONE ? blocker == BLOCKER_NONE : error != KAFKA_UNSTABLE_OFFSET_COMMIT) {
             return error;
         }

@@ -251,7 +251,8 @@ void rebalance_arm_sync(struct coordinator *c, struct group_runtime *runtime)
  * - The generation has its assignment. Before that, no member can know of anything to revoke.
  * - The last rebalance was not itself a second round. Otherwise two members that take turns would
  *   never be charged.
- * - This member did not start the last rebalance. If it did, both rounds are its own doing. */
+ * - This member did not start the last rebalance. If it did, both rounds are its own doing.
+ * An unrelated rejoin in these circumstances also passes, so at most every second one is free. */
 bool rebalance_is_churn(const struct group_runtime *runtime, const struct member *member)
 {
     bool is_second_round = runtime->slot->committed->has_assignment && !runtime->is_second_round &&

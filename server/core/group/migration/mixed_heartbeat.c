@@ -30,7 +30,7 @@ static bool is_released(const struct group *group, const struct member *member)
 }
 
 /* A classic client learns of an assignment only by rejoining, for which an eager one stops all
- * work. So a member that waits for partitions rejoins once, when all of them are free. */
+ * work. So a member that waits for partitions rejoins for them only when all of them are free. */
 static bool must_rejoin(const struct group *group, const struct member *member)
 {
     const struct consumer_member *consumer = member->consumer;

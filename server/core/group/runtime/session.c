@@ -205,15 +205,8 @@ void session_become_member(struct coordinator *c,
         if (session->join != NULL) {
             runtime->members_joined++;
             runtime->candidates_joined--;
-            /* From now on the state indexes the instance id. The entry's key is in the JoinGroup,
-             * and must not outlive it. generation_done() empties the whole table beforehand. */
-            if (runtime->by_instance.count > 0 && !span_is_null(instance_of(session))) {
-                table_remove(&runtime->by_instance, key_hash(instance_of(session)), session);
-            }
         }
         runtime->candidates--;
-    } else if (session->kind == SESSION_PENDING) {
-        runtime->pending--;
     }
     session->kind = SESSION_MEMBER;
     /* Apply has removed the pending id from the state. */

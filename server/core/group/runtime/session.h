@@ -123,7 +123,8 @@ void session_free(struct coordinator *c, struct member_session *session);
 void session_become_candidate(struct coordinator *c,
                               struct member_session *session,
                               struct request *join);
-/* Call this when the member has been committed. */
+/* Call this for a candidate or member whose generation has been committed, after emptying
+ * runtime->by_instance. */
 void session_become_member(struct coordinator *c,
                            struct member_session *session,
                            const struct member *member);

@@ -77,7 +77,7 @@ void apply_group_policy(struct apply *apply, const void *body)
         group_edit_ext(group)->retained_since_ms = state->totals.stamp_ms;
     }
     /* Keeps the group's version, since a new one would discard a running subscription scan. */
-    if (!rebalances) { /* keeps the version, on which a membership write in flight depends */
+    if (!rebalances) {
         state_account_group(state, group, group->members_count);
         return;
     }
