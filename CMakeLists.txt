@@ -74,6 +74,6 @@ if(ROSTER_TESTS)
     find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
     add_subdirectory(tests)
     add_subdirectory(jepsen)
-elseif(CMAKE_CROSSCOMPILING) # for tests/compatibility/architectures
+elseif(CMAKE_CROSSCOMPILING) # for tests/compatibility/test_architectures.py
     add_subdirectory(tests/scenarios EXCLUDE_FROM_ALL)
 endif()

@@ -39,8 +39,8 @@ test(cluster.longer integration true)
 FAKED = (
     "deploy/need",
     "deploy/raft",
-    "tests/compatibility/clients/run",
-    "tests/simulation/cluster/agree",
+    "tests/compatibility/clients/runner.py",
+    "tests/simulation/cluster/agree.py",
     ".build/dev/tests/simulation/core/sim_random",
     ".build/shipped/tests/simulation/core/sim_random",
 )
@@ -101,7 +101,7 @@ def test_all_failures_are_shown_and_each_test_counts_once(run):
 
 
 def test_a_step_fails_with_its_first_command(run, tmp_path):
-    (tmp_path / "tests/simulation/cluster/agree").unlink()
+    (tmp_path / "tests/simulation/cluster/agree.py").unlink()
     status, lines = run("--all")
     assert status == 1
     assert lines[-1].startswith("FAILED (builds_agree): 8 passed")

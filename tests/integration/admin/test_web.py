@@ -1,4 +1,4 @@
-"""What the web page needs of the port. tests/integration/web/run tries the page itself in a
+"""What the web page needs of the port. tests/integration/web/test_ui.py tries the page itself in a
 browser."""
 
 from tests.harness import http_api

@@ -1,4 +1,4 @@
-// Kafka's side of tests/integration/security/oracle, which explains the lines.
+// Kafka's side of tests/integration/security/test_oracle.py, which explains the lines.
 import java.io.*;
 import java.lang.reflect.Proxy;
 import java.net.InetAddress;

@@ -1,4 +1,4 @@
-"""rosterctl and a library for workers, with secured nodes. tests/integration/libraries/run sets
+"""rosterctl and a library for workers, with secured nodes. tests/integration/libraries/test_libraries.py sets
 LIBRARY to the command of each other library's counter."""
 
 import contextlib

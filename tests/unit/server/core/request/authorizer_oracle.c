@@ -1,4 +1,4 @@
-/* Roster's side of tests/integration/security/oracle, which documents the input format. */
+/* Roster's side of tests/integration/security/test_oracle.py, which documents the input format. */
 #include <stdio.h>
 
 #include "rpc/base/ensure.h"

@@ -1,4 +1,4 @@
-/* The authorizer. tests/integration/security/oracle compares it with Kafka's own. */
+/* The authorizer. tests/integration/security/test_oracle.py compares it with Kafka's own. */
 #include <criterion/criterion.h>
 
 #include "server/core/request/access.h"

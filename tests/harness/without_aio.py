@@ -1,7 +1,7 @@
 #!/usr/bin/python3 -S
 """Runs a command as on a system without kernel AIO and without O_DIRECT, in the same process.
 
-    without_aio COMMAND...
+    without_aio.py COMMAND...
 
 A seccomp filter makes io_setup() fail with ENOSYS, and fcntl(F_SETFL, O_DIRECT) with EINVAL.
 """

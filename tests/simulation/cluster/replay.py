@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs all regression seeds.
 
-    replay SIM [FILE]
+    replay.py SIM [FILE]
 
 FILE is regressions.txt beside this script. A line has a seed, options ("off=loss"), and what was
 wrong behind a "#". Prints what fails. Exits with 1 if anything does, or if there is nothing to

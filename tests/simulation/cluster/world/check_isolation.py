@@ -2,7 +2,7 @@
 """Checks that a node gets nothing past the simulated machine. All functions that rosterd's archives
 and libraft take from outside must be simulated, or known to be pure.
 
-    check_isolation WRAPPED ARCHIVE...
+    check_isolation.py WRAPPED ARCHIVE...
 
 WRAPPED are the names that are replaced at link time, separated by commas. Prints each name that
 is neither, and exits with 1 if there is any.

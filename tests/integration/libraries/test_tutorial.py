@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """Runs docs/getting-started/tutorial.md against a real node and a real PostgreSQL.
 
-    tests/integration/libraries/tutorial ROSTERD
+    tests/integration/libraries/test_tutorial.py ROSTERD
 
 Temporary servers replace the section "Set up". Each `sh` block must succeed, and each command of a
 `console` block is repeated until it prints what the page shows.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs unmodified programs on a real Kafka, through three nodes of Roster or directly.
 
 A scenario is a file of scenarios/ with a function play(testbed); testbed.py tells what it may use.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks that several builds give identical runs: other compilers, with and without sanitizers.
 
-    agree FIRST COUNT STEP SIM SIM...
+    agree.py FIRST COUNT STEP SIM SIM...
 
 Runs COUNT seeds in each build, from FIRST on, in steps of STEP. Their last lines (hash,
 simulated time, events) must be equal, and none may fail. Prints the differences, and exits with

@@ -1,9 +1,8 @@
-#!/bin/bash
 # Java's X500Principal and Kafka's SslPrincipalMapper name random subjects by random rules. Our
 # names must be the same.
 #
-#   tests/unit/server/net/tls/against_java BUILD [SEED [COUNT]]     100,000 of each by default
-#   tests/unit/server/net/tls/against_java --write                  writes names.txt anew, for ctest's tls.names
+#   tests/unit/server/net/tls/test_java_names.py BUILD [SEED [COUNT]]     100,000 of each by default
+#   tests/unit/server/net/tls/test_java_names.py --write                  writes names.txt anew, for ctest's tls.names
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 root=$here/../../../../..

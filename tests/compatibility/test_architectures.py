@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """Tests that the builds for amd64 and arm64 agree. The foreign one runs under qemu-user.
 
-    tests/compatibility/architectures [-k CASE]
+    tests/compatibility/test_architectures.py [-k CASE]
 
 The foreign build plays all transcripts. Then the programs of both tarballs form one cluster.
 It needs Debian 12, and builds what it tests.

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Clicks through the web page in a headless Chromium, while work fails and nodes are killed. Then
 it makes 50,000 groups and 100,000 shards, and prints how long each view takes."""
 

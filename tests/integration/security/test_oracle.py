@@ -1,9 +1,8 @@
-#!/usr/bin/python3
 """Asks Kafka's own StandardAuthorizer and Roster's the same random questions, while ACLs come and
 go. All answers must be equal.
 
     cmake --build .build/dev --target authorizer_oracle
-    tests/integration/security/oracle .build/dev/tests/unit/server/core/authorizer_oracle [--seed N]
+    tests/integration/security/test_oracle.py .build/dev/tests/unit/server/core/authorizer_oracle [--seed N]
     [--count N]
 
 Both sides read lines of: verb, type of resource, pattern, operation, permission, name, principal,

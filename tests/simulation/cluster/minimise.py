@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Reduces a failing seed to the fewest faults and clients that reproduce the failure.
 
-    minimise SIM SEED [WORD...]
+    minimise.py SIM SEED [WORD...]
 
 Leaves out kinds of faults and clients one by one, and then halves the number of members, as long
 as the failure stays the same apart from its numbers. Prints the command that is left.

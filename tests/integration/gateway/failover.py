@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Kills the coordinator of a working group, on Kafka alone and with Roster in front of it.
 
 Kafka has three brokers and a controller of its own, and everything has three replicas. Kafka,

@@ -1,8 +1,7 @@
-#!/bin/bash
 # Installs each library of rpc/clients as its README says, into a project of its own. Then it runs
 # the library's tests, its example, the conformance suite, and a worker on a secured cluster.
 #
-#   tests/integration/libraries/run [--short] ROSTERD [python] [node] [go] [java]
+#   tests/integration/libraries/test_libraries.py [--short] ROSTERD [python] [node] [go] [java]
 #
 # --short runs three scenarios, and leaves out the slow tests, staticcheck and PMD.
 set -euo pipefail

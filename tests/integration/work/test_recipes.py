@@ -1,8 +1,7 @@
-#!/usr/bin/python3
 """Runs the listings of guides/recipes.md as they are printed, with PostgreSQL and Redis from Debian
 and SeaweedFS from conda-forge. Takes a minute or two, and needs micromamba.
 
-    tests/integration/work/recipes [NAME...]      names as unittest knows them: Recipes.test_redis
+    tests/integration/work/test_recipes.py [NAME...]      names as unittest knows them: Recipes.test_redis
 
 ROSTERD is the server's path (default: deploy/build makes it). rosterctl lies beside it.
 """

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Clients ask a gateway for the Metadata of 100,000 topics, all at once, at its listener and at an
 endpoint, and then with Kafka gone. Prints the longest loop iteration for each, and
 before that for learning the topics and for refreshes that find nothing new.

@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """Follows the README and docs/getting-started: their configuration, commands and workers.
 
-    tests/compatibility/clients/readme/run               all languages
-    tests/compatibility/clients/readme/run python go     only these
-    tests/compatibility/clients/readme/run security      only security.md (walkthrough.py)
+    tests/compatibility/clients/readme/test_readme.py               all languages
+    tests/compatibility/clients/readme/test_readme.py python go     only these
+    tests/compatibility/clients/readme/test_readme.py security      only security.md (walkthrough.py)
 
 First it runs the commands for a single node (alone.py). Then it starts three nodes with
 cluster.md's configuration, and creates the topic with the printed lines for rosterctl and for

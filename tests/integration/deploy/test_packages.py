@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests the .deb packages and the tarball as docs/operations/install.md describes them.
 
 Three machines with a bare Debian 12 and a real systemd install the packages, form a cluster,

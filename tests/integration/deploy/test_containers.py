@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests deploy/docker with the commands of docs/operations/containers.md.
 
 Buildah builds the Dockerfile on a Debian 12 from debootstrap, and Docker Compose runs the cluster

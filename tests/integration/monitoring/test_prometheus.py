@@ -1,9 +1,8 @@
-#!/usr/bin/python3
 """Debian's Prometheus watches real nodes. The tests cause what each alert warns of, see it fire,
 remove the cause and see it end. They also run every query of the dashboard, and scrape 50,000
 groups. This takes ten minutes, most of it waiting, and needs root for a slow disk.
 
-    tests/integration/monitoring/run [-k NAME]
+    tests/integration/monitoring/test_prometheus.py [-k NAME]
 
 ROSTER_BUILD names a build that has rosterd, rosterctl and lossfs; the default is that of
 tests/benchmarks.

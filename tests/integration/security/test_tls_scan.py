@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """Debian's sslscan and testssl.sh look at a node, whose certificate they are told to trust.
 
-    tests/integration/security/tls_scan ROSTERD
+    tests/integration/security/test_tls_scan.py ROSTERD
 
 Fails if sslscan finds a weak curve, or a suite that it does not call strong (its best word for
 those of TLS 1.3 is "acceptable"). Fails if testssl.sh finds anything of low severity or more in the

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests the image and the chart on a real Kubernetes, as operations/kubernetes.md describes them.
 
 Members work while pods are deleted, evicted and upgraded, while the cluster grows and shrinks, and

@@ -1,8 +1,8 @@
 """Tests the checker: builds rosterd with mutations, and expects the scenarios to reveal each of
 them.
 
-    python3 -m tests.compatibility.clients.mutation            all three bugs
-    python3 -m tests.compatibility.clients.mutation 8          only this one
+    tests/compatibility/clients/test_real_clients.py            all three bugs
+    tests/compatibility/clients/test_real_clients.py 8          only this one
 
 For each bug, one client plays the scenarios that should show it. One of the named rules must
 complain. If the run passes, or only other rules complain, this counts as a failure.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Sends the same random group calls to a real Kafka and to Roster, and compares the answers.
 
 It fails on each difference for which reference/protocol.md gives no reason, and prints the shortest

@@ -1,15 +1,14 @@
-#!/usr/bin/env python3
 """Runs real Kafka clients on a cluster of real rosterd processes, and checks what they saw.
 
-    tests/compatibility/clients/run                     the current release of every client, and
+    tests/compatibility/clients/runner.py                     the current release of every client, and
                                                         Kafka's tools
-    tests/compatibility/clients/run java kafkajs        only these
-    tests/compatibility/clients/run --all               every client of docs/reference/clients.md, a
+    tests/compatibility/clients/runner.py java kafkajs        only these
+    tests/compatibility/clients/runner.py --all               every client of docs/reference/clients.md, a
                                                         few at a time
-    tests/compatibility/clients/run --all --write       the same, and writes that page
-    tests/compatibility/clients/run --all --secure      only the scenarios with TLS, logins and
+    tests/compatibility/clients/runner.py --all --write       the same, and writes that page
+    tests/compatibility/clients/runner.py --all --secure      only the scenarios with TLS, logins and
     rules
-    tests/compatibility/clients/run --debian            the clients that Debian packages instead
+    tests/compatibility/clients/runner.py --debian            the clients that Debian packages instead
 
 README.md explains the details. The exit status is 0 only if every client was installed and
 passed.

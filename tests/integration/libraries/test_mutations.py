@@ -1,7 +1,7 @@
 """Shows that each check of the conformance suite can fail, and names the right rule.
 
-    python3 -m tests.integration.libraries.mutation ROSTERD [SCENARIO...]
-    python3 -m tests.integration.libraries.mutation --check    only checks that the edits apply
+    tests/integration/libraries/test_mutations.py ROSTERD [SCENARIO...]
+    tests/integration/libraries/test_mutations.py --check    only checks that the edits apply
 
 Each bug is one edit of a copy of the Python library. It takes some minutes.
 """
