@@ -7,12 +7,16 @@ function(python_test name label)
     set_tests_properties(${name} PROPERTIES LABELS ${label})
 endfunction()
 
-# Registers each test_NAME.py of the current folder as PREFIX.NAME. These tests start real programs.
+# Registers each test_NAME.py of the current folder as PREFIX.NAME, unless it is marked as slow.
 # Further arguments are environment variables, as NAME=VALUE.
 function(integration_tests prefix)
     set(environment ROSTERD=$<TARGET_FILE:rosterd> ROSTERCTL=$<TARGET_FILE:rosterctl> ${ARGN})
     file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} test_*.py)
     foreach(file ${files})
+        file(STRINGS ${file} slow REGEX "^pytestmark = .*mark[.]slow")
+        if(slow)
+            continue()
+        endif()
         string(REGEX REPLACE "^test_(.*)[.]py$" "\\1" name ${file})
         python_test(${prefix}.${name} integration ${file})
         set_tests_properties(${prefix}.${name} PROPERTIES ENVIRONMENT "${environment}")

@@ -2,15 +2,40 @@
 
 import os
 import shutil
+import signal
 import subprocess
 import sys
+import threading
 
 import pytest
 
-from tests.harness import programs
+from tests.harness import brokers, programs
+from tests.harness.cluster import Cluster
 
 IN_NAMESPACE = "ROSTER_TEST_NAMESPACE"
 FAILED = pytest.StashKey[bool]()
+
+
+def pytest_addoption(parser):
+    def names(text):
+        return text.split(",")
+
+    add = parser.getgroup("roster", "Roster's slow tests").addoption
+    add("--short", action="store_true", help="run the short form of a test, as CI does")
+    add("--clients", type=names, help="only these Kafka clients, separated by commas")
+    add("--scenarios", type=names, help="only these scenarios of tests/compatibility/clients")
+    add = parser.getgroup("gateway", "Roster's gateway with a real Kafka").addoption
+    add("--direct", action="store_true", help="leave Roster out, to see if it causes a failure")
+    add("--kafka", metavar="ADDRESS", help="use this Kafka, unless a scenario needs its own")
+    add("--release", choices=brokers.RELEASES, default=brokers.CURRENT, help="of the brokers")
+    add("--records", type=int, help="for each variant of the scenarios etl and transactions")
+    add("--rejecting", action="store_true", help="in these, dead nodes reject connections")
+
+
+def pytest_configure():
+    """SIGTERM acts like Ctrl-C, so that fixtures stop the processes that they have started."""
+    if threading.current_thread() is threading.main_thread():
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
 
 
 @pytest.hookimpl(trylast=True)
@@ -31,6 +56,7 @@ def child_session(module, tests):
     def run():
         enter = tests[0].get_closest_marker("namespace").args
         options = ["-v", "-m", "", f"--capture={module.config.option.capture}"]
+        options += ["--short"] if module.config.getoption("short", False) else []
         status = subprocess.call(
             [*enter, sys.executable, "-m", "pytest", *options, *(test.nodeid for test in tests)],
             cwd=programs.ROOT,
@@ -57,15 +83,30 @@ def pytest_runtest_makereport(item, call):
         )
 
 
+@pytest.fixture
+def short(pytestconfig):
+    return pytestconfig.getoption("short")
+
+
 @pytest.fixture(autouse=True)
-def cluster_cleanup(request):
-    """Stops the clusters of a test case, even if its setUp() or tearDown() failed. After a failure,
-    prints the nodes' logs and keeps their directories."""
-    case = request.instance
+def cluster_cleanup(request, monkeypatch):
+    """Stops the clusters that a test creates, even if its setUp() or tearDown() fails. After a
+    failure, prints the nodes' logs and keeps their directories."""
+    clusters, init, thread = [], Cluster.__init__, threading.current_thread()
+
+    def register(cluster, *args, **kwargs):
+        init(cluster, *args, **kwargs)
+        if threading.current_thread() is thread:  # other threads may outlive the test
+            cluster.keep = True
+            clusters.append(cluster)
+
+    monkeypatch.setattr(Cluster, "__init__", register)
     yield
-    for cluster in getattr(case, "clusters", ()):
-        cluster.stop()
+    for cluster in clusters:
+        if cluster.alive():
+            cluster.stop()
+    for cluster in clusters:
         if request.node.stash.get(FAILED, False):
             print(f"{cluster.directory}\n{cluster.tails()}")
-        elif os.environ.get("ROSTER_KEEP") != "1":
+        elif cluster.temporary and os.environ.get("ROSTER_KEEP") != "1":
             shutil.rmtree(cluster.directory, ignore_errors=True)

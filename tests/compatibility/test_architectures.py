@@ -1,7 +1,5 @@
 """Tests that the builds for amd64 and arm64 agree. The foreign one runs under qemu-user.
 
-    tests/compatibility/test_architectures.py [-k CASE]
-
 The foreign build plays all transcripts. Then the programs of both tarballs form one cluster.
 It needs Debian 12, and builds what it tests.
 """
@@ -13,10 +11,15 @@ import signal
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
+
+import pytest
 
 from tests.harness import base, programs, worker_api
 from tests.harness.lifecycle import LifecycleTest
-from tests.harness.programs import ROOT
+from tests.harness.programs import ROOT, need
+
+pytestmark = pytest.mark.slow
 
 EMULATORS = {
     "amd64": ["qemu-x86_64-static"],
@@ -43,7 +46,7 @@ def run(*command):
 
 
 def setUpModule():
-    run(ROOT / "deploy/need", "qemu-user-static")
+    need("qemu-user-static")
 
 
 def unpack(tarball, architecture, directory):
@@ -150,7 +153,8 @@ class MixedCluster(LifecycleTest, worker_api.Case):
         cluster.create_topic("jobs", 2)
         for leader, follower in (1, 2), (2, 1):
             architecture = self.architectures[leader]
-            programs.ROSTERCTL = self.folder / architecture / "rosterctl"
+            rosterctl = self.folder / architecture / "rosterctl"
+            self.enterContext(mock.patch.object(programs, "ROSTERCTL", rosterctl))
             self.ctl("cluster", "transfer", leader)
             self.write(architecture)
             self.assert_agreed(f"the log of {architecture}")
@@ -167,7 +171,3 @@ class MixedCluster(LifecycleTest, worker_api.Case):
             self.architectures[i] = OTHER[self.architectures[i]]
         self.spawn(1, 2, 3)
         self.assert_agreed("a restart on the files of the other architecture")
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

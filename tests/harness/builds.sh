@@ -62,3 +62,8 @@ shipped_tests() {
     build_for shipped -R "$tests"
     run_ctest shipped -j 2 -R "$tests"
 }
+
+# Runs Python tests with the marker `slow`, which ctest leaves out.
+pytest_slow() { # BUILD ARGUMENT...
+    ROSTER_BUILD=$1 /usr/bin/python3 -m pytest -v -m slow "${@:2}"
+}

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import shutil
 import socket
 import struct
 import subprocess
@@ -182,13 +183,15 @@ class NodeTest(unittest.TestCase):
 
     def setUp(self):
         self.directory = tempfile.mkdtemp(prefix="roster-node-")
-        self.nodes = self.clusters = []  # conftest.py cleans up `clusters`
+        self.nodes = []
 
     def tearDown(self):
         for raw in (raw for node in self.nodes for raw in node.raws):
             raw.socket.close()
         statuses = [node.end() for node in self.nodes]
         texts = [node.text() for node in self.nodes]
+        if not self.nodes:
+            shutil.rmtree(self.directory)
         for node, status, text in zip(self.nodes, statuses, texts):
             if node.process is not None and not getattr(node, "ends_badly", False):
                 self.assertEqual(status, 0, text[-3000:])
@@ -201,6 +204,7 @@ class NodeTest(unittest.TestCase):
             self.port,
             {name.replace("_", "."): value for name, value in settings.items()},
         )
+        node.temporary = True  # conftest.py removes the directory
         self.nodes.append(node)
         return node
 

@@ -16,6 +16,11 @@ OK, REJECTED, USAGE, UNREACHABLE, UNKNOWN = range(5)  # exit statuses of rosterc
 CRASH_REPORT = re.compile(r"ERROR: \w+Sanitizer|runtime error:|broken_invariant")
 
 
+def need(*packages):
+    """Installs those of these Debian packages that are missing."""
+    subprocess.run([ROOT / "deploy/need", *packages], check=True)
+
+
 def is_target(path):
     """Whether the build is expected to produce [path]."""
     return str(path) in (ROSTERD, ROSTERCTL) or str(path).startswith(f"{BUILD}/")

@@ -14,7 +14,7 @@ import struct
 import sys
 
 IO_SETUP, FCNTL = {"x86_64": (206, 72), "aarch64": (0, 25)}[os.uname().machine]
-LOAD, IF_EQUAL, IF_ANY_BIT, RETURN = 0x20, 0x15, 0x45, 0x06  # linux/bpf_common.h
+LOAD, IF_EQUAL, IF_ANY_BIT, RETURN = 0x20, 0x15, 0x45, 0x06  # <linux/bpf_common.h>
 NUMBER, SECOND_ARGUMENT, THIRD_ARGUMENT = 0, 24, 32  # offsets in struct seccomp_data
 FAIL, ALLOW = 0x50000, 0x7FFF0000
 PR_SET_SECCOMP, PR_SET_NO_NEW_PRIVS, SECCOMP_MODE_FILTER = 22, 38, 2

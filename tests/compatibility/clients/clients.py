@@ -402,7 +402,7 @@ KAFKA_TOOLS = Client(
     [_maven("kafka-tools")],
 )
 
-# The clients that `run` plays by default, as CI does, and all that it knows. clients.md has
+# The clients that test_common runs, and those of test_all. clients.md has
 # them all.
 USUAL = [
     *CURRENT,

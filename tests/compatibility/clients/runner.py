@@ -1,28 +1,15 @@
 """Runs real Kafka clients on a cluster of real rosterd processes, and checks what they saw.
 
-    tests/compatibility/clients/runner.py                     the current release of every client, and
-                                                        Kafka's tools
-    tests/compatibility/clients/runner.py java kafkajs        only these
-    tests/compatibility/clients/runner.py --all               every client of docs/reference/clients.md, a
-                                                        few at a time
-    tests/compatibility/clients/runner.py --all --write       the same, and writes that page
-    tests/compatibility/clients/runner.py --all --secure      only the scenarios with TLS, logins and
-    rules
-    tests/compatibility/clients/runner.py --debian            the clients that Debian packages instead
-
-README.md explains the details. The exit status is 0 only if every client was installed and
-passed.
+test_real_clients.py calls run(). README.md explains the details.
 """
 
-import argparse
 import asyncio
 import contextlib
-import json
+import dataclasses
 import math
 import os
 import pathlib
 import shutil
-import sys
 import time
 
 from tests.compatibility.clients import (
@@ -37,63 +24,27 @@ from tests.compatibility.clients import (
 from tests.compatibility.clients.check import check
 from tests.compatibility.clients.secured import PlainCluster, SecuredCluster
 from tests.harness.cluster import ClusterError
-
-HERE = pathlib.Path(__file__).resolve().parent
-
+from tests.harness.programs import ROSTERD
 
 SCENARIOS = {**scenarios.SCENARIOS, **secure.SCENARIOS}
+RELOGIN_S = 45  # length of the scenario relogin, in which a login lasts 20 s
 AT_ONCE = 8  # clients that play at the same time; two cores cannot start more Java VMs in time
 
 
-def arguments():
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
-    parser.add_argument("client", nargs="*", help="names as in clients.py; all unless given")
-    parser.add_argument("--debian", action="store_true", help="the clients that Debian packages")
-    parser.add_argument("--all", action="store_true", help="every client, a few at a time")
-    parser.add_argument(
-        "--write", action="store_true", help="write what was seen into docs/reference/clients.md"
-    )
-    parser.add_argument(
-        "--binary",
-        default=str(HERE / "../../../.build/dev/server/rosterd"),
-        help="the rosterd under test (default: .build/dev/server/rosterd)",
-    )
-    parser.add_argument("--base-port", type=int, default=21200)
-    parser.add_argument("--scenarios", default=",".join(SCENARIOS), help="only these scenarios")
-    parser.add_argument(
-        "--secure", action="store_true", help="only the scenarios of secure.py, and no idle window"
-    )
-    parser.add_argument(
-        "--relogin",
-        type=float,
-        default=45,
-        metavar="SECONDS",
-        help="length of the scenario relogin, in which a login lasts 20 s",
-    )
-    parser.add_argument(
-        "--idle",
-        type=float,
-        default=60,
-        metavar="SECONDS",
-        help="length of the idle window; 0 leaves it out",
-    )
-    parser.add_argument("--no-failover", action="store_true", help="leave the leader alive")
-    parser.add_argument(
-        "--directory",
-        type=pathlib.Path,
-        default=clients.CACHE / "last-run",
-        help="where records and logs go (emptied first)",
-    )
-    parser.add_argument("--install-only", action="store_true")
-    options = parser.parse_args()
-    if options.secure:
-        options.scenarios, options.idle = ",".join(secure.SCENARIOS), 0
-    options.is_usual = not (
-        options.client or options.all or options.debian or options.secure or options.write
-    )
-    return options
+@dataclasses.dataclass
+class Options:
+    client: list = None  # names as in clients.py; by default those of the selected set
+    debian: bool = False  # selects the clients that Debian packages
+    all: bool = False  # selects every client
+    is_usual: bool = False  # the reduced security scenarios of CI
+    secure: bool = False  # only the scenarios of secure.py
+    scenarios: list = None  # by default all
+    idle: float = 60  # seconds of the idle window
+    no_failover: bool = False
+    write: bool = False  # rewrites docs/reference/clients.md
+    binary: str = ROSTERD
+    base_port: int = 21200
+    directory: pathlib.Path = clients.CACHE / "last-run"  # for records and logs; emptied first
 
 
 def chosen(options):
@@ -103,7 +54,7 @@ def chosen(options):
     names = options.client or [client.name for client in (known if options.all else usual)]
     unknown = set(names) - {client.name for client in known}
     if unknown:
-        sys.exit(f"unknown client {sorted(unknown)}; known: {[c.name for c in known]}")
+        raise ValueError(f"unknown client {sorted(unknown)}; known: {[c.name for c in known]}")
     return [client for client in known if client.name in names]
 
 
@@ -116,17 +67,11 @@ def batches(wanted):
 def install(wanted):
     if clients.KAFKA_TOOLS in wanted and clients.JAVA not in wanted:
         wanted = [clients.JAVA, *wanted]  # the member whose group the tools look at
-    try:
-        clients.install_tools(wanted)
-    except clients.InstallError as error:
-        sys.exit(str(error))
+    clients.install_tools(wanted)
     wanted = [part for client in wanted for part in client.both or (client,)]
     for client in {client.place(): client for client in wanted}.values():
         began = time.monotonic()
-        try:
-            clients.install(client)
-        except clients.InstallError as error:
-            sys.exit(str(error))
+        clients.install(client)
         print(f"{client.name}: installed ({time.monotonic() - began:.0f} s)", flush=True)
 
 
@@ -141,7 +86,7 @@ def cast(options, wanted):
         (client, name)
         for client in wanted
         if client is not clients.KAFKA_TOOLS
-        for name in options.scenarios.split(",")
+        for name in options.scenarios or (secure.SCENARIOS if options.secure else SCENARIOS)
         if name in names(client)
     ]
 
@@ -227,7 +172,7 @@ async def play(options, wanted, directory):
     is_secured = clients.KAFKA_TOOLS in wanted or any(
         name in secure.SCENARIOS for _, name in cast(options, wanted)
     )
-    cluster = SecuredCluster(*common, options.relogin) if is_secured else PlainCluster(*common)
+    cluster = SecuredCluster(*common, RELOGIN_S) if is_secured else PlainCluster(*common)
     proxies = cluster.proxies
     try:
         for proxy in proxies.values():
@@ -264,37 +209,23 @@ def play_all(options, wanted):
     return results, acted
 
 
-def report(results, directory):
-    failed = 0
-    for what, problems in results:
-        failed += bool(problems)
-        print(f"{'FAILED' if problems else 'ok':7}{what}")
-        for rule, problem in problems:
-            print(f"       {rule}: {problem}")
-    (directory / "results.json").write_text(json.dumps(results, indent=1))
-    print(f"Records and logs: {directory}")
-    print(f"{len(results) - failed} passed, {failed} failed")
-    return 1 if failed or not results else 0
-
-
-def main():
-    options = arguments()
+def run(options):
+    """Returns the violations as [(scenario, rule, message)]."""
     wanted = chosen(options)
     install(wanted)
-    if options.install_only:
-        return 0
     shutil.rmtree(options.directory, ignore_errors=True)
     options.directory.mkdir(parents=True)
     # The members run ten steps below this program and the nodes (scenarios.py). Below the machine's
     # other work, too, they would not get the processor for longer than a session.
+    priority = os.getpriority(os.PRIO_PROCESS, 0)
     with contextlib.suppress(PermissionError):
         os.nice(-10)
-    began = time.monotonic()
-    results, acted = play_all(options, wanted)
-    print(f"{time.monotonic() - began:.0f} s")
+    print(f"Records and logs: {options.directory}")
+    try:
+        results, acted = play_all(options, wanted)
+    finally:
+        os.setpriority(os.PRIO_PROCESS, 0, priority)
+    assert any(what != "nodes" for what, _ in results), "no scenario is selected"
     if options.write:
         table.write(acted)
-    return report(results, options.directory)
-
-
-sys.exit(main())
+    return [(what, *problem) for what, problems in results for problem in problems]

@@ -1,4 +1,4 @@
-"""Tests check.py with hand-written records: python3 -m unittest test_check (in this folder).
+"""Tests check.py with hand-written records.
 
 Each rule has good records, which must pass, and bad ones, which exactly this rule must find.
 """

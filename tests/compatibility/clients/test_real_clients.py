@@ -1,25 +1,21 @@
-"""Tests the checker: builds rosterd with mutations, and expects the scenarios to reveal each of
-them.
+"""Real Kafka clients on real nodes; see README.md.
 
-    tests/compatibility/clients/test_real_clients.py            all three bugs
-    tests/compatibility/clients/test_real_clients.py 8          only this one
-
-For each bug, one client plays the scenarios that should show it. One of the named rules must
-complain. If the run passes, or only other rules complain, this counts as a failure.
+--clients and --scenarios narrow a test, and --short leaves out the idle window.
 """
 
-import json
+import concurrent.futures
+import multiprocessing
 import os
-import pathlib
-import subprocess
-import sys
 
+import pytest
+
+from tests.compatibility.clients import clients, runner
 from tests.mutation.build import PLACE, build
 
-HERE = pathlib.Path(__file__).resolve().parent
-ROOT = HERE.parents[2]
+pytestmark = pytest.mark.slow
 
 
+BLESS = os.environ.get("BLESS") == "1"
 CLIENT = "franz-go"
 
 # Number of the bug in tests/mutation/edits.txt -> (what is wrong, options of run, rules of which
@@ -27,51 +23,59 @@ CLIENT = "franz-go"
 BUGS = {
     6: (
         "OffsetCommit does not check the generation",
-        ["--scenarios", "churn", "--idle", "0", "--no-failover"],
+        {"scenarios": ["churn"], "no_failover": True},
         {"zombie"},
     ),
     8: (
         "a new leader does not re-arm the sessions",
-        ["--scenarios", "churn,static", "--idle", "0"],
+        {"scenarios": ["churn", "static"]},
         {"calm", "settled"},
     ),
     13: (
         "SyncGroup answers with another assignment than the member's of this generation",
-        ["--scenarios", "churn", "--idle", "0", "--no-failover"],
+        {"scenarios": ["churn"], "no_failover": True},
         {"settled", "exclusive"},
     ),
 }
 
 
-def problems(bug, options):
-    """Returns the rules that have complained about a server with this bug."""
-    directory = ROOT / ".cache" / "clients" / f"bug-{bug}"
-    (directory / "results.json").unlink(missing_ok=True)
+@pytest.fixture
+def check(pytestconfig, short):
+    def run(**fields):
+        given = pytestconfig.option
+        options = runner.Options(given.clients, scenarios=given.scenarios, **fields)
+        if short:
+            options.idle = 0
+        if violations := runner.run(options):
+            pytest.fail("\n".join("%s: %s: %s" % row for row in violations), pytrace=False)
+
+    return run
+
+
+def test_common(check):
+    check(is_usual=True)
+
+
+def test_debian(check):
+    check(debian=True, base_port=30600, directory=clients.CACHE / "debian-run")
+
+
+def test_all(check):
+    check(all=True, write=BLESS)
+
+
+def test_secure(check):
+    check(all=True, secure=True, idle=0, write=BLESS)
+
+
+@pytest.mark.parametrize("bug", BUGS)
+def test_mutation_is_detected(bug, monkeypatch):
+    what, fields, rules = BUGS[bug]
     binary = build(bug, {"rosterd"}, PLACE / "clients") / "server/rosterd"
-    subprocess.run(
-        [HERE / "run", CLIENT, "--binary", binary, "--directory", directory, *options],
-        env={**os.environ, "ROSTER_TIMES": "judge"},  # does not wait long in vain
-        stdout=subprocess.DEVNULL,
-    )
-    results = json.loads((directory / "results.json").read_text())
-    return {rule for _, found in results for rule, _ in found}
-
-
-def main():
-    failed = 0
-    wanted = [int(word) for word in sys.argv[1:]] or list(BUGS)
-    for bug in wanted:
-        what, options, rules = BUGS[bug]
-        found = problems(bug, options)
-        is_caught = bool(found & rules)
-        failed += not is_caught
-        print(
-            f"{'ok' if is_caught else 'FAILED':7}bug {bug}, {what}:"
-            f" {'caught by ' + ', '.join(sorted(found)) if found else 'not noticed'}",
-            flush=True,
-        )
-    print(f"{len(wanted) - failed} passed, {failed} failed")
-    return 1 if failed else 0
-
-
-sys.exit(main())
+    directory = clients.CACHE / f"bug-{bug}"
+    options = runner.Options([CLIENT], idle=0, binary=str(binary), directory=directory, **fields)
+    # Timeouts are expected, so they are not extended. Only a new process reads this variable.
+    monkeypatch.setenv("ROSTER_TIMES", "judge")
+    with concurrent.futures.ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as child:
+        violations = child.submit(runner.run, options).result()
+    assert rules & {rule for _, rule, _ in violations}, f"not detected: {what}"

@@ -1,4 +1,4 @@
-"""Tests table.py: python3 -m unittest test_table (in this folder)."""
+"""Tests table.py."""
 
 import pathlib
 import tempfile

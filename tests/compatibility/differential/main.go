@@ -1,5 +1,5 @@
 // Sends the same random group calls to Kafka and to Roster, and compares the answers. The program
-// `run` starts both servers, and then this one.
+// test_differential.py starts both servers, and then this one.
 package main
 
 import (

@@ -1,22 +1,25 @@
 """Sends the same random group calls to a real Kafka and to Roster, and compares the answers.
 
 It fails on each difference for which reference/protocol.md gives no reason, and prints the shortest
-sequence that shows it. `--seed N --count 1` repeats one sequence. It needs Go, and installs Java,
+sequence that shows it. ROSTER_SEED=N starts at sequence N. It needs Go, and installs Java,
 Maven and Kafka.
 """
 
-import argparse
 import contextlib
+import os
 import pathlib
 import subprocess
-import sys
+
+import pytest
 
 from tests.compatibility.clients import clients
 from tests.harness import brokers
 from tests.harness.cluster import Cluster
+from tests.harness.programs import ROOT, ROSTERD
+
+pytestmark = [pytest.mark.slow, pytest.mark.kafka]
 
 HERE = pathlib.Path(__file__).resolve().parent
-ROOT = HERE.parents[2]
 
 
 CACHE = ROOT / ".cache/differ"
@@ -48,47 +51,31 @@ def install():
     subprocess.run(["go", "build", "-o", CACHE / "differ", "."], cwd=HERE, check=True)
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", help="the rosterd to compare; without it, deploy/build's")
-    parser.add_argument("--seed", type=int, default=1, help="of the first sequence")
-    parser.add_argument("--count", type=int, default=10000, help="of sequences")
-    parser.add_argument(
-        "--gateway",
-        action="store_true",
-        help="Roster stands in front of a second Kafka, which has the topics",
-    )
-    options = parser.parse_args()
-    try:
-        install()
-    except clients.InstallError as error:
-        sys.exit(str(error))
-    binary = options.binary or subprocess.check_output([ROOT / "deploy/build"], text=True).strip()
+@pytest.mark.parametrize("mode", ["standalone", "gateway"])
+def test_responses_equal_those_of_kafka(mode, short):
+    """As a gateway, Roster is in front of a second Kafka, which has the topics."""
+    is_gateway = mode == "gateway"
+    install()
     with contextlib.ExitStack() as stack:
         kafka, settings = stack.enter_context(brokers.Kafka(1, KAFKA_PORTS, settings=KAFKA)), ROSTER
-        if options.gateway:
+        if is_gateway:
             upstream = stack.enter_context(brokers.Kafka(1, UPSTREAM_PORTS))
             settings = {
                 **ROSTER,
                 "gateway.bootstrap.servers": upstream.bootstrap(),
                 "gateway.ports": f"{ROSTER_PORTS + 10}-{ROSTER_PORTS + 19}",
             }
-        cluster = stack.enter_context(Cluster(1, binary, ROSTER_PORTS, settings=settings))
+        cluster = stack.enter_context(Cluster(1, ROSTERD, ROSTER_PORTS, settings=settings))
         status = subprocess.call(
             [
                 CACHE / "differ",
                 f"-kafka={kafka.bootstrap()}",
                 f"-roster={cluster.bootstrap()}",
                 f"-reasons={ROOT}/docs/reference/protocol.md",
-                f"-seed={options.seed}",
-                f"-count={options.count}",
-                f"-gateway={options.gateway}",
+                f"-seed={os.environ.get('ROSTER_SEED', 1)}",
+                f"-count={300 if short else 10_000}",
+                f"-gateway={is_gateway}",
             ]
         )
-        if not cluster.alive():
-            sys.exit(cluster.tails())
-        return status
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+        assert cluster.alive()
+        assert status == 0, "the responses differ; see the captured output"

@@ -5,7 +5,7 @@ nodes end.
 
 Mutations of every message in every version (tests/compatibility/golden) go to a single node.
 ROSTER_FRAMES is their number (default 20,000), and the cluster gets half as many. ROSTER_SEED is
-the seed. tests/integration/cluster/hostile runs the tests for longer.
+the seed. A thorough run has a million frames.
 """
 
 import contextlib
@@ -16,6 +16,8 @@ import socket
 import struct
 import threading
 import time
+
+import pytest
 
 from tests.harness import base, groups, timing
 from tests.harness.programs import ROOT
@@ -28,8 +30,12 @@ BATCH = 50  # frames between two checks that others are served
 HEARTBEAT_S_MAX = 3.0  # a response that takes longer counts as none
 GROWTH_KIB = 48 << 10
 
-# AddressSanitizer keeps freed memory, by default 256 MiB of it. That would look like growth.
-os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=8"
+
+@pytest.fixture(autouse=True)
+def small_quarantine(monkeypatch):
+    """AddressSanitizer keeps freed memory, by default 256 MiB of it. That would look like
+    growth."""
+    monkeypatch.setenv("ASAN_OPTIONS", os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=8")
 
 
 class Recorder(groups.Client):

@@ -1,6 +1,7 @@
 """Fixtures for the tests of packages, containers and the chart: commands, waiting, namespaces."""
 
-import argparse
+import contextlib
+import importlib
 import os
 import pathlib
 import re
@@ -11,9 +12,11 @@ import sys
 import tempfile
 import textwrap
 import time
+from unittest import mock
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 CACHE = ROOT / ".cache"
+UNSHARE = "unshare --mount --net --pid --ipc --uts --fork --kill-child --mount-proc tini --"
 WAIT_S = 300
 BEGAN = time.monotonic()
 
@@ -79,7 +82,7 @@ def conda(*packages):
     stamp = home / ",".join(packages)
     if not stamp.exists():
         if shutil.which("micromamba") is None:
-            sys.exit(f"This test gets {', '.join(packages)} from conda-forge. Install micromamba.")
+            raise RuntimeError(f"Install micromamba, to get {packages} from conda-forge.")
         run(
             f"rm -rf {home}; micromamba create -qy -p {home} --override-channels -c conda-forge "
             + " ".join(packages)
@@ -88,39 +91,29 @@ def conda(*packages):
     return home
 
 
-def main(description, prepare, play, cgroups):
+def run_isolated(prepare, play, cgroups):
     """Calls prepare(build), which may download. Then calls play() in namespaces of its own, so that
     no process, address or mount outlives it. Both run in a temporary directory, which stays if they
     fail. [cgroups] are the names of the control groups that play() leaves empty."""
-    parser = argparse.ArgumentParser(
-        description=description, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
-    parser.add_argument(
-        "--build", type=pathlib.Path, help="a finished build; without it, deploy/build makes one"
-    )
-    parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
-    options = parser.parse_args()
-    if options.inside:
-        run("ip link set lo up; mount -t tmpfs tmpfs /run")
-        play()
-        log_progress("all is well")
-        return
-    if os.geteuid() != 0:
-        sys.exit("This test must run as root: it makes namespaces.")
-    program = os.path.abspath(sys.argv[0])
-    build = (options.build or pathlib.Path(run(f"{ROOT}/deploy/build")).parents[1]).resolve()
-    os.environ["PATH"] = f"{build}/server:{os.environ['PATH']}"
+    assert os.geteuid() == 0, "This test must run as root: it creates namespaces."
+    # The build of the preset `dev` has sanitizers, and cannot be packaged.
+    build = os.environ.get("ROSTER_BUILD") or pathlib.Path(run(f"{ROOT}/deploy/build")).parents[1]
+    build = pathlib.Path(build).resolve()
     run(f"{ROOT}/deploy/need iproute2 python3-confluent-kafka tini")
     work = tempfile.mkdtemp(prefix="roster-deploy.", dir="/var/tmp")
-    os.chdir(work)
     log_progress(f"files and logs are in {work}")
-    prepare(build)
-    status = subprocess.call(
-        "unshare --mount --net --pid --ipc --uts --fork --kill-child --mount-proc tini --".split()
-        + [program, "--inside"]
-    )
+    path = f"{build}/server:{os.environ['PATH']}"
+    with contextlib.chdir(work), mock.patch.dict(os.environ, PATH=path, PYTHONPATH=str(ROOT)):
+        prepare(build)
+        status = subprocess.call(
+            [*UNSHARE.split(), sys.executable, "-m", __name__, play.__module__]
+        )
     for name in cgroups:
         attempt(f"find /sys/fs/cgroup -depth -type d -path '*/{name}*' -delete")
-    if status != 0:
-        sys.exit(f"The test has failed; {work} is kept.")
+    assert status == 0, f"The test has failed; {work} is kept."
     shutil.rmtree(work)
+
+
+if __name__ == "__main__":  # the child of run_isolated()
+    run("ip link set lo up; mount -t tmpfs tmpfs /run")
+    importlib.import_module(sys.argv[1]).play()

@@ -13,18 +13,22 @@ import re
 import threading
 import time
 
+import pytest
+
 from tests.integration.deploy.commands import (
     ROOT,
     attempt,
     conda,
     listing,
-    main,
-    run,
     log_progress,
+    run,
+    run_isolated,
     spawn,
     wait,
     wait_for,
 )
+
+pytestmark = [pytest.mark.slow, pytest.mark.root]
 
 PAGE = (ROOT / "docs/operations/containers.md").read_text()
 FOLDER = ROOT / "deploy/docker"
@@ -140,7 +144,7 @@ def expect_work(*names):
 
 
 def check_host_ports():
-    from confluent_kafka.admin import AdminClient  # main() has installed it by now
+    from confluent_kafka.admin import AdminClient  # run_isolated() has installed it by now
 
     def brokers(client):
         return {i: (at.host, at.port) for i, at in client.list_topics(timeout=120).brokers.items()}
@@ -215,4 +219,5 @@ def play():
     assert run("podman ps -aq; podman volume ls -q") == ""
 
 
-main(__doc__, prepare, play, ["libpod_parent"])
+def test_containers():
+    run_isolated(prepare, play, ["libpod_parent"])

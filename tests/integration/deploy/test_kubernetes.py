@@ -14,6 +14,8 @@ import re
 import socket
 import time
 
+import pytest
+
 from tests.harness import apis, wire
 from tests.harness.certificates import Authority, read
 from tests.harness.fake_kafka import FakeKafka
@@ -21,15 +23,17 @@ from tests.integration.deploy import kube
 from tests.integration.deploy.commands import (
     ROOT,
     attempt,
-    main,
+    log_progress,
     rejected,
     run,
-    log_progress,
+    run_isolated,
     spawn,
     wait,
     wait_for,
 )
 from tests.integration.deploy.members import Members
+
+pytestmark = [pytest.mark.slow, pytest.mark.root]
 
 CHART = "roster-*.tgz"
 OPEN = f"{CHART} --set insecure=true"
@@ -494,4 +498,5 @@ def play():
         raise
 
 
-main(__doc__, prepare, play, kube.CGROUPS)
+def test_kubernetes():
+    run_isolated(prepare, play, kube.CGROUPS)

@@ -10,20 +10,24 @@ Needs root and micromamba.
 import os
 import re
 
+import pytest
+
 from tests.integration.deploy import machine
 from tests.integration.deploy.commands import (
     ROOT,
     conda,
     listing,
-    main,
+    log_progress,
     rejected,
     run,
-    log_progress,
+    run_isolated,
     spawn,
     wait,
     wait_for,
 )
 from tests.integration.deploy.members import Members
+
+pytestmark = [pytest.mark.slow, pytest.mark.root]
 
 OTHER = 11, "bullseye"
 EL8_GLIBC = f"sysroot_linux-{os.uname().machine.removeprefix('x86_')}=2.28"
@@ -220,4 +224,5 @@ def play():
     tarball_on_old_glibc()
 
 
-main(__doc__, prepare, play, [machine.CGROUP])
+def test_packages():
+    run_isolated(prepare, play, [machine.CGROUP])

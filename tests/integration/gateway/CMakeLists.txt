@@ -1,2 +1,2 @@
-# Real nodes in front of fake Kafka brokers. The program `run` here uses a real Kafka.
+# Real nodes in front of fake Kafka brokers. test_real_kafka.py uses a real Kafka.
 integration_tests(gateway)

@@ -5,6 +5,8 @@ Roster and the clients have their default timeouts. Two groups work side by side
 one through Roster. Their members commit ten times a second, and records arrive as often. Each run
 kills the broker that coordinates the direct group, and then Roster's leader. The table has medians
 and ranges. Run it on a machine that does nothing else.
+
+    ROSTER_BUILD=.build/release python3 -m tests.integration.gateway.failover
 """
 
 import argparse
@@ -139,7 +141,6 @@ def spread(seconds):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", help="the rosterd under test; without it, deploy/build's")
     parser.add_argument("--client", default="java", help="one of reference/clients.md, except kcat")
     parser.add_argument("--members", type=int, default=3, choices=range(1, readers.PARTITIONS + 1))
     parser.add_argument("--runs", type=int, default=5)
@@ -147,7 +148,7 @@ def main():
     options = parser.parse_args()
     sys.stdout.reconfigure(line_buffering=True)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    testbeds.install(options)
+    testbeds.install()
     (client,) = readers.install([options.client])
     with testbeds.Testbed("failover", options, KAFKA, SETTINGS) as testbed:
         runs = list(measure(testbed, client))

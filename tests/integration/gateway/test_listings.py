@@ -2,22 +2,26 @@
 endpoint, and then with Kafka gone. Prints the longest loop iteration for each, and
 before that for learning the topics and for refreshes that find nothing new.
 
-    listings ROSTERD [--topics N] [--partitions N] [--clients N]
-
 No loop iteration may take more than 50 ms of CPU time, and no client may lose its connection.
+It needs a build without sanitizers: ROSTER_BUILD=.build/release.
 """
 
-import argparse
 import concurrent.futures
 import os
-import sys
 import time
+
+import pytest
 
 from tests.benchmarks import status
 from tests.harness import apis, wire
+from tests.harness.base import Ports
 from tests.harness.fake_kafka import FakeKafka, GatewayCluster, wait
 from tests.harness.metrics import Metrics
+from tests.harness.programs import ROSTERD
 
+pytestmark = pytest.mark.slow
+
+PARTITIONS, CLIENTS = 3, 16
 ITERATION_US_MAX = 50_000
 LISTING = apis.APIS["Metadata"].encode_request(13, {"topics": None})
 
@@ -92,34 +96,24 @@ def idle_refreshes(node):
     return max(learning_us, iteration_us)
 
 
-def main():
-    parser = argparse.ArgumentParser()
-    parser.add_argument("rosterd")
-    for name, default in (("topics", 100_000), ("partitions", 3), ("clients", 16)):
-        parser.add_argument(f"--{name}", type=int, default=default)
-    arguments = parser.parse_args()
+def test_listings_do_not_block_the_event_loop(short):
+    ports = Ports()
     settings = {
         "gateway.refresh.interval.ms": 3600_000,
         "gateway.metadata.timeout.ms": 600_000,
         "gateway.request.timeout.ms": 600_000,
         "gateway.offsets.import": "false",
     }
-    with FakeKafka(1, 31100) as kafka:
-        names = [f"topic-{i}" for i in range(arguments.topics)]
-        play_listing(kafka, names, arguments.partitions)
-        with GatewayCluster(kafka, 1, arguments.rosterd, 31110, settings) as node:
+    with ports.file, FakeKafka(1, ports.base) as kafka:
+        names = [f"topic-{i}" for i in range(1000 if short else 100_000)]
+        play_listing(kafka, names, PARTITIONS)
+        with GatewayCluster(kafka, 1, ROSTERD, ports.base + 10, settings) as node:
             wait(lambda: knows(node.ports[1], names[-1]), node.tails, 120)
             iterations = [
                 idle_refreshes(node),
-                burst(node, "listener", node.ports[1], arguments.clients),
-                burst(node, "endpoint", node.first_ports[1], arguments.clients),
+                burst(node, "listener", node.ports[1], CLIENTS),
+                burst(node, "endpoint", node.first_ports[1], CLIENTS),
             ]
             kafka.brokers[1].stop()
-            iterations.append(burst(node, "Kafka gone", node.ports[1], arguments.clients))
-    if max(iterations) > ITERATION_US_MAX:
-        sys.exit(f"FAIL a loop iteration took {max(iterations)} us")
-    print("pass")
-
-
-if __name__ == "__main__":
-    main()
+            iterations.append(burst(node, "Kafka gone", node.ports[1], CLIENTS))
+    assert max(iterations) <= ITERATION_US_MAX

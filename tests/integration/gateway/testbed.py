@@ -31,6 +31,7 @@ import types
 
 from tests.harness import brokers
 from tests.harness.fake_kafka import GatewayCluster
+from tests.harness.programs import ROSTERCTL, ROSTERD
 from tests.integration.gateway import firewall, messages
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -55,7 +56,7 @@ def expect(is_true, problem):
         raise Failure(problem)
 
 
-def install(options):
+def install():
     subprocess.run([ROOT / "deploy/need", "kcat", "nftables"], check=True)
     brokers.install()
     sources = list(HERE.glob("java/*.java"))
@@ -74,8 +75,6 @@ def install(options):
             check=True,
         )
         CLASSES.touch()
-    if not options.binary and not options.direct:
-        options.binary = subprocess.check_output([ROOT / "deploy/build"], text=True).strip()
 
 
 class Place(collections.namedtuple("Place", "base_port directory")):
@@ -150,7 +149,7 @@ class Testbed(contextlib.ExitStack):
             Nodes(
                 types.SimpleNamespace(bootstrap=lambda: self.bootstrap),
                 3,
-                self.options.binary,
+                ROSTERD,
                 where.base_port,
                 settings,
                 protocol,
@@ -257,8 +256,7 @@ class Testbed(contextlib.ExitStack):
 
     def rosterctl(self, *args):
         admin = ",".join(f"127.0.0.1:{port}" for port in self.roster.admin_ports.values())
-        program = pathlib.Path(self.options.binary).with_name("rosterctl")
-        return self.run("rosterctl", [program, "--bootstrap", admin, *args])
+        return self.run("rosterctl", [ROSTERCTL, "--bootstrap", admin, *args])
 
     # Topics and records
 

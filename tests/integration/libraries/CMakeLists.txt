@@ -1,15 +1,15 @@
-# The Python library and the conformance suite. The program `run` here has all four libraries.
+# The Python library and the conformance suite. test_libraries.py has all four libraries.
 set(clients ${PROJECT_SOURCE_DIR}/rpc/clients)
 python_test(libraries.python integration ${clients}/python/tests/test_library.py)
 python_test(libraries.processes integration ${clients}/python/tests/test_processes.py)
 python_test(libraries.routing integration ${clients}/python/tests/test_routing.py)
-# The other scenarios have sessions of two seconds, which a stall of the machine ends. `run` plays all.
+# The other scenarios have sessions of two seconds, which a stall of the machine ends.
 set(scenarios alone handover slow finish lossy unseen nodes removed ousted denied proxy failing late
     killed dns token empty final drain deadline prepare discard pinned)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.conformance COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}
     -- ${Python3_EXECUTABLE} ${clients}/python/tests/counter.py)
-add_test(NAME libraries.page COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/page.py)
+python_test(libraries.page integration test_page.py)
 set_tests_properties(libraries.page libraries.python libraries.processes libraries.conformance
     libraries.routing PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")
@@ -21,5 +21,4 @@ add_test(NAME libraries.work COMMAND ${Python3_EXECUTABLE} ${clients}/conformanc
     -- ${CMAKE_CURRENT_SOURCE_DIR}/work_counter)
 set_tests_properties(libraries.work PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;ROSTERCTL=$<TARGET_FILE:rosterctl>")
-add_test(NAME libraries.edits COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/mutation.py --check)
-set_tests_properties(libraries.edits PROPERTIES LABELS lint)
+python_test(libraries.edits lint test_mutations.py)

@@ -1,114 +1,183 @@
-# Installs each library of rpc/clients as its README says, into a project of its own. Then it runs
-# the library's tests, its example, the conformance suite, and a worker on a secured cluster.
-#
-#   tests/integration/libraries/test_libraries.py [--short] ROSTERD [python] [node] [go] [java]
-#
-# --short runs three scenarios, and leaves out the slow tests, staticcheck and PMD.
-set -euo pipefail
-root=$(realpath "$(dirname "$0")/../../..")
-short='' scenarios=()
-if [ "${1-}" = --short ]; then
-    short=yes scenarios=(--scenario={slow,lossy,nodes})
-    shift
-fi
-ROSTERD=$(realpath "${1:?name the program rosterd}")
-export ROSTERD
-shift
-[ $# -gt 0 ] || set -- python node go java
-scratch=$(mktemp -d)
-trap 'rm -rf "$scratch"' EXIT
-cp -r "$root/rpc/clients" "$scratch" # Installers leave files beside the sources.
-ln -s clients/conformance "$scratch" # for shard_for.csv
+"""Tests each library of rpc/clients as an installed package. Select a language with -k.
 
-need() { command -v "$1" >/dev/null || "$root/deploy/need" "$2"; }
-quietly() { timeout --foreground 300 "$@" >said 2>&1 || { cat said; echo "This failed: $*"; exit 1; }; }
-conformance() {
-    "$root/rpc/clients/conformance/run" "${scenarios[@]}" -- "$@"
-    [ "$short" ] || LIBRARY=${*@Q} PYTHONPATH=$root/tests/harness \
-        quietly python3 -W ignore "$root/tests/integration/security/test_http_clients.py" Library
-}
-example() { PYTHONPATH=$root/rpc/clients/python quietly python3 "$root/tests/integration/libraries/example.py" "$@"; }
-try_watchdog() {
-    [ ! "$short" ] || return 0
-    PYTHONPATH=$root/rpc/clients/python quietly python3 "$root/tests/integration/libraries/late_watchdog.py" "$@"
-    timeout --foreground 300 python3 "$root/tests/integration/libraries/first_process.py" "$@"
-}
+--short runs three conformance scenarios, and leaves out the longest tests, staticcheck and PMD.
+"""
 
-try_python() {
-    local python=(venv/bin/python -I)
-    "$root/deploy/need" python3-venv
-    quietly /usr/bin/python3 -m venv venv
-    quietly venv/bin/pip wheel "$library"
-    quietly venv/bin/pip install roster_client-*.whl mypy==2.5.0 ruff==0.17.8 fastapi==0.169.1 \
-        uvicorn==0.58.0 gevent==26.9.0
-    cp "$library"/example*.py .
-    quietly venv/bin/ruff check "$library"/{roster,tests,example*.py}
-    quietly venv/bin/mypy --strict "$library/roster"
-    quietly venv/bin/mypy --strict example*.py # against the installed package
-    quietly "${python[@]}" "$library/tests/test_library.py"
-    quietly "${python[@]}" "$library/tests/test_processes.py"
-    quietly "${python[@]}" "$library/tests/test_routing.py"
-    quietly "${python[@]}" "$library/tests/test_fastapi.py"
-    [ "$short" ] || quietly "${python[@]}" "$library/tests/busy.py"
-    example "${python[@]}" "$library/example.py"
-    try_watchdog "${python[@]}" "$library/tests/counter.py"
-    conformance "${python[@]}" "$library/tests/counter.py"
-}
+import contextlib
+import http.server
+import json
+import os
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from pathlib import Path
+from unittest import mock
 
-try_node() {
-    need npm npm
-    echo '{}' >package.json
-    quietly npm pack "$library"
-    quietly npm install --offline --no-audit ./roster-client-*.tgz
-    cp "$library"/tests/* "$library/example.mjs" .
-    (cd "$library" && quietly npm install --no-audit && quietly npm run lint)
-    quietly "$library/node_modules/.bin/tsc" --noEmit --strict --module node16 --target es2022 \
-        types.mts
-    quietly node library.mjs
-    example node example.mjs
-    try_watchdog node counter.mjs
-    conformance node counter.mjs
-}
+import pytest
+import roster
 
-try_go() {
-    go list log/slog >/dev/null 2>&1 ||
-        { echo "The Go library needs Go 1.21 or later, which is newer than Debian 12's."; exit 1; }
-    cp -r "$library"/{example,internal/counter} .
-    quietly go mod init project
-    quietly go mod edit -require roster@v0.0.0 -replace "roster=$library"
-    quietly go build -o bin/ ./example ./counter
-    quietly diff /dev/null <(gofmt -d "$library")
-    quietly go vet roster/...
-    [ "$short" ] || quietly go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 roster/...
-    quietly go test -vet=off -count=1 roster
-    example bin/example
-    try_watchdog bin/counter
-    conformance bin/counter
-}
+from tests.harness import timing
+from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD
+from tests.integration.libraries.projects import PROJECTS
 
-try_java() {
-    need javac default-jdk-headless
-    need mvn maven
-    [ "$short" ] || quietly mvn --batch-mode -f "$library" compile pmd:check
-    quietly mvn --batch-mode -f "$library" install
-    cp "$library"/tests/* "$library/Example.java" .
-    quietly mvn --batch-mode dependency:copy-dependencies
-    local classes="$PWD/target/dependency/*"
-    quietly javac -Xlint:all -Werror -cp "$classes" ./*.java
-    local java=(java -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp ".:$classes")
-    quietly "${java[@]}" Library
-    quietly "${java[@]}" -Djdk.net.hosts.file=hosts Operations
-    [ "$short" ] || quietly "${java[@]}" Exit
-    ROSTER_TOKEN_FILE=/dev/null quietly prlimit --nofile=64 "${java[@]}" NoFiles
-    example "${java[@]}" Example
-    try_watchdog "${java[@]}" Counter
-    conformance "${java[@]}" Counter
-}
+pytestmark = pytest.mark.slow
+unless_short = pytest.mark.skipif("config.option.short", reason="--short")
 
-for language; do
-    echo "== $language"
-    library=$scratch/clients/$language
-    mkdir "$scratch/$language"
-    cd "$scratch/$language"
-    "try_$language"
-done
+CONTAINER = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"]
+SESSION_S = 4
+VALID_S, MARGIN_S = 5, 0.2  # The shortest session has that margin.
+TIMEOUT_S = 300
+
+
+@pytest.fixture(scope="module", params=PROJECTS)
+def project(request):
+    with tempfile.TemporaryDirectory() as scratch:
+        # Installers leave files beside the sources.
+        copy = shutil.copytree(ROOT / "rpc/clients", f"{scratch}/clients")
+        os.symlink("clients/conformance", f"{scratch}/conformance")  # for shard_for.csv
+        os.mkdir(f"{scratch}/project")
+        variables = {
+            "LIBRARY_DIR": f"{copy}/{request.param}",
+            "ROSTERD": ROSTERD,
+            "ROSTERCTL": ROSTERCTL,
+        }
+        with contextlib.chdir(f"{scratch}/project"), mock.patch.dict(os.environ, variables):
+            PROJECTS[request.param].install()
+            yield PROJECTS[request.param]
+
+
+@contextlib.contextmanager
+def spawn(command):
+    """Kills a worker that hangs, so that reading its output ends."""
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as worker:
+        timer = threading.Timer(TIMEOUT_S, worker.kill)
+        timer.start()
+        try:
+            yield worker
+        finally:
+            timer.cancel()
+            worker.kill()
+
+
+def child_of(pid):
+    for status in Path("/proc").glob("[0-9]*/status"):
+        with contextlib.suppress(OSError):
+            if b"\nPPid:\t%d\n" % pid in status.read_bytes():
+                return int(status.parent.name)
+    raise AssertionError("the worker has no watchdog")
+
+
+def test_lint(project, short):
+    project.lint(short)
+
+
+def test_unit(project, short):
+    project.test(short)
+
+
+def test_conformance(project, short):
+    only = [f"--scenario={name}" for name in ("slow", "lossy", "nodes") if short]
+    subprocess.run(
+        [ROOT / "rpc/clients/conformance/run", *only, "--", *project.counter], check=True
+    )
+
+
+@unless_short
+def test_secured_cluster(project):
+    tests = f"{ROOT}/tests/integration/security/test_http_clients.py::Library"
+    environment = {**os.environ, "LIBRARY": shlex.join(project.counter)}
+    subprocess.run(
+        [sys.executable, "-m", "pytest", tests], env=environment, check=True, timeout=TIMEOUT_S
+    )
+
+
+@contextlib.contextmanager
+def working(project, node):
+    """Waits until each bot has counted. Yields the worker, its watchdog's pid and the counts."""
+    with spawn([*project.example, node.workers]) as worker:
+        starts = {}
+        while len(starts) < 4:
+            name, offset = worker.stdout.readline().split(b" is at ")
+            starts.setdefault(name, int(offset))
+        yield worker, child_of(worker.pid), set(starts.values())
+
+
+def test_example(project):
+    with roster.Throwaway() as node:
+        with working(project, node) as (worker, watchdog, _):
+            for pid in (watchdog, worker.pid):  # as systemd does
+                os.kill(pid, signal.SIGTERM)
+            assert worker.wait() in (0, 128 + signal.SIGTERM), "SIGTERM ends the worker in order"
+            assert not next(node.client.watch("crew")), "the worker has left"
+        with working(project, node) as (worker, watchdog, starts):
+            assert 0 not in starts, "the next worker goes on where the first one has stopped"
+            os.kill(watchdog, signal.SIGKILL)
+            assert worker.wait() == 1, "a worker does not go on without its watchdog"
+
+
+@unless_short
+def test_a_stalled_watchdog_reads_pending_deadlines_before_it_kills(project):
+    with roster.Throwaway() as node:
+        node.client.create_shards("bots", ["alice"])
+        command = [*project.counter, node.workers, "crew", "bots", str(SESSION_S * 1000), "plain"]
+        with spawn(command) as worker:
+            try:
+                for _ in range(50):  # Meanwhile the watchdog reads its first time.
+                    assert worker.stdout.readline(), "the worker counts"
+                watchdog = child_of(worker.pid)
+                os.kill(watchdog, signal.SIGSTOP)
+                try:
+                    time.sleep(SESSION_S)
+                finally:
+                    os.kill(watchdog, signal.SIGCONT)
+                time.sleep(1)
+                assert worker.poll() is None, (
+                    "a worker with a new lease is not killed for an old one"
+                )
+            finally:
+                worker.terminate()
+                worker.communicate()
+
+
+class Node(http.server.BaseHTTPRequestHandler):
+    """Gives one lease, when the client has warmed up with a heartbeat."""
+
+    def do_PUT(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.server.heartbeats += 1
+        if self.server.heartbeats != 2:
+            return self.send_error(503)
+        self.server.lease_end = time.monotonic() + VALID_S
+        assignment = {"bots/alice": {"owner_epoch": 1, "offset": 0, "text": ""}}
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(
+            json.dumps({"version": 1, "valid_ms": VALID_S * 1000, "shards": assignment}).encode()
+        )
+
+    def log_message(self, *_):
+        pass
+
+
+@unless_short
+def test_pid_1_exits_when_its_lease_ends(project):
+    """The watchdog cannot kill the first process of a container."""
+    if subprocess.call([*CONTAINER, "true"]) != 0:
+        pytest.skip("needs a PID namespace")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Node) as node:
+        node.heartbeats = 0
+        threading.Thread(target=node.serve_forever, daemon=True).start()
+        arguments = [f"127.0.0.1:{node.server_port}", "crew", "bots", "2000", "stubborn"]
+        try:
+            with spawn([*CONTAINER, *project.counter, *arguments]) as worker:
+                late_s = max(time.monotonic() for _ in worker.stdout) - node.lease_end
+                assert worker.wait() == 1, "the worker exits by itself"
+        finally:
+            node.shutdown()
+    print(f"It stopped {late_s * 1000:.0f} ms after the lease.")
+    assert late_s < MARGIN_S or not timing.CHECKS_TIMES

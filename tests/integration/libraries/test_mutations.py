@@ -1,8 +1,5 @@
 """Shows that each check of the conformance suite can fail, and names the right rule.
 
-    tests/integration/libraries/test_mutations.py ROSTERD [SCENARIO...]
-    tests/integration/libraries/test_mutations.py --check    only checks that the edits apply
-
 Each bug is one edit of a copy of the Python library. It takes some minutes.
 """
 
@@ -12,6 +9,10 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+
+import pytest
+
+from tests.harness.programs import ROSTERD
 
 CLIENTS = Path(__file__).resolve().parents[3] / "rpc/clients"
 COUNTER, TRANSPORT, WATCHDOG, MEMBER, SHARD, WARMUP = (
@@ -154,12 +155,20 @@ BUGS = [
 
 def edited(name, old, new):
     text = (CLIENTS / "python" / name).read_text()
-    if text.count(old) != 1:
-        sys.exit(f"{old!r} must stand once in {name}; change the bug in {__file__}")
+    assert text.count(old) == 1, f"{old!r} must occur once in {name}; update BUGS"
     return text.replace(old, new)
 
 
-def is_noticed(rosterd, scenario, rule, phrase, name, old, new):
+def test_edits_apply():
+    for bug in BUGS:
+        edited(*bug[3:])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "scenario, rule, phrase, name, old, new", BUGS, ids=["-".join(bug[:2]) for bug in BUGS]
+)
+def test_mutation_is_detected(scenario, rule, phrase, name, old, new):
     with tempfile.TemporaryDirectory() as copy:
         shutil.copytree(CLIENTS / "python", copy, dirs_exist_ok=True)
         Path(copy, name).write_text(edited(name, old, new))
@@ -168,7 +177,7 @@ def is_noticed(rosterd, scenario, rule, phrase, name, old, new):
                 sys.executable,
                 CLIENTS / "conformance/run",
                 "--rosterd",
-                rosterd,
+                ROSTERD,
                 "--scenario",
                 scenario,
                 "--timeout=8",
@@ -181,18 +190,4 @@ def is_noticed(rosterd, scenario, rule, phrase, name, old, new):
             text=True,
         ).stdout
     verdict = output.split("The last events")[0]
-    is_right = f'Rule "{rule}"' in verdict and phrase in verdict
-    print(
-        f"noticed {scenario:9} {rule:9} {phrase}" if is_right else f"MISSED {old!r}\n{verdict}",
-        flush=True,
-    )
-    return is_right
-
-
-if len(sys.argv) < 2:
-    sys.exit(__doc__)
-for bug in BUGS:
-    edited(*bug[3:])
-if sys.argv[1] != "--check":
-    chosen = [bug for bug in BUGS if bug[0] in sys.argv[2:] or not sys.argv[2:]]
-    sys.exit(not all([is_noticed(sys.argv[1], *bug) for bug in chosen]))
+    assert f'Rule "{rule}"' in verdict and phrase in verdict, verdict

@@ -4,14 +4,12 @@ import json
 import os
 import re
 import subprocess
-from pathlib import Path
 
 import roster
 from rules import RULES
 from scenarios import SCENARIOS
 
-ROOT = Path(__file__).resolve().parents[3]
-
+from tests.harness.programs import ROOT, ROSTERD
 
 PAGE = (ROOT / "docs/reference/workers.md").read_text()
 VARYING = {"version", "owner_epoch", "behind_ms", "member"}
@@ -26,28 +24,31 @@ def normalize(text):
     )
 
 
-assert set(re.findall(r"^\| \*\*(\w+)\*\* \|", PAGE, re.M)) == RULES.keys() - {"contract"}
-for name, scenario in SCENARIOS.items():
-    assert f"| `{name}` | {scenario.__doc__} |" in PAGE, f"the page must describe {name}"
+def test_the_page_lists_all_rules_and_scenarios():
+    assert set(re.findall(r"^\| \*\*(\w+)\*\* \|", PAGE, re.M)) == RULES.keys() - {"contract"}
+    for name, scenario in SCENARIOS.items():
+        assert f"| `{name}` | {scenario.__doc__} |" in PAGE, f"the page must describe {name}"
 
-session = "".join(re.findall(r"```console\n(.*?)```", PAGE, re.S))
-with (
-    roster.Throwaway() as node,
-    subprocess.Popen(
-        ["bash"],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        text=True,
-        env={**os.environ, "ROSTER": node.workers, "no_proxy": "*"},
-    ) as shell,
-):
-    epoch = None
-    for entry in re.split(r"^\$ ", session, flags=re.M)[1:]:
-        command, shown = entry.split("\n", 1)
-        print(f"EPOCH={epoch}; {command}; echo; echo end", file=shell.stdin, flush=True)
-        output = "".join(iter(lambda: next(shell.stdout), "end\n")).strip()
-        epoch = normalize(output).get("release", {}).get("bots/bob")
-        assert normalize(output) == normalize(shown.replace("$EPOCH", str(epoch))), (
-            command,
-            output,
-        )
+
+def test_commands_print_what_the_page_shows():
+    session = "".join(re.findall(r"```console\n(.*?)```", PAGE, re.S))
+    with (
+        roster.Throwaway(ROSTERD) as node,
+        subprocess.Popen(
+            ["bash"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+            env={**os.environ, "ROSTER": node.workers, "no_proxy": "*"},
+        ) as shell,
+    ):
+        epoch = None
+        for entry in re.split(r"^\$ ", session, flags=re.M)[1:]:
+            command, shown = entry.split("\n", 1)
+            print(f"EPOCH={epoch}; {command}; echo; echo end", file=shell.stdin, flush=True)
+            output = "".join(iter(lambda: next(shell.stdout), "end\n")).strip()
+            epoch = normalize(output).get("release", {}).get("bots/bob")
+            assert normalize(output) == normalize(shown.replace("$EPOCH", str(epoch))), (
+                command,
+                output,
+            )

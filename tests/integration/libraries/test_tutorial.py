@@ -1,7 +1,5 @@
 """Runs docs/getting-started/tutorial.md against a real node and a real PostgreSQL.
 
-    tests/integration/libraries/test_tutorial.py ROSTERD
-
 Temporary servers replace the section "Set up". Each `sh` block must succeed, and each command of a
 `console` block is repeated until it prints what the page shows.
 """
@@ -13,13 +11,16 @@ import shlex
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
+import pytest
 import roster
 
-ROOT = Path(__file__).resolve().parents[3]
+from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD, need
+
+pytestmark = pytest.mark.slow
+
 LIBRARY = ROOT / "rpc/clients/python"
 
 
@@ -70,18 +71,18 @@ def start_postgresql(stack, folder):
     stack.callback(server.send_signal, signal.SIGINT)
 
 
-def main(rosterd):
-    subprocess.run([ROOT / "deploy/need", "postgresql", "python3-psycopg"], check=True)
+def test_tutorial():
+    need("postgresql", "python3-psycopg")
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory())
         start_postgresql(stack, folder)
-        node = stack.enter_context(roster.Throwaway(rosterd))
+        node = stack.enter_context(roster.Throwaway(ROSTERD))
         shell = subprocess.Popen(
             ["bash", "-c", "\n".join([PRELUDE, *commands()])],
             cwd=folder,
             start_new_session=True,
             env={
-                "PATH": f"{rosterd.parent}:/usr/bin:/bin",
+                "PATH": f"{Path(ROSTERCTL).parent}:/usr/bin:/bin",
                 "PYTHONPATH": LIBRARY,
                 "PGHOST": folder,
                 "PGUSER": "postgres",
@@ -92,13 +93,7 @@ def main(rosterd):
         try:
             if shell.wait(600):
                 subprocess.run("tail -n 20 *.log", shell=True, cwd=folder)
-                sys.exit("The tutorial has failed.")
+                pytest.fail("The tutorial has failed.")
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(shell.pid, signal.SIGKILL)
-    print("The tutorial has passed.")
-
-
-if len(sys.argv) != 2:
-    sys.exit(__doc__)
-main(Path(sys.argv[1]).resolve())

@@ -2,10 +2,7 @@
 remove the cause and see it end. They also run every query of the dashboard, and scrape 50,000
 groups. This takes ten minutes, most of it waiting, and needs root for a slow disk.
 
-    tests/integration/monitoring/test_prometheus.py [-k NAME]
-
-ROSTER_BUILD names a build that has rosterd, rosterctl and lossfs; the default is that of
-tests/benchmarks.
+It needs lossfs, and a build without sanitizers: ROSTER_BUILD=.build/shipped.
 """
 
 import contextlib
@@ -18,13 +15,13 @@ import subprocess
 import tempfile
 import threading
 import time
-import unittest
 from unittest import mock
+
+import pytest
 
 from jepsen.lab.clock import Clock
 from jepsen.lab.disk import Disk
 from tests.benchmarks import large_state
-from tests.benchmarks.generator import default_build
 from tests.harness import (
     base,
     certificates,
@@ -37,19 +34,19 @@ from tests.harness import (
     worker_api,
 )
 from tests.harness.metrics import Metrics
+from tests.harness.programs import BUILD, need
 from tests.integration.monitoring.prometheus import MINUTE_S, MONITORING, RULES, Prometheus
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-
-
-BUILD = pathlib.Path(default_build()).resolve()
-os.environ["ROSTERD"] = str(BUILD / "server/rosterd")
-os.environ["ROSTERCTL"] = str(BUILD / "server/rosterctl")
+pytestmark = [pytest.mark.slow, pytest.mark.root]
 
 
 JOBS = [("jobs", partition) for partition in range(20)]
 LONG = {"session_ms": 600_000, "rebalance_ms": 600_000}
 HEALTH = {"health.threshold.ms": MINUTE_S * 1000}
+
+
+def setUpModule():
+    need("prometheus", "fuse3", "libfaketime")
 
 
 class Watched(worker_api.Case):
@@ -425,8 +422,3 @@ class Scrapes(Watched):
         )
         timing.at_most(self, "the longest of ten scrapes", seconds, 1)
         timing.at_most(self, "the longest loop iteration", iteration_us / 1e6, 0.005)
-
-
-if __name__ == "__main__":
-    subprocess.run([ROOT / "deploy/need", "prometheus", "fuse3", "libfaketime"], check=True)
-    unittest.main(verbosity=2, warnings="ignore")

@@ -1,5 +1,6 @@
-"""rosterctl and a library for workers, with secured nodes. tests/integration/libraries/test_libraries.py sets
-LIBRARY to the command of each other library's counter."""
+"""rosterctl and a library for workers, with secured nodes.
+tests/integration/libraries/test_libraries.py sets LIBRARY to the command of each other library's
+counter."""
 
 import contextlib
 import http.server

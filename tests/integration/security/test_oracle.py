@@ -1,25 +1,25 @@
 """Asks Kafka's own StandardAuthorizer and Roster's the same random questions, while ACLs come and
 go. All answers must be equal.
 
-    cmake --build .build/dev --target authorizer_oracle
-    tests/integration/security/test_oracle.py .build/dev/tests/unit/server/core/authorizer_oracle [--seed N]
-    [--count N]
-
 Both sides read lines of: verb, type of resource, pattern, operation, permission, name, principal,
 host. The verb + creates an ACL, - deletes it, ? asks, and ! asks with
 allow.everyone.if.no.acl.found. f counts what a filter matches; _ is its null.
 """
 
-import argparse
-import collections
+import os
 import pathlib
 import random
 import subprocess
-import sys
+
+import pytest
 
 from tests.harness import brokers
+from tests.harness.programs import BUILD
+
+pytestmark = pytest.mark.slow
 
 HERE = pathlib.Path(__file__).resolve().parent
+PROGRAM = BUILD / "tests/unit/server/core/authorizer_oracle"
 
 
 # Java compares single addresses as text, so these are written as it writes them.
@@ -88,14 +88,10 @@ def responses(command, text):
     ).stdout.split()
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
-    parser.add_argument("program")
-    parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--count", type=int, default=100_000)
-    options = parser.parse_args()
+def test_the_authorizers_agree(short):
+    rng = random.Random(int(os.environ.get("ROSTER_SEED", "1")))
     brokers.install()
-    every = [" ".join(map(str, line)) for line in lines(random.Random(options.seed), options.count)]
+    every = [" ".join(map(str, line)) for line in lines(rng, 1000 if short else 100_000)]
     text = "\n".join(every) + "\n"
     requested = [(at, line) for at, line in enumerate(every, 1) if line[0] not in "+-"]
     theirs = responses(
@@ -108,14 +104,10 @@ def main():
         ],
         text,
     )
-    rows = list(zip(requested, theirs, responses([options.program], text), strict=True))
-    different = [row for row in rows if row[1] != row[2]]
-    for (at, line), kafka, roster in different[:20]:
-        print(f"line {at}: {line}: Kafka says {kafka}, Roster {roster}")
-    kinds = collections.Counter("filters" if word.isdigit() else word.lower() for word in theirs)
-    print(f"{dict(kinds)}; {len(different)} answers differ")
-    return 1 if different else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    rows = list(zip(requested, theirs, responses([PROGRAM], text), strict=True))
+    different = [
+        f"line {at}: {line}: Kafka says {kafka}, Roster {roster}"
+        for (at, line), kafka, roster in rows
+        if kafka != roster
+    ]
+    assert not different, "\n".join(different[:20])

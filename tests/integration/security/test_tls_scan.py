@@ -1,7 +1,5 @@
 """Debian's sslscan and testssl.sh look at a node, whose certificate they are told to trust.
 
-    tests/integration/security/test_tls_scan.py ROSTERD
-
 Fails if sslscan finds a weak curve, or a suite that it does not call strong (its best word for
 those of TLS 1.3 is "acceptable"). Fails if testssl.sh finds anything of low severity or more in the
 versions, the suites and the known attacks.
@@ -10,14 +8,15 @@ versions, the suites and the known attacks.
 import json
 import pathlib
 import subprocess
-import sys
-import tempfile
 from xml.etree import ElementTree
+
+import pytest
 
 from tests.harness import certificates
 from tests.harness.cluster import Cluster
+from tests.harness.programs import ROSTERD, need
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+pytestmark = pytest.mark.slow
 
 
 PORT, TLS_PORT = 28600, 28610
@@ -49,7 +48,7 @@ def sslscan():
     return [f"{x.tag} {x.attrib}" for x in bad] + ([] if suites else ["sslscan found no suite"])
 
 
-def testssl(directory, ca):
+def run_testssl(directory, ca):
     report = pathlib.Path(directory, "report.json")
     subprocess.run(
         [
@@ -79,24 +78,21 @@ def testssl(directory, ca):
     ] + ([] if len(findings) > 20 else ["testssl.sh did not finish"])
 
 
-def main(rosterd):
-    subprocess.run([ROOT / "deploy/need", "sslscan", "testssl.sh"], check=True)
-    with tempfile.TemporaryDirectory() as directory:
-        ca = certificates.Authority(directory)
-        with Cluster(
-            1,
-            rosterd,
-            PORT,
-            settings={
-                "listeners": f"PLAINTEXT://127.0.0.1:{PORT + 1},SSL://127.0.0.1:{TLS_PORT}",
-                **ca.node().settings(),
-            },
-        ) as cluster:
-            problems = sslscan() + testssl(directory, ca)
-            problems += [] if cluster.is_alive(1) else ["the node has ended\n" + cluster.tails()]
-    print("FAIL\n" + "\n".join(problems) if problems else "pass")
-    return 1 if problems else 0
+@pytest.fixture
+def ca(tmp_path):
+    """Runs a node with a certificate from this authority."""
+    need("sslscan", "testssl.sh")
+    ca = certificates.Authority(tmp_path)
+    listeners = f"PLAINTEXT://127.0.0.1:{PORT + 1},SSL://127.0.0.1:{TLS_PORT}"
+    settings = {"listeners": listeners, **ca.node().settings()}
+    with Cluster(1, ROSTERD, PORT, settings=settings) as cluster:
+        yield ca
+        assert cluster.is_alive(1), cluster.tails()
 
 
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1]) if len(sys.argv) == 2 else __doc__)
+def test_sslscan(ca):
+    assert sslscan() == []
+
+
+def test_testssl(ca, tmp_path):
+    assert run_testssl(tmp_path, ca) == []

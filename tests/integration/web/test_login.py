@@ -1,7 +1,11 @@
-"""The web page on a secured node, in Chromium. The program `run` here runs this, too."""
+"""The web page on a secured node, in Chromium."""
+
+import pytest
 
 from tests.harness import http_api, https_api
 from tests.integration.web.browser import Browser
+
+pytestmark = pytest.mark.slow
 
 
 class Login(https_api.Case):

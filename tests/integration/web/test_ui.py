@@ -1,22 +1,24 @@
 """Clicks through the web page in a headless Chromium, while work fails and nodes are killed. Then
 it makes 50,000 groups and 100,000 shards, and prints how long each view takes."""
 
-import argparse
 import contextlib
-import os
 import pathlib
 import subprocess
 import sys
 import time
 
+import pytest
 import roster
 
 from tests.benchmarks import large_state
 from tests.harness import consumers, groups, http_api, timing
 from tests.harness.cluster import Cluster
+from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD
 from tests.integration.web.browser import Browser
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+pytestmark = pytest.mark.slow
+
+PICTURES = ROOT / ".build/pictures"  # of each view; docs/pictures has some
 LIBRARY = ROOT / "rpc/clients/python"
 
 
@@ -55,13 +57,11 @@ roster.Worker(roster.Client(sys.argv[2:]), "sync", ["tenants"], work, name=sys.a
 
 
 class Visit:
-    def __init__(self, stack, options):
-        self.stack, self.options = stack, options
+    def __init__(self, stack, group_count):
+        self.stack, self.group_count = stack, group_count
         self.tab = stack.enter_context(Browser())
         self.cluster = stack.enter_context(
-            Cluster(
-                3, options.binary, 27100, settings=SETTINGS, admin_base=27110, workers_base=27120
-            )
+            Cluster(3, ROSTERD, 27100, settings=SETTINGS, admin_base=27110, workers_base=27120)
         )
         self.nodes = [self.cluster.workers(i) for i in self.cluster.ids]
         self.node = min(set(self.cluster.ids) - {self.cluster.wait_agreed()})
@@ -85,10 +85,10 @@ class Visit:
             ".every(e => e.scrollWidth <= e.clientWidth)"
         ), "it is too wide"
         if name:
-            self.tab.picture(self.options.pictures / f"{name}-phone.png")
+            self.tab.picture(PICTURES / f"{name}-phone.png")
         self.tab.screen(1280, height or 800)
         if name:
-            self.tab.picture(self.options.pictures / f"{name}.png")
+            self.tab.picture(PICTURES / f"{name}.png")
 
     def spawn(self, *command):
         process = subprocess.Popen(command, cwd=LIBRARY, stderr=subprocess.DEVNULL)
@@ -100,7 +100,7 @@ class Visit:
 
     def job(self, name, *options):
         return self.spawn(
-            pathlib.Path(self.options.binary).resolve().with_name("rosterctl"),
+            ROSTERCTL,
             "work",
             "-b",
             ",".join(self.nodes),
@@ -320,7 +320,7 @@ class Visit:
         self.cluster.create_topic("wide", 100_000)
         self.classic("classic", "wide", "abcd", 100_000)
         joins = [("wide", f"m-{i}", "wide") for i in range(1000)]
-        joins += [(f"group-{i}", "m", "jobs") for i in range(self.options.groups)]
+        joins += [(f"group-{i}", "m", "jobs") for i in range(self.group_count)]
 
         def join(some):
             with groups.Coordinator(self.cluster, kind=consumers.Client) as coordinator:
@@ -342,7 +342,7 @@ class Visit:
         self.tab.call("Network.disable")
         self.tab.call("Page.navigate", url="about:blank")
         self.fill()
-        tab, last = self.tab, f"group-{self.options.groups - 1}"
+        tab, last = self.tab, f"group-{self.group_count - 1}"
         for what, act, selector, text in (
             ("the first load", self.open, NAMES, "crew"),
             ("the next page", lambda: tab.click("[rel=next]"), ".pager", "Page 2"),
@@ -383,29 +383,10 @@ class Visit:
             assert logged["entry"]["source"] != "security", logged
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", help="the rosterd under test (default: deploy/build makes one)")
-    parser.add_argument("--groups", type=int, default=50_000)
-    parser.add_argument(
-        "--pictures",
-        type=pathlib.Path,
-        default=ROOT / ".build/pictures",
-        help="where a picture of each view goes; docs/pictures has some",
-    )
-    options = parser.parse_args()
-    subprocess.run([ROOT / "deploy/need", "chromium", "fonts-inter", "pngquant"], check=True)
-    options.binary = (
-        options.binary or subprocess.check_output(ROOT / "deploy/build", text=True)[:-1]
-    )
-    options.pictures.mkdir(parents=True, exist_ok=True)
-    subprocess.run(
-        [sys.executable, ROOT / "tests/integration/web/test_login.py"],
-        check=True,
-        env={**os.environ, "ROSTERD": options.binary, "PYTHONPATH": str(ROOT / "tests/harness")},
-    )
+def test_all_views(short):
+    PICTURES.mkdir(parents=True, exist_ok=True)
     with contextlib.ExitStack() as stack:
-        visit = Visit(stack, options)
+        visit = Visit(stack, 2000 if short else 50_000)
         for step in (
             visit.groups_are_listed_and_filtered,
             visit.shards_move_when_a_worker_is_killed,
@@ -420,7 +401,3 @@ def main():
             visit.views_work_with_many_groups,
         ):
             step()
-            print("ok", step.__name__.replace("_", " "), flush=True)
-
-
-main()

@@ -1,9 +1,5 @@
 """Runs the listings of guides/recipes.md as they are printed, with PostgreSQL and Redis from Debian
 and SeaweedFS from conda-forge. Takes a minute or two, and needs micromamba.
-
-    tests/integration/work/test_recipes.py [NAME...]      names as unittest knows them: Recipes.test_redis
-
-ROSTERD is the server's path (default: deploy/build makes it). rosterctl lies beside it.
 """
 
 import contextlib
@@ -19,9 +15,12 @@ import tempfile
 import time
 import unittest
 
+import pytest
+
+from tests.harness.programs import ROOT, ROSTERD, need
 from tests.integration.deploy import commands
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+pytestmark = pytest.mark.slow
 
 
 # {heading: its listings}
@@ -41,10 +40,15 @@ def free_ports(count):
         ]
 
 
+def setUpModule():
+    need("postgresql", "redis-server", "curl")
+
+
 class Recipes(unittest.TestCase):
     def setUp(self):
         self.place = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.env = {**os.environ, "no_proxy": "*"}
+        path = f"{os.path.dirname(ROSTERD)}:{os.environ['PATH']}"
+        self.env = {**os.environ, "PATH": path, "no_proxy": "*"}
         node = self.start("rosterd --throwaway", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         ports = json.loads(node.stdout.readline())
         self.env.update(ROSTER_WORKERS=ports["workers"], ROSTER_BOOTSTRAP=ports["admin"])
@@ -203,10 +207,3 @@ class Recipes(unittest.TestCase):
             f'ROSTER_OWNER_EPOCH={epoch + 1} ./write {epoch};; esac; exec curl "$@"',
         )
         self.check_rejected(f"PATH=.:$PATH ROSTER_OWNER_EPOCH={epoch} ./write late")
-
-
-if __name__ == "__main__":
-    subprocess.run([ROOT / "deploy/need", "postgresql", "redis-server", "curl"], check=True)
-    rosterd = os.environ.get("ROSTERD") or subprocess.check_output(ROOT / "deploy/build", text=True)
-    os.environ["PATH"] = f"{pathlib.Path(rosterd.strip()).resolve().parent}:{os.environ['PATH']}"
-    unittest.main(verbosity=2)

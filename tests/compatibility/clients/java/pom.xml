@@ -7,7 +7,7 @@
     <maven.compiler.source>17</maven.compiler.source>
     <maven.compiler.target>17</maven.compiler.target>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <!-- Where everything that is built goes; tests/compatibility/clients/runner.py names it. -->
+    <!-- Where everything that is built goes; tests/compatibility/clients/clients.py names it. -->
     <output>target</output>
   </properties>
   <dependencies>

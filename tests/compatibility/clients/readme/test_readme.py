@@ -1,9 +1,5 @@
 """Follows the README and docs/getting-started: their configuration, commands and workers.
 
-    tests/compatibility/clients/readme/test_readme.py               all languages
-    tests/compatibility/clients/readme/test_readme.py python go     only these
-    tests/compatibility/clients/readme/test_readme.py security      only security.md (walkthrough.py)
-
 First it runs the commands for a single node (alone.py). Then it starts three nodes with
 cluster.md's configuration, and creates the topic with the printed lines for rosterctl and for
 Kafka's tool. Two workers of each language share a group. Each group must share the partitions
@@ -11,32 +7,32 @@ and commit. It must go on when the leading node is killed. When one of the worke
 other one must get all partitions and go on from the last positions. On SIGTERM it must leave
 the group and end. An offset that goes back
 fails the run. The run takes about three minutes, in which the clients mostly wait for their
-session timeouts. The exit status is 0 only if everything worked.
+session timeouts. --clients selects languages.
 """
 
-import argparse
-import concurrent.futures
 import pathlib
 import shlex
 import shutil
 import subprocess
-import sys
 import time
+
+import pytest
 
 from tests.compatibility.clients import clients
 from tests.compatibility.clients.readme import alone, examples, walkthrough
 from tests.harness import consumers, groups, timing
 from tests.harness.cluster import Cluster, ClusterError
+from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD, need
 
-HERE = pathlib.Path(__file__).resolve().parent
+pytestmark = pytest.mark.slow
 
 
-ROOT = HERE.parents[3]
 TOPIC, PARTITIONS = "jobs", 12  # as in kafka.md
 PAGES = [
     "README.md",
     *(f"docs/getting-started/{name}.md" for name in ("quickstart", "kafka", "cluster")),
 ]
+BASE_PORT = 26000
 WORKERS = 2
 ROUNDS = 3  # offsets by which each partition must advance in each phase
 SAMPLE_S = 0.5
@@ -235,15 +231,14 @@ def phase(what, playing, workers, limit_s):
                 )
             if group.failure:
                 waiting.remove(group)
-                print(f"FAILED {group.language.name}: {what}: {group.failure}", flush=True)
+                group.failure = f"{what}: {group.failure}"
             elif group.is_shared(workers) and group.has_advanced():
                 waiting.remove(group)
-                print(f"ok     {group.language.name}: {what} ({passed:.0f} s)", flush=True)
     return [group for group in playing if not group.failure]
 
 
 def end_in_order(playing):
-    """Returns the groups whose last worker ends by itself on SIGTERM. A client says only once that
+    """Checks that each last worker exits by itself on SIGTERM. A client says only once that
     it leaves, and a stall may lose that. So only the time shows it, and that is printed."""
     began = time.monotonic()
     for group in playing:
@@ -252,21 +247,13 @@ def end_in_order(playing):
     for group in playing:
         status = group.workers[-1].wait(JOINED_S * timing.TIMEOUT_FACTOR)
         if status not in (0, JAVA_ON_SIGTERM):
-            group.failure = f"it ended with {status}"
+            group.failure = f"on SIGTERM it exited with {status}"
         while group.owned and not group.failure:
             time.sleep(0.05)
             group.sample()
             if time.monotonic() > began + EVICTED_S * timing.TIMEOUT_FACTOR:
-                group.failure = "it is still a member"
-    print(f"       all groups were empty after {time.monotonic() - began:.0f} s")
-    for group in playing:
-        print(
-            f"FAILED {group.language.name}: SIGTERM: {group.failure}"
-            if group.failure
-            else f"ok     {group.language.name}: on SIGTERM it leaves and ends",
-            flush=True,
-        )
-    return [group for group in playing if not group.failure]
+                group.failure = "after SIGTERM it is still a member"
+    print(f"all groups were empty after {time.monotonic() - began:.0f} s")
 
 
 def play(playing, cluster):
@@ -283,88 +270,40 @@ def play(playing, cluster):
     )
 
 
-def arguments():
-    known = [*(language.name for language in examples.LANGUAGES), "security"]
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
-    parser.add_argument("language", nargs="*", help=", ".join(known))
-    parser.add_argument(
-        "--binary",
-        default=str(ROOT / ".build/dev/server/rosterd"),
-        help="the rosterd under test (default: .build/dev/server/rosterd)",
-    )
-    parser.add_argument("--rosterctl", help="(default: rosterctl beside it)")
-    parser.add_argument("--base-port", type=int, default=26000)
-    options = parser.parse_args()
-    options.binary = pathlib.Path(options.binary).resolve()
-    beside = options.binary.parent / "rosterctl"
-    options.rosterctl = pathlib.Path(options.rosterctl or beside).resolve()  # runs elsewhere
-    unknown = set(options.language) - set(known)
-    if unknown:
-        parser.error(f"unknown language {sorted(unknown)}; known: {known}")
-    return options
+@pytest.fixture
+def readme():
+    return "\n".join((ROOT / page).read_text() for page in PAGES)
 
 
-def follow_security(options):
-    """Returns the exit status."""
-    try:
-        walkthrough.follow(ROOT, options.binary, options.rosterctl)
-    except examples.ExampleError as error:
-        print(f"FAILED {error}")
-        return 1
-    print("ok     a secure cluster, and what each role may do", flush=True)
-    return 0
+def test_single_node(readme):
+    alone.follow(readme, ROOT, pathlib.Path(ROSTERD), pathlib.Path(ROSTERCTL))
 
 
-def follow_readme(options, wanted):
-    """Returns the exit status."""
-    readme = "\n".join((ROOT / page).read_text() for page in PAGES)
+def test_security_guide():
+    examples.install([])
+    need("curl", "jq", "kcat", "openssl")
+    walkthrough.follow(ROOT, pathlib.Path(ROSTERD), pathlib.Path(ROSTERCTL))
+
+
+def test_workers_on_a_cluster(readme, pytestconfig):
+    known = {language.name: language for language in examples.LANGUAGES}
+    wanted = [known[name] for name in pytestconfig.option.clients or known]
+    examples.install(wanted)
+    print(f"Programs, their output and the nodes' logs: {examples.PLACE}")
     directory = examples.PLACE / "cluster"
     shutil.rmtree(directory, ignore_errors=True)
+    cluster = ReadmeCluster(readme, ROSTERD, BASE_PORT, directory)
+    for language in wanted:
+        examples.make(language, readme, cluster, pathlib.Path(ROSTERCTL))
     playing = []
-    try:
-        if any(language.name == "shell" for language in wanted):
-            alone.follow(readme, ROOT, options.binary, options.rosterctl)
-            print("ok     a single node, with workers in shell, curl and Python", flush=True)
-        cluster = ReadmeCluster(readme, options.binary, options.base_port, directory)
-        for language in wanted:
-            examples.make(language, readme, cluster, options.rosterctl)
-        with cluster, groups.Coordinator(cluster, kind=consumers.Client) as coordinator:
-            cluster.declare_topic(options.rosterctl)
-            try:
-                for language in wanted:
-                    playing.append(Group(language, coordinator))
-                passed = end_in_order(play(playing, cluster))
-            finally:
-                for group in playing:
-                    group.stop()
-    except (examples.ExampleError, ClusterError) as error:
-        print(f"FAILED {error}")
-        return 1
-    print(f"Programs, their output and the nodes' logs: {examples.PLACE}")
-    print(f"{len(passed)} passed, {len(wanted) - len(passed)} failed")
-    return 0 if len(passed) == len(wanted) else 1
-
-
-def main():
-    options = arguments()
-    wanted = [
-        language
-        for language in examples.LANGUAGES
-        if language.name in (options.language or [language.name])
-    ]
-    has_security = "security" in (options.language or ["security"])
-    try:
-        examples.install(wanted)
-    except clients.InstallError as error:
-        sys.exit(f"FAILED {error}")
-    if has_security:
-        subprocess.run([clients.NEED, "curl", "jq", "kcat", "openssl"], check=True)
-    with concurrent.futures.ThreadPoolExecutor() as beside:  # the README's workers mostly wait
-        security = beside.submit(follow_security, options) if has_security else None
-        status = follow_readme(options, wanted) if wanted else 0
-        return max(status, security.result() if security else 0)
-
-
-sys.exit(main())
+    with cluster, groups.Coordinator(cluster, kind=consumers.Client) as coordinator:
+        cluster.declare_topic(ROSTERCTL)
+        try:
+            for language in wanted:
+                playing.append(Group(language, coordinator))
+            end_in_order(play(playing, cluster))
+        finally:
+            for group in playing:
+                group.stop()
+    failures = [f"{group.language.name}: {group.failure}" for group in playing if group.failure]
+    assert not failures, "\n".join(failures)

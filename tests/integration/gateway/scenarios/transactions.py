@@ -5,15 +5,12 @@ The test fails if a committed record is read twice, out of order, or never. It u
 protocol of transactions, so some transactions by hand use the older one first.
 """
 
-import pathlib
-import runpy
-
 from tests.integration.gateway import messages
+from tests.integration.gateway.scenarios import etl
 from tests.integration.gateway.testbed import expect
 
-ETL = runpy.run_path(str(pathlib.Path(__file__).with_name("etl.py")))
 IS_SHORT = True
-SETTINGS, install = ETL["SETTINGS"], ETL["install"]
+SETTINGS, install = etl.SETTINGS, etl.install
 
 
 class Producer:
@@ -105,4 +102,4 @@ def by_hand(testbed):
 
 def play(testbed):
     by_hand(testbed)
-    ETL["play"](testbed, "TestTxnEtl")
+    etl.play(testbed, "TestTxnEtl")

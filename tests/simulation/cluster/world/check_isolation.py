@@ -18,8 +18,8 @@ PURE = set(
     """
     bcmp dirname memchr memcmp memmem memcpy memmove memset
     strcasecmp strncasecmp strcasestr strchr strcmp strcpy strcspn strlen strncmp strncpy
-    strnlen strpbrk strrchr strspn strstr strtok strtol strtoll strtoul strtoull strerror gai_strerror
-    snprintf vsnprintf sprintf qsort sigaddset sigemptyset sigfillset
+    strnlen strpbrk strrchr strspn strstr strtok strtol strtoll strtoul strtoull strerror
+    gai_strerror snprintf vsnprintf sprintf qsort sigaddset sigemptyset sigfillset
     inet_ntop inet_pton gmtime_r strftime
     __memcpy_chk __memmove_chk __memset_chk __snprintf_chk __sprintf_chk __strcat_chk __strcpy_chk
     __vsnprintf_chk __isoc99_sscanf __ctype_b_loc __ctype_tolower_loc __ctype_toupper_loc

@@ -141,5 +141,5 @@ add_test(NAME core.consumer.removed_next COMMAND measure_groups 251 1 1)
 add_test(NAME core.consumer.settles COMMAND measure_groups 450 1 3000 9)
 
 # For tests/integration/security/test_oracle.py.
-add_executable(authorizer_oracle EXCLUDE_FROM_ALL request/authorizer_oracle.c)
+add_executable(authorizer_oracle request/authorizer_oracle.c)
 target_link_libraries(authorizer_oracle PRIVATE state_fixture core)

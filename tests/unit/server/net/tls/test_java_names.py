@@ -1,19 +1,29 @@
-# Java's X500Principal and Kafka's SslPrincipalMapper name random subjects by random rules. Our
-# names must be the same.
-#
-#   tests/unit/server/net/tls/test_java_names.py BUILD [SEED [COUNT]]     100,000 of each by default
-#   tests/unit/server/net/tls/test_java_names.py --write                  writes names.txt anew, for ctest's tls.names
-set -euo pipefail
-here=$(dirname "$(realpath "$0")")
-root=$here/../../../../..
-jars=$root/.cache/tls-names
-"$root/deploy/need" maven default-jdk-headless
-mvn --batch-mode --quiet -Dstyle.color=never -f "$root/tests/compatibility/clients/java/pom.xml" \
-    dependency:copy-dependencies -DoutputDirectory="$jars" >&2
-names() { java -cp "$jars/*" "$here/java/Names.java" "$@"; }
-if [ "${1:?a build, or --write}" = --write ]; then
-    names 1 100 >"$here/names.txt"
-else
-    names "${2:-$RANDOM}" "${3:-100000}" >"$jars/table"
-    "$1/tests/unit/server/net/tls/compare_names" "$jars/table"
-fi
+"""Java's X500Principal and Kafka's SslPrincipalMapper name random subjects by random rules. Our
+names must be the same. BLESS=1 also rewrites names.txt, which ctest's tls.names reads."""
+
+import os
+import pathlib
+import subprocess
+
+import pytest
+
+from tests.harness import brokers
+from tests.harness.programs import BUILD
+
+pytestmark = pytest.mark.slow
+
+HERE = pathlib.Path(__file__).resolve().parent
+
+
+def write_names(path, seed, count):
+    command = ["java", "-cp", f"{brokers.JARS}/*", HERE / "java/Names.java", seed, str(count)]
+    path.write_bytes(subprocess.check_output(command))
+
+
+def test_names_equal_those_of_java(short, tmp_path):
+    brokers.install()
+    if os.environ.get("BLESS"):
+        write_names(HERE / "names.txt", "1", 100)
+    table = tmp_path / "table"
+    write_names(table, os.environ.get("ROSTER_SEED", "1"), 1000 if short else 100_000)
+    subprocess.run([BUILD / "tests/unit/server/net/tls/compare_names", table], check=True)

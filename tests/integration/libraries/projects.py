@@ -1,0 +1,125 @@
+"""For each library of rpc/clients, a project that installs it as its README says.
+
+A project is in the current directory. It has the commands of the library's `example`, and of its
+`counter` for the conformance suite.
+"""
+
+import shutil
+import subprocess
+
+from tests.harness.programs import need
+
+
+def shell(*lines):
+    """Runs each line, which must succeed. $LIBRARY_DIR is a copy of the library."""
+    for line in lines:
+        subprocess.run(["bash", "-ec", line], check=True, timeout=300)
+
+
+class Python:
+    example = ["venv/bin/python", "-I", "example.py"]
+    counter = ["venv/bin/python", "-I", "../clients/python/tests/counter.py"]
+
+    def install(self):
+        need("python3-venv")
+        shell(
+            "/usr/bin/python3 -m venv venv",
+            "venv/bin/pip wheel $LIBRARY_DIR",
+            "venv/bin/pip install roster_client-*.whl mypy==2.5.0 ruff==0.17.8 fastapi==0.169.1"
+            " uvicorn==0.58.0 gevent==26.9.0",
+            "cp $LIBRARY_DIR/example*.py .",
+        )
+
+    def lint(self, short):
+        shell(
+            "venv/bin/ruff check $LIBRARY_DIR/{roster,tests,example*.py}",
+            "venv/bin/mypy --strict $LIBRARY_DIR/roster",
+            "venv/bin/mypy --strict example*.py",  # against the installed package
+        )
+
+    def test(self, short):
+        for name in "library", "processes", "routing", "fastapi":
+            shell(f"venv/bin/python -I $LIBRARY_DIR/tests/test_{name}.py")
+        if not short:
+            shell("venv/bin/python -I $LIBRARY_DIR/tests/busy.py")
+
+
+class Node:
+    example = ["node", "example.mjs"]
+    counter = ["node", "counter.mjs"]
+
+    def install(self):
+        if not shutil.which("npm"):
+            need("npm")
+        shell(
+            "echo '{}' >package.json",
+            "npm pack $LIBRARY_DIR",
+            "npm install --offline --no-audit ./roster-client-*.tgz",
+            "cp $LIBRARY_DIR/{tests/*,example.mjs} .",
+        )
+
+    def lint(self, short):
+        shell(
+            "cd $LIBRARY_DIR; npm install --no-audit; npm run lint",
+            "$LIBRARY_DIR/node_modules/.bin/tsc --noEmit --strict --module node16 --target es2022"
+            " types.mts",
+        )
+
+    def test(self, short):
+        shell("node library.mjs")
+
+
+class Go:
+    example = ["bin/example"]
+    counter = ["bin/counter"]
+
+    def install(self):
+        status = subprocess.call("go list log/slog", shell=True)
+        assert status == 0, "The library needs Go 1.21 or later, which is newer than Debian 12's."
+        shell(
+            "cp -r $LIBRARY_DIR/{example,internal/counter} .",
+            "go mod init project",
+            "go mod edit -require roster@v0.0.0 -replace roster=$LIBRARY_DIR",
+            "go build -o bin/ ./example ./counter",
+        )
+
+    def lint(self, short):
+        shell("diff /dev/null <(gofmt -d $LIBRARY_DIR)", "go vet roster/...")
+        if not short:
+            shell("go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 roster/...")
+
+    def test(self, short):
+        shell("go test -vet=off -count=1 roster")
+
+
+class Java:
+    java = "java -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp .:target/dependency/*"
+    example = [*java.split(), "Example"]
+    counter = [*java.split(), "Counter"]
+
+    def install(self):
+        for program, package in ("javac", "default-jdk-headless"), ("mvn", "maven"):
+            if not shutil.which(program):
+                need(package)
+        shell(
+            "mvn --batch-mode -f $LIBRARY_DIR install",
+            "cp $LIBRARY_DIR/{tests/*,Example.java} .",
+            "mvn --batch-mode dependency:copy-dependencies",
+            "javac -Xlint:all -Werror -cp 'target/dependency/*' *.java",
+        )
+
+    def lint(self, short):
+        if not short:
+            shell("mvn --batch-mode -f $LIBRARY_DIR compile pmd:check")
+
+    def test(self, short):
+        shell(
+            f"{self.java} Library",
+            f"{self.java} -Djdk.net.hosts.file=hosts Operations",
+            f"ROSTER_TOKEN_FILE=/dev/null prlimit --nofile=64 {self.java} NoFiles",
+        )
+        if not short:
+            shell(f"{self.java} Exit")
+
+
+PROJECTS = {"python": Python(), "node": Node(), "go": Go(), "java": Java()}
