@@ -1,6 +1,5 @@
-"""The costliest requests that a gateway relays, rewrites or declines, for
-tests/stress/test_hostile.py
---gateway. They meet one node in front of a fake for Kafka, at its listener and at an endpoint.
+"""The costliest requests that a gateway relays, rewrites or declines, for test_hostile.py.
+They reach one node in front of a fake for Kafka, at its listener and at an endpoint.
 The fake gives the costliest responses. The numbers in the texts are those of the full form.
 """
 
