@@ -318,7 +318,8 @@ static void scan_range(struct sim *sim,
         bool is_given = !is_same && !is_revoking && topic != NULL;
         /* An upgrade keeps a classic group's assignment, which ignores lineage. Until the first
          * target replaces it, a static member that restarts gets its old partitions back. */
-        bool is_classic = member->consumer->is_classic || group->consumer->assignor.len == 0;
+        bool is_classic = member->consumer->is_classic || (group->consumer->assignor.len == 0 &&
+                                                           !span_is_null(member->instance_id));
         if (is_given && !is_classic && !oracle_shards_may_hold(group, topic, p)) {
             sim_fail(sim, "%.*s-%d is given to somebody and was not handed out",
                      (int)topic->name.len, (const char *)topic->name.data, p);
@@ -629,14 +630,14 @@ void owners_received(struct sim *sim, const struct machine *machine, struct mess
         return;
     }
     char key[KEY];
-    received_key(key, machine, member);
-    dict_set_number(sim->oracle->dict, key, sim->now_ms);
     if (request->member_epoch == -1) {
         left_key(key, group, member);
         dict_set_number(sim->oracle->dict, key, 1);
     } else if (request->member_epoch == member->consumer->epoch &&
                !oracle_has_reason(sim, machine, group, member)) { /* a removal ends the renewals */
         oracle_renew_session(sim, machine, group, member, 0);
+        received_key(key, machine, member);
+        dict_set_number(sim->oracle->dict, key, sim->now_ms);
         message->delayed_term = machine->term;
         message->delayed_group = group->id;
         message->delayed_member = member->id;

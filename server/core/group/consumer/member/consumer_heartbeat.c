@@ -73,8 +73,8 @@ static void leave(struct coordinator *c,
 }
 
 /* A static member leaves with epoch -2. It keeps its partitions, except those being revoked. Its
- * successor can then resume them without a rebalance (KIP-848). Revoked ones are free at once,
- * since the client has stopped. */
+ * successor can then resume them without a rebalance (KIP-848). Those being revoked are free at
+ * once, since the client has stopped. */
 static void leave_temporarily(struct coordinator *c,
                               struct group_runtime *runtime,
                               struct member_session *session,
