@@ -21,7 +21,6 @@ def pytest_addoption(parser):
         return text.split(",")
 
     add = parser.getgroup("roster", "Roster's slow tests").addoption
-    add("--short", action="store_true", help="run the short form of a test, as CI does")
     add("--clients", type=names, help="only these Kafka clients, separated by commas")
     add("--scenarios", type=names, help="only these scenarios of tests/compatibility/clients")
     add = parser.getgroup("gateway", "Roster's gateway with a real Kafka").addoption
@@ -56,7 +55,6 @@ def child_session(module, tests):
     def run():
         enter = tests[0].get_closest_marker("namespace").args
         options = ["-v", "-m", "", f"--capture={module.config.option.capture}"]
-        options += ["--short"] if module.config.getoption("short", False) else []
         status = subprocess.call(
             [*enter, sys.executable, "-m", "pytest", *options, *(test.nodeid for test in tests)],
             cwd=programs.ROOT,
@@ -81,11 +79,6 @@ def pytest_runtest_makereport(item, call):
             f"{error.filename} is not built. Run `cmake --preset dev && cmake --build --preset "
             "dev`, or set ROSTER_BUILD to another build directory."
         )
-
-
-@pytest.fixture
-def short(pytestconfig):
-    return pytestconfig.getoption("short")
 
 
 @pytest.fixture(autouse=True)

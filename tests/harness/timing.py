@@ -9,6 +9,7 @@ ROSTER_PATIENCE=N replaces the factor ten. With 1, a failing test ends sooner.
 
 import os
 
+IS_FULL = os.environ.get("ROSTER_FULL") == "1"  # otherwise slow tests run in their short form
 CHECKS_TIMES = os.environ.get("ROSTER_TIMES") == "judge"
 TIMEOUT_FACTOR = int(os.environ.get("ROSTER_PATIENCE", 1 if CHECKS_TIMES else 10))
 RESPONSE_S = 10 * TIMEOUT_FACTOR  # for a response that must come

@@ -1,14 +1,12 @@
 """The size of the stress tests, and the load that they share."""
 
 import contextlib
-import os
 import subprocess
 import time
 
 from tests.benchmarks.generator import Generator, Programs, pairs
 from tests.harness.programs import BUILD, ROSTERCTL
 
-IS_FULL = os.environ.get("ROSTER_FULL") == "1"
 ONE_ADDRESS = {"coordinator.max.percent.per.ip": 100}  # all clients share a quota
 
 

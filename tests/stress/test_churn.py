@@ -24,8 +24,8 @@ from tests.harness import base
 from tests.harness.cluster import Cluster
 from tests.harness.metrics import Metrics
 from tests.harness.programs import BUILD, ROSTERD
+from tests.harness.timing import IS_FULL
 from tests.stress.churn_load import ERRORS, SESSION_ROUNDS, Workload
-from tests.stress.load import IS_FULL
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,7 @@ import pytest
 from tests.harness import brokers, rollout
 from tests.harness.cluster import Cluster
 from tests.harness.programs import ROSTERD
-from tests.stress.load import IS_FULL
+from tests.harness.timing import IS_FULL
 
 pytestmark = pytest.mark.slow
 

@@ -16,9 +16,9 @@ from tests.benchmarks.generator import TOPIC, pairs
 from tests.harness import timing
 from tests.harness.cluster import Cluster
 from tests.harness.programs import ROSTERCTL, ROSTERD
+from tests.harness.timing import IS_FULL
 from tests.stress import membership_changes
 from tests.stress.load import (
-    IS_FULL,
     ONE_ADDRESS,
     active_members,
     measured_fault,

@@ -30,12 +30,13 @@ from tests.benchmarks.large_state import MAX_WAIT_S, LargeState
 from tests.harness import groups
 from tests.harness.cluster import Cluster
 from tests.harness.programs import ROSTERD
+from tests.harness.timing import IS_FULL
 from tests.stress import (
     attacks_gateway,
     attacks_workers,  # noqa: F401 (adds to ATTACKS)
 )
 from tests.stress.attacks import ATTACKS
-from tests.stress.load import IS_FULL, ONE_ADDRESS
+from tests.stress.load import ONE_ADDRESS
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,8 @@ from tests.benchmarks.generator import TOPIC, cpu_s, pairs
 from tests.harness import timing
 from tests.harness.cluster import Cluster
 from tests.harness.programs import ROSTERD
-from tests.stress.load import IS_FULL, generate
+from tests.harness.timing import IS_FULL
+from tests.stress.load import generate
 
 pytestmark = pytest.mark.slow
 

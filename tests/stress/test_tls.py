@@ -44,8 +44,9 @@ from tests.harness import certificates
 from tests.harness.cluster import Cluster
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROSTERD
+from tests.harness.timing import IS_FULL
 from tests.harness.wire import Connection
-from tests.stress.load import IS_FULL, active_members, generate
+from tests.stress.load import active_members, generate
 
 pytestmark = pytest.mark.slow
 

@@ -1,6 +1,6 @@
 """Real Kafka clients on real nodes; see README.md.
 
---clients and --scenarios narrow a test, and --short leaves out the idle window.
+--clients and --scenarios narrow a test. The latter also leaves out the idle window.
 """
 
 import concurrent.futures
@@ -40,16 +40,20 @@ BUGS = {
 
 
 @pytest.fixture
-def check(pytestconfig, short):
-    def run(**fields):
+def check(pytestconfig):
+    def run(client=None, **fields):
         given = pytestconfig.option
-        options = runner.Options(given.clients, scenarios=given.scenarios, **fields)
-        if short:
+        options = runner.Options(client or given.clients, scenarios=given.scenarios, **fields)
+        if given.scenarios:
             options.idle = 0
         if violations := runner.run(options):
             pytest.fail("\n".join("%s: %s: %s" % row for row in violations), pytrace=False)
 
     return run
+
+
+def test_smoke(check):
+    check(["kafka-python-2.0"], debian=True, idle=0)
 
 
 def test_common(check):

@@ -16,6 +16,7 @@ from tests.compatibility.clients import clients
 from tests.harness import brokers
 from tests.harness.cluster import Cluster
 from tests.harness.programs import ROOT, ROSTERD
+from tests.harness.timing import IS_FULL
 
 pytestmark = [pytest.mark.slow, pytest.mark.kafka]
 
@@ -52,7 +53,7 @@ def install():
 
 
 @pytest.mark.parametrize("mode", ["standalone", "gateway"])
-def test_responses_equal_those_of_kafka(mode, short):
+def test_responses_equal_those_of_kafka(mode):
     """As a gateway, Roster is in front of a second Kafka, which has the topics."""
     is_gateway = mode == "gateway"
     install()
@@ -73,7 +74,7 @@ def test_responses_equal_those_of_kafka(mode, short):
                 f"-roster={cluster.bootstrap()}",
                 f"-reasons={ROOT}/docs/reference/protocol.md",
                 f"-seed={os.environ.get('ROSTER_SEED', 1)}",
-                f"-count={300 if short else 10_000}",
+                f"-count={10_000 if IS_FULL else 300}",
                 f"-gateway={is_gateway}",
             ]
         )

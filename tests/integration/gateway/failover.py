@@ -144,7 +144,7 @@ def main():
     parser.add_argument("--client", default="java", help="one of reference/clients.md, except kcat")
     parser.add_argument("--members", type=int, default=3, choices=range(1, readers.PARTITIONS + 1))
     parser.add_argument("--runs", type=int, default=5)
-    parser.set_defaults(short=False, direct=False)
+    parser.set_defaults(direct=False)
     options = parser.parse_args()
     sys.stdout.reconfigure(line_buffering=True)
     signal.signal(signal.SIGTERM, signal.default_int_handler)

@@ -18,6 +18,7 @@ from tests.harness.base import Ports
 from tests.harness.fake_kafka import FakeKafka, GatewayCluster, wait
 from tests.harness.metrics import Metrics
 from tests.harness.programs import ROSTERD
+from tests.harness.timing import IS_FULL
 
 pytestmark = pytest.mark.slow
 
@@ -96,7 +97,7 @@ def idle_refreshes(node):
     return max(learning_us, iteration_us)
 
 
-def test_listings_do_not_block_the_event_loop(short):
+def test_listings_do_not_block_the_event_loop():
     ports = Ports()
     settings = {
         "gateway.refresh.interval.ms": 3600_000,
@@ -105,7 +106,7 @@ def test_listings_do_not_block_the_event_loop(short):
         "gateway.offsets.import": "false",
     }
     with ports.file, FakeKafka(1, ports.base) as kafka:
-        names = [f"topic-{i}" for i in range(1000 if short else 100_000)]
+        names = [f"topic-{i}" for i in range(100_000 if IS_FULL else 1000)]
         play_listing(kafka, names, PARTITIONS)
         with GatewayCluster(kafka, 1, ROSTERD, ports.base + 10, settings) as node:
             wait(lambda: knows(node.ports[1], names[-1]), node.tails, 120)

@@ -1,7 +1,8 @@
 """Runs unmodified programs on a real Kafka, through three nodes of Roster or directly.
 
-Each module of scenarios/ is a test; testbed.py describes them. --short runs those with IS_SHORT,
-smaller and concurrently. `pytest --help` lists more options. The logs stay in .cache/gateway.
+Each module of scenarios/ is a test; testbed.py describes them. The short form runs those with
+IS_SHORT, smaller and concurrently. `pytest --help` lists more options. The logs stay in
+.cache/gateway.
 """
 
 import concurrent.futures
@@ -13,6 +14,7 @@ import types
 import pytest
 
 from tests.harness import brokers
+from tests.harness.timing import IS_FULL
 from tests.integration.gateway import scenarios
 from tests.integration.gateway import testbed as testbeds
 
@@ -29,7 +31,7 @@ def pytest_generate_tests(metafunc):
     names = [
         name
         for name, scenario in SCENARIOS.items()
-        if (getattr(scenario, "IS_SHORT", False) or not options.short)
+        if (getattr(scenario, "IS_SHORT", False) or IS_FULL)
         and not (getattr(scenario, "NEEDS_ROSTER", False) and options.direct)
         and options.release >= getattr(scenario, "SINCE_RELEASE", "")
     ]
@@ -53,7 +55,7 @@ def options(pytestconfig, selected):
     with contextlib.ExitStack() as stack:
         if not options.kafka and not all(hasattr(SCENARIOS[name], "KAFKA") for name in selected):
             place = stack.enter_context(testbeds.place("kafka"))
-            size = 2 if options.short else 3
+            size = 3 if IS_FULL else 2
             kafka = brokers.Kafka(size, release=options.release, **place.for_kafka())
             options.kafka = stack.enter_context(kafka).bootstrap()
         yield options
@@ -61,9 +63,9 @@ def options(pytestconfig, selected):
 
 @pytest.fixture(scope="module")
 def started(options, selected):
-    """With --short, a future for each scenario. Unlike pytest's workers, threads share a Kafka."""
+    """In the short form, a future for each scenario. Threads can share a Kafka."""
     with concurrent.futures.ThreadPoolExecutor(len(testbeds.BASE_PORTS) - 1) as pool:
-        yield {name: pool.submit(play, name, options) for name in selected if options.short}
+        yield {name: pool.submit(play, name, options) for name in selected if not IS_FULL}
         testbeds.INTERRUPTED.set()
         pool.shutdown(cancel_futures=True)
     testbeds.INTERRUPTED.clear()

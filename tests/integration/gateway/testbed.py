@@ -32,6 +32,7 @@ import types
 from tests.harness import brokers
 from tests.harness.fake_kafka import GatewayCluster
 from tests.harness.programs import ROSTERCTL, ROSTERD
+from tests.harness.timing import IS_FULL
 from tests.integration.gateway import firewall, messages
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -115,7 +116,7 @@ class Nodes(GatewayCluster):
 class Testbed(contextlib.ExitStack):
     def __init__(self, scenario, options, kafka=None, settings=None):
         super().__init__()
-        self.scenario, self.options, self.is_short = scenario, options, options.short
+        self.scenario, self.options, self.is_short = scenario, options, not IS_FULL
         self.wanted = kafka, settings or {}
         self.kafka = self.roster = None
         self.suffix = os.urandom(3).hex()

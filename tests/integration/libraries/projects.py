@@ -8,6 +8,7 @@ import shutil
 import subprocess
 
 from tests.harness.programs import need
+from tests.harness.timing import IS_FULL
 
 
 def shell(*lines):
@@ -30,17 +31,17 @@ class Python:
             "cp $LIBRARY_DIR/example*.py .",
         )
 
-    def lint(self, short):
+    def lint(self):
         shell(
             "venv/bin/ruff check $LIBRARY_DIR/{roster,tests,example*.py}",
             "venv/bin/mypy --strict $LIBRARY_DIR/roster",
             "venv/bin/mypy --strict example*.py",  # against the installed package
         )
 
-    def test(self, short):
+    def test(self):
         for name in "library", "processes", "routing", "fastapi":
             shell(f"venv/bin/python -I $LIBRARY_DIR/tests/test_{name}.py")
-        if not short:
+        if IS_FULL:
             shell("venv/bin/python -I $LIBRARY_DIR/tests/busy.py")
 
 
@@ -58,14 +59,14 @@ class Node:
             "cp $LIBRARY_DIR/{tests/*,example.mjs} .",
         )
 
-    def lint(self, short):
+    def lint(self):
         shell(
             "cd $LIBRARY_DIR; npm install --no-audit; npm run lint",
             "$LIBRARY_DIR/node_modules/.bin/tsc --noEmit --strict --module node16 --target es2022"
             " types.mts",
         )
 
-    def test(self, short):
+    def test(self):
         shell("node library.mjs")
 
 
@@ -83,12 +84,12 @@ class Go:
             "go build -o bin/ ./example ./counter",
         )
 
-    def lint(self, short):
+    def lint(self):
         shell("diff /dev/null <(gofmt -d $LIBRARY_DIR)", "go vet roster/...")
-        if not short:
+        if IS_FULL:
             shell("go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 roster/...")
 
-    def test(self, short):
+    def test(self):
         shell("go test -vet=off -count=1 roster")
 
 
@@ -108,17 +109,17 @@ class Java:
             "javac -Xlint:all -Werror -cp 'target/dependency/*' *.java",
         )
 
-    def lint(self, short):
-        if not short:
+    def lint(self):
+        if IS_FULL:
             shell("mvn --batch-mode -f $LIBRARY_DIR compile pmd:check")
 
-    def test(self, short):
+    def test(self):
         shell(
             f"{self.java} Library",
             f"{self.java} -Djdk.net.hosts.file=hosts Operations",
             f"ROSTER_TOKEN_FILE=/dev/null prlimit --nofile=64 {self.java} NoFiles",
         )
-        if not short:
+        if IS_FULL:
             shell(f"{self.java} Exit")
 
 

@@ -1,6 +1,7 @@
 """Tests each library of rpc/clients as an installed package. Select a language with -k.
 
---short runs three conformance scenarios, and leaves out the longest tests, staticcheck and PMD.
+The short form runs three conformance scenarios, and leaves out the longest tests, staticcheck and
+PMD.
 """
 
 import contextlib
@@ -23,10 +24,11 @@ import roster
 
 from tests.harness import timing
 from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD
+from tests.harness.timing import IS_FULL
 from tests.integration.libraries.projects import PROJECTS
 
 pytestmark = pytest.mark.slow
-unless_short = pytest.mark.skipif("config.option.short", reason="--short")
+only_full = pytest.mark.skipif(not IS_FULL, reason="needs ROSTER_FULL=1")
 
 CONTAINER = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"]
 SESSION_S = 4
@@ -72,22 +74,22 @@ def child_of(pid):
     raise AssertionError("the worker has no watchdog")
 
 
-def test_lint(project, short):
-    project.lint(short)
+def test_lint(project):
+    project.lint()
 
 
-def test_unit(project, short):
-    project.test(short)
+def test_unit(project):
+    project.test()
 
 
-def test_conformance(project, short):
-    only = [f"--scenario={name}" for name in ("slow", "lossy", "nodes") if short]
+def test_conformance(project):
+    only = [f"--scenario={name}" for name in ("slow", "lossy", "nodes") if not IS_FULL]
     subprocess.run(
         [ROOT / "rpc/clients/conformance/run", *only, "--", *project.counter], check=True
     )
 
 
-@unless_short
+@only_full
 def test_secured_cluster(project):
     tests = f"{ROOT}/tests/integration/security/test_http_clients.py::Library"
     environment = {**os.environ, "LIBRARY": shlex.join(project.counter)}
@@ -120,7 +122,7 @@ def test_example(project):
             assert worker.wait() == 1, "a worker does not go on without its watchdog"
 
 
-@unless_short
+@only_full
 def test_a_stalled_watchdog_reads_pending_deadlines_before_it_kills(project):
     with roster.Throwaway() as node:
         node.client.create_shards("bots", ["alice"])
@@ -164,7 +166,7 @@ class Node(http.server.BaseHTTPRequestHandler):
         pass
 
 
-@unless_short
+@only_full
 def test_pid_1_exits_when_its_lease_ends(project):
     """The watchdog cannot kill the first process of a container."""
     if subprocess.call([*CONTAINER, "true"]) != 0:

@@ -15,6 +15,7 @@ import pytest
 
 from tests.harness import brokers
 from tests.harness.programs import BUILD
+from tests.harness.timing import IS_FULL
 
 pytestmark = pytest.mark.slow
 
@@ -88,10 +89,10 @@ def responses(command, text):
     ).stdout.split()
 
 
-def test_the_authorizers_agree(short):
+def test_the_authorizers_agree():
     rng = random.Random(int(os.environ.get("ROSTER_SEED", "1")))
     brokers.install()
-    every = [" ".join(map(str, line)) for line in lines(rng, 1000 if short else 100_000)]
+    every = [" ".join(map(str, line)) for line in lines(rng, 100_000 if IS_FULL else 1000)]
     text = "\n".join(every) + "\n"
     requested = [(at, line) for at, line in enumerate(every, 1) if line[0] not in "+-"]
     theirs = responses(

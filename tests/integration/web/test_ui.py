@@ -14,6 +14,7 @@ from tests.benchmarks import large_state
 from tests.harness import consumers, groups, http_api, timing
 from tests.harness.cluster import Cluster
 from tests.harness.programs import ROOT, ROSTERCTL, ROSTERD
+from tests.harness.timing import IS_FULL
 from tests.integration.web.browser import Browser
 
 pytestmark = pytest.mark.slow
@@ -383,10 +384,10 @@ class Visit:
             assert logged["entry"]["source"] != "security", logged
 
 
-def test_all_views(short):
+def test_all_views():
     PICTURES.mkdir(parents=True, exist_ok=True)
     with contextlib.ExitStack() as stack:
-        visit = Visit(stack, 2000 if short else 50_000)
+        visit = Visit(stack, 50_000 if IS_FULL else 2000)
         for step in (
             visit.groups_are_listed_and_filtered,
             visit.shards_move_when_a_worker_is_killed,

@@ -7,6 +7,7 @@ be lost. Clients that cannot follow a coordinator (docs/reference/clients.md) ma
 import time
 
 from tests.compatibility.clients import clients
+from tests.harness.timing import IS_FULL
 from tests.integration.gateway import readers
 from tests.integration.gateway.testbed import expect
 
@@ -23,7 +24,7 @@ def install(options):
         options.clients
         or [
             client.name
-            for client in (clients.USUAL if options.short else clients.EVERY)
+            for client in (clients.EVERY if IS_FULL else clients.USUAL)
             if client not in (clients.KAFKA_TOOLS, clients.MIGRATION)
         ]
     )

@@ -9,6 +9,7 @@ import pytest
 
 from tests.harness import brokers
 from tests.harness.programs import BUILD
+from tests.harness.timing import IS_FULL
 
 pytestmark = pytest.mark.slow
 
@@ -20,10 +21,10 @@ def write_names(path, seed, count):
     path.write_bytes(subprocess.check_output(command))
 
 
-def test_names_equal_those_of_java(short, tmp_path):
+def test_names_equal_those_of_java(tmp_path):
     brokers.install()
     if os.environ.get("BLESS"):
         write_names(HERE / "names.txt", "1", 100)
     table = tmp_path / "table"
-    write_names(table, os.environ.get("ROSTER_SEED", "1"), 1000 if short else 100_000)
+    write_names(table, os.environ.get("ROSTER_SEED", "1"), 100_000 if IS_FULL else 1000)
     subprocess.run([BUILD / "tests/unit/server/net/tls/compare_names", table], check=True)
