@@ -214,7 +214,7 @@ class Demo:
         until(
             self.cluster,
             lambda: self.ask("topics/bots/shards", {"create": SHARDS}),
-            "The cluster makes no shards.",
+            "Could not create the shards.",
         )
         victim, survivor = (self.start(self.worker(f"worker-{i}")) for i in (1, 2))
         print("\nTwo workers share four shards, and save their offsets.")
@@ -284,7 +284,7 @@ class Demo:
         self.cluster.restart(dead)
         print(
             f"\nWatch {self.page()}/#view=group&group=crew while you start and kill another"
-            f" worker:\n\n  {shlex.join(self.worker('mine'))}\n\nCtrl-C ends the cluster."
+            f" worker:\n\n  {shlex.join(self.worker('mine'))}\n\nCtrl-C stops the cluster."
         )
         with contextlib.suppress(KeyboardInterrupt):
             signal.pause()

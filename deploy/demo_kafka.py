@@ -74,11 +74,11 @@ class Tutorial:
             if re.search(wanted, output):
                 return [output]
             if not is_repeated:
-                raise SystemExit(f"{output}\nThis is not what the command should print.")
+                raise SystemExit(f"{output}\nUnexpected output.")
             return None
 
         print(f"\n$ {command}")
-        (output,) = until(self.cluster, attempt, "It does not print what it should.")
+        (output,) = until(self.cluster, attempt, "Unexpected output.")
         for line in output.splitlines():
             if line.strip() and "KIP-848" not in line:  # the consumer advertises the new protocol
                 print(f"  {line.rstrip()}")
@@ -103,8 +103,8 @@ class Tutorial:
 
     def stay(self):
         print(
-            f"\nWatch http://127.0.0.1:{self.cluster.admin_ports[1]}, and go on in another shell"
-            f" after\n\n  . {self.profile}\n\nCtrl-C ends Kafka and the nodes."
+            f"\nWatch http://127.0.0.1:{self.cluster.admin_ports[1]}, and continue in another shell"
+            f" after\n\n  . {self.profile}\n\nCtrl-C stops Kafka and the nodes."
         )
         with contextlib.suppress(KeyboardInterrupt):
             signal.pause()

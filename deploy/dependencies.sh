@@ -2,7 +2,7 @@
 # What a build needs on this system, for bash scripts that run in the root of the tree. Sets the
 # package lists build_tools and build_libraries, and raft_source, which is empty if a package is used.
 if ! mkdir -p .build 2>/dev/null || [ ! -w .build ]; then
-    echo "$PWD/.build cannot be written to: use a clone of your own." >&2
+    echo "$PWD/.build is not writable: use your own clone." >&2
     exit 1
 fi
 

@@ -117,10 +117,11 @@ void raftlog_clocks_tick(struct raftlog *log)
     bool is_suspect = wall_clock_has_majority(&clock) && !wall_clock_is_trusted(&clock);
     if (is_suspect != log->is_clock_suspect) {
         log->is_clock_suspect = is_suspect;
-        report_log(&log->report, is_suspect ? RAFTLOG_ERROR : RAFTLOG_INFO,
-                   "%s known=%zu median_ahead_ms=%" PRId64 "%s",
-                   is_suspect ? "raftlog_clocks_disagree" : "raftlog_clocks_agree",
-                   clock.known_count, wall_clock_median_ms(&clock),
-                   is_suspect ? ": nothing expires by time until the nodes' clocks are set" : "");
+        report_log(
+            &log->report, is_suspect ? RAFTLOG_ERROR : RAFTLOG_INFO,
+            "%s known=%zu median_ahead_ms=%" PRId64 "%s",
+            is_suspect ? "raftlog_clocks_disagree" : "raftlog_clocks_agree", clock.known_count,
+            wall_clock_median_ms(&clock),
+            is_suspect ? ": expiry is suspended until the nodes' clocks are synchronized" : "");
     }
 }

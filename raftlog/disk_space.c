@@ -48,8 +48,8 @@ void raftlog_disk_space_tick(struct raftlog *log)
         log->is_disk_low = true;
         report_log(&log->report, RAFTLOG_ERROR,
                    "raftlog_disk_low dir=%s free_bytes=%" PRIu64 " min_bytes=%" PRIu64
-                   ": make room on this disk; until then this node accepts no proposals and does "
-                   "not lead if another one can",
+                   ": free up disk space; until then this node accepts no proposals and does not "
+                   "lead if another one can",
                    log->data.raft_dir, free_bytes, min_bytes);
     } else if (log->is_disk_low && free_bytes >= min_bytes + min_bytes / RECOVERY_PART) {
         log->is_disk_low = false;

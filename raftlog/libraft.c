@@ -19,7 +19,7 @@ const char *raftlog_libraft_advice(const struct raftlog *log, int error, const c
         return raftlog_recovery_hint(log->epoch.count);
     }
     return "keep the data directory; check its permissions, its disk, and the limits on memory and "
-           "open files, then start the node again";
+           "open files, then restart the node";
 }
 
 void raftlog_libraft_log_fallback(struct raftlog *log)
@@ -38,7 +38,7 @@ bool raftlog_libraft_open(struct raftlog *log, char *message, size_t len)
 {
     int rv = raft_uv_init(&log->io, log->loop, log->data.raft_dir, &log->transport.raft);
     if (rv != 0) {
-        snprintf(message, len, "cannot use %s: %s (%s); check this disk, then start the node again",
+        snprintf(message, len, "cannot use %s: %s (%s); check this disk, then restart the node",
                  log->data.raft_dir, raft_strerror(rv), log->io.errmsg);
         return false;
     }

@@ -286,7 +286,7 @@ bool raftlog_network_open(struct raftlog *log, char *message, size_t len)
     int rv = peer_listener_open(&log->listener, log->loop, log->options.bind_host, self->port);
     if (rv != 0) {
         snprintf(message, len,
-                 "cannot listen for the other nodes on %s port %u: %s; end the process that uses "
+                 "cannot listen for the other nodes on %s port %u: %s; stop the process that uses "
                  "this port, or correct this node's address in the configuration",
                  log->options.bind_host == NULL ? "any address" : log->options.bind_host,
                  (unsigned)self->port, uv_strerror(rv));

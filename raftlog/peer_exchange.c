@@ -183,7 +183,7 @@ static void record_protection(struct raftlog *log,
         report_log(
             &log->report, RAFTLOG_WARN,
             "raftlog_peer_not_encrypted node=%" PRIu64
-            ": anyone on the network path can read and change the log, also the keys of users; "
+            ": anyone on the network path can read and change the log, including user credentials; "
             "set peer.tls=prefer",
             peer->id);
     }
@@ -278,9 +278,8 @@ static void compare_hashes(struct raftlog *log, uint64_t peer_id, const struct p
                 report_fatal(
                     &log->report,
                     "raftlog_state_diverged index=%" PRIu64
-                    " dir=%s: this node's state "
-                    "differs from that of the others, which agree; keep its data directory "
-                    "for analysis, then remove it, the node rejoins by itself",
+                    " dir=%s: this node's state differs from that of the others, which agree; keep "
+                    "its data directory for analysis, then remove it so that the node rejoins",
                     theirs->index, log->data.dir);
         }
     }

@@ -92,8 +92,7 @@ static int run_action(enum config_action action, const struct buf *errors)
 static void format_audit_log_error(const struct config *config, char *message, size_t message_len)
 {
     snprintf(message, message_len,
-             "audit.log.file=%s cannot be opened: %s; create its directory, and let the node "
-             "write there",
+             "audit.log.file=%s cannot be opened: %s; create its directory, and make it writable",
              config->audit_log_file, strerror(errno));
 }
 
@@ -103,8 +102,8 @@ static void warn_of_backups(const struct config *config)
     int error = config->backup_dir[0] == '\0' ? 0 : backup_dir_check(config);
     if (error != 0) {
         fprintf(stderr,
-                "warning: backups to backup.dir=%s will fail: %s; create the directory, and let "
-                "the node write there\n",
+                "warning: backups to backup.dir=%s will fail: %s; create the directory, and make "
+                "it writable\n",
                 config->backup_dir, strerror(error));
     }
 }

@@ -62,7 +62,7 @@ static void on_transferred(void *ctx, bool transferred)
 void shutdown_begin(struct server *server)
 {
     if (server->stop_phase != STOP_RUNNING) {
-        log_event(LOG_LEVEL_WARN, "stopped_at_once reason=\"a second signal came\"");
+        log_event(LOG_LEVEL_WARN, "stopped_at_once reason=\"received a second signal\"");
         _exit(1);
     }
     log_event(LOG_LEVEL_INFO, "stopping connections=%zu delayed=%zu", server->conns.count,
@@ -213,7 +213,7 @@ void shutdown_advance(struct server *server)
         case STOP_CLOSING:
             if (is_due) {
                 log_event(LOG_LEVEL_ERROR,
-                          "stop_timeout effect=\"the process ends without closing the log\"");
+                          "stop_timeout effect=\"the process exits without closing the log\"");
                 _exit(1);
             }
             break;

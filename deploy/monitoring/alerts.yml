@@ -10,7 +10,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No node of {{ $labels.job }} leads, so commits and heartbeats fail."
+          summary: "{{ $labels.job }} has no leader, so commits and heartbeats fail."
 
       - alert: RosterNodeNotScraped
         expr: up == 0 and on (job, namespace, instance) last_over_time(roster_leading[1d])
@@ -33,7 +33,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} runs, but lacks the cluster's state or a vote."
+          summary: "{{ $labels.instance }} is running, but has not caught up or cannot vote."
 
       - alert: RosterLeaderChangesOften
         expr: max by (job, namespace) (increase(roster_leader_changes_total[15m])) > 6
@@ -116,7 +116,7 @@ groups:
         expr: increase(roster_audit_lost_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} loses lines of its audit log."
+          summary: "{{ $labels.instance }} is dropping audit log lines."
 
       - alert: RosterLimitNear
         expr: max by (job, namespace, limit) (roster_limit_used / roster_limit_max) > 0.8
@@ -171,7 +171,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The rebalance of group {{ $labels.group }} does not end."
+          summary: "The rebalance of group {{ $labels.group }} is stuck."
 
       # The 2m windows bridge the time that a new leader needs to make a finding again.
       - alert: RosterGroupStalled
@@ -201,7 +201,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} has shards that nobody works on."
+          summary: "Group {{ $labels.group }} has shards without an owner."
           description: "Run: rosterctl group doctor {{ $labels.group }}"
 
       - alert: RosterGroupDegraded
@@ -233,7 +233,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not reach Kafka's broker {{ $labels.broker }}."
+          summary: "{{ $labels.instance }} cannot reach Kafka's broker {{ $labels.broker }}."
 
       - alert: RosterTopicsHidden
         expr: max by (job, namespace) (roster_kafka_hidden_topics) > 0
@@ -247,7 +247,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Kafka lacks offsets that were committed long ago."
+          summary: "Mirroring of offsets to Kafka is lagging."
 
       - alert: RosterGatewayBypassed
         expr: max by (job, namespace) (roster_kafka_groups_bypassing) > 0

@@ -16,7 +16,7 @@ import traceback
 
 PERIOD_S = 0.05
 ASK_S = 5.0
-DAMAGED = "remove this node's data directory, it rejoins by itself"
+DAMAGED = "remove this node's data directory so that it rejoins"
 
 
 class Watch:

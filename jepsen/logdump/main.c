@@ -103,7 +103,7 @@ static bool restore(struct dump *dump)
     if (!log_snapshot_decode(log->snapshot, &header, &bytes)) {
         why = "it is damaged or of a newer release";
     } else if (state_restore(dump->state, buf_span(&bytes)) != 0) {
-        why = "its content is not a state";
+        why = "its content is not a valid state";
     } else if (state_totals(dump->state)->hash != header.state_hash) {
         why = "the restored state has another hash than the one that was saved";
     }

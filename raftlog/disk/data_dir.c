@@ -109,10 +109,10 @@ static bool check_identity(struct data_dir *data,
     }
     int format = 0;
     if (sscanf(found, "roster raftlog format=%d ", &format) == 1 && format > DATA_DIR_FORMAT) {
-        snprintf(
-            message, message_len,
-            "%s was written by a newer release (format %d, this one knows %d): use that release",
-            data->dir, format, DATA_DIR_FORMAT);
+        snprintf(message, message_len,
+                 "%s was written by a newer release (format %d, this one supports %d): use that "
+                 "release",
+                 data->dir, format, DATA_DIR_FORMAT);
         return false;
     }
     identity_line(data, "", ours);

@@ -10,23 +10,24 @@ static const char *advice(int error)
     switch (error) {
         case -EACCES:
         case -EPERM:
-            return "give the data directory to the user that runs this node";
+            return "make the user that runs this node the owner of the data directory";
         case -EROFS:
-            return "mount the file system so that it can be written to";
+            return "remount the file system read-write";
         case -ENOSPC:
         case -EDQUOT:
-            return "make room on this disk";
+            return "free up disk space";
         case -EMFILE:
         case -ENFILE:
-            return "raise the limit on open files";
+            return "raise the open file limit";
         case -ENOMEM:
             return "give this node more memory";
         case -ENOENT:
-            return "create the directory above it";
+            return "create the parent directory";
         case -ENOTDIR:
-            return "a file is in the way; move it, or choose another data directory";
+            return "part of the path is not a directory; move that file, or choose another data "
+                   "directory";
         default:
-            return "check this disk, then start the node again";
+            return "check this disk, then restart the node";
     }
 }
 

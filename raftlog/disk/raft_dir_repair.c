@@ -195,15 +195,15 @@ static int close_file(struct repair *r, const struct segment *segment, unsigned 
     if (dir >= 0) {
         close(dir);
     }
-    return set_result(
-        r, segment->name,
-        "closed: the disk had failed when it was to be closed, and the log went on without it", rv);
+    return set_result(r, segment->name,
+                      "closed: a disk failure had left it open, and the log continued without it",
+                      rv);
 }
 
 /* ---- Diagnosis ---- */
 
 static const char is_stale[] =
-    "removed: the disk had failed when it was to be closed, and other files hold its entries";
+    "removed: a disk failure had left it open, and other files hold its entries";
 
 /* If open segments hold just the entries that are missing before the closed segment [next], closes
  * the first of them. The next call closes the next one. */

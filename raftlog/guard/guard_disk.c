@@ -94,7 +94,7 @@ void guard_disk_tick(struct guard *guard)
     bool has_write = guard->appends != 0 || guard->waiting != NULL;
     guard->append_ticks = has_write ? guard->append_ticks + 1 : 0;
     if (guard->append_ticks > GUARD_APPEND_TICKS_MAX) {
-        guard_stop(guard, "a write to the log does not complete");
+        guard_stop(guard, "a write to the log is stalled");
     }
     bool is_truncating = guard->truncating != 0 && guard->appends == 0;
     guard->truncate_ticks = is_truncating ? guard->truncate_ticks + 1 : 0;
@@ -105,7 +105,7 @@ void guard_disk_tick(struct guard *guard)
     bool has_snapshot = guard->puts != 0 || guard->raft->snapshot.pending.term != 0;
     guard->put_ticks = has_snapshot ? guard->put_ticks + 1 : 0;
     if (guard->put_ticks > GUARD_SNAPSHOT_TICKS_MAX) {
-        guard_stop(guard, "writing a snapshot does not complete");
+        guard_stop(guard, "writing a snapshot is stalled");
     }
 }
 

@@ -70,7 +70,7 @@ static int write_append(struct guard *guard, const struct guard_write *write)
 static int write_truncation(struct guard *guard, raft_index index)
 {
     if (guard->puts != 0) {
-        guard_stop(guard, "the log was to be truncated while a snapshot is written");
+        guard_stop(guard, "log truncation was requested during a snapshot write");
     }
     const struct guard_events *events = guard->events;
     /* Recorded first, so that the next start can finish an interrupted truncation: L8 (torn

@@ -44,7 +44,7 @@ static void save(struct raftlog *log, const struct config_epoch *epoch)
     if (rv != 0) {
         report_fatal(&log->report,
                      "raftlog_config_epoch_not_saved dir=%s error='%s': check this disk, then "
-                     "start the node again",
+                     "restart the node",
                      log->data.dir, uv_strerror(rv));
     }
 }

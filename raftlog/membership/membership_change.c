@@ -55,7 +55,7 @@ static bool make_list(struct plan *plan)
         }
         if (next->count >= change->nodes_max) {
             return set_outcome(plan, RAFTLOG_REJECTED,
-                               "A cluster has at most %zu nodes; three or five are usual.",
+                               "A cluster has at most %zu nodes; three or five are recommended.",
                                change->nodes_max);
         }
         config_epoch_add(next, &(struct config_epoch_node){.id = change->add[i]});
@@ -63,7 +63,7 @@ static bool make_list(struct plan *plan)
     if (next->count == 2 && epoch->count != 2 && !change->is_forced) {
         return set_outcome(
             plan, RAFTLOG_REJECTED,
-            "A cluster of two nodes stops when either of them fails. Make it three or five in "
+            "A cluster of two nodes stops when either of them fails. Go to three or five nodes in "
             "one change, replace a node, or force the change.");
     }
     return next->count > 0 || set_outcome(plan, RAFTLOG_REJECTED,
@@ -134,7 +134,7 @@ static bool check_disks(struct plan *plan)
         if (!peer->is_known && !is_removed(plan->change, peer->id) && !plan->change->is_forced) {
             return set_outcome(
                 plan, peer->is_down ? RAFTLOG_REJECTED : RAFTLOG_PENDING,
-                "The leader has not met node %" PRIu64
+                "The leader has never been in contact with node %" PRIu64
                 ", which would lose its vote. Start, replace or remove it first, or force "
                 "the change.",
                 peer->id);
@@ -148,24 +148,23 @@ static bool check_new_node(struct plan *plan, uint64_t id)
     const struct raftlog *log = plan->log;
     const struct peer *learner = peers_find(&log->learners, id);
     if (!log->has_control) {
-        return set_outcome(
-            plan, RAFTLOG_REJECTED,
-            "Node %" PRIu64
-            " has no port for peers. Start it again with all nodes in cluster.nodes, "
-            "cluster.nodes.strict=false and a peer.secret.file.",
-            log->options.node_id);
+        return set_outcome(plan, RAFTLOG_REJECTED,
+                           "Node %" PRIu64
+                           " has no peer port. Restart it with all nodes in cluster.nodes, "
+                           "cluster.nodes.strict=false and a peer.secret.file.",
+                           log->options.node_id);
     }
     if (learner == NULL || !raftlog_members_is_up(log, learner)) {
         return set_outcome(
             plan, RAFTLOG_PENDING,
             "Node %" PRIu64
             " has not asked to join, or cannot be reached. Start it with this cluster's cluster.id "
-            "and peer secret, and with itself and the present nodes in cluster.nodes.",
+            "and peer secret, and with itself and the current nodes in cluster.nodes.",
             id);
     }
     if (learner->is_disk_low) {
         return set_outcome(plan, RAFTLOG_REJECTED,
-                           "The disk of node %" PRIu64 " is nearly full. Make room on it.", id);
+                           "The disk of node %" PRIu64 " is nearly full. Free up disk space.", id);
     }
     /* A voter that is far behind cannot help to commit, so adding it would reduce the cluster's
      * fault tolerance (Raft thesis, section 4.2.1). */
@@ -195,18 +194,20 @@ static void decide(struct plan *plan)
     config_epoch_format_ids(&plan->next, ids);
     if (is_same && late == 0 && plan->next.count == 1) {
         set_outcome(plan, RAFTLOG_DONE,
-                    "Node %s is the only node. Its disk has the only copy that counts.", ids);
+                    "Node %s is the only node. Its disk has the only current copy.", ids);
     } else if (is_same && late == 0) {
         set_outcome(plan, RAFTLOG_DONE, "The nodes are %s.", ids);
     } else if (is_same && (log->epoch.number > 0 || !is_removed(plan->change, late))) {
         set_outcome(plan, RAFTLOG_PENDING,
-                    "Node %" PRIu64 " has not caught up yet. It must run and reach the others.",
+                    "Node %" PRIu64
+                    " has not caught up yet. It must be running and able to reach the others.",
                     late);
     } else if (check_majority(plan) && check_disks(plan) && check_new_nodes(plan)) {
         raftlog_epoch_close_begin(
             log, log->epoch.number == 0 && has_new_node(plan) ? &log->epoch : &plan->next);
         set_outcome(plan, RAFTLOG_PENDING,
-                    "The change is made when most of the nodes %s have the whole log.", ids);
+                    "The change takes effect when a majority of the nodes %s has the whole log.",
+                    ids);
     }
 }
 
@@ -219,7 +220,7 @@ enum raftlog_outcome raftlog_change(struct raftlog *log,
         .log = log, .change = change, .message = message, .message_len = message_len};
     if (!raftlog_epoch_close_may_begin(log)) {
         set_outcome(&plan, RAFTLOG_PENDING,
-                    "A change of the nodes or of the leader is in progress.");
+                    "A membership change or leadership transfer is in progress.");
     } else if (check_replaced(&plan) && make_list(&plan)) {
         decide(&plan);
     }

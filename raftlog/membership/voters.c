@@ -54,12 +54,12 @@ static const char *find_recovery_hint(const struct raftlog *log,
         /* A node that names only itself would form a new cluster if it lost its disk. */
         if (config_epoch_find(configured, epoch->nodes[i].id) == NULL &&
             ((epoch->number == 0 && is_strict) || configured->count == 1)) {
-            return "name the former ones again (rosterctl cluster remove takes a node out)";
+            return "restore the previous list (use rosterctl cluster remove to remove a node)";
         }
     }
     for (size_t i = 0; is_strict && i < configured->count; i++) {
         if (!config_epoch_knows(epoch, configured->nodes[i].id)) {
-            return "name the former ones again, or set cluster.nodes.strict=false and add the "
+            return "restore the previous list, or set cluster.nodes.strict=false and add the "
                    "others with rosterctl cluster add";
         }
     }
@@ -84,8 +84,8 @@ bool raftlog_voters_check_options(const struct raftlog *log, char *message, size
     } else if (strcmp(logged, named) != 0) {
         report_log(&log->report, RAFTLOG_WARN,
                    "raftlog_nodes_differ config_epoch=%" PRIu64
-                   " nodes=%s configured=%s: only the nodes of the epoch count; correct "
-                   "cluster.nodes, or change the nodes with rosterctl cluster status",
+                   " nodes=%s configured=%s: the stored membership applies; correct cluster.nodes, "
+                   "or change the nodes with rosterctl cluster add or remove",
                    log->epoch.number, logged, named);
     }
     return recovery_hint == NULL;

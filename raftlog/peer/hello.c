@@ -18,26 +18,26 @@ static const struct {
     const char *text;
     const char *cause;
 } statuses[HELLO_STATUSES] = {
-    [HELLO_OK] = {"ok", "nothing is wrong"},
-    [HELLO_MALFORMED] = {"malformed", "the other side does not speak Roster's peer protocol"},
+    [HELLO_OK] = {"ok", "no error"},
+    [HELLO_MALFORMED] = {"malformed", "the remote side does not use Roster's peer protocol"},
     [HELLO_BAD_VERSION] = {"bad-version", "the releases of the two nodes are incompatible"},
     [HELLO_BAD_PROOF] = {"bad-proof",
-                         "the files peer.secret.file of the two nodes differ; each must have the "
-                         "first secret of the other"},
+                         "peer.secret.file differs between the two nodes; each must have the first "
+                         "secret of the other"},
     [HELLO_WRONG_CLUSTER] = {"wrong-cluster", "the nodes have different values of cluster.id"},
-    [HELLO_WRONG_CONFIG] = {"wrong-config", "the nodes name different ids in cluster.nodes"},
-    [HELLO_UNKNOWN_NODE] = {"unknown-node", "the nodes name different ids in cluster.nodes"},
+    [HELLO_WRONG_CONFIG] = {"wrong-config", "the nodes list different ids in cluster.nodes"},
+    [HELLO_UNKNOWN_NODE] = {"unknown-node", "the nodes list different ids in cluster.nodes"},
     [HELLO_WRONG_NODE] = {"wrong-node",
-                          "the node at the address that was called has another node.id than "
-                          "cluster.nodes says; correct one of the two"},
+                          "the node.id of the node at this address does not match cluster.nodes; "
+                          "correct one of the two"},
     [HELLO_ID_TAKEN] = {"id-taken",
-                        "two nodes that run have the same node.id; stop the one that is a clone "
-                        "or belongs elsewhere, or give it its own id and an empty data.dir"},
+                        "two running nodes have the same node.id; stop the one that is a clone or "
+                        "belongs elsewhere, or give it its own id and an empty data.dir"},
     [HELLO_OTHER_CLUSTER] =
         {"other-cluster",
          "the data directories of the two nodes come from different clusters with the same "
-         "cluster.id; check cluster.nodes, then give the node that does not belong its right "
-         "volume, or move its data.dir aside so that it joins with an empty one"},
+         "cluster.id; check cluster.nodes, then attach the correct volume to the foreign node, or "
+         "move its data.dir aside so that it joins with an empty one"},
     [HELLO_NO_TLS] =
         {"no-tls",
          "one node has peer.tls=require, and the other offers no TLS; set peer.tls=prefer"},
@@ -47,12 +47,13 @@ static const struct {
          "peer.ssl.keystore.location there, or peer.tls=prefer on the first"},
     [HELLO_BAD_TLS] = {"bad-tls",
                        "each node's peer.ssl.keystore.location needs a certificate that is valid "
-                       "now, for servers and for clients, names the node's host of cluster.nodes, "
-                       "and is signed by a CA in the other's peer.ssl.truststore.location"},
+                       "now, for servers and for clients, matches the node's host in "
+                       "cluster.nodes, and is signed by a CA in the other's "
+                       "peer.ssl.truststore.location"},
     [HELLO_WRONG_NAME] =
         {"wrong-name",
-         "the certificate of the connecting node does not name its host of cluster.nodes; "
-         "give it one with that host among the subject alternative names"},
+         "the certificate of the connecting node does not match its host in cluster.nodes; add "
+         "that host to the subject alternative names"},
 };
 
 const char *hello_status_text(enum hello_status status)

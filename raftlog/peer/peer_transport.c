@@ -88,7 +88,7 @@ static uv_stream_t *start_pump(struct peer_transport *transport,
                                  result->leftover, &far, on_pump_ended, pump);
     if (pump->pump == NULL) {
         free(pump);
-        transport->ended(transport->ctx, node_id, PEER_MESSAGE_OK, "no descriptor left");
+        transport->ended(transport->ctx, node_id, PEER_MESSAGE_OK, "out of file descriptors");
         return NULL;
     }
     pump->next = transport->pumps;

@@ -150,7 +150,7 @@ static void on_searched(uv_work_t *work, int status)
     } else {
         report_fatal(&log->report,
                      "raftlog_entry_read_failed dir=%s first=%llu error='%s': another node needs "
-                     "entries that cannot be read; check this disk, then start the node again",
+                     "entries that cannot be read; check this disk, then restart the node",
                      log->data.raft_dir, entry_read->first, strerror(-entry_read->result));
     }
     release(entry_read);

@@ -283,13 +283,13 @@ static const char *restore(struct fsm *fsm, struct span snapshot)
         fsm_unpack_ahead(fsm, snapshot);
     }
     if (ahead->stored.len == 0) {
-        return log_snapshot_is_newer(snapshot) ? "a newer release has written it" : damaged;
+        return log_snapshot_is_newer(snapshot) ? "it was written by a newer release" : damaged;
     }
     if (events->restore(fsm->report->ctx, buf_span(&ahead->state)) != 0) {
-        return "its content is not a state";
+        return "its content is not a valid state";
     }
     if (events->state_hash(fsm->report->ctx) != ahead->header.state_hash) {
-        return "the restored state has another hash than the one that was saved";
+        return "the hash of the restored state does not match the saved one";
     }
     fsm->index = ahead->header.index;
     fsm->stamp_ms = ahead->header.stamp_ms;

@@ -177,7 +177,7 @@ enum raftlog_outcome raftlog_transfer_to(struct raftlog *log,
     const char *text;
     if (!raftlog_epoch_close_may_begin(log)) {
         outcome = RAFTLOG_PENDING;
-        text = "waits for a change that is in progress";
+        text = "is waiting for a change that is in progress";
     } else if (node_id == log->options.node_id) {
         outcome = RAFTLOG_DONE;
         text = "leads";
@@ -186,7 +186,7 @@ enum raftlog_outcome raftlog_transfer_to(struct raftlog *log,
     } else if (peer->is_down) {
         text = "is down. Start it, or choose another one";
     } else if (peer->is_disk_low) {
-        text = "has a disk that is nearly full. Make room, or choose another one";
+        text = "has a disk that is nearly full. Free up space, or choose another one";
     } else {
         outcome = RAFTLOG_PENDING;
         text = "becomes the leader when it has the whole log";

@@ -25,7 +25,7 @@ static void on_rejoined(void *ctx)
     if (rv != 0) {
         report_fatal(&log->report,
                      "raftlog_marker_failed dir=%s error='%s': this node has caught up and cannot "
-                     "write that to the file voter; check this disk, then start the node again",
+                     "write that to the file voter; check this disk, then restart the node",
                      log->data.dir, uv_strerror(rv));
     }
     log->startup.join_state = HELLO_VOTER;

@@ -98,8 +98,8 @@ static void submit(struct raftlog *log)
     int rv = raft_apply(&log->raft, &submission->request, &buffer, 1, on_applied);
     if (rv != 0) {
         report_fatal(&log->report,
-                     "raftlog_submit_failed error='%s': libraft rejected a proposal; start the "
-                     "node again",
+                     "raftlog_submit_failed error='%s': libraft rejected a proposal; restart the "
+                     "node",
                      raft_strerror(rv));
     }
     guard_poll(&log->guard); /* a node that is alone may have committed already */

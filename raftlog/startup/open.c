@@ -67,8 +67,8 @@ static void on_second(uv_timer_t *timer)
     struct raftlog *log = timer->data;
     if (log->is_started && unclosed_segment_tick(&log->unclosed, log->data.raft_dir)) {
         report_fatal(&log->report,
-                     "raftlog_file_not_closed dir=%s file=%s: the disk failed when it was to be "
-                     "closed; a restart repairs it",
+                     "raftlog_file_not_closed dir=%s file=%s: the disk failed while closing it; a "
+                     "restart repairs it",
                      log->data.raft_dir, log->unclosed.file);
     }
     raftlog_libraft_log_fallback(log);

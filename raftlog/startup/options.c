@@ -93,7 +93,7 @@ const char *options_check(const struct raftlog_options *options)
 
 const char *raftlog_recovery_hint(size_t peers_count)
 {
-    return peers_count > 1 ? "remove this node's data directory, it rejoins by itself (but keep it "
-                             "if the cluster has no other member)"
+    return peers_count > 1 ? "remove this node's data directory so that it rejoins (but keep it if "
+                             "the cluster has no other member)"
                            : "no other node has a copy of the lost data: restore a backup";
 }

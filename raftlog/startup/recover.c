@@ -199,15 +199,14 @@ static bool finish_truncation(struct raftlog *log, char *message, size_t len)
     if (removed > 0) {
         report_log(&log->report, RAFTLOG_WARN,
                    "raftlog_truncation_finished dir=%s index=%" PRIu64
-                   " files=%d: this node ended while it removed entries that were never committed",
+                   " files=%d: this node stopped while removing entries that were never committed",
                    log->data.raft_dir, index, removed);
     }
     rv = removed < 0 ? removed : rv;
     rv = rv == 0 && index != 0 ? truncation_record(&log->truncation, 0) : rv;
-    return rv == 0 ||
-           disk_error_format(message, len, rv,
-                             "cannot finish the truncation that is noted in %s/truncation",
-                             log->data.dir);
+    return rv == 0 || disk_error_format(message, len, rv,
+                                        "cannot finish the truncation recorded in %s/truncation",
+                                        log->data.dir);
 }
 
 static bool repair(struct raftlog *log, char *message, size_t len)

@@ -117,7 +117,7 @@ static void log_wait(struct raftlog *log)
     report_log(&log->report, RAFTLOG_INFO, "raftlog_waiting join_state=%s peers=%s%s",
                join_state_texts[log->startup.join_state], others,
                raftlog_awaits_initial_snapshot(log)
-                   ? ": cluster.id names a backup; send it with rosterctl backup restore"
+                   ? ": cluster.id names a backup; upload it with rosterctl backup restore"
                    : "");
 }
 
@@ -152,8 +152,7 @@ static bool bootstrap(struct raftlog *log, char *message, size_t len)
     if (rv != 0) {
         snprintf(
             message, len,
-            "cannot write the first entry to %s: %s (%s); check this disk, then start the node "
-            "again",
+            "cannot write the first entry to %s: %s (%s); check this disk, then restart the node",
             log->data.raft_dir, raft_strerror(rv), log->io.errmsg);
         return false;
     }
@@ -241,7 +240,7 @@ static bool take_term(struct raftlog *log, uint64_t term, char *message, size_t 
     int rv = log->io.set_term(&log->io, term);
     if (rv != 0) {
         snprintf(message, len,
-                 "cannot write the term to %s: %s; check this disk, then start the node again",
+                 "cannot write the term to %s: %s; check this disk, then restart the node",
                  log->data.raft_dir, log->io.errmsg);
         return false;
     }

@@ -52,8 +52,8 @@ bool admin_open(struct admin *admin,
     int64_t connections_max = server_admin_descriptors(config);
     if (connections_max < config->admin_connections_max) {
         log_event(LOG_LEVEL_INFO,
-                  "limit_lowered key=admin.max.connections limit=%lld reason=\"the limit on open "
-                  "files leaves few beside max.connections\"",
+                  "limit_lowered key=admin.max.connections limit=%lld reason=\"max.connections "
+                  "uses most of the open file limit\"",
                   (long long)connections_max);
     }
     const struct port_options options = {

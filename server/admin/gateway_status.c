@@ -194,10 +194,8 @@ void gateway_status_forget_respond(struct exchange *exchange, const void *respon
     if (result->error == KAFKA_NONE) {
         respond_no_content(exchange);
     } else if (result->error == KAFKA_INCONSISTENT_CLUSTER_ID) {
-        respond_error(
-            exchange, 404, result->error,
-            "Roster knows no Kafka cluster with this id. rosterctl gateway status shows the one "
-            "that it knows.");
+        respond_error(exchange, 404, result->error,
+                      "Unknown Kafka cluster id. rosterctl gateway status shows the stored id.");
     } else {
         reject_with_error(exchange, result->error, result->text);
     }

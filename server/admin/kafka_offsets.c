@@ -63,7 +63,7 @@ void kafka_offsets_begin(struct exchange *exchange,
         offset_query_free(query);
         exchange->retry_later = true;
         respond_error(exchange, 503, KAFKA_THROTTLING_QUOTA_EXCEEDED,
-                      "%d other requests wait for Kafka's offsets. Try again.",
+                      "%d other requests are waiting for Kafka's offsets. Try again.",
                       ADMIN_OFFSET_LOOKUPS);
         return;
     }

@@ -20,12 +20,12 @@ static const char text_plain[] = "text/plain; charset=utf-8";
 void probes_livez(struct exchange *exchange, const void *response)
 {
     (void)response;
-    respond_text(exchange, 200, text_plain, SPAN_LITERAL("live: the loop runs\n"));
+    respond_text(exchange, 200, text_plain, SPAN_LITERAL("live: the event loop is running\n"));
 }
 
 static void describe_leaderless(const struct server *server, char text[PROBES_TEXT_BYTES])
 {
-    const char *before = "this node knows of no leader, and does not hear these nodes:";
+    const char *before = "this node has no leader, and cannot reach these nodes:";
     size_t at = 0;
     struct raftlog_node nodes[RAFTLOG_NODES_MAX];
     for (size_t i = 0, count = raftlog_nodes(server->driver.log, nodes); i < count; i++) {
@@ -37,7 +37,7 @@ static void describe_leaderless(const struct server *server, char text[PROBES_TE
         }
     }
     if (at == 0) {
-        snprintf(text, PROBES_TEXT_BYTES, "this node knows of no leader");
+        snprintf(text, PROBES_TEXT_BYTES, "this node has no leader");
     }
 }
 
@@ -45,7 +45,7 @@ bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES])
 {
     const struct driver *driver = &server->driver;
     if (server->stop_phase != STOP_RUNNING) { /* Its log may be closed already. */
-        snprintf(text, PROBES_TEXT_BYTES, "this node is about to stop");
+        snprintf(text, PROBES_TEXT_BYTES, "this node is shutting down");
         return false;
     }
     struct raftlog_stats stats = {0};
@@ -54,7 +54,7 @@ bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES])
     if (raftlog_awaits_initial_snapshot(driver->log)) {
         why_not = "this node has no data yet; if no other node has, run rosterctl backup restore";
     } else if (!stats.is_member) {
-        why_not = "this node does not belong to the cluster; rosterctl cluster add takes it in";
+        why_not = "this node does not belong to the cluster; add it with rosterctl cluster add";
     } else if (stats.rejoining) {
         why_not = "this node has lost its data and is catching up";
     } else if (driver->leader_id == 0) {
@@ -65,7 +65,8 @@ bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES])
     } else if (!driver_has_caught_up(driver)) {
         why_not = "this node has started and has not applied the whole log yet";
     }
-    const char *role = driver_is_leading(driver) ? "this node leads" : "this node follows";
+    const char *role =
+        driver_is_leading(driver) ? "this node is the leader" : "this node is a follower";
     snprintf(text, PROBES_TEXT_BYTES, "%s", why_not != NULL ? why_not : role);
     return why_not == NULL;
 }

@@ -42,8 +42,7 @@ void web_respond(struct exchange *exchange, const void *response)
             return;
         }
     }
-    respond_error(exchange, 404, KAFKA_INVALID_REQUEST,
-                  "The web page has no such file. It begins at /.");
+    respond_error(exchange, 404, KAFKA_INVALID_REQUEST, "File not found. The web UI is at /.");
 }
 
 /* Made by the build (http/embed.cmake). */

@@ -14,7 +14,7 @@
 #include "server/auth/scram_keys.h"
 #include "server/config/endpoint.h"
 
-#define FORMS "write NAME:PASSWORD, or SCRAM-SHA-256=[name=NAME,password=PASSWORD]"
+#define FORMS "expected NAME:PASSWORD, or SCRAM-SHA-256=[name=NAME,password=PASSWORD]"
 
 /* What a line says. */
 struct entry {
@@ -50,7 +50,7 @@ static const char *read_fields(struct span rest, struct entry *entry)
         }
         if (i == count) {
             return "the fields are name, password, iterations, salt and saltedpassword, and a "
-                   "value has no comma";
+                   "value must not contain a comma";
         }
         bool is_quoted = text.len >= 2 && text.data[0] == '"' && text.data[text.len - 1] == '"';
         *fields[i].value = is_quoted ? span_of(text.data + 1, text.len - 2) : text;
@@ -96,7 +96,7 @@ static const char *make_keys(struct loader *loader,
 {
     if (span_is_null(entry->salted_password)) {
         if (entry->password.len == 0 || entry->password.len > LOGIN_PASSWORD_BYTES) {
-            return "a password has 1 to 1024 bytes";
+            return "a password must be 1 to 1024 bytes long";
         }
         scram_keys_from_password(keys, entry->password);
         return NULL;
@@ -104,7 +104,8 @@ static const char *make_keys(struct loader *loader,
     struct span salted = decode(loader, entry->salted_password);
     if (salted.len != user_key_bytes(keys->mechanism) || span_is_null(entry->salt) ||
         !span_is_null(entry->password)) {
-        return "saltedpassword is as long as the hash, in base64; it needs salt and no password";
+        return "saltedpassword must be base64 of the hash's length; it requires salt and excludes "
+               "password";
     }
     scram_keys_from_salted(keys, salted);
     return NULL;
@@ -114,7 +115,7 @@ static const char *add(struct loader *loader, const struct entry *entry, int8_t 
 {
     struct change_users_request *request = loader->request;
     if (!user_name_is_legal(entry->name)) {
-        return "a user cannot have this name";
+        return "invalid user name";
     }
     if (request->count == LOGIN_BOOTSTRAP_CREDENTIALS) {
         return "the file has too many users; add further ones with rosterctl user add";
@@ -169,7 +170,7 @@ static const char *load(const char *path, uint8_t *bytes, struct span *text)
     }
     *text = span_of(bytes, (size_t)len);
     if ((status.st_mode & (S_IWGRP | S_IRWXO)) != 0) {
-        return "other users may use it; run chmod 600 on it";
+        return "it is accessible to other users; run chmod 600 on it";
     }
     return len > LOGIN_BOOTSTRAP_FILE_BYTES ? "it is too long" : NULL;
 }
@@ -196,7 +197,7 @@ bool bootstrap_file_read(const char *path,
     OPENSSL_cleanse(bytes, sizeof bytes);
     buf_close(&loader.bytes);
     if (error == NULL && request->count == 0) {
-        error = "it names no user; " FORMS;
+        error = "it contains no users; " FORMS;
     }
     if (error != NULL) {
         snprintf(message, message_len, "scram.bootstrap.file: %s%s: %s", path, where, error);

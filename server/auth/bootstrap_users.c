@@ -41,13 +41,13 @@ static void on_responded(struct request *req, const void *response)
     int16_t error = ((const struct alter_users_response *)response)->results[0].error_code;
     bootstrap->next_ms = bootstrap->began_ms + RETRY_MS;
     if (error != KAFKA_NONE) {
-        log_event(LOG_LEVEL_WARN, "bootstrap_users_not_set error=%s effect=\"tries again\"",
+        log_event(LOG_LEVEL_WARN, "bootstrap_users_not_set error=%s effect=\"retrying\"",
                   kafka_error_name(error));
     } else if (bootstrap->overwrites) {
         bootstrap->overwrites = false;
         log_event(LOG_LEVEL_WARN,
-                  "bootstrap_users_overwritten remedy=\"take scram.bootstrap.overwrite out of the "
-                  "configuration, or each start sets these passwords again\"");
+                  "bootstrap_users_overwritten hint=\"remove scram.bootstrap.overwrite from the "
+                  "configuration, or each start resets these passwords\"");
     }
 }
 

@@ -44,7 +44,7 @@ bool download_prepare(struct download *download)
         !find(library, "curl_easy_cleanup", &curl.cleanup) ||
         curl.global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
         snprintf(download->why, sizeof download->why,
-                 LIBRARY " cannot be loaded; install libcurl4, or name a file");
+                 LIBRARY " cannot be loaded; install libcurl4, or use a file");
         return false;
     }
     return true;
@@ -88,7 +88,7 @@ static int is_cancelled(void *ctx, curl_off_t a, curl_off_t b, curl_off_t c, cur
 /* It follows no redirection, which could lead from https to http. */
 static bool read_http(struct download *download)
 {
-    char error[CURL_ERROR_SIZE] = "libcurl has failed";
+    char error[CURL_ERROR_SIZE] = "libcurl failed";
     CURL *easy = curl.init();
     curl.setopt(easy, CURLOPT_URL, download->url);
     curl.setopt(easy, CURLOPT_NOSIGNAL, 1L);

@@ -42,7 +42,7 @@ struct jwks *jwks_new(struct span text, const char **why)
     struct jwks *set = memory_new(sizeof *set);
     set->hash = key_hash(text);
     set->refs = 1;
-    *why = !json_is_array(keys)                 ? "it is no JSON object with a list named keys"
+    *why = !json_is_array(keys)                 ? "it is not a JSON object with an array named keys"
            : json_array_size(keys) > LOGIN_KEYS ? "it has too many keys"
                                                 : NULL;
     for (size_t i = 0; *why == NULL && i < json_array_size(keys); i++) {

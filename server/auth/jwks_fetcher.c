@@ -29,7 +29,7 @@ static void log_failure(struct jwks_fetcher *source)
                 "token_keys_not_loaded key=sasl.oauthbearer.jwks.endpoint.url reason=\"%s\" "
                 "effect=\"%s\"",
                 log_sentence(&why, span_from_cstr(source->download.why)),
-                source->keys != NULL ? "the old keys stay" : "no token is accepted");
+                source->keys != NULL ? "the previous keys remain in use" : "no token is accepted");
 }
 
 /* A set without any usable key is taken, too: the provider may have withdrawn them. */
@@ -89,8 +89,8 @@ bool jwks_fetcher_open(struct jwks_fetcher *source, char *message, size_t messag
     }
     if (strncmp(source->download.url, "http:", 5) == 0) {
         log_event(LOG_LEVEL_WARN,
-                  "token_keys_unprotected key=sasl.oauthbearer.jwks.endpoint.url effect=\"who can "
-                  "change this traffic can log in as anybody\" remedy=\"use https\"");
+                  "token_keys_unprotected key=sasl.oauthbearer.jwks.endpoint.url effect=\"anyone "
+                  "who can modify this traffic can log in as any user\" hint=\"use https\"");
     }
     alarm_schedule(&source->alarm, now_of(source));
     return true;

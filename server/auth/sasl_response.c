@@ -127,8 +127,8 @@ void sasl_response_success(struct sasl_session *session,
 
 const void *sasl_response_error(struct sasl_session *session)
 {
-    static const char wrong_token[] = "Authentication failed: the token is not valid here.";
-    static const char wrong_password[] = "Authentication failed: wrong user name or password.";
+    static const char wrong_token[] = "Authentication failed: invalid token.";
+    static const char wrong_password[] = "Authentication failed: invalid user name or password.";
     if (session->is_bare) {
         return NULL;
     }

@@ -50,8 +50,8 @@ static void on_written(uv_work_t *work, int status)
     if (schedule->write_error != 0) {
         schedule->status->failures++;
         log_event(LOG_LEVEL_ERROR,
-                  "backup_failed file=%s bytes=%zu reason=\"%s; check room and rights in "
-                  "backup.dir; the older backups are kept\"",
+                  "backup_failed file=%s bytes=%zu reason=\"%s; check free space and permissions "
+                  "of backup.dir; the older backups are kept\"",
                   schedule->path, schedule->bytes, strerror(schedule->write_error));
         wait_for(schedule, RETRY_MS);
         return;

@@ -26,8 +26,8 @@ bool restore_find_owner(const struct config *config,
     snprintf(aside, sizeof aside, "former-%s/raft", config->cluster_id);
     if (has(config, aside)) {
         snprintf(message, message_len,
-                 "a restore has put the data of this cluster aside; go on with "
-                 "the new cluster.id, or go back with data.dir=%s/former-%s",
+                 "a restore has moved this cluster's data aside; use the new cluster.id, or roll "
+                 "back with data.dir=%s/former-%s",
                  config->data_dir, config->cluster_id);
         return false;
     }
@@ -38,9 +38,9 @@ bool restore_find_owner(const struct config *config,
         return true;
     }
     snprintf(message, message_len,
-             "data.dir %s belongs to the cluster %s; write that id, or for another "
-             "restore one that begins with %s.restore%d; keep this directory, which may hold the "
-             "only copy of earlier data",
+             "data.dir %s belongs to the cluster %s; use that id, or for another restore one that "
+             "begins with %s.restore%d; keep this directory, which may hold the only copy of "
+             "earlier data",
              config->data_dir, owner, id.name, id.restores + 1);
     return strcmp(id.name, config->cluster.name) == 0 && id.restores < config->cluster.restores;
 }
@@ -74,17 +74,18 @@ static const char *load(const struct cluster_id *cluster, struct span bytes, str
         return error;
     }
     if (strcmp(file.id, cluster->backup) != 0) {
-        return "is not the backup that the cluster.id of this node names";
+        return "is not the backup that this node's cluster.id refers to";
     }
     if (snapshot_feature_level(file.state) > feature_level_highest) {
-        return "has a feature level that this rosterd lacks; use the release that has written it";
+        return "has a feature level that this rosterd does not support; use the release that wrote "
+               "it";
     }
     if (state_restore(state, file.state) != 0) {
-        return "does not hold a sound state; use another backup";
+        return "does not contain a valid state; use another backup";
     }
     if (fence_restores(state_totals(state)->index) >= cluster->restores) {
-        return "comes from a cluster that was restored itself; write a higher number after "
-               ".restore in cluster.id than that cluster had";
+        return "comes from a cluster that was restored itself; use a higher number after .restore "
+               "in cluster.id than that cluster had";
     }
     return NULL;
 }
@@ -108,7 +109,7 @@ const char *restore_install(const struct config *config, struct driver *driver, 
     const char *error = load(cluster, bytes, state);
     struct state_totals before = *state_totals(state);
     if (error == NULL && !state_fence(state, cluster->restores)) {
-        error = "has a group whose generation cannot rise so far";
+        error = "has a group whose generation would overflow";
     }
     if (error == NULL) {
         set_initial_snapshot(driver->log, state);

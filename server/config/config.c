@@ -196,7 +196,7 @@ static bool check_number(const struct config_row *row,
                          struct buf *errors)
 {
     if (!parse_number(text, number)) {
-        config_error(errors, "%s: %s=%.60s: must be a whole number", where, row->key, text);
+        config_error(errors, "%s: %s=%.60s: must be an integer", where, row->key, text);
         return false;
     }
     if (*number < row->min || *number > row->max) {
@@ -247,14 +247,14 @@ bool config_set(struct config *config,
         return false;
     }
     if (set.listener[0] != '\0' && row->listener_offset == 0) {
-        config_error(errors, "%s: %s is the same for all listeners; write it without a prefix",
-                     where, row->key);
+        config_error(errors, "%s: %s is the same for all listeners; set it without a prefix", where,
+                     row->key);
         return false;
     }
     size_t max_bytes =
         strncmp(row->key, "ssl.", 4) == 0 ? CONFIG_SSL_VALUE_BYTES : CONFIG_VALUE_BYTES;
     if (value.len > max_bytes || memchr(value.data, '\0', value.len) != NULL) {
-        config_error(errors, "%s: the value of %s is longer than %zu bytes or holds a zero byte",
+        config_error(errors, "%s: the value of %s is longer than %zu bytes or contains a NUL byte",
                      where, row->key, max_bytes);
         return false;
     }

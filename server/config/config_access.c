@@ -25,7 +25,7 @@ static void check_super_users(const struct config *config, struct buf *errors)
     struct span rest = span_from_cstr(config->super_users);
     for (struct span one; access_next_super(&rest, &one);) {
         if (one.len <= 5 || memcmp(one.data, "User:", 5) != 0) {
-            config_item_error(errors, "super.users", one, "write User:NAME");
+            config_item_error(errors, "super.users", one, "expected User:NAME");
         } else if (has_comma(one)) {
             config_item_error(errors, "super.users", one,
                               "separate the users by a semicolon, not by a comma");
@@ -39,8 +39,8 @@ void config_access_check(const struct config *config, struct buf *errors)
     if (name[0] != '\0' && strcmp(name, "StandardAuthorizer") != 0 &&
         strcmp(name, "org.apache.kafka.metadata.authorizer.StandardAuthorizer") != 0) {
         config_error(errors,
-                     "authorizer.class.name: \"%.80s\": write StandardAuthorizer, or nothing to "
-                     "let everybody do everything",
+                     "authorizer.class.name: \"%.80s\": must be StandardAuthorizer, or empty to "
+                     "disable authorization",
                      name);
     }
     if (strcmp(config->allow_everyone, "true") != 0 &&

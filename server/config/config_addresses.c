@@ -36,8 +36,7 @@ static size_t list_addresses(const struct config *config,
         addresses[count++] = (struct bind_address){"workers.listen", "", &config->workers, NULL};
     }
     if (config->peer_at.port != 0) {
-        addresses[count++] =
-            (struct bind_address){"the port for peers", "", &config->peer_at, NULL};
+        addresses[count++] = (struct bind_address){"the peer port", "", &config->peer_at, NULL};
     }
     return count;
 }
@@ -67,7 +66,7 @@ void config_addresses_check(const struct config *config, struct buf *errors)
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < i; k++) {
             if (overlap(&addresses[k], &addresses[i])) {
-                config_error(errors, "%s%s and %s%s have the same address; give one another port",
+                config_error(errors, "%s%s and %s%s have the same address; change one of the ports",
                              addresses[k].key, addresses[k].name, addresses[i].key,
                              addresses[i].name);
             }

@@ -13,7 +13,7 @@ static void check_cluster_id(struct config *config, struct buf *errors)
     size_t good = strspn(config->cluster_id,
                          "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-");
     if (len == 0 || len > CLUSTER_ID_BYTES_MAX || good != len) {
-        config_error(errors, "cluster.id: write 1 to %d letters, digits, '.', '_' or '-'",
+        config_error(errors, "cluster.id: must be 1 to %d letters, digits, '.', '_' or '-'",
                      CLUSTER_ID_BYTES_MAX);
     } else if (!cluster_id_parse(config->cluster_id, &config->cluster)) {
         config_error(errors,
@@ -29,7 +29,7 @@ static void check_node(const struct config *config, struct buf *errors)
         config_error(errors, "broker.rack: the name is longer than %d bytes", NODE_NAME_BYTES_MAX);
     }
     if (config->data_dir[0] == '\0') {
-        config_error(errors, "data.dir: the value is empty; write the path of a directory");
+        config_error(errors, "data.dir: the value is empty; specify the path of a directory");
     }
     if (strlen(config->data_dir) > DATA_DIR_BYTES_MAX) {
         config_error(errors, "data.dir: the path is longer than %d bytes; choose a shorter one",
@@ -45,8 +45,8 @@ static void check_node(const struct config *config, struct buf *errors)
     }
     if (config->queued_bytes_max < config->request_bytes_max) {
         config_error(errors,
-                     "queued.max.bytes: must be at least socket.request.max.bytes, since the "
-                     "longest request could never arrive otherwise");
+                     "queued.max.bytes: must be at least socket.request.max.bytes, so that the "
+                     "largest request fits");
     }
 }
 

@@ -42,15 +42,14 @@ static void read_servers(struct config *config, struct buf *errors)
         struct endpoint server;
         const char *problem = endpoint_parse(item, &server);
         if (problem == NULL && endpoint_is_any(&server)) {
-            problem = "nobody can connect to this address; write that of a broker";
+            problem = "this is a wildcard address; use a broker's address";
         } else if (problem == NULL && is_own_listener(config, &server)) {
-            problem =
-                "this is a listener of this node; write the address of one of Kafka's brokers";
+            problem = "this is a listener of this node; use the address of a Kafka broker";
         }
         if (problem != NULL) {
             config_item_error(errors, SERVERS, item, problem);
         } else if (gateway->servers_count == CONFIG_GATEWAY_SERVERS_MAX) {
-            config_error(errors, SERVERS ": name at most %d brokers; they tell of the others",
+            config_error(errors, SERVERS ": list at most %d brokers; the others are discovered",
                          CONFIG_GATEWAY_SERVERS_MAX);
             return;
         } else {
@@ -58,7 +57,7 @@ static void read_servers(struct config *config, struct buf *errors)
         }
     }
     if (gateway->servers_count == 0 && errors->len == errors_before) {
-        config_error(errors, SERVERS ": write host:port of a broker, or nothing at all");
+        config_error(errors, SERVERS ": must be the host:port of a broker, or empty");
     }
 }
 
@@ -90,8 +89,8 @@ static void read_ports(struct config *config,
     if (*end != '\0' || first < 1 || last < first || last > UINT16_MAX ||
         last - first >= CONFIG_GATEWAY_PORTS_MAX) {
         config_error(errors,
-                     "gateway.ports of %s: \"%.60s\": write FIRST-LAST, with 1 to %d ports up to "
-                     "65535",
+                     "gateway.ports of %s: \"%.60s\": expected FIRST-LAST, with 1 to %d ports up "
+                     "to 65535",
                      listener->name, text, CONFIG_GATEWAY_PORTS_MAX);
         return;
     }
@@ -118,7 +117,8 @@ static void check_ports(struct config *config, struct buf *errors)
         read_ports(config, &config->listener[i], errors);
     }
     if (config->gateway.slots == 0 && errors->len == errors_before) {
-        config_error(errors, "gateway.ports: no listener has any, so no client could reach Kafka");
+        config_error(errors,
+                     "gateway.ports: no listener has a port range, so no client could reach Kafka");
     }
     for (const struct config_override *at = config->overrides; at != NULL; at = at->next) {
         if (strncmp(at->row->key, "gateway.", 8) == 0 &&
@@ -162,12 +162,12 @@ static void check_login(struct config *config, struct buf *errors)
     if (!config->listener[CONFIG_LISTENER_KAFKA].has_sasl) {
         if (has_user || has_password || has_token) {
             config_error(errors,
-                         "gateway.sasl.*: the gateway logs in only if gateway.security.protocol is "
+                         "gateway.sasl.*: these keys apply only if gateway.security.protocol is "
                          "SASL_SSL or SASL_PLAINTEXT");
         }
     } else if (i == CONFIG_OAUTHBEARER ? !has_token : !has_user || !has_password) {
         config_error(errors,
-                     "gateway.security.protocol=%s: the gateway needs a login of its own; set %s",
+                     "gateway.security.protocol=%s: the gateway needs its own credentials; set %s",
                      config->gateway_protocol,
                      i == CONFIG_OAUTHBEARER ? "gateway.sasl.token.file"
                                              : "gateway.sasl.username and gateway.sasl.password");
@@ -205,8 +205,8 @@ static void check_tls(struct config *config, struct buf *errors)
                      config->gateway_ssl_keystore_location[0] != '\0';
     if (has_files && !config->listener[CONFIG_LISTENER_KAFKA].has_tls) {
         config_error(errors,
-                     "gateway.ssl.*: the gateway speaks TLS to Kafka only if "
-                     "gateway.security.protocol is SSL or SASL_SSL");
+                     "gateway.ssl.*: these keys apply only if gateway.security.protocol is SSL or "
+                     "SASL_SSL");
     }
 }
 
@@ -214,13 +214,13 @@ static void check_groups(const struct config *config, struct buf *errors)
 {
     struct span list = span_from_cstr(config->gateway_groups);
     if (list.len > LIMIT_GROUP_LIST_BYTES) {
-        config_error(errors, "gateway.groups: may have %d bytes; use prefixes",
+        config_error(errors, "gateway.groups: must be at most %d bytes; use prefixes",
                      LIMIT_GROUP_LIST_BYTES);
     }
     for (struct span item; endpoint_next_item(&list, &item);) {
         if (item.len == 0 || memchr(item.data, '*', item.len - 1) != NULL) {
             config_item_error(errors, "gateway.groups", item,
-                              "write a name, or a prefix that ends with *");
+                              "expected a name, or a prefix that ends with *");
         }
     }
 }
@@ -237,7 +237,7 @@ const char *config_gateway_wider_access(const struct config *config)
     const struct config_listener *kafka = &config->listener[CONFIG_LISTENER_KAFKA];
     if (!config->gateway.is_on || !kafka->has_sasl) {
         return config->gateway.is_on && config->gateway_ssl_keystore_location[0] != '\0'
-                   ? "in Kafka every client has the rights of the gateway's certificate; use "
+                   ? "in Kafka every client has the permissions of the gateway's certificate; use "
                      "SASL_SSL on both sides"
                    : NULL;
     }
@@ -250,17 +250,17 @@ const char *config_gateway_wider_access(const struct config *config)
                "allow.everyone.if.no.acl.found=false";
     }
     if (is_anonymous(&config->listener[CONFIG_LISTENER_ADMIN])) {
-        return "the admin port reaches Kafka's groups without a login; set "
+        return "the admin port exposes Kafka's groups without authentication; set "
                "admin.security.protocol=SASL_SSL";
     }
     if (is_anonymous(&config->listener[CONFIG_LISTENER_WORKERS])) {
-        return "the workers' port reaches Kafka's groups without a login; set "
+        return "the workers' port exposes Kafka's groups without authentication; set "
                "workers.security.protocol=SASL_SSL";
     }
     for (size_t i = 0; i < config->listeners_count; i++) {
         if (is_anonymous(&config->listener[i])) {
-            return "a listener reaches Kafka's groups without a login; require SASL or a client "
-                   "certificate on all listeners";
+            return "a listener exposes Kafka's groups without authentication; require SASL or a "
+                   "client certificate on all listeners";
         }
     }
     return NULL;

@@ -89,14 +89,14 @@ static void check_assignors(struct config *config, struct buf *errors)
         const char *name = find_assignor(item);
         if (name == NULL || has_assignor(config, name)) {
             config_item_error(errors, key, item,
-                              name == NULL ? "there are only the assignors uniform and range"
+                              name == NULL ? "unknown assignor; must be uniform or range"
                                            : "this assignor is listed twice");
             return;
         }
         config->assignors[config->assignors_count++] = name;
     }
     if (config->assignors_count == 0) {
-        config_error(errors, "%s: the value is empty; write uniform, range or both", key);
+        config_error(errors, "%s: the value is empty; expected uniform, range or both", key);
     }
 }
 

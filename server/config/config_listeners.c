@@ -20,8 +20,7 @@ static void add_listener(struct config *config,
                          struct buf *errors)
 {
     if (find_listener(config, listener->name) != NULL) {
-        config_error(errors,
-                     "listeners: two listeners have the name %s; give each a name of its own",
+        config_error(errors, "listeners: two listeners have the name %s; names must be unique",
                      listener->name);
         return;
     }
@@ -63,8 +62,7 @@ static void advertise_itself(struct config *config, size_t i, struct buf *errors
     if (gethostname(to->at.host, sizeof to->at.host) != 0 || to->at.host[0] == '\0') {
         config_error(
             errors,
-            "advertised.listeners: this machine has no host name that clients could be told (%s); "
-            "set this key",
+            "advertised.listeners: cannot determine a host name to advertise (%s); set this key",
             strerror(errno));
     }
     to->at.host[sizeof to->at.host - 1] = '\0';
@@ -83,13 +81,14 @@ static void check_advertised(struct config *config, struct buf *errors)
         if (problem != NULL) {
             config_item_error(errors, "advertised.listeners", item, problem);
         } else if (of == NULL) {
-            config_error(errors, "advertised.listeners: the key listeners has no listener named %s",
+            config_error(errors, "advertised.listeners: %s is not defined in listeners",
                          advertised.name);
         } else if (endpoint_is_any(&advertised.at)) {
-            config_item_error(errors, "advertised.listeners", item,
-                              "clients cannot connect to this address; write one that they reach");
+            config_item_error(
+                errors, "advertised.listeners", item,
+                "clients cannot connect to this address; use one that they can reach");
         } else if (is_set[of - config->bound]) {
-            config_error(errors, "advertised.listeners: the listener %s is named twice",
+            config_error(errors, "advertised.listeners: the listener %s is listed twice",
                          advertised.name);
         } else {
             is_set[of - config->bound] = true;
@@ -129,7 +128,7 @@ static bool check_http(const struct config *config,
     }
     problem = endpoint_parse(span_from_cstr(advertised), redirect);
     if (problem == NULL && endpoint_is_any(redirect)) {
-        problem = "nobody can connect to this address; write one that other machines reach";
+        problem = "this is a wildcard address; use one that other machines can reach";
     }
     if (problem != NULL) {
         config_error(errors, "%s.advertised: \"%.100s\": %s", name, advertised, problem);
@@ -166,7 +165,7 @@ static void check_allowed_hosts(const struct config *config, struct buf *errors)
         if (!span_equal(item, SPAN_LITERAL("*")) &&
             (name.len == 0 || endpoint_parse_host(name, &at) != NULL)) {
             config_item_error(errors, "http.allowed.hosts", item,
-                              "write a name without scheme and port, *.name, or *");
+                              "expected a name without scheme and port, *.name, or *");
         }
     }
 }

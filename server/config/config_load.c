@@ -47,10 +47,10 @@ static void load_line(struct config *config,
         return;
     }
     if (!split(line, &key, &value)) {
-        config_error(errors, "%s: write key=value, or # before a comment", where);
+        config_error(errors, "%s: expected key=value, or # before a comment", where);
     } else if (is_repeated(seen, key)) {
-        config_error(errors, "%s: this file has set %.*s before; remove one of the lines", where,
-                     (int)key.len, (const char *)key.data);
+        config_error(errors, "%s: duplicate key %.*s; remove one of the lines", where, (int)key.len,
+                     (const char *)key.data);
     } else {
         config_set(config, key, value, where, errors);
     }
@@ -147,10 +147,11 @@ static const struct config_row *find_variable(const char *name, size_t len)
 static void report_misspelt(const char *name, size_t len, struct buf *errors)
 {
     if (strncmp(name, "ROSTER_LISTENER_NAME_", strlen("ROSTER_LISTENER_NAME_")) == 0) {
-        config_error(errors,
-                     "environment: %.*s: a listener's own keys cannot be variables; "
-                     "write " CONFIG_LISTENER_PREFIX "NAME.KEY in the file or as a flag",
-                     (int)len, name);
+        config_error(
+            errors,
+            "environment: %.*s: per-listener keys cannot be variables; set " CONFIG_LISTENER_PREFIX
+            "NAME.KEY in the file or as a flag",
+            (int)len, name);
         return;
     }
     char key[KEY_BYTES_MAX];
@@ -241,7 +242,7 @@ static enum config_action walk_arguments(struct config *config,
     for (int i = 1; i < argc; i++) {
         struct flag flag;
         if (!parse_flag(argv[i], &flag)) {
-            config_error(errors, "command line: \"%.100s\" is not a flag; write --key=value",
+            config_error(errors, "command line: \"%.100s\" is not a flag; expected --key=value",
                          argv[i]);
             return CONFIG_USAGE;
         }
@@ -252,7 +253,8 @@ static enum config_action walk_arguments(struct config *config,
             flag.value = argv[++i];
         }
         if (flag.value == NULL) {
-            config_error(errors, "command line: %.100s needs a value; write --key=value", argv[i]);
+            config_error(errors, "command line: %.100s needs a value; expected --key=value",
+                         argv[i]);
             return CONFIG_USAGE;
         }
         if (span_equal(flag.name, SPAN_LITERAL("config"))) {

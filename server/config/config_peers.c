@@ -18,8 +18,7 @@ static void add_peer(struct config *config, const struct endpoint_peer *peer, st
     for (size_t i = 0; i < config->peers_count; i++) {
         const struct endpoint_peer *other = &config->peers[i];
         if (other->id == peer->id) {
-            config_error(errors,
-                         "cluster.nodes: two nodes have the id %llu; give each an id of its own",
+            config_error(errors, "cluster.nodes: two nodes have the id %llu; ids must be unique",
                          (unsigned long long)peer->id);
         } else if (strcmp(other->at.host, peer->at.host) == 0 && other->at.port == peer->at.port) {
             config_error(
@@ -30,7 +29,7 @@ static void add_peer(struct config *config, const struct endpoint_peer *peer, st
     }
     if (config->peers_count == CONFIG_PEERS_MAX) {
         config_error(errors,
-                     "cluster.nodes: a cluster has at most %d nodes; three or five are usual",
+                     "cluster.nodes: a cluster has at most %d nodes; three or five are recommended",
                      CONFIG_PEERS_MAX);
         return;
     }
@@ -90,7 +89,7 @@ static void check_secrets(struct config *config, struct buf *errors)
         config_secrets_read(&config->secrets, config->peer_secret_file, errors);
     } else if (config->peers_count > 1) {
         config_error(errors,
-                     "peer.secret.file: this key is required, because cluster.nodes names more "
+                     "peer.secret.file: this key is required, because cluster.nodes lists more "
                      "than one node; give all of them the same file");
     }
 }

@@ -42,7 +42,7 @@ static void read_mechanisms(const struct config *config,
             config_item_error(errors, "sasl.enabled.mechanisms", item,
                               "must be SCRAM-SHA-256, SCRAM-SHA-512, PLAIN or OAUTHBEARER");
         } else if (i == CONFIG_OAUTHBEARER && !accepts_tokens(config, listener)) {
-            config_item_error(errors, "sasl.enabled.mechanisms", item, "it needs " URL);
+            config_item_error(errors, "sasl.enabled.mechanisms", item, "it requires " URL);
         }
         listener->mechanisms |= 1U << i;
     }
@@ -86,6 +86,6 @@ void config_sasl_check(struct config *config, struct buf *errors)
     if (!overwrites && strcmp(config->bootstrap_overwrite, "false") != 0) {
         config_error(errors, "scram.bootstrap.overwrite: must be true or false");
     } else if (overwrites && config->bootstrap_file[0] == '\0') {
-        config_error(errors, "scram.bootstrap.overwrite: it needs scram.bootstrap.file");
+        config_error(errors, "scram.bootstrap.overwrite: requires scram.bootstrap.file");
     }
 }

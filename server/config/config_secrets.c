@@ -52,8 +52,8 @@ static void parse_all(struct config_secrets *secrets,
         }
         if (secret.len < CONFIG_SECRET_BYTES_MIN || secret.len > CONFIG_SECRET_BYTES_MAX) {
             config_error(errors,
-                         "peer.secret.file: secret %zu of %s holds %zu bytes, but a secret has %d "
-                         "to %d; make one with: head -c 32 /dev/urandom | base64",
+                         "peer.secret.file: secret %zu of %s has %zu bytes, but a secret must have "
+                         "%d to %d; generate one with: head -c 32 /dev/urandom | base64",
                          secrets->count + 1, path, secret.len, CONFIG_SECRET_BYTES_MIN,
                          CONFIG_SECRET_BYTES_MAX);
             return;
@@ -100,7 +100,7 @@ void config_secrets_read(struct config_secrets *secrets, const char *path, struc
         config_error(errors, "peer.secret.file: cannot open %s: %s", path, strerror(errno));
     } else if ((status.st_mode & (S_IRWXG | S_IRWXO)) != 0 && !is_for_our_group(&status)) {
         config_error(errors,
-                     "peer.secret.file: users other than the owner may use %s (mode %03o); run: "
+                     "peer.secret.file: users other than the owner can access %s (mode %03o); run: "
                      "chmod 600 %s",
                      path, (unsigned)status.st_mode & 0777U, path);
     } else {

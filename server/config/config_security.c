@@ -50,13 +50,13 @@ static void read_map(struct config *config, struct buf *errors)
             colon == NULL ? SPAN_EMPTY : endpoint_trim(span_of(colon + 1, item.len - len - 1));
         struct config_listener unused;
         if (name.len == 0 || !set_protocol(&unused, protocol)) {
-            config_item_error(errors, MAP, item, "write NAME:PROTOCOL, with " PROTOCOLS);
+            config_item_error(errors, MAP, item, "expected NAME:PROTOCOL, with " PROTOCOLS);
             continue;
         }
         for (struct config_listener *listener = find_listener(config, name, 0); listener != NULL;
              listener = find_listener(config, name, listener->index + 1)) {
             if (listener->protocol != NULL) {
-                config_error(errors, MAP ": the listener %s is named twice", listener->name);
+                config_error(errors, MAP ": the listener %s is listed twice", listener->name);
             }
             set_protocol(listener, protocol);
         }
@@ -107,8 +107,8 @@ static void check_override(struct config *config,
         config_error(errors, CONFIG_LISTENER_PREFIX "%s.%s: %s", override->listener,
                      override->row->key,
                      is_port ? "a listener and an HTTP port have this name; rename the listener"
-                             : "no listener has this name; write one of the key listeners, or "
-                               "admin or workers");
+                             : "unknown listener; expected a name from listeners, admin or "
+                               "workers");
     }
 }
 

@@ -64,7 +64,7 @@ const char *endpoint_parse(struct span text, struct endpoint *out)
         host = head(text, find(text, ':'));
         port = tail(text, host.len);
         if (port.len >= 3 && memcmp(port.data, "://", 3) == 0) {
-            return "write host:port, without a protocol before it";
+            return "expected host:port, without a protocol prefix";
         }
         if (port.len > 0 && find(tail(port, 1), ':') != port.len - 1) {
             return "an IPv6 address needs brackets, as in [::1]:9092";
@@ -72,13 +72,13 @@ const char *endpoint_parse(struct span text, struct endpoint *out)
     }
     uint64_t number;
     if (port.len == 0 || port.data[0] != ':') {
-        return "the port is missing; write host:port";
+        return "the port is missing; expected host:port";
     }
     if (!parse_number(tail(port, 1), UINT16_MAX, &number)) {
         return "the port is not a number from 1 to 65535";
     }
     if (!is_host(host, marks) || host.len >= sizeof out->host) {
-        return "the host is neither a name nor an address";
+        return "invalid host name or address";
     }
     memcpy(out->host, host.data, host.len);
     out->host[host.len] = '\0';
@@ -91,10 +91,10 @@ const char *endpoint_parse_listener(struct span text, struct endpoint_listener *
     struct span name = head(text, find(text, ':'));
     struct span rest = tail(text, name.len);
     if (rest.len < 3 || memcmp(rest.data, "://", 3) != 0) {
-        return "write NAME://host:port";
+        return "expected NAME://host:port";
     }
     if (name.len == 0 || name.len >= sizeof out->name || !is_host(name, "_-")) {
-        return "a listener's name is made of letters, digits, '_' and '-'";
+        return "a listener name may contain only letters, digits, '_' and '-'";
     }
     memcpy(out->name, name.data, name.len);
     out->name[name.len] = '\0';
@@ -105,7 +105,7 @@ const char *endpoint_parse_peer(struct span text, struct endpoint_peer *out)
 {
     size_t at = find(text, '@');
     if (at == text.len) {
-        return "write id@host:port";
+        return "expected id@host:port";
     }
     if (!parse_number(head(text, at), INT32_MAX, &out->id)) {
         return "the id before '@' is not a number from 1 to 2147483647";
@@ -122,10 +122,10 @@ const char *endpoint_parse_host(struct span text, struct endpoint *out)
     size_t colon = find(text, ':');
     bool is_v6 = colon < text.len && find(tail(text, colon + 1), ':') + colon + 1 < text.len;
     if (colon < text.len && !is_v6) {
-        return "write an address without a port";
+        return "expected an address without a port";
     }
     if (!is_host(text, is_v6 ? ".:%" : ".-_") || text.len >= sizeof out->host) {
-        return "this is neither a name nor an address without brackets and port";
+        return "expected a host name or an address, without brackets or port";
     }
     memcpy(out->host, text.data, text.len);
     out->host[text.len] = '\0';

@@ -12,7 +12,7 @@ static struct request_error check(struct coordinator *c, struct request *req, in
     const struct raise_level_request *request = req->body;
     if (request->level < present) {
         return response_format_error(req, KAFKA_POLICY_VIOLATION,
-                                     "The feature level is %d, and it never falls.", present);
+                                     "The feature level is %d, and cannot be lowered.", present);
     }
     for (size_t i = 0; i < request->nodes_count && request->level > present; i++) {
         unsigned long long id = request->nodes[i].id;
@@ -37,7 +37,7 @@ static void overtaken(struct request *req, void *response, int32_t item, int16_t
 {
     (void)item;
     *(struct request_error *)response =
-        response_format_error(req, error, "The level was raised further meanwhile.");
+        response_format_error(req, error, "Another request has raised the level further.");
 }
 
 void raise_level_handle(struct coordinator *c, struct request *req)

@@ -24,7 +24,7 @@ static void require_level(int32_t level)
         log_event(
             LOG_LEVEL_ERROR,
             "build_too_old feature_level=%d highest=%d reason=\"the cluster uses features that "
-            "this rosterd lacks; install the release that the other nodes run\"",
+            "this rosterd does not support; install the release that the other nodes run\"",
             level, feature_level_highest);
         _exit(EXIT_TOO_OLD);
     }

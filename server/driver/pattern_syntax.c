@@ -170,7 +170,7 @@ static size_t repeat_len(const struct scanner *s, unsigned *max)
 static void scan_repeat(struct scanner *s, size_t len, unsigned max)
 {
     if (s->is_repeated) {
-        s->unsupported = "a repeat of a repeat is not supported";
+        s->unsupported = "nested repetition is not supported";
     } else if (max > PATTERN_REPEAT_MAX) {
         s->unsupported = "a repeat count is over 1000";
     } else {

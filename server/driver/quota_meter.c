@@ -29,13 +29,13 @@ int32_t quota_meter_throttle_ms(struct quota_meter *meter,
     char host[IP_TEXT_BYTES];
     meter->counters.limit_request_percentage++;
     log_limited(&meter->request_lines, LOG_LEVEL_WARN,
-                "limit key=%s effect=throttled quota=%g user=\"%s\" "
-                "client_id=\"%s\" host=%s remedy=\"slow the client down, or %s\"",
+                "limit key=%s effect=throttled quota=%g user=\"%s\" client_id=\"%s\" host=%s "
+                "hint=\"slow the client down, or %s\"",
                 is_of_address ? "max.request.percentage.per.ip" : "request_percentage",
                 is_of_address ? shares->address.value : shares->client.value,
                 log_text(&user, who->name), log_text(&client, client_id),
                 ip_text(host, who->address),
-                is_of_address ? "raise the key" : "rosterctl quota set");
+                is_of_address ? "raise the limit" : "rosterctl quota set");
     return over_ms < QUOTA_METER_WINDOW_MS ? (int32_t)over_ms : QUOTA_METER_WINDOW_MS;
 }
 
@@ -72,8 +72,8 @@ bool quota_meter_allows_connection(struct quota_meter *meter,
     char host[IP_TEXT_BYTES];
     meter->counters.limit_connection_rate++;
     log_limited(&meter->connection_lines, LOG_LEVEL_WARN,
-                "limit key=connection_creation_rate effect=rejected quota=%g host=%s "
-                "remedy=\"let the client keep its connections, or rosterctl quota set\"",
+                "limit key=connection_creation_rate effect=rejected quota=%g host=%s hint=\"reuse "
+                "connections, or use rosterctl quota set\"",
                 quota.value, ip_text(host, address));
     return false;
 }

@@ -95,7 +95,7 @@ static const char *set(struct query *query, struct span name, struct span value)
         query->limit = (int32_t)number;
     } else if (span_equal(name, SPAN_LITERAL("after"))) {
         if (!parse_after(value, query->after)) {
-            return "must be the \"next\" of the page before";
+            return "must be the \"next\" of the previous page";
         }
     } else if (text != NULL) {
         *text = value;
@@ -177,7 +177,7 @@ bool query_parse(struct query *query,
             return false;
         }
         if (!percent_decode(arena, item, true, &value)) {
-            *error = "has a '%' without two hexadecimal digits behind it";
+            *error = "has invalid percent-encoding";
             return false;
         }
         *error = set(query, *name, value);

@@ -54,8 +54,7 @@ void rate_limit_attach_user(struct exchange *exchange)
     if (has_quota(exchange->route)) {
         exchange->retry_later = true;
         respond_error(exchange, HTTP_STATUS_TOO_MANY_REQUESTS, KAFKA_THROTTLING_QUOTA_EXCEEDED,
-                      "Your user opens more connections than %s allows. Use fewer, and keep them.",
-                      limit);
+                      "Your user opens more connections than %s allows. Reuse connections.", limit);
     }
 }
 
@@ -76,7 +75,7 @@ void rate_limit_serve(struct exchange *exchange, void (*serve)(struct exchange *
         serve(exchange);
     } else if (!is_heartbeat(exchange->route) &&
                quota_meter_throttle_ms(meter, shares, exchange->principal, agent, now_ms) > 0) {
-        reject(exchange, "You have taken more of this node's time", QUOTA_REQUEST_PERCENTAGE);
+        reject(exchange, "You have used more request time", QUOTA_REQUEST_PERCENTAGE);
     } else {
         const struct driver *driver = exchange->env->driver;
         int64_t began_us = driver_billing_us(driver) - QUOTA_METER_REQUEST_US;

@@ -29,8 +29,8 @@ bool reject_if_follower(struct exchange *exchange)
                       (unsigned long long)driver->leader_id);
     } else {
         respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_NOT_AVAILABLE,
-                      "This node knows of no leader now. Try again. If this does not pass, check "
-                      "that most nodes run and reach each other.");
+                      "This node has no leader. Try again. If this persists, check that a majority "
+                      "of the nodes are running and can reach each other.");
     }
     return true;
 }
@@ -67,7 +67,7 @@ void reject_plaintext(struct exchange *exchange)
     respond_error(
         exchange,
         exchange->location != NULL ? HTTP_STATUS_TEMPORARY_REDIRECT : HTTP_STATUS_BAD_REQUEST,
-        KAFKA_INVALID_REQUEST, "This port speaks TLS, so write https:// for it.%s",
+        KAFKA_INVALID_REQUEST, "This port requires TLS: use https://.%s",
         has_secret ? " The password or token of this request was sent in the clear." : "");
 }
 
@@ -75,14 +75,14 @@ void reject_not_caught_up(struct exchange *exchange)
 {
     exchange->retry_later = true;
     respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_NOT_AVAILABLE,
-                  "This node has not caught up since its start. Try again, or ask another node.");
+                  "This node has not caught up since startup. Try again, or use another node.");
 }
 
 void reject_shutting_down(struct exchange *exchange)
 {
     exchange->retry_later = true;
     respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_NOT_AVAILABLE,
-                  "This node is about to stop. Ask another one.");
+                  "This node is shutting down. Try another node.");
 }
 
 static void reject_at_limit(struct exchange *exchange,
@@ -113,7 +113,7 @@ void reject_request_limit(struct exchange *exchange)
                       port->options.requests_max);
     exchange->retry_later = true;
     respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_POLICY_VIOLATION,
-                  "This node works on %zu requests, and %zu of them are yours. Try again "
+                  "This node is processing %zu requests, and %zu of them are yours. Try again "
                   "later, or raise %s.max.requests, which is %zu.",
                   port->served_count, inflight_count(exchange), port->options.name,
                   port->options.requests_max);
@@ -127,8 +127,8 @@ void reject_memory_limit(struct exchange *exchange)
     reject_at_limit(
         exchange, &port->counters.limit_queued_bytes, "queued.max.bytes",
         port->options.queued_bytes_max,
-        "This node has no memory left for large requests and responses, or your address "
-        "has used its part (coordinator.max.percent.per.ip)");
+        "This node has no memory left for large requests and responses, or your address has "
+        "exceeded its quota (coordinator.max.percent.per.ip)");
 }
 
 /* ---- The coordinator rejects ---- */
@@ -138,8 +138,9 @@ struct span reject_authz_message(int16_t code)
     bool is_denial = code == KAFKA_TOPIC_AUTHORIZATION_FAILED ||
                      code == KAFKA_GROUP_AUTHORIZATION_FAILED ||
                      code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-    return is_denial ? SPAN_LITERAL("The user lacks a right for this. The leader's log names it.")
-                     : SPAN_NULL;
+    return is_denial
+               ? SPAN_LITERAL("Permission denied. The leader's log shows the missing permission.")
+               : SPAN_NULL;
 }
 
 static unsigned status_of(const struct exchange *exchange, int16_t code)
@@ -178,13 +179,13 @@ static void reject_timeout(struct exchange *exchange, int16_t code)
     if (exchange->route->kind == ROUTE_WRITE) {
         respond_error(exchange, HTTP_STATUS_GATEWAY_TIMEOUT, code,
                       "The cluster lost its leader or its majority before this change was "
-                      "confirmed. It may have happened: look before you repeat it.");
+                      "confirmed. Outcome unknown: check before you retry.");
     } else {
         exchange->retry_later = true;
         respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, code,
-                      "No majority of the nodes has confirmed that this node still leads. Try "
-                      "again. If this does not pass, check that most nodes run and reach each "
-                      "other.");
+                      "This node could not confirm its leadership with a quorum. Try again. If "
+                      "this persists, check that a majority of the nodes are running and can reach "
+                      "each other.");
     }
 }
 
@@ -216,7 +217,7 @@ void reject_with_error(struct exchange *exchange, int16_t code, struct span mess
                 message = span_is_empty(message) ? reject_authz_message(code) : message;
             }
             if (span_is_empty(message)) {
-                message = SPAN_LITERAL("The request was rejected; \"error\" says why.");
+                message = SPAN_LITERAL("The request was rejected; see \"error\" for the reason.");
             }
             respond_error(exchange, status_of(exchange, code), code, "%.*s", (int)message.len,
                           (const char *)message.data);

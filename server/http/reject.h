@@ -12,9 +12,9 @@ struct exchange;
 /* What COORDINATOR_LOAD_IN_PROGRESS means as the response to a request
  * (core/gateway/import_waits.h).
  */
-#define REJECT_ACTIVE_AT_KAFKA                                                                   \
-    "The group still has members at Kafka, or Kafka has not responded. Try again. If this does " \
-    "not pass, rosterctl gateway status shows which it is, and the leader's log says what to do."
+#define REJECT_ACTIVE_AT_KAFKA                                                              \
+    "The group still has members in Kafka, or Kafka has not responded. Try again. If this " \
+    "persists, see rosterctl gateway status and the leader's log."
 
 /* What INVALID_GROUP_ID means after import_waits_redirect(). */
 #define REJECT_UPSTREAM_GROUP                                                                \

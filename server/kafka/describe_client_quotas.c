@@ -22,7 +22,8 @@ static const char *read_filter(const struct request *req, struct filter *filter)
         const struct describe_client_quotas_request_component *part = &request->components[i];
         if (part->match_type < MATCH_EXACT || part->match_type > MATCH_ANY ||
             span_is_null(part->match) == (part->match_type == MATCH_EXACT)) {
-            return "The match type is 0 with a name, or 1 (the default) or 2 (any) without one.";
+            return "The match type must be 0 with a name, or 1 (the default) or 2 (any) without "
+                   "one.";
         }
         const char *fault =
             quota_entity_add(&filter->entity, part->entity_type, part->match, req->arena);

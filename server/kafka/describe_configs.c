@@ -45,12 +45,12 @@ static const char heartbeat_name[] = "group.consumer.heartbeat.interval.ms";
 static const struct row broker_rows[] = {
     {"auto.create.topics.enable", "false", TYPE_BOOL, SOURCE_DEFAULT,
      "Topics must be created explicitly."},
-    {replication_name, NULL, TYPE_INT, SOURCE_DEFAULT, "Every node holds everything."},
+    {replication_name, NULL, TYPE_INT, SOURCE_DEFAULT, "Every node has a full replica."},
     {"delete.topic.enable", "true", TYPE_BOOL, SOURCE_DEFAULT, "Topics can be deleted."},
     {heartbeat_name, NULL, TYPE_INT, SOURCE_STATIC_BROKER,
      "The heartbeat interval of consumer groups."},
     {session_name, NULL, TYPE_INT, SOURCE_STATIC_BROKER, "The session timeout of consumer groups."},
-    {node_id_name, NULL, TYPE_INT, SOURCE_STATIC_BROKER, "The node that responds."},
+    {node_id_name, NULL, TYPE_INT, SOURCE_STATIC_BROKER, "The id of this node."},
 };
 
 struct config_table {
@@ -165,9 +165,9 @@ static void describe_topic(struct builder *builder,
         reject(out,
                local_not_found_error(builder->ctx, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
                                      KAFKA_LEADER_NOT_AVAILABLE),
-               "This node knows no topic of this name.");
+               "Topic not found.");
     } else {
-        reject(out, KAFKA_INVALID_TOPIC_EXCEPTION, "This is not a name that a topic can have.");
+        reject(out, KAFKA_INVALID_TOPIC_EXCEPTION, "Invalid topic name.");
     }
 }
 
@@ -181,7 +181,8 @@ static void describe_broker(const struct builder *builder,
                    (struct config_table){broker_rows, sizeof broker_rows / sizeof broker_rows[0]},
                    out);
     } else {
-        reject(out, KAFKA_INVALID_REQUEST, "A node describes only itself: ask that node.");
+        reject(out, KAFKA_INVALID_REQUEST,
+               "A node describes only itself: send the request to that node.");
     }
 }
 
@@ -244,7 +245,7 @@ static void describe(struct builder *builder,
     out->resource_name = resource->resource_name;
     out->error_message = SPAN_NULL;
     if (!has_room) {
-        reject(out, KAFKA_INVALID_REQUEST, "The request names too many resources: send several.");
+        reject(out, KAFKA_INVALID_REQUEST, "Too many resources. Split the request.");
         return;
     }
     if (is_denied(builder, resource, out)) {
@@ -261,7 +262,7 @@ static void describe(struct builder *builder,
             describe_group(builder, resource, out);
             break;
         default:
-            reject(out, KAFKA_INVALID_REQUEST, "Resources of this type have no settings here.");
+            reject(out, KAFKA_INVALID_REQUEST, "This resource type is not supported.");
     }
 }
 

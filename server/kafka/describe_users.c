@@ -56,10 +56,10 @@ static void describe_named(const struct local_context *ctx,
         result->user = request->users[i].name;
         if (is_repeated[i]) {
             result->error_code = KAFKA_DUPLICATE_RESOURCE;
-            result->error_message = SPAN_LITERAL("The request names this user twice.");
+            result->error_message = SPAN_LITERAL("Duplicate user in the request.");
         } else if (user == NULL) {
             result->error_code = KAFKA_RESOURCE_NOT_FOUND;
-            result->error_message = SPAN_LITERAL("There is no such user.");
+            result->error_message = SPAN_LITERAL("User not found.");
         } else {
             describe(req->arena, user, result);
         }
@@ -78,7 +78,7 @@ void describe_users_handle(const struct local_context *ctx,
     out->needs_current_state = true;
     if (request->users_count > LIMIT_CHANGES) {
         response->error_code = KAFKA_INVALID_REQUEST;
-        response->error_message = SPAN_LITERAL("Name fewer users, or none to get all.");
+        response->error_message = SPAN_LITERAL("Specify fewer users, or none to get all.");
     } else if (request->users_count > 0) {
         describe_named(ctx, req, response);
     } else {

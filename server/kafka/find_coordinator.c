@@ -37,8 +37,8 @@ static void fill_group(const struct local_cluster *cluster,
     }
     reject(out, KAFKA_COORDINATOR_NOT_AVAILABLE,
            cluster->leader_lacks_listener
-               ? "The leading node has no listener of this name: every node needs the same ones."
-               : "No node leads at the moment.");
+               ? "The leader has no listener with this name. All nodes need the same listeners."
+               : "The cluster has no leader.");
 }
 
 static void fill_coordinator(const struct local_context *ctx,
@@ -56,10 +56,9 @@ static void fill_coordinator(const struct local_context *ctx,
         fill_group(cluster, out);
     } else if (key_type == KEY_TRANSACTION) {
         reject(out, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
-               "Roster coordinates consumer groups and has no transactions.");
+               "Roster coordinates consumer groups and does not support transactions.");
         local_hint(ctx, "transaction_rejected", out->key,
-                   "a client asks for the coordinator of a transaction: there are no transactions "
-                   "here");
+                   "a client requested a transaction coordinator: transactions are not supported");
     } else {
         reject(out, KAFKA_INVALID_REQUEST,
                "Roster coordinates consumer groups only: there is no coordinator for keys of this "

@@ -35,5 +35,5 @@ void init_producer_id_handle(const struct local_context *ctx,
     response->error_code = KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     response->producer_epoch = -1;
     local_hint(ctx, "transaction_rejected", request->transactional_id,
-               "a client asks for a transactional producer: there are no transactions here");
+               "a client requested a transactional producer id: transactions are not supported");
 }

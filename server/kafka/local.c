@@ -64,8 +64,7 @@ void local_handle(const struct local_context *ctx,
     if (out->needs_current_state && !ctx->has_caught_up) {
         out->response = NULL;
         local_hint(ctx, "not_caught_up", SPAN_EMPTY,
-                   "a client asks for something that this node may not know yet, since it has not "
-                   "caught up with the log since its start: it closes the connection, so that the "
-                   "client asks another node");
+                   "this node has not caught up with the log since startup: it closes the "
+                   "connection, so that the client tries another node");
     }
 }

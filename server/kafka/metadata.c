@@ -210,7 +210,7 @@ static void fill_by_name(struct builder *builder,
     out->error_code = unknown(builder, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     if (out->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
         local_hint(builder->ctx, "topic_not_declared", name,
-                   "a client asks for a topic that is not declared: create it with any Kafka admin "
+                   "a client requested a topic that does not exist: create it with any Kafka admin "
                    "client (CreateTopics)");
     }
 }

@@ -13,8 +13,8 @@ void sasl_handshake_handle(const struct local_context *ctx,
     response->error_code = KAFKA_ILLEGAL_SASL_STATE;
     out->response = response;
     local_hint(ctx, "login_not_due", ctx->listener,
-               "a client wants to log in, but this listener has no SASL, or the client has logged "
-               "in already: compare its security.protocol with the listener's");
+               "a client tried to log in, but this listener has no SASL, or the client has already "
+               "logged in: compare its security.protocol with the listener's");
 }
 
 void sasl_authenticate_handle(const struct local_context *ctx,
@@ -25,6 +25,7 @@ void sasl_authenticate_handle(const struct local_context *ctx,
         codec_new(req->arena, sasl_authenticate_response_schema(), 1);
     (void)ctx;
     response->error_code = KAFKA_ILLEGAL_SASL_STATE;
-    response->error_message = SPAN_LITERAL("No login is under way on this connection.");
+    response->error_message =
+        SPAN_LITERAL("No SASL authentication is in progress on this connection.");
     out->response = response;
 }

@@ -47,7 +47,7 @@ void txn_offset_commit_handle(const struct local_context *ctx,
 {
     const struct txn_offset_commit_request *request = req->body;
     local_hint(ctx, "transaction_rejected", request->transactional_id,
-               "a client commits offsets in a transaction: there are no transactions here, commit "
+               "a client commits offsets in a transaction: transactions are not supported; commit "
                "them without one");
     out->response = txn_offset_commit_error(req, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
 }

@@ -73,7 +73,7 @@ struct conns_limits {
     X(limit_unauthenticated, "max.connections.unauthenticated: connections evicted")      \
     X(limit_unauthenticated_ms, "connections.max.unauthenticated.ms: connections closed") \
     X(limit_descriptors, "open files: connections rejected because few are left")         \
-    X(descriptors_used_up, "times no descriptor was left")                                \
+    X(descriptors_used_up, "times that file descriptors ran out")                         \
     X(limit_request_bytes, "socket.request.max.bytes: connections closed")                \
     X(limit_idle, "connections.max.idle.ms: connections closed")                          \
     X(limit_pipeline, "connection.max.pipelined.requests: times reading stopped")         \
@@ -82,7 +82,7 @@ struct conns_limits {
     X(limit_budget_closed, "queued.max.bytes: connections closed")                        \
     X(tls_unexpected, "connections closed for using TLS on a plaintext listener")         \
     X(tls_broken, "connections closed for a TLS error after the handshake")               \
-    X(bad_requests, "connections closed for a request that cannot be read or is not served")
+    X(bad_requests, "connections closed for a malformed or unsupported request")
 
 struct conns_counters {
 #define X(name, help) uint64_t name;

@@ -204,7 +204,7 @@ bool conns_listen(struct conns *conns,
         snprintf(label, sizeof label, "listener %s://", config->listener[i].name);
         struct listener_spec spec = {&config->listener[i], &config->bound[i].at,
                                      (int)config->listen_backlog, label,
-                                     "change the key listeners"};
+                                     "change the address in listeners"};
         if (!listener_bind(&conns->listener, &spec, message, message_len)) {
             return false;
         }

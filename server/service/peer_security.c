@@ -35,9 +35,10 @@ static void reload_secrets(struct peer_security *security)
     } else if (!span_equal(buf_span(&errors), buf_span(&security->last_error))) {
         struct log_sentence reason;
         audit_log_node("peer_secrets_loaded", "file", security->config->peer_secret_file,
-                       "The file has a mistake, so the old secrets stay.");
+                       "The file is invalid. The previous secrets remain in use.");
         log_event(LOG_LEVEL_ERROR,
-                  "peer_secrets_rejected reason=\"%s\" effect=\"the old secrets stay\"",
+                  "peer_secrets_rejected reason=\"%s\" effect=\"the previous secrets remain in "
+                  "use\"",
                   log_sentence(&reason, span_of(errors.data, errors.len - 1)));
     }
     buf_close(&security->last_error);

@@ -47,7 +47,7 @@ static void add_listener(struct buf *list,
 
 static void warn_of_gateway(const char *effect, const char *remedy)
 {
-    log_event(LOG_LEVEL_WARN, "gateway_not_secured effect=\"%s\" remedy=\"%s\"", effect, remedy);
+    log_event(LOG_LEVEL_WARN, "gateway_not_secured effect=\"%s\" hint=\"%s\"", effect, remedy);
 }
 
 static void check_gateway(const struct config *config)
@@ -62,8 +62,10 @@ static void check_gateway(const struct config *config)
         warn_of_gateway(wider, "change this, and remove gateway.allow.wider.access");
     }
     if (kafka->has_sasl && has_tls && !kafka->has_tls) {
-        warn_of_gateway("passwords and tokens that clients send with TLS go on to Kafka without it",
-                        "set gateway.security.protocol=SASL_SSL");
+        warn_of_gateway(
+            "passwords and tokens that clients send with TLS are forwarded to Kafka "
+            "without it",
+            "set gateway.security.protocol=SASL_SSL");
     }
 }
 
@@ -82,8 +84,7 @@ static void security_warnings_log(const struct config *config)
     add_listener(&listeners, &config->listener[CONFIG_LISTENER_ADMIN], &config->admin);
     add_listener(&listeners, &config->listener[CONFIG_LISTENER_WORKERS], &config->workers);
     if (listeners.len > 0) {
-        add(&remedy, "",
-            "give each the protocol SASL_SSL as security.md shows, or let it listen on 127.0.0.1");
+        add(&remedy, "", "use SASL_SSL for each (see the security guide), or bind it to 127.0.0.1");
     }
     if (config->peers_count > 1 && config->peer_tls_mode == RAFTLOG_TLS_ACCEPT &&
         !is_loopback(config->peer_at.host)) {
@@ -93,7 +94,7 @@ static void security_warnings_log(const struct config *config)
     if (listeners.len > 0) {
         log_event(LOG_LEVEL_WARN,
                   "not_secured listeners=\"%.*s\" effect=\"other machines can read or change the "
-                  "cluster's data\" remedy=\"%.*s\"",
+                  "cluster's data\" hint=\"%.*s\"",
                   (int)listeners.len, (const char *)listeners.data, (int)remedy.len,
                   (const char *)remedy.data);
     }
@@ -149,7 +150,7 @@ static void reload(void *ctx)
         log_set_level(service->config->level);
     }
     audit_log_node("settings_reloaded", "file", service->config->file,
-                   errors.len == 0 ? NULL : "They have a mistake, so nothing was changed.");
+                   errors.len == 0 ? NULL : "The configuration is invalid. Nothing was changed.");
     log_errors(buf_span(&errors));
     buf_close(&errors);
     config_close(&fresh);

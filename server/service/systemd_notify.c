@@ -16,8 +16,8 @@ enum { POLL_MS = 100, PINGS_PER_WATCHDOG = 4 };
 static void log_failure(const char *reason)
 {
     log_event(LOG_LEVEL_WARN,
-              "notify_failed reason=\"NOTIFY_SOCKET: %s\" effect=\"the service manager does not "
-              "learn how this node stands\"",
+              "notify_failed reason=\"NOTIFY_SOCKET: %s\" effect=\"the service manager gets no "
+              "status updates\"",
               reason);
 }
 
@@ -50,7 +50,7 @@ static bool open_socket(struct systemd_notify *notify, const char *path)
 {
     size_t len = strlen(path);
     if ((path[0] != '/' && path[0] != '@') || len >= sizeof notify->address.sun_path) {
-        log_failure("this is not the address of a Unix socket");
+        log_failure("not a Unix socket address");
         return false;
     }
     notify->address.sun_family = AF_UNIX;

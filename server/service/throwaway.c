@@ -111,10 +111,9 @@ void throwaway_configure(struct throwaway *throwaway, struct config *config, str
     char dir[PATH_MAX];
     snprintf(dir, sizeof dir, "%s/roster-throwaway-XXXXXX", temp_dir());
     if (mkdtemp(dir) == NULL || !start_cleaner(throwaway, dir)) {
-        config_error(
-            errors,
-            "--throwaway: cannot make %s: %s; set TMPDIR to a directory that you may write to", dir,
-            strerror(errno));
+        config_error(errors,
+                     "--throwaway: cannot create %s: %s; set TMPDIR to a writable directory", dir,
+                     strerror(errno));
         return;
     }
     config_load_text(config, span_from_cstr(settings), "--throwaway", errors);
@@ -125,8 +124,7 @@ void throwaway_configure(struct throwaway *throwaway, struct config *config, str
     config_load_flags(config, errors);
     if (strcmp(config->data_dir, dir) != 0 || config->cluster_nodes[0] != '\0') {
         config_error(errors,
-                     "--throwaway: the node is alone and keeps nothing; leave out data.dir and "
-                     "cluster.nodes");
+                     "--throwaway: runs a single temporary node; omit data.dir and cluster.nodes");
     }
 }
 

@@ -38,12 +38,12 @@ const char *backup_file_read(struct span bytes, struct backup_file *file)
     *file = (struct backup_file){0};
     if (bytes.len < strlen(FIRST_LINE) + sizeof sum ||
         memcmp(bytes.data, MAGIC, strlen(MAGIC)) != 0) {
-        return "is not a backup of Roster; if it is compressed, unpack it first";
+        return "is not a Roster backup; if it is compressed, unpack it first";
     }
     const uint8_t *end = bytes.data + bytes.len - sizeof sum;
     ensure(SHA256(bytes.data, bytes.len - sizeof sum, sum) != NULL);
     if (memcmp(sum, end, sizeof sum) != 0) {
-        return "is damaged or incomplete: its checksum is wrong; use another copy or backup";
+        return "is damaged or incomplete: checksum mismatch; use another copy or backup";
     }
     const uint8_t *line = bytes.data + strlen(FIRST_LINE);
     const uint8_t *line_end = memchr(line, '\n', (size_t)(end - line));
@@ -51,7 +51,7 @@ const char *backup_file_read(struct span bytes, struct backup_file *file)
         file->about = json_loadb((const char *)line, (size_t)(line_end - line), 0, NULL);
     }
     if (file->about == NULL) {
-        return "has a form that this release cannot read; use the release that has written it";
+        return "has a format that this release cannot read; use the release that wrote it";
     }
     file->state = span_of(line_end + 1, (size_t)(end - line_end - 1));
     for (int i = 0; i < BACKUP_FILE_ID_BYTES; i++) {

@@ -49,16 +49,16 @@ static const char *advice(int error)
     switch (error) {
         case EACCES:
         case EPERM:
-            return "; give the directory to the user that runs rosterd";
+            return "; make the user that runs rosterd its owner";
         case EROFS:
             return "; the file system is mounted read-only";
         case ENOSPC:
         case EDQUOT:
-            return "; make room on the disk";
+            return "; free up disk space";
         case ENOENT:
             return "; its parent must exist";
         case ENOTDIR:
-            return "; a file is in the way";
+            return "; part of the path is not a directory";
         default:
             return "";
     }
@@ -106,8 +106,8 @@ static bool take_lock(const struct open_context *o, struct datadir *datadir)
     }
     if (errno == EWOULDBLOCK) {
         return fail(o,
-                    "another rosterd uses this directory; end that process, or give each node a "
-                    "data.dir of its own");
+                    "another rosterd uses this directory; stop that process, or give each node its "
+                    "own data.dir");
     }
     return fail_errno(o, "cannot lock the file 'lock'");
 }
@@ -172,16 +172,16 @@ static bool check_format(struct open_context *o, char *found)
     }
     if (strncmp(found, MAGIC, strlen(MAGIC)) != 0) {
         return fail(o,
-                    "no node has written its file 'format'; choose another directory; if a node "
-                    "has used this one, the file is damaged: %s",
+                    "its file 'format' is invalid; choose another directory; if a node has used "
+                    "this one, the file is damaged: %s",
                     o->remedy);
     }
     long version = strtol(found + strlen(MAGIC), NULL, 10);
     if (version > feature_level_highest) {
         return fail(
             o,
-            "a newer rosterd has written this directory (format %ld, this one reads %d); start "
-            "that version again",
+            "this directory was written by a newer rosterd (format %ld, this one reads %d); use "
+            "that version",
             version, feature_level_highest);
     }
     for (char *at = found; (at = strchr(at, '\n')) != NULL;) {
@@ -220,8 +220,7 @@ static enum dir_status inspect(struct open_context *o)
             return IS_NEW;
         case 0:
             fail(o,
-                 "this directory has files, but not the file 'format' that a node writes; choose "
-                 "an empty directory");
+                 "this directory is not empty and has no file 'format'; choose an empty directory");
             return REJECTED;
         default:
             fail_errno(o, "cannot read this directory");

@@ -41,9 +41,9 @@ bool heartbeat_decode_member_id(struct exchange *exchange, struct span secret, s
     if (!worker_id_derive(secret, text)) {
         respond_error(
             exchange, 400, KAFKA_INVALID_REQUEST,
-            "A worker identifies itself with its secret, a UUID of the form %s. Make a "
-            "new random one at each start; a lasting name goes into \"name\". To remove a "
-            "member by its listed id or name, use rosterctl group remove-member.",
+            "A worker identifies itself with its secret, a UUID of the form %s. Generate a new "
+            "random one at each start; use \"name\" for a stable name. To remove a member by its "
+            "listed id or name, use rosterctl group remove-member.",
             WORKER_SECRET_FORM);
         return false;
     }
@@ -63,7 +63,7 @@ static bool read_text(struct exchange *exchange,
         *out = copy_text(exchange, value);
         return true;
     }
-    return value == NULL || reject_field(exchange, name, "a text");
+    return value == NULL || reject_field(exchange, name, "a string");
 }
 
 static bool read_number(struct exchange *exchange,
@@ -118,7 +118,7 @@ static bool read_texts(struct exchange *exchange,
         (*texts)[(*count)++] = copy_text(exchange, json_array_get(list, i));
         yield_steps(exchange->yield, ITEM_STEPS);
     }
-    return is_valid || reject_field(exchange, name, "a list of texts");
+    return is_valid || reject_field(exchange, name, "an array of strings");
 }
 
 /* ---- Fields with one entry per shard ---- */
@@ -169,10 +169,10 @@ static const char *read_offset(const struct items *items, struct worker_offset *
     const json_t *time = find(items->value, "time");
     const json_t *text = find(items->value, "text");
     if (!json_is_integer(epoch) || !json_is_integer(offset)) {
-        return "An entry must have owner_epoch and offset, both as whole numbers.";
+        return "An entry must have the integer fields owner_epoch and offset.";
     }
     if ((time != NULL && !json_is_integer(time)) || (text != NULL && !json_is_string(text))) {
-        return "The time must be a whole number of milliseconds, and the text must be a text.";
+        return "The time must be an integer in milliseconds, and the text must be a string.";
     }
     *out = (struct worker_offset){
         .shard = items->shard,

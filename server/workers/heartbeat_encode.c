@@ -52,7 +52,7 @@ static struct span explain(int16_t error, struct span message)
     return span_from_cstr(
         error == KAFKA_UNKNOWN_MEMBER_ID
             ? "This id is no longer a member. Stop all work, and join with a new id."
-            : "The node cannot do this now; \"error\" says why. Try again.");
+            : "The request cannot be served now; see \"error\" for the reason. Try again.");
 }
 
 void heartbeat_encode_error(struct exchange *exchange, int16_t error, struct span message)

@@ -197,7 +197,7 @@ static void read_batch(struct exchange *exchange, const void *unused)
     }
     if (count < 1 || count > WORKERS_HEARTBEATS) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "The field \"heartbeats\" must be a list of 1 to %d heartbeats.",
+                      "The field \"heartbeats\" must be an array of 1 to %d heartbeats.",
                       WORKERS_HEARTBEATS);
         return;
     }

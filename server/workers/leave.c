@@ -21,7 +21,7 @@ void leave_begin(struct exchange *exchange)
     } else if (!span_is_null(cause)) {
         respond_error(
             exchange, 400, KAFKA_INVALID_REQUEST,
-            "The parameter cause must be crash or watchdog. Omit it for an orderly leave.");
+            "The parameter cause must be crash or watchdog. Omit it for a graceful leave.");
         return;
     }
     if (heartbeat_decode_member_id(exchange, exchange->parts[1], &request->member_id)) {

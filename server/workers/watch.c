@@ -175,8 +175,8 @@ static void await_change(struct watcher *watcher)
     } else if (owner_epoch_of_batch(state_totals(cache->all->state)) < watcher->known) {
         reject_unavailable(
             exchange,
-            "This node has not reached your version yet. Ask another node. If all say so, the "
-            "version is of another cluster: ask without it.");
+            "This node has not reached your version yet. Try another node. If all nodes return "
+            "this error, the version is from another cluster: omit it.");
     } else if (!has_change || asks_for_one(exchange)) {
         respond_inline(watcher);
     } else {
@@ -206,11 +206,11 @@ static void process(struct watcher *watcher)
         reject_shutting_down(exchange);
     } else if (!driver_has_caught_up(&exchange->server->driver)) {
         reject_unavailable(exchange,
-                           "This node has started and has not caught up yet. Ask another node.");
+                           "This node has started and has not caught up yet. Try another node.");
     } else if (is_stale(&exchange->server->driver)) {
         reject_unavailable(exchange,
-                           "This node is out of touch with the leader, so its owners may be stale. "
-                           "Ask another node.");
+                           "This node has lost contact with the leader, so its owners may be "
+                           "stale. Try another node.");
     } else if (may_watch(exchange)) {
         (watcher->listing == NULL ? await_change : await_listing)(watcher);
     }

@@ -29,11 +29,11 @@ bool workers_listen(struct workers *workers,
     if (!config->has_workers) {
         snprintf(
             message, message_len,
-            "this node does not have the usual ports, or shares its machine; set workers.listen");
+            "this node does not use the default ports, or shares its machine; set workers.listen");
     } else if (connections_max(config) < 1) {
         snprintf(message, message_len,
-                 "workers.listen: the limit on open files leaves none for workers; raise it, or "
-                 "lower max.connections");
+                 "workers.listen: the open file limit leaves none for workers; raise it, or lower "
+                 "max.connections");
     } else if (port_bind(&workers->port, "workers.listen",
                          &config->listener[CONFIG_LISTENER_WORKERS], &config->workers, message,
                          message_len)) {
@@ -78,8 +78,8 @@ void workers_open(struct workers *workers, struct server *server)
     int64_t max = connections_max(config);
     if (max < config->workers_connections_max) {
         log_event(LOG_LEVEL_INFO,
-                  "limit_lowered key=workers.max.connections limit=%lld reason=\"the limit on open "
-                  "files leaves no more beside max.connections\"",
+                  "limit_lowered key=workers.max.connections limit=%lld reason=\"max.connections "
+                  "uses the rest of the open file limit\"",
                   (long long)max);
     }
     int64_t per_ip = config->workers_connections_per_ip_max;
@@ -114,8 +114,9 @@ void workers_leaderz_respond(struct exchange *exchange, const void *response)
     const struct server *server = exchange->server;
     bool leads = driver_is_leading(&server->driver) && server->stop_phase == STOP_RUNNING;
     (void)response;
-    respond_text(exchange, leads ? 200 : 503, "text/plain; charset=utf-8",
-                 span_from_cstr(leads ? "this node leads\n" : "this node does not lead\n"));
+    respond_text(
+        exchange, leads ? 200 : 503, "text/plain; charset=utf-8",
+        span_from_cstr(leads ? "this node is the leader\n" : "this node is not the leader\n"));
 }
 
 /* GET /openapi.json: the embedded copy of docs/workers.openapi.json. */

@@ -5,7 +5,7 @@
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $ready := dig "status" "readyReplicas" 0 $live | int }}
 {{- if and $ready (lt $ready (dig "spec" "replicas" 0 $live | int)) (ne (int .Values.forceRevision) .Release.Revision) }}
-{{- fail (printf "not all pods are ready, so an upgrade may take the majority away; wait for them, or add --set forceRevision=%d" .Release.Revision) }}
+{{- fail (printf "not all pods are ready, so an upgrade may lose the quorum; wait for them, or add --set forceRevision=%d" .Release.Revision) }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet

@@ -81,7 +81,7 @@ class Checker:
             )
         if offset != ownership.offset + 1:
             self.fail(
-                "assignment", f"{ownership} stood at {ownership.offset}, but its step is {offset}."
+                "assignment", f"{ownership} was at {ownership.offset}, but its step is {offset}."
             )
         if ownership.is_released:
             self.fail("release", f"{ownership} made a step after it was named in `released`.")
@@ -144,8 +144,8 @@ class Checker:
         if ownership.saved < ownership.offset:
             self.fail(
                 "save",
-                f"{ownership} was given up at {ownership.offset}, but the node has "
-                f"only heard of {ownership.saved}.",
+                f"{ownership} was released at {ownership.offset}, but the node has "
+                f"only received {ownership.saved}.",
             )
 
     def released_by(self, call):

@@ -98,7 +98,7 @@ class Worker:
         )
 
     def await_end(self, rule):
-        self.harness.wait(lambda: self.process.poll() is not None, rule, f"{self.name} has ended")
+        self.harness.wait(lambda: self.process.poll() is not None, rule, f"{self.name} has exited")
 
     def await_delete(self, rule, cause=""):
         self.harness.wait(
@@ -187,7 +187,7 @@ class Harness(contextlib.ExitStack):
                 if is_reached():
                     return
             if time.monotonic() > deadline:
-                raise Violation(rule, f"The suite waited {self.timeout_s} s in vain until {what}.")
+                raise Violation(rule, f"Timed out after {self.timeout_s} s waiting until {what}.")
             time.sleep(0.002)
 
     def check(self):
@@ -195,7 +195,7 @@ class Harness(contextlib.ExitStack):
             raise self.checker.violation
         for worker in self.workers:
             if not worker.may_end and worker.process.poll() is not None:
-                what = f"{worker.name} has ended with status {worker.process.returncode}."
+                what = f"{worker.name} has exited with status {worker.process.returncode}."
                 if worker.is_short:
                     raise UnexpectedExit("pause", what)
                 raise Violation("contract", what)

@@ -62,7 +62,7 @@ def alone(harness):
         lambda: all(t.offset > 50 for t in a.ownerships()), "assignment", "each shard has 50 steps"
     )
     harness.wait(
-        lambda: all(t.saved for t in a.ownerships()), "save", "each shard's offset has come"
+        lambda: all(t.saved for t in a.ownerships()), "save", "each shard's offset is committed"
     )
     harness.call("PUT", f"/v1/topics/{TOPIC}/shards/erin")
     a.await_shards(5)
@@ -97,7 +97,9 @@ def drain(harness):
     def start_successor():
         harness.wait(lambda: any(a.sent("draining")), "drain", "A says `draining`")
         goals = [(t, t.offset + STEPS_UNTIL_KILLED) for t in ownerships]
-        harness.wait(lambda: all(t.offset > goal for t, goal in goals), "drain", "A works on")
+        harness.wait(
+            lambda: all(t.offset > goal for t, goal in goals), "drain", "A continues working"
+        )
         harness.worker().start().await_shards(4, "release")
 
     a = harness.worker().start("drain").await_shards(4)
@@ -396,9 +398,9 @@ def ousted(harness):
     a.may_end, a.proxy.intercept = True, intercept
     harness.wait(lambda: a.process.poll() is not None or len(a.members()) > 1, "gone", "A ends")
     if len(a.members()) > 1:
-        raise Violation("gone", "A has joined again, which would oust the other worker.")
+        raise Violation("gone", "A has joined again, which would replace the other worker.")
     if a.process.returncode <= 0:
-        raise Violation("gone", f"A has ended with status {a.process.returncode}.")
+        raise Violation("gone", f"A has exited with status {a.process.returncode}.")
     a.await_delete("gone")
 
 

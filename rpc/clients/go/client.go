@@ -56,7 +56,7 @@ func NewClient(nodes ...string) *Client { return NewClientWithConfig(Config{Node
 // NewClientWithConfig returns a client, which connects on first use. It panics without a node.
 func NewClientWithConfig(config Config) *Client {
 	if len(config.Nodes) == 0 {
-		panic("roster: a client needs a node")
+		panic("roster: at least one node is required")
 	}
 	if config.Logger == nil {
 		config.Logger = slog.Default().With("logger", "roster")
@@ -139,7 +139,7 @@ func (c *Client) attempt(ctx context.Context, method, path string, body, respons
 	result.Status, result.Message = 503, fmt.Sprintf("no leader at %s: %v", node, result)
 	failures := c.failures.Add(1)
 	if failures%100 == 10 {
-		c.log.Warn("no leader responds", "error", result)
+		c.log.Warn("cannot reach a leader", "error", result)
 	}
 	time.Sleep(clamp(0, time.Duration(failures-1)*20, 250) * time.Millisecond)
 	return result

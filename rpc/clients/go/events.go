@@ -29,7 +29,7 @@ func (m *member) notify(callback func()) {
 
 func (m *member) invoke(callback func()) {
 	if err := catchPanic(func() error { callback(); return nil }); err != nil {
-		m.log.Error("a callback has failed", "error", err)
+		m.log.Error("a callback failed", "error", err)
 	}
 }
 

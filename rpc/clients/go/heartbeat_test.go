@@ -160,5 +160,5 @@ func TestAPanicInACallbackIsLogged(t *testing.T) {
 	ctx, stop := context.WithCancel(background)
 	worker.Work, worker.OnAssigned = flushOften, func([]string) { stop(); panic("bad") }
 	expect(t, worker.Run(ctx), nil)
-	expect(t, r.has(`callback has failed.*panic: bad`), true)
+	expect(t, r.has(`callback failed.*panic: bad`), true)
 }

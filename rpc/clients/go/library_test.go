@@ -196,7 +196,7 @@ func TestAWatchdogTakesOnlyWholeLines(t *testing.T) {
 }
 
 func TestAClientNeedsANode(t *testing.T) {
-	defer func() { expect(t, recover(), "roster: a client needs a node") }()
+	defer func() { expect(t, recover(), "roster: at least one node is required") }()
 	roster.NewClient()
 }
 

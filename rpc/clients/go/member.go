@@ -362,7 +362,7 @@ func (m *member) run(s *Shard) {
 func (m *member) onWorkDone(s *Shard, err error) {
 	if err != nil {
 		m.setLastError(err)
-		m.log.Error("the work has failed", "shard", s.ID, "error", err)
+		m.log.Error("the work failed", "shard", s.ID, "error", err)
 	}
 	m.Lock()
 	defer m.Unlock()

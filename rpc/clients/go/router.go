@@ -12,7 +12,7 @@ import (
 const routerRetryInterval = 20 * time.Millisecond
 
 // ErrNotOwner means that a call has not reached the shard's owner, and has had no effect.
-var ErrNotOwner = errors.New("no owner has accepted the call")
+var ErrNotOwner = errors.New("no owner accepted the call")
 
 // Router routes calls to the owners of shards. Goroutines may share it.
 type Router struct {

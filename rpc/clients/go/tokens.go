@@ -12,7 +12,7 @@ import (
 const tokenWait = 100 * time.Millisecond // before requests use the previous token
 const tokenTimeout = 30 * time.Second    // before a call of the provider is abandoned
 
-var errNoToken = errors.New("the token provider has not returned")
+var errNoToken = errors.New("the token provider timed out")
 
 // tokenSource keeps a slow token provider from delaying requests. Concurrent ones share a call.
 type tokenSource struct {

@@ -68,7 +68,7 @@ func (k *watchdog) start(leavePath string, credentials *Credentials) (err error)
 	go func() {
 		if io.ReadAll(output); !k.isClosed.Load() {
 			time.AfterFunc(20*time.Millisecond, func() { os.Exit(1) }) // A log may block.
-			log.Fatal("roster: the watchdog is gone, so the worker ends")
+			log.Fatal("roster: the watchdog exited; stopping the worker")
 		}
 		close(k.ended)
 	}()

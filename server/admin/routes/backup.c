@@ -17,7 +17,7 @@ static bool acquire_transfer(struct exchange *exchange)
     if (server->stop_phase != STOP_RUNNING || server->backups.is_in_transit) {
         exchange->retry_later = true;
         respond_error(exchange, 503, KAFKA_COORDINATOR_NOT_AVAILABLE, "This node %s. Try again.",
-                      server->stop_phase != STOP_RUNNING ? "is about to stop"
+                      server->stop_phase != STOP_RUNNING ? "is shutting down"
                                                          : "is busy with another backup");
         return false;
     }
@@ -31,7 +31,7 @@ static void on_copied(void *ctx, struct buf file)
     exchange->text = file;
     if (file.len == 0) {
         respond_error(exchange, 409, KAFKA_POLICY_VIOLATION,
-                      "This build cannot read all entries of this node's log. Ask another node.");
+                      "This build cannot read all entries of this node's log. Try another node.");
     } else {
         log_event(LOG_LEVEL_INFO, "backup_made bytes=%zu client=%s", file.len,
                   exchange->client_host);
@@ -125,10 +125,10 @@ void backup_salvage_respond(struct exchange *exchange, const void *response)
         respond_error(
             exchange, 409, KAFKA_POLICY_VIOLATION,
             "The cluster has a leader, and needs no recovery. rosterctl backup create or GET "
-            "/v1/backup makes a backup.");
+            "/v1/backup creates a backup.");
     } else if (!find_end(exchange->server, &term, &index)) {
         respond_error(exchange, 409, KAFKA_POLICY_VIOLATION,
-                      "This node has no log. Ask another one.");
+                      "This node has no log. Try another node.");
     } else {
         send_copy(exchange, true);
     }
@@ -139,8 +139,8 @@ static bool rejects_backup(struct exchange *exchange)
     if (!awaits_backup(exchange->server)) {
         respond_error(
             exchange, 409, KAFKA_POLICY_VIOLATION,
-            "This node does not wait for a backup. Only a new cluster can begin with one; "
-            "rosterctl backup restore names its cluster.id.");
+            "This node is not waiting for a backup. Only a new cluster can be restored; rosterctl "
+            "backup restore prints its cluster.id.");
     }
     return exchange->has_responded;
 }

@@ -66,7 +66,7 @@ static bool read_ids(struct exchange *exchange,
     }
     if (!is_good) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "\"%s\" must be a list of at most %d node ids, each from 1 to %d.", name,
+                      "\"%s\" must be an array of at most %d node ids, each from 1 to %d.", name,
                       RAFTLOG_NODES_MAX, INT32_MAX);
     }
     return is_good;

@@ -41,7 +41,7 @@ static bool read_principal(struct grant_parser *parser)
         return false;
     }
     if (user.len == 0 || (user.len >= kind.len && memcmp(user.data, kind.data, kind.len) == 0)) {
-        return reject(parser, "Give the user's name, without \"User:\" before it.");
+        return reject(parser, "Specify the user name without the prefix \"User:\".");
     }
     uint8_t *principal = arena_alloc(&exchange->arena, kind.len + user.len);
     memcpy(principal, kind.data, kind.len);
@@ -64,9 +64,8 @@ static bool read_operations(struct grant_parser *parser, enum acl_permission per
         int8_t operation = acl_value(ACL_FIELD_OPERATION, words[i]);
         if (operation == 0) {
             return reject(parser,
-                          "An operation is unknown. Roster asks for read, describe, create, alter, "
-                          "delete, describe_configs, alter_configs and cluster_action; all stands "
-                          "for each.");
+                          "Unknown operation. Valid operations are read, describe, create, alter, "
+                          "delete, describe_configs, alter_configs, cluster_action and all.");
         }
         parser->operations[permission] |= (uint16_t)(1 << operation);
     }
@@ -107,11 +106,12 @@ static bool read_role(struct grant_parser *parser)
         return reject(parser, "The role must be " ROLES_NAMES ".");
     }
     if (has(parser, "allow") || has(parser, "deny") || has(parser, "cluster")) {
-        return reject(parser, "A role goes only with groups, topics and a host.");
+        return reject(parser, "A role can be combined only with groups, topics and a host.");
     }
     for (enum acl_resource resource = ACL_TOPIC; resource <= ACL_GROUP; resource++) {
         if (parser->names_count[resource] == 0 && parser->role->needs_names) {
-            return reject(parser, "Name the groups and the topics of this role; \"*\" means all.");
+            return reject(parser,
+                          "Specify the groups and the topics of this role; \"*\" means all.");
         }
         if (parser->names_count[resource] == 0) {
             set_name(parser, resource, ACL_WILDCARD);
@@ -139,7 +139,8 @@ static bool add(struct grant_parser *parser,
             return reject(parser, acl_validate(&acl));
         }
         if (grant->count == LIMIT_CHANGES) {
-            return reject(parser, "This stands for too many ACLs. Send several smaller requests.");
+            return reject(parser,
+                          "The request expands to too many ACLs. Send several smaller requests.");
         }
         grant->acls[grant->count++] = acl;
     }
@@ -154,7 +155,7 @@ static bool add_operations(struct grant_parser *parser, struct acl acl)
     if ((parser->operations[ACL_ALLOW] | parser->operations[ACL_DENY]) == 0) {
         return parser->are_filters
                    ? add(parser, acl, (enum acl_permission)ACL_ANY, 1 << ACL_ANY)
-                   : reject(parser, "Give a role, or operations to allow or to deny.");
+                   : reject(parser, "Specify a role, or operations to allow or to deny.");
     }
     return add(parser, acl, ACL_DENY, parser->operations[ACL_DENY]) &&
            add(parser, acl, ACL_ALLOW, parser->operations[ACL_ALLOW]);
@@ -188,7 +189,7 @@ static bool add_all(struct grant_parser *parser)
         return true;
     }
     return parser->are_filters ? add_operations(parser, parser->base)
-                               : reject(parser, "Name groups, topics or the cluster.");
+                               : reject(parser, "Specify groups, topics or the cluster.");
 }
 
 bool grant_read(struct exchange *exchange, bool are_filters, struct grant *grant)

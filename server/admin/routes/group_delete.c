@@ -28,7 +28,7 @@ static bool reject_unforced_kafka_delete(struct exchange *exchange)
                       "deletes it there, with its offsets.");
     } else if (group_cutover_of(slot->committed)->stage != CUTOVER_NONE) {
         respond_error(exchange, 409, KAFKA_POLICY_VIOLATION,
-                      "This would also delete the group's offsets at Kafka. If nobody needs them "
+                      "This would also delete the group's offsets in Kafka. If they are not needed "
                       "there, add force=true (--force).");
     }
     return exchange->has_responded;
@@ -53,14 +53,13 @@ void group_delete_respond(struct exchange *exchange, const void *response)
         respond_no_content(exchange);
     } else if (error == KAFKA_GROUP_ID_NOT_FOUND) {
         reject_with_error(exchange, error,
-                          SPAN_LITERAL("There is no group of this name. rosterctl group list or "
-                                       "GET /v1/groups lists all."));
+                          SPAN_LITERAL("Group not found. rosterctl group list or GET /v1/groups "
+                                       "lists all groups."));
     } else if (error == KAFKA_NON_EMPTY_GROUP) {
         reject_with_error(
             exchange, error,
-            SPAN_LITERAL("The group has members. Stop them, or wait until their sessions "
-                         "have ended; rosterctl group describe or GET /v1/groups/{group} shows who "
-                         "they are."));
+            SPAN_LITERAL("The group has members. Stop them, or wait until their sessions expire; "
+                         "rosterctl group describe or GET /v1/groups/{group} lists them."));
     } else {
         reject_with_error(exchange, error, SPAN_NULL);
     }

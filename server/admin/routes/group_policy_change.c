@@ -81,7 +81,7 @@ static void change_pauses(struct exchange *exchange, bool removes)
     }
     if (request->all == (request->shards_count + request->topics_count > 0)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "Give either \"shards\" and \"topics\", or \"all\": true.");
+                      "Specify either \"shards\" and \"topics\", or \"all\": true.");
         return;
     }
     exchange_call(exchange, SHARD_REQUEST_GroupPolicy, 0, request);
@@ -109,7 +109,7 @@ static void change_drains(struct exchange *exchange, bool removes)
     }
     if ((request->member.len > 0) + (request->rack.len > 0) + (request->host.len > 0) != 1) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "Give exactly one of \"member\", \"rack\" and \"host\".");
+                      "Specify exactly one of \"member\", \"rack\" and \"host\".");
         return;
     }
     exchange_call(exchange, SHARD_REQUEST_GroupPolicy, 0, request);

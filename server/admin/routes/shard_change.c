@@ -43,10 +43,9 @@ static void begin_change(struct exchange *exchange, int16_t key)
     }
     if (!json_is_array(list) || json_array_size(list) == 0 ||
         json_array_size(list) > ADMIN_CHANGED_SHARDS) {
-        respond_error(
-            exchange, 400, KAFKA_INVALID_REQUEST,
-            "The field \"shards\" must be a list with at least one shard, and %d at most.",
-            ADMIN_CHANGED_SHARDS);
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The field \"shards\" must be an array of 1 to %d shards.",
+                      ADMIN_CHANGED_SHARDS);
         return;
     }
     request->topic = exchange->parts[0];

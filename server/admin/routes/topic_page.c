@@ -38,7 +38,7 @@ static const struct topic *find_topic(struct exchange *exchange)
     if (topic == NULL) {
         respond_error(
             exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-            "There is no topic \"%.*s\". rosterctl topic list or GET /v1/topics lists all.",
+            "Topic \"%.*s\" not found. rosterctl topic list or GET /v1/topics lists all topics.",
             (int)exchange->parts[0].len, (const char *)exchange->parts[0].data);
     }
     return topic;

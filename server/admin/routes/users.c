@@ -51,7 +51,7 @@ static void respond_with_user(struct exchange *exchange, unsigned status, struct
     const struct user *user = user_find(exchange_state(exchange), name);
     if (user == NULL) {
         respond_error(exchange, 404, KAFKA_RESOURCE_NOT_FOUND,
-                      "There is no such user. rosterctl user list or GET /v1/users lists all.");
+                      "User not found. rosterctl user list or GET /v1/users lists all users.");
     } else {
         respond_json(exchange, status, user_json(exchange, user));
     }
@@ -128,7 +128,7 @@ static void set_password(struct exchange *exchange, struct span name, bool is_ne
     if (password.len == 0 || password.len > LOGIN_PASSWORD_BYTES ||
         memchr(password.data, '\0', password.len) != NULL) {
         respond_error(exchange, 400, KAFKA_UNACCEPTABLE_CREDENTIAL,
-                      "A password has 1 to %d bytes, none of which is 0.", LOGIN_PASSWORD_BYTES);
+                      "A password must be 1 to %d bytes long, without NUL.", LOGIN_PASSWORD_BYTES);
         return;
     }
     struct salting *salting = arena_alloc(&exchange->arena, sizeof *salting);

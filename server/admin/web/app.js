@@ -31,7 +31,7 @@ function showFrame(view, problem) {
     h('span.faint.wide', cluster && `${cluster.cluster_id} · node ${cluster.node}`),
     problem ? badge('bad', 'Not live') : badge('good', 'Live'))
   update(banner, problem && h('p',
-    `${problem} What you see may be out of date. The page keeps trying. `,
+    `${problem} The data may be stale. Retrying. `,
     others.map(node => h('a.button', { href: pageOf(node) }, `Open node ${node.id}`))))
 }
 
@@ -40,16 +40,16 @@ async function load(view) {
     const [node, ready] = await Promise.all([call('node'), request('readyz')])
     cluster = node
     chooseSource(cluster)
-    const problem = cluster.leader === null ? 'This node knows of no leader.'
+    const problem = cluster.leader === null ? 'This node has no leader.'
       : !ready.ok && 'This node has not caught up with the cluster.'
     return { content: await views.get(view)(cluster, route()), problem }
   } catch (error) {
     if (!(error instanceof RequestError)) {
       console.warn(error)
-      return { problem: error.cause ? error.message : 'This node does not respond.' }
+      return { problem: error.cause ? error.message : 'This node is not responding.' }
     }
     const text = error.cause === 'GROUP_ID_NOT_FOUND'
-      ? 'There is no such group. It appears here when its first member joins.' : error.message
+      ? 'Group not found. It appears here when its first member joins.' : error.message
     return { content: h('section', h('p.none', text)) }
   }
 }

@@ -53,7 +53,7 @@ export async function groups({ totals, nodes }, { search: text, healthy, state, 
     h('section.groups',
       h('div.tools', search('search', 'Search groups…'), choice('healthy', 'Any health', { false: 'Unhealthy', true: 'Healthy' }),
         choice('state', 'Any state', STATES), choice('type', 'Any kind', TYPES)),
-      groupTable(page.groups, !totals ? 'No group that you may see matches.'
+      groupTable(page.groups, !totals ? 'No group that you may describe matches.'
         : totals.groups > 0 ? 'No group matches.' : 'No groups yet. Start a worker, and its group appears here.'),
       pager('pages', page.next)),
   ]

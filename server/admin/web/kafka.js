@@ -14,14 +14,14 @@ export async function kafka() {
   const { cluster_id, topics, refresh, groups, brokers } = await list('gateway', 'brokers', 1000)
   return [
     h('h1', 'Kafka'),
-    h('p.lead', refresh?.remedy ?? `Records stay in the cluster ${cluster_id}. Groups are Roster's.`),
+    h('p.lead', refresh?.remedy ?? `Records stay in the cluster ${cluster_id}. Roster coordinates the groups.`),
     stats({
       Topics: number(topics),
       'Groups imported': number(groups.taken),
       ...refresh && {
         'Hidden topics': number(refresh.hidden_topics),
         'Mirror lag': groups.mirror_lag_ms === null ? '–' : duration(groups.mirror_lag_ms),
-        'Groups with members at Kafka': number(groups.bypassing),
+        'Groups with members in Kafka': number(groups.bypassing),
       },
     }),
     h('section', table(brokers, {
@@ -30,6 +30,6 @@ export async function kafka() {
       'Address.wide': address,
       'For clients': broker => broker.endpoints.map(at => `${address(at)} (node ${at.node})`).join(', '),
       'Not served by.wide': broker => broker.unserved_by.map(id => `node ${id}`).join(', ') || '–',
-    }, 'No leader has seen Kafka yet.')),
+    }, 'No leader has reached Kafka yet.')),
   ]
 }

@@ -20,7 +20,7 @@ const MEMBER_CAUSES = {
 }
 const EVENTS = {
   topics: 'The shards changed',
-  failover: 'A new leader went on with a rebalance',
+  failover: 'A new leader resumed a rebalance',
   load: 'The load was uneven',
   size: 'The group was too large',
   settings: 'The settings changed',
@@ -60,7 +60,7 @@ function showMoves({ moves, moved, has_more_moves, outcome }, open) {
     ways.set(key, [...ways.get(key) ?? [], move])
   }
   return h('details', { open },
-    h('summary', moved > 0 ? `${count(moved, 'move')} to a new owner` : 'Shards were given up'),
+    h('summary', moved > 0 ? `${count(moved, 'move')} to a new owner` : 'Shards were released'),
     [...ways.values()].map(way => h('div.way',
       h('div', who(way[0].from), h('span.faint', ' → '), who(way[0].to)),
       way.map(move => h('code', shardsOf(move))))),

@@ -22,13 +22,13 @@ struct span acl_change_text(int16_t error)
         case KAFKA_SECURITY_DISABLED:
             return SPAN_LITERAL(ACCESS_OFF_TEXT);
         case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
-            return SPAN_LITERAL("Only a user who may alter the cluster changes ACLs.");
+            return SPAN_LITERAL("Permission denied: changing ACLs requires ALTER on the cluster.");
         case KAFKA_INVALID_REQUEST:
             return SPAN_LITERAL(
-                "One request may change 1000 ACLs, of 1 MiB in all. Send several smaller ones.");
+                "A request may change at most 1000 ACLs, or 1 MiB in total. Split the request.");
         case KAFKA_POLICY_VIOLATION:
             return SPAN_LITERAL(
-                "The cluster has 20000 ACLs, and can have no more. Replace some by a prefix.");
+                "The limit of 20000 ACLs is reached. Replace some with a prefixed ACL.");
         default:
             return SPAN_NULL;
     }

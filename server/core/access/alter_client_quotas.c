@@ -22,11 +22,11 @@ static const char *read_op(const struct alter_client_quotas_request_op *op, stru
 {
     int key = quota_entity_find_key(op->key);
     if (key < 0) {
-        return "The quotas are request_percentage, controller_mutation_rate, producer_byte_rate, "
-               "consumer_byte_rate and connection_creation_rate.";
+        return "Unknown quota. Valid quotas are request_percentage, controller_mutation_rate, "
+               "producer_byte_rate, consumer_byte_rate and connection_creation_rate.";
     }
     if (change->values[key] >= 0) {
-        return "An entry names each quota only once.";
+        return "Duplicate quota in one entry.";
     }
     change->values[key] = op->remove ? 0 : op->value;
     return quota_entity_validate_value(&change->entity, key, op->remove ? 1 : op->value);
@@ -78,10 +78,10 @@ static const char *text_of(int16_t error)
 {
     switch (error) {
         case KAFKA_POLICY_VIOLATION:
-            return "10000 entities have quotas already. Remove some, and give the defaults a "
-                   "quota.";
+            return "The limit of 10000 entities with quotas is reached. Remove some, and use "
+                   "default quotas.";
         case KAFKA_INVALID_REQUEST:
-            return "One request may have 1000 entries, and this one has more: nothing was done.";
+            return "A request may have at most 1000 entries. Nothing was changed.";
         default:
             return NULL;
     }

@@ -22,13 +22,14 @@ static struct request_error explain(struct request *req, int16_t error)
             return REQUEST_ERROR_NONE;
         case KAFKA_DUPLICATE_RESOURCE:
             return (struct request_error){
-                error, SPAN_LITERAL("This user exists already. Use rosterctl user passwd.")};
+                error, SPAN_LITERAL("The user already exists. Use rosterctl user passwd.")};
         case KAFKA_RESOURCE_NOT_FOUND:
-            return (struct request_error){error, SPAN_LITERAL("There is no such user.")};
+            return (struct request_error){error, SPAN_LITERAL("User not found.")};
         case KAFKA_POLICY_VIOLATION:
-            return response_format_error(req, error, "A cluster may have %d users.", LIMIT_USERS);
+            return response_format_error(req, error, "A cluster may have at most %d users.",
+                                         LIMIT_USERS);
         case KAFKA_INVALID_REQUEST:
-            return response_format_error(req, error, "A request may change %d credentials.",
+            return response_format_error(req, error, "A request may change at most %d credentials.",
                                          LIMIT_USER_CHANGES);
         default:
             return (struct request_error){error, SPAN_NULL};
@@ -44,14 +45,14 @@ static struct request_error check(const struct coordinator *c,
     if (!user_name_is_legal(change->name)) {
         return response_format_error(
             req, KAFKA_UNACCEPTABLE_CREDENTIAL,
-            "A user's name has 1 to %d bytes of UTF-8 without control characters, "
-            "is neither * nor ANONYMOUS, and does not begin with \"kafka:\".",
+            "A user name must be 1 to %d bytes of UTF-8 without control characters, must not be * "
+            "or ANONYMOUS, and must not begin with \"kafka:\".",
             LIMIT_USER_NAME_BYTES);
     }
     if (user_key_bytes(mechanism) == 0) {
         return (struct request_error){
             KAFKA_UNSUPPORTED_SASL_MECHANISM,
-            SPAN_LITERAL("The mechanisms are SCRAM-SHA-256 and SCRAM-SHA-512.")};
+            SPAN_LITERAL("The mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512.")};
     }
     if (change->is_removal && !request->must_exist &&
         user_credential(user_find(c->state, change->name), mechanism) == NULL) {
@@ -62,8 +63,8 @@ static struct request_error check(const struct coordinator *c,
     if (!change->is_removal && !user_credential_is_valid(&change->credential)) {
         return response_format_error(
             req, KAFKA_UNACCEPTABLE_CREDENTIAL,
-            "A credential has %d to %d iterations, a salt of %d to %d bytes, and "
-            "a salted password as long as the hash.",
+            "A credential must have %d to %d iterations, a salt of %d to %d bytes, and a salted "
+            "password as long as the hash.",
             LIMIT_ROUNDS_MIN, LIMIT_ROUNDS_MAX, LIMIT_SALT_BYTES_MIN, LIMIT_SALT_BYTES_MAX);
     }
     return REQUEST_ERROR_NONE;
@@ -80,7 +81,7 @@ static struct request_error add_change(struct plan *plan, const struct user_chan
     unsigned bit = 1U << change->credential.mechanism;
     if ((plan->named & bit) != 0) {
         return (struct request_error){KAFKA_DUPLICATE_RESOURCE,
-                                      SPAN_LITERAL("The request names this credential twice.")};
+                                      SPAN_LITERAL("Duplicate credential in the request.")};
     }
     plan->named |= bit;
     if (change->is_removal) {

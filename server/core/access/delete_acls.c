@@ -28,8 +28,8 @@ static const char *run_filter(const struct acls *acls,
     }
     struct acls_range part = acls_range(acls, filter);
     if (part.end - part.first > deletion->scan_budget) {
-        return "The request has too many filters that name no single resource. Send this one in "
-               "another request.";
+        return "The request has too many filters that can match several resources. Send this one "
+               "in another request.";
     }
     deletion->scan_budget -= part.end - part.first;
     struct delete_acls_response_acl *matches = deletion->matches + deletion->count;
@@ -38,8 +38,8 @@ static const char *run_filter(const struct acls *acls,
         const struct acl *acl = &acls_row(acls, i)->acl;
         if (acl_matches(filter, acl)) {
             if (deletion->count + count == LIMIT_CHANGES) {
-                return "One request may delete 1000 ACLs, and this filter matches more than are "
-                       "left of that. Use narrower filters, in several requests.";
+                return "A request may delete at most 1000 ACLs, and this filter would exceed that. "
+                       "Use narrower filters, in several requests.";
             }
             struct acl copy = acl_copy(req->arena, acl);
             matches[count++] = (struct delete_acls_response_acl){ACL_FIELDS(&copy)};

@@ -29,7 +29,7 @@ static const char *find_rejection(const struct coordinator *c, const struct requ
     const struct group_slot *slot = state_group(c->state, request->group_id);
     bool is_mark = req->api_key == REQUEST_GROUP_MARK;
     if (!import_waits_has_observer(c) || kafka_cluster_of(c->state) == NULL) {
-        return "no-kafka: the leader is no gateway, or has not reached Kafka yet";
+        return "no-kafka: the leader is not a gateway, or has not reached Kafka yet";
     }
     if ((is_mark || request->to_kafka) && slot != NULL && !deletable_group(slot)) {
         return "members-in-roster: stop the group's members, or wait until their sessions expire";

@@ -233,8 +233,8 @@ void import_waits_add(struct coordinator *c,
     enum import_queue queue = wait != NULL ? wait->queue : queue_of(c, kind, group);
     if (!import_waits_has_observer(c)) {
         effects_log(&c->effects, EFFECT_WARN,
-                    "group_needs_gateway group=%s what_to_do=\"set gateway.bootstrap.servers on "
-                    "every node, or have the cluster forget Kafka\"",
+                    "group_needs_gateway group=%s hint=\"set gateway.bootstrap.servers on every "
+                    "node, or run rosterctl gateway forget\"",
                     effect_text(&c->effects, group));
         resume_request(c, req, kind, true);
     } else if (w->requests[queue] >= LIMIT_IMPORT_WAITERS ||

@@ -16,7 +16,7 @@ static void log_rewind(struct coordinator *c, const struct overwrite *r)
     const struct member *member = group_member_by_id(r->group, r->member);
     effects_log(effects, EFFECT_WARN,
                 "offset_went_back group=%s topic=%s partition=%d from=%" PRId64 " to=%" PRId64
-                " client_id=%s host=%s hint=\"if the worker did not mean this, set its "
+                " client_id=%s host=%s hint=\"if this is unintended, set the client's "
                 "enable.auto.commit=false, or the nodes' offsets.rewind.policy=reject\"",
                 group, topic, r->partition, r->old_offset, r->new_offset,
                 effect_text(effects, member->client_id), effect_text(effects, member->client_host));

@@ -25,7 +25,7 @@ struct request_error authorize_item(const struct coordinator *c,
     }
     return response_format_error(
         req, access_error(resource),
-        "The user \"%.*s\" lacks the permission \"%s\" on the %s \"%.*s\".",
+        "Permission denied: user \"%.*s\" needs \"%s\" on the %s \"%.*s\".",
         RESPONSE_SPAN(req->principal->name), acl_value_name(ACL_FIELD_OPERATION, (int)operation),
         acl_value_name(ACL_FIELD_RESOURCE, (int)resource), RESPONSE_SPAN(name));
 }
@@ -85,8 +85,8 @@ bool authorize_rejects_other_user(struct coordinator *c,
     }
     req->denial =
         response_text(req,
-                      "This member belongs to another user than \"%.*s\". Log in as the user "
-                      "that has joined, or join with a new UUID.",
+                      "This member does not belong to the user \"%.*s\". Log in as the user that "
+                      "joined, or join with a new UUID.",
                       RESPONSE_SPAN(req->principal->name));
     struct audit_event event = {
         .kind = AUDIT_REQUEST,

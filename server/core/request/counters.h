@@ -20,10 +20,10 @@
     X(fetches, "offset fetches served")                                                   \
     X(joins, "JoinGroup requests")                                                        \
     X(generations, "generations begun")                                                   \
-    X(sessions_expired, "members removed because their session ended")                    \
+    X(sessions_expired, "members removed because their session expired")                  \
     X(workers_crashed, "workers that died, as reported by their watchdogs")               \
     X(workers_killed, "workers that their watchdogs killed when the lease expired")       \
-    X(syncs_expired, "members removed because their SyncGroup did not come")              \
+    X(syncs_expired, "members removed because their SyncGroup timed out")                 \
     X(joins_expired, "members removed because they did not rejoin in time")               \
     X(static_replacements, "static members replaced by a new incarnation")                \
     X(members_fenced, "requests rejected because their instance id has a newer holder")   \
@@ -41,7 +41,7 @@
     X(shard_failures, "failures of work on shards that workers have reported")            \
     X(failure_moves, "shards moved because their work kept failing")                      \
     X(limit_failures, "failure reports ignored: too many failing shards")                 \
-    X(ends_reported, "reports of where shards end")                                       \
+    X(ends_reported, "reports of shard end offsets")                                      \
     X(leader_terms, "times this node became the leader")                                  \
     X(suspensions, "process pauses while this node was the leader")                       \
     X(proposals, "proposals made")                                                        \

@@ -8,8 +8,8 @@
 static void log_excess(struct coordinator *c, const struct request *req, const char *limit)
 {
     effects_log(&c->effects, EFFECT_WARN,
-                "rate_exceeded limit=%s user=%s client_id=%s host=%s remedy=\"slow the client "
-                "down, or raise the limit\"",
+                "rate_exceeded limit=%s user=%s client_id=%s host=%s hint=\"slow the client down, "
+                "or raise the limit\"",
                 limit, effect_text(&c->effects, req->principal->name),
                 effect_text(&c->effects, req->client_id),
                 effect_text(&c->effects, req->client_host));
@@ -47,8 +47,8 @@ struct request_error rate_quota_check_mutation(struct coordinator *c,
         return REQUEST_ERROR_NONE;
     }
     return response_format_error(req, KAFKA_THROTTLING_QUOTA_EXCEEDED,
-                                 "You may create and delete %g partitions in a second "
-                                 "(controller_mutation_rate). Try again in %d ms.",
+                                 "The quota of %g partitions created or deleted per second "
+                                 "(controller_mutation_rate) is exceeded. Try again in %d ms.",
                                  quota.value, req->throttle_ms);
 }
 

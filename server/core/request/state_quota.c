@@ -121,11 +121,10 @@ static const char *find_excess(const struct coordinator *c, const struct claim *
     return fits ? NULL : "coordinator.max.state.bytes";
 }
 
-#define EXCESS(creator, key)                               \
-    {                                                      \
-        key, "The groups and topics that one " creator     \
-             " has created may take only a part of "       \
-             "the cluster: delete some, or raise " key "." \
+#define EXCESS(creator, key)                                                 \
+    {                                                                        \
+        key, "The groups and topics that one " creator                       \
+             " has created exceed its quota: delete some, or raise " key "." \
     }
 
 static struct request_error check_quota(struct coordinator *c,

@@ -25,15 +25,14 @@ static struct request_error check_count(struct request *req,
             "This topic's shards have names. Add one with rosterctl shard create.");
     }
     if (requested->assignments_count > 0) {
-        return response_format_error(
-            req, KAFKA_INVALID_REPLICA_ASSIGNMENT,
-            "Topics have no replicas to place here. Leave out the assignments.");
+        return response_format_error(req, KAFKA_INVALID_REPLICA_ASSIGNMENT,
+                                     "Replica assignments are not supported. Omit them.");
     }
     if (requested->count <= topic->partitions_count) {
         return response_format_error(
             req, KAFKA_INVALID_PARTITIONS,
-            "The topic has %d partitions already. The count is the new total, so it "
-            "must be higher.",
+            "The topic already has %d partitions. The count is the new total, so it must be "
+            "higher.",
             topic->partitions_count);
     }
     if (requested->count > LIMIT_PARTITIONS) {
@@ -82,7 +81,7 @@ static void reject_item(struct request *req, void *response, int32_t item, int16
 {
     struct create_partitions_response *message = response;
     const char *text = error == KAFKA_INVALID_PARTITIONS
-                           ? "Another request has added partitions: the topic has as many already."
+                           ? "Another request has already added these partitions."
                            : "Another request has deleted the topic.";
     (void)req;
     set_result(&message->results[item], (struct request_error){error, span_from_cstr(text)});

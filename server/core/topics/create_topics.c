@@ -24,12 +24,11 @@ static struct request_error check_parameters(const struct coordinator *c,
     if (requested->assignments_count > 0) {
         return response_format_error(
             req, KAFKA_INVALID_REPLICA_ASSIGNMENT,
-            "Topics have no replicas to place here. Give a number of partitions "
-            "instead of assignments.");
+            "Replica assignments are not supported. Specify a number of partitions instead.");
     }
     if (requested->configs_count > 0) {
         return response_format_error(req, KAFKA_INVALID_CONFIG,
-                                     "Topics have no configuration here. Leave out \"%.*s\".",
+                                     "Topic configuration is not supported. Omit \"%.*s\".",
                                      RESPONSE_SPAN(requested->configs[0].name));
     }
     if (requested->num_partitions != -1 && requested->num_partitions < 1) {
@@ -46,8 +45,7 @@ static struct request_error check_parameters(const struct coordinator *c,
         (requested->replication_factor < 1 || requested->replication_factor > nodes)) {
         return response_format_error(
             req, KAFKA_INVALID_REPLICATION_FACTOR,
-            "The replication factor is -1, or from 1 to the number of nodes, "
-            "which is %d.",
+            "The replication factor must be -1, or from 1 to the number of nodes, which is %d.",
             nodes);
     }
     return REQUEST_ERROR_NONE;

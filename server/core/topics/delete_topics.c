@@ -38,8 +38,7 @@ static struct request_error find_by_id(const struct coordinator *c,
 {
     const struct topic *found = state_topic_by_uuid(c->state, id);
     if (found == NULL) {
-        return (struct request_error){KAFKA_UNKNOWN_TOPIC_ID,
-                                      SPAN_LITERAL("No topic has this id.")};
+        return (struct request_error){KAFKA_UNKNOWN_TOPIC_ID, SPAN_LITERAL("Topic id not found.")};
     }
     struct request_error failure = find_by_name(c, req, found->name, topic);
     failure.text = SPAN_NULL; /* the message would leak the name */
@@ -59,7 +58,7 @@ static struct request_error find_topic(const struct coordinator *c,
     const struct delete_topics_request_topic *requested = &request->topics[item];
     if (span_is_null(requested->name) == uuid_is_zero(requested->topic_id)) {
         return (struct request_error){KAFKA_INVALID_REQUEST,
-                                      SPAN_LITERAL("Give either the topic's name or its id.")};
+                                      SPAN_LITERAL("Specify either the topic's name or its id.")};
     }
     return span_is_null(requested->name) ? find_by_id(c, req, &requested->topic_id, topic)
                                          : find_by_name(c, req, requested->name, topic);

@@ -31,7 +31,7 @@ static struct request_error check(struct coordinator *c,
         if (requested->end_offset < 0) {
             return response_format_error(
                 req, KAFKA_INVALID_REQUEST,
-                "An end offset is 0 or more. It is the first offset that is not written yet.");
+                "An end offset must not be negative. It is the offset after the last record.");
         }
         record->shards[record->shards_count++] = (struct record_shard_end){
             .partition = (uint64_t)partition, .end = requested->end_offset};

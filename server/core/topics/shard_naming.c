@@ -69,9 +69,8 @@ static struct request_error reserve_quota(struct coordinator *c,
         }
         return response_format_error(
             req, KAFKA_POLICY_VIOLATION,
-            "A topic has at most %d numbers for its shards, and the number of a "
-            "deleted one is reserved for an hour. This topic has %" PRId32
-            " shards. Delete some, wait, or use another topic.",
+            "A topic has at most %d shard numbers, and the number of a deleted one is reserved for "
+            "an hour. This topic has %" PRId32 " shards. Delete some, wait, or use another topic.",
             LIMIT_PARTITIONS, shard_names_counts(topic).live);
     }
     bytes += (int64_t)record->growth * STATE_SIZE_LABEL;
@@ -219,21 +218,22 @@ static struct request_error check_request(struct request *req)
 {
     const struct shard_names_request *request = req->body;
     if (request->create_count + request->remove_count > LIMIT_SHARD_NAMES) {
-        return response_format_error(req, KAFKA_INVALID_REQUEST,
-                                     "One request may name %d shards. Nothing was done: split it.",
-                                     LIMIT_SHARD_NAMES);
+        return response_format_error(
+            req, KAFKA_INVALID_REQUEST,
+            "A request may have at most %d shards. Nothing was changed. Split the request.",
+            LIMIT_SHARD_NAMES);
     }
     if (total_bytes(request->create, request->create_count) +
             total_bytes(request->remove, request->remove_count) >
         LIMIT_SHARD_NAMES_BYTES) {
         return response_format_error(
             req, KAFKA_INVALID_REQUEST,
-            "The names of one request may have %d bytes. Nothing was done: send "
-            "several requests.",
+            "The names in a request may total at most %d bytes. Nothing was changed. Split the "
+            "request.",
             LIMIT_SHARD_NAMES_BYTES);
     }
     if (request->weight > LIMIT_SHARD_WEIGHT) {
-        return response_format_error(req, KAFKA_INVALID_REQUEST, "A weight is at most %d.",
+        return response_format_error(req, KAFKA_INVALID_REQUEST, "A weight must be at most %d.",
                                      LIMIT_SHARD_WEIGHT);
     }
     struct request_error failure =
@@ -285,8 +285,7 @@ static struct request_error decide(struct coordinator *c, struct request *req, s
     if (topic != NULL && topic->labels == NULL) {
         return response_format_error(
             req, KAFKA_TOPIC_ALREADY_EXISTS,
-            "This topic's shards are numbered. Named shards need another topic, "
-            "which the first of them creates.");
+            "This topic's shards are numbered. Create named shards in a new topic.");
     }
     if (!current_list(req).is_deletion) {
         return add_named(c, req, topic, audit);

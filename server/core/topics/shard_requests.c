@@ -107,8 +107,8 @@ struct request_error shard_requests_check_names(struct request *req,
         if (!shard_names_is_legal(names[i])) {
             return response_format_error(
                 req, KAFKA_INVALID_REQUEST,
-                "\"%.*s\" cannot be a shard's name. A name has 1 to %d characters "
-                "of a-z, A-Z, 0-9 and ._:@+=~-, and is neither \".\" nor \"..\".",
+                "Invalid shard name \"%.*s\". A name must be 1 to %d characters of a-z, A-Z, 0-9 "
+                "and ._:@+=~-, and must not be \".\" or \"..\".",
                 RESPONSE_SPAN(names[i]), LIMIT_SHARD_NAME_BYTES);
         }
     }
@@ -122,15 +122,15 @@ struct request_error shard_requests_check_group(struct coordinator *c,
     /* As in Kafka, the group with the empty id can have offsets, but no members. */
     if ((span_is_empty(name) && req->api_key != SHARD_REQUEST_GroupSeek) ||
         name.len > LIMIT_GROUP_ID_BYTES) {
-        return response_format_error(req, KAFKA_INVALID_GROUP_ID, "A group id has 1 to %d bytes.",
-                                     LIMIT_GROUP_ID_BYTES);
+        return response_format_error(req, KAFKA_INVALID_GROUP_ID,
+                                     "A group id must be 1 to %d bytes.", LIMIT_GROUP_ID_BYTES);
     }
     if (state_group(c->state, name) == NULL &&
         state_totals(c->state)->groups >= (uint64_t)c->limits.groups_max) {
         c->counters.limit_groups++;
         return response_format_error(
             req, KAFKA_POLICY_VIOLATION,
-            "The cluster has %d groups and may have no more: delete some or raise "
+            "The cluster has reached its maximum of %d groups: delete some or raise "
             "coordinator.max.groups.",
             c->limits.groups_max);
     }
@@ -149,8 +149,7 @@ struct request_error shard_requests_conflict(int16_t error)
                 SPAN_LITERAL("Another request has added partitions: the topic is at its limit.")};
         case KAFKA_TOPIC_ALREADY_EXISTS:
             return (struct request_error){
-                error,
-                SPAN_LITERAL("Each child needs a name that no other shard of the topic has.")};
+                error, SPAN_LITERAL("Each child needs a name that is unique in the topic.")};
         default:
             return (struct request_error){
                 error, SPAN_LITERAL("Another request has sealed one of these shards.")};

@@ -25,7 +25,8 @@ static const struct kind *kind_of(const struct request *req)
 {
     static const struct kind split = {"shard_split", 1, 1, 2, "A split takes one shard."};
     static const struct kind merge = {"shard_merged", 2, 2, 1, "A merge takes two shards."};
-    static const struct kind seal = {"shard_sealed", 1, INT32_MAX, 0, "Name at least one shard."};
+    static const struct kind seal = {"shard_sealed", 1, INT32_MAX, 0,
+                                     "Specify at least one shard."};
     return req->api_key == SHARD_REQUEST_ShardSplit   ? &split
            : req->api_key == SHARD_REQUEST_ShardMerge ? &merge
                                                       : &seal;
@@ -54,9 +55,9 @@ static struct request_error check_shard(struct request *req,
     if (end < 0) {
         return response_format_error(
             req, KAFKA_INVALID_REQUEST,
-            "Nobody has reported where partition %" PRId32
-            " ends. Give its end offset, which is the first offset that will not "
-            "be written.",
+            "The end of partition %" PRId32
+            " has not been reported. Specify its end offset, which is the offset after the last "
+            "record.",
             partition);
     }
     *out = (struct record_shard_end){.partition = (uint64_t)partition, .end = end};
@@ -125,7 +126,7 @@ static struct request_error check(struct coordinator *c,
     for (int32_t i = 1; i < count; i++) {
         if (record->shards[i].partition == record->shards[i - 1].partition) {
             return response_format_error(req, KAFKA_INVALID_REQUEST,
-                                         "The request names partition %" PRIu64 " more than once.",
+                                         "The request lists partition %" PRIu64 " more than once.",
                                          record->shards[i].partition);
         }
     }

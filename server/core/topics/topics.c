@@ -14,7 +14,7 @@ struct request_error topics_find(const struct coordinator *c,
         return REQUEST_ERROR_NONE;
     }
     return (struct request_error){KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                                  SPAN_LITERAL("There is no topic of this name.")};
+                                  SPAN_LITERAL("Topic not found.")};
 }
 
 struct request_error topics_find_own(const struct coordinator *c,
@@ -28,8 +28,7 @@ struct request_error topics_find_own(const struct coordinator *c,
     *topic = NULL;
     return (struct request_error){
         KAFKA_POLICY_VIOLATION,
-        SPAN_LITERAL("This topic is Kafka's, and Roster only follows it. Change "
-                     "it with Kafka's tools.")};
+        SPAN_LITERAL("This topic belongs to Kafka. Change it with Kafka's tools.")};
 }
 
 struct request_error topics_check_new(const struct coordinator *c,
@@ -39,8 +38,8 @@ struct request_error topics_check_new(const struct coordinator *c,
     if (!topic_name_is_legal(name)) {
         return response_format_error(
             req, KAFKA_INVALID_TOPIC_EXCEPTION,
-            "A topic's name has 1 to %d characters of a-z, A-Z, 0-9, '.', '_' "
-            "and '-', and is neither \".\" nor \"..\".",
+            "A topic name must be 1 to %d characters of a-z, A-Z, 0-9, '.', '_' and '-', and must "
+            "not be \".\" or \"..\".",
             LIMIT_TOPIC_NAME_BYTES);
     }
     const struct topic *topic = state_topic(c->state, name);
@@ -78,7 +77,7 @@ struct request_error topics_reserve(struct coordinator *c,
         topics + (uint64_t)c->reservations.total.topics >= (uint64_t)c->limits.topics_max) {
         c->counters.limit_topics++;
         return response_format_error(req, KAFKA_POLICY_VIOLATION,
-                                     "The cluster has %" PRIu64 " topics and may have %" PRId32
+                                     "The cluster has %" PRIu64 " topics, and the limit is %" PRId32
                                      ": delete some or raise coordinator.max.topics.",
                                      topics, c->limits.topics_max);
     }
@@ -90,7 +89,7 @@ struct request_error topics_reserve(struct coordinator *c,
     c->counters.limit_partitions++;
     return response_format_error(
         req, KAFKA_POLICY_VIOLATION,
-        "The cluster has %lld partitions and may have %lld: delete topics or raise "
+        "The cluster has %lld partitions, and the limit is %lld: delete topics or raise "
         "coordinator.max.partitions.",
         (long long)have, (long long)c->limits.partitions_max);
 }
@@ -108,7 +107,7 @@ int16_t topics_replication(const struct coordinator *c)
 struct request_error topics_reject_repeated(void)
 {
     return (struct request_error){KAFKA_INVALID_REQUEST,
-                                  SPAN_LITERAL("The request names this topic more than once.")};
+                                  SPAN_LITERAL("Duplicate topic in the request.")};
 }
 
 _Static_assert(LIMIT_CHANGES == 1000, "the text below says so");
@@ -118,18 +117,17 @@ static struct span text_of(int16_t error)
     switch (error) {
         case KAFKA_NOT_CONTROLLER:
             return SPAN_LITERAL(
-                "This node does not lead the cluster. Ask the leader, which Metadata names as the "
-                "controller.");
+                "This node is not the leader. Send the request to the controller that Metadata "
+                "returns.");
         case KAFKA_REQUEST_TIMED_OUT:
             return SPAN_LITERAL(
-                "No majority of the nodes has confirmed the request in time. It may still take "
-                "effect, so check before you retry.");
+                "The request timed out waiting for a quorum. Outcome unknown: check before you "
+                "retry.");
         case KAFKA_COORDINATOR_NOT_AVAILABLE:
             return SPAN_LITERAL("The proposal queue is full. Try again.");
         case KAFKA_INVALID_REQUEST:
             return SPAN_LITERAL(
-                "One request may name 1000 topics, and this one has more: nothing was done. Send "
-                "several requests.");
+                "A request may have at most 1000 topics. Nothing was changed. Split the request.");
         default:
             return SPAN_NULL;
     }

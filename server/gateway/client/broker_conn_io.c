@@ -67,9 +67,9 @@ static void reject_response(struct broker_conn *conn, size_t bytes_max)
     struct reader prefix = reader_of(first);
     char detail[100];
     if (conn->tls == NULL && tls_record_begins(first, TLS_RECORD_ALERT)) {
-        broker_conn_fail(conn, UPSTREAM_ERROR_PROTOCOL, "the broker speaks TLS");
+        broker_conn_fail(conn, UPSTREAM_ERROR_PROTOCOL, "the broker uses TLS");
     } else {
-        snprintf(detail, sizeof detail, "a response has %u bytes, and may have %zu",
+        snprintf(detail, sizeof detail, "a response has %u bytes, and the limit is %zu",
                  reader_be32(&prefix), bytes_max);
         broker_conn_fail(conn, UPSTREAM_ERROR_TOO_LARGE, detail);
     }

@@ -101,7 +101,7 @@ static void on_authenticate(struct broker_session *session,
 {
     int64_t lifetime_ms = response->session_lifetime_ms;
     if (response->error_code != KAFKA_NONE) {
-        fail(session, UPSTREAM_ERROR_LOGIN, "Kafka rejects: ", response->error_message);
+        fail(session, UPSTREAM_ERROR_LOGIN, "rejected by Kafka: ", response->error_message);
         return;
     }
     if (lifetime_ms > 0) {
@@ -115,7 +115,7 @@ static void on_versions(struct broker_session *session,
 {
     const struct config *config = session->conns->config;
     if (response->error_code == KAFKA_POLICY_VIOLATION) {
-        fail(session, UPSTREAM_ERROR_ROSTER, "this is a node of Roster, not a broker of Kafka",
+        fail(session, UPSTREAM_ERROR_ROSTER, "this is a Roster node, not a Kafka broker",
              SPAN_EMPTY);
         return;
     }

@@ -127,7 +127,7 @@ static void check_response(struct pending_request *r)
     if (r->error != CODEC_OK) {
         enum upstream_error error =
             r->error == CODEC_LIMIT ? UPSTREAM_ERROR_TOO_LARGE : UPSTREAM_ERROR_PROTOCOL;
-        log_error(r, error, "the response cannot be read");
+        log_error(r, error, "malformed response");
         fail(r, error);
     } else if (r->to == TO_COORDINATOR && r->errors.not_coordinator != 0) {
         retry(r, UPSTREAM_ERROR_NO_BROKER);
@@ -213,7 +213,7 @@ static bool on_granted(struct pool_waiter *waiter, struct broker_session *sessio
     req->version = max < req->max_version ? max : req->max_version;
     if (!session->versions.of[row].is_supported || req->version < req->min_version ||
         req->version < session->versions.of[row].min) {
-        log_error(r, UPSTREAM_ERROR_VERSION, "the broker has no version that the gateway can use");
+        log_error(r, UPSTREAM_ERROR_VERSION, "the broker supports no compatible API version");
         fail(r, UPSTREAM_ERROR_VERSION);
         return false;
     }

@@ -87,7 +87,7 @@ static enum sasl_client_state resume(struct sasl_client *sasl)
 {
     struct span challenge = buf_span(&sasl->challenge);
     if (sasl->mechanism == CONFIG_PLAIN || sasl->mechanism == CONFIG_OAUTHBEARER) {
-        return challenge.len == 0 ? SASL_CLIENT_DONE : fail(sasl, "Kafka rejects: ", challenge);
+        return challenge.len == 0 ? SASL_CLIENT_DONE : fail(sasl, "rejected by Kafka: ", challenge);
     }
     if (sasl->steps == 1) {
         return scram_client_final(&sasl->scram, challenge, buf_span(&sasl->secret), &sasl->text)

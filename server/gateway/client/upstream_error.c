@@ -13,18 +13,18 @@ static const struct {
                             "this node must be able to resolve gateway.bootstrap.servers and "
                             "the advertised.listeners of all brokers"},
     [UPSTREAM_ERROR_CONNECT] = {"connect",
-                                "check that the broker runs, and that this node may reach its "
-                                "address"},
+                                "check that the broker is running, and that this node can reach "
+                                "its address"},
     [UPSTREAM_ERROR_TLS] = {"tls",
-                            "gateway.ssl.truststore.location must have the broker's CA, and "
-                            "its certificate must name its host; if it asks for a certificate, set "
+                            "gateway.ssl.truststore.location must have the broker's CA, and its "
+                            "certificate must match its host; if it asks for a certificate, set "
                             "gateway.ssl.keystore.location"},
     [UPSTREAM_ERROR_PROTOCOL] = {"protocol",
                                  "gateway.security.protocol must be that of Kafka's listener "
                                  "at this address"},
     [UPSTREAM_ERROR_CLOSED] = {"closed",
                                "unless the broker has stopped, read its log; if its listener "
-                               "asks for logins, set gateway.security.protocol to match"},
+                               "requires authentication, set gateway.security.protocol to match"},
     [UPSTREAM_ERROR_TIMEOUT] =
         {"timeout",
          "check that the address is Kafka's; if so, check the broker's load and the "
@@ -36,17 +36,15 @@ static const struct {
                               "gateway.sasl.password, or gateway.sasl.token.file"},
     [UPSTREAM_ERROR_DENIED] =
         {"denied",
-         "give the gateway's user in Kafka Describe and Read on topics and groups, "
-         "Delete on groups, and Write on transactional ids"},
+         "grant the gateway's user in Kafka Describe and Read on topics and groups, Delete on "
+         "groups, and Write on transactional ids"},
     [UPSTREAM_ERROR_VERSION] =
         {"version",
          "the gateway needs Kafka 2.8 or later, and the address of a broker, not "
          "of a controller"},
-    [UPSTREAM_ERROR_NO_BROKER] = {"no-broker", "check that Kafka's brokers run"},
+    [UPSTREAM_ERROR_NO_BROKER] = {"no-broker", "check that Kafka's brokers are running"},
     [UPSTREAM_ERROR_ROSTER] =
-        {"roster",
-         "gateway.bootstrap.servers must name Kafka's brokers, and no node of this "
-         "or another Roster"},
+        {"roster", "gateway.bootstrap.servers must list Kafka brokers, not Roster nodes"},
 };
 
 const char *upstream_error_name(enum upstream_error error)
@@ -73,7 +71,7 @@ void upstream_error_log(struct log_hints *hints,
         log_rate_pass(&hints->rate, LINES_MAX, now_ms, &left_out)) {
         struct log_sentence where;
         struct log_sentence reason;
-        log_event(LOG_LEVEL_WARN, "upstream_error kind=%s broker=%s reason=\"%s\" remedy=\"%s\"",
+        log_event(LOG_LEVEL_WARN, "upstream_error kind=%s broker=%s reason=\"%s\" hint=\"%s\"",
                   upstream_error_name(error), log_sentence(&where, span_from_cstr(address)),
                   log_sentence(&reason, span_from_cstr(detail)), upstream_error_remedy(error));
     }

@@ -127,7 +127,7 @@ static bool has_capacity(struct upstream_conns *all)
     if (all->count >= all->count_max) {
         log_limited(&all->limit_log_rate, LOG_LEVEL_WARN,
                     "kafka_connections_limited taken=%zu effect=\"further clients of the listeners "
-                    "do not reach Kafka\" remedy=\"raise the limit on open files, and restart the "
+                    "cannot reach Kafka\" hint=\"raise the open file limit, and restart the "
                     "node\"",
                     all->count_max);
     }

@@ -10,16 +10,16 @@ static const struct {
     const char *remedy;
 } reasons[] = {
     [HIDDEN_OWN] = {"own_topic",
-                    "A topic of Roster's own has this name. Delete it with rosterctl topic delete, "
-                    "or give Kafka's another name."},
+                    "A Roster topic has the same name. Delete it with rosterctl topic delete, or "
+                    "use another name in Kafka."},
     [HIDDEN_OVER_LIMIT] = {"over_limit",
                            "Raise coordinator.max.topics, coordinator.max.partitions or "
                            "coordinator.max.state.bytes."},
     [HIDDEN_UNSUPPORTED] =
-        {"unsupported", "Roster needs a legal name, a topic id, and at most 100000 partitions."},
+        {"unsupported", "Roster needs a valid name, a topic id, and at most 100000 partitions."},
     [HIDDEN_REPLACED] = {"replaced",
-                         "Kafka has this name with another id. Roster follows when every listed "
-                         "broker has responded that the old id is gone."},
+                         "The topic has a new id in Kafka. Roster adopts it once every listed "
+                         "broker confirms that the old id is deleted."},
     [HIDDEN_DENIED] = {"denied",
                        "Allow the gateway's user to describe the topic. Until then Roster keeps it "
                        "as it was."},
@@ -78,8 +78,7 @@ void hidden_topics_log_new(const struct hidden_topics *hidden, const struct hidd
         const struct hidden_topic *topic = &hidden->named[i];
         struct log_text name;
         if (topic->reason != HIDDEN_REPLACED && !names(before, topic)) {
-            log_event(LOG_LEVEL_WARN,
-                      "kafka_topic_hidden topic=%s reason=%s hidden=%d remedy=\"%s\"",
+            log_event(LOG_LEVEL_WARN, "kafka_topic_hidden topic=%s reason=%s hidden=%d hint=\"%s\"",
                       log_text(&name, topic->name), reasons[topic->reason].name, hidden->count,
                       reasons[topic->reason].remedy);
             lines++;

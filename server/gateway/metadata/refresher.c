@@ -75,7 +75,7 @@ static void reject_list(struct refresher *r, enum metadata_sync_problem problem)
     const struct metadata_response *list = r->req->response;
     struct log_text id;
     if (log_hint_is_due(&r->hints, clock_ms(r), metadata_sync_problem_name(problem), SPAN_EMPTY)) {
-        log_event(LOG_LEVEL_ERROR, "kafka_rejected problem=%s cluster_id=%s remedy=\"%s\"",
+        log_event(LOG_LEVEL_ERROR, "kafka_rejected problem=%s cluster_id=%s hint=\"%s\"",
                   metadata_sync_problem_name(problem), log_text(&id, list->cluster_id),
                   metadata_sync_problem_remedy(problem));
     }

@@ -157,8 +157,8 @@ bool conflict_check_run(struct sync_task *task, bool repairs)
         if (!is_released) {
             group_sync_warn_of_direct_members(
                 task, "group_bypasses_gateway",
-                "give these clients the gateway as bootstrap.servers; until then "
-                "both sides read all records, and mirroring is paused");
+                "point these clients' bootstrap.servers at the gateway; until then both sides read "
+                "all records, and mirroring is paused");
             group_sync_queue(task->sync, task->group_sync, GROUP_SYNC_CHECK);
         }
         return true;

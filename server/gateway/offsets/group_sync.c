@@ -162,7 +162,7 @@ bool group_sync_warn(struct sync_task *task,
     snprintf(subject, sizeof subject, "%s %.*s", event, (int)strcspn(why, " "), why);
     if (!task->is_cancelled &&
         log_hint_is_due(hints, sync_tasks_now_ms(task->sync), subject, task->group_sync->name)) {
-        log_limited(&hints->rate, LOG_LEVEL_WARN, "%s group=%s why=%s what_to_do=\"%s\"", event,
+        log_limited(&hints->rate, LOG_LEVEL_WARN, "%s group=%s why=%s hint=\"%s\"", event,
                     log_text(&name, task->group_sync->name), why, what_to_do);
     }
     return false;

@@ -57,7 +57,7 @@ static bool write_batch(struct copy *copy, bool takes)
     if (response.error_code == KAFKA_POLICY_VIOLATION) {
         return reject(copy->task, "over-limit",
                       "raise coordinator.max.groups, coordinator.max.offsets or "
-                      "coordinator.max.state.bytes, or the client's share of them");
+                      "coordinator.max.state.bytes, or the client's quota");
     }
     return response.error_code == KAFKA_NONE;
 }
@@ -91,12 +91,12 @@ static bool are_usable(struct sync_task *task, struct kafka_group_offsets offset
         }
         if (offset.error != KAFKA_NONE) {
             return reject(task, kafka_error_name(offset.error),
-                          "look at the log of Kafka's brokers");
+                          "check the logs of Kafka's brokers");
         }
         if (offset.item.topic == 0 && offset.item.value.offset >= 0) {
             return reject(task, "unknown-topic",
-                          "wait for a metadata refresh; if that does not help, rosterctl "
-                          "gateway status says which topic cannot be declared");
+                          "wait for a metadata refresh; if this persists, rosterctl gateway status "
+                          "shows which topic cannot be declared");
         }
     }
     return !task->is_cancelled;
@@ -238,7 +238,7 @@ bool import_group(struct sync_task *task, bool takes)
     }
     /* The mirror must never write to a ledger: R30 (transactions). */
     if (ledger_is_name(task->group_sync->name)) {
-        return !takes || reject(task, "reserved-name", "give the group another name");
+        return !takes || reject(task, "reserved-name", "use another group name");
     }
     if (!await_kafka(task)) {
         return false;
@@ -312,7 +312,7 @@ bool import_covers(struct sync_task *task, struct span topics)
             struct log_text name;
             char why[sizeof name.bytes + 32];
             snprintf(why, sizeof why, "topic-denied topic=%s", log_text(&name, offset.topic->name));
-            ok = reject(task, why, "give the gateway's user Describe and Read on the topic");
+            ok = reject(task, why, "grant the gateway's user Describe and Read on the topic");
         }
     }
     kafka_group_offsets_close(&offsets);

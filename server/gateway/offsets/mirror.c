@@ -158,7 +158,7 @@ static void report_failure(struct sync_task *task)
         error == AHEAD
             ? "Kafka has higher offsets than Roster; stop the members to resume from "
               "Kafka's offsets, or reset it to overwrite them"
-            : "check that the gateway can commit for the group at Kafka; it keeps retrying");
+            : "check that the gateway can commit for the group in Kafka; it keeps retrying");
 }
 
 bool mirror_write(struct sync_task *task, enum mirror_scope scope)

@@ -144,7 +144,7 @@ static int16_t relay_and_mark(struct sync_task *task,
     int16_t error = relay(task, req, plain);
     if (error == KAFKA_GROUP_AUTHORIZATION_FAILED) { /* the gateway's ACLs, not the client's */
         group_sync_warn(task, "transaction_rejected", kafka_error_name(error),
-                        "give the gateway's user Read at Kafka on the group's ledger");
+                        "grant the gateway's user Read in Kafka on the group's ledger");
     }
     if (error == KAFKA_NONE) {
         error = relay(task, req, NULL);

@@ -12,7 +12,7 @@
 #include "server/net/conn_user.h"
 #include "server/system/log/audit_log.h"
 
-static const char FILES[] = "the limit on open files";
+static const char FILES[] = "the open file limit";
 
 static struct proxy *proxy_of(const struct downstream *downstream)
 {

@@ -124,8 +124,8 @@ struct proxy *proxy_new(struct server *server,
                         size_t message_len)
 {
     static const char remedy[] =
-        "raise the limit on open files (LimitNOFILE= in a systemd unit, "
-        "ulimit -Hn in a shell) or lower max.connections";
+        "raise the open file limit (LimitNOFILE= in a systemd unit, ulimit -Hn in a shell) or "
+        "lower max.connections";
     const struct config *config = server->config;
     struct proxy *proxy = calloc(1, sizeof *proxy);
     ensure(proxy != NULL);
@@ -140,8 +140,7 @@ struct proxy *proxy_new(struct server *server,
         return NULL;
     }
     if (capacity < config->gateway_connections_max) {
-        log_event(LOG_LEVEL_WARN,
-                  "endpoint_connections_limited wanted=%lld taken=%lld remedy=\"%s\"",
+        log_event(LOG_LEVEL_WARN, "endpoint_connections_limited wanted=%lld taken=%lld hint=\"%s\"",
                   (long long)config->gateway_connections_max, (long long)capacity, remedy);
     }
     proxy->downstreams_max = (size_t)capacity;

@@ -82,7 +82,7 @@ static void end_if_done(struct proxy_session *session)
     } else if (broker->has_ended && is_flushed && proxy_socket_failure(broker) != NULL) {
         proxy_session_end(session, SESSION_END_BROKER_TLS, "%s", proxy_socket_failure(broker));
     } else if (broker->has_ended && is_flushed) {
-        proxy_session_end(session, SESSION_END_NORMAL, "the %s has closed",
+        proxy_session_end(session, SESSION_END_NORMAL, "the %s closed the connection",
                           broker->is_shut ? "client" : "broker");
     } else if (proxy_socket_has_backlog(broker)) {
         return;
@@ -143,7 +143,7 @@ static bool step_handshake(struct proxy_session *session,
                !tls_session_is_busy(sock->tls)) {
         bool is_probe = sock == &session->client && !tls_session_has_sent(sock->tls);
         proxy_session_end(session, is_probe ? SESSION_END_NORMAL : failure,
-                          "the other side has closed");
+                          "the other side closed the connection");
     }
     return session->phase != SESSION_ENDED && !proxy_socket_is_handshaking(sock);
 }

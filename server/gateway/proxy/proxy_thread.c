@@ -77,6 +77,6 @@ void proxy_thread_charge(struct proxy_session *session, size_t held)
             largest = each->held > largest->held ? each : largest;
         }
         proxy_session_end(largest, SESSION_END_MEMORY,
-                          "queued.max.bytes is used up, and it holds %zu bytes", largest->held);
+                          "queued.max.bytes is exhausted, and it holds %zu bytes", largest->held);
     }
 }

@@ -43,7 +43,7 @@ static size_t begin(struct proxy_session *session, struct span bytes)
     const struct proxy_session_config *config = &session->config;
     if ((int64_t)len > (session->is_authenticated ? config->request_bytes_max
                                                   : config->unauthenticated_bytes_max)) {
-        proxy_session_end(session, SESSION_END_REQUEST, "a request of %zu bytes is above %s", len,
+        proxy_session_end(session, SESSION_END_REQUEST, "a request of %zu bytes exceeds %s", len,
                           session->is_authenticated ? "socket.request.max.bytes"
                                                     : "sasl.server.max.receive.size");
         return 0;

@@ -136,7 +136,7 @@ static size_t begin(struct proxy_session *session, struct span bytes)
         return buffer_intercepted(session, bytes, len);
     }
     if (len < CORRELATION_BYTES || len > INT32_MAX) {
-        return fail(session, "a response has an impossible length");
+        return fail(session, "a response has an invalid length");
     }
     const struct request_head *head = &session->in_flight[session->in_flight_first];
     size_t frame_len = FRAME_PREFIX_BYTES + (size_t)len;

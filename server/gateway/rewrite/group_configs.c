@@ -68,7 +68,9 @@ void group_configs_add(struct rewrite *a, struct group_change *change, struct gr
         return;
     }
     change->invalid = response_text(
-        &a->req, "Roster coordinates this group, and has no setting \"%.*s\". It has %s.",
+        &a->req,
+        "Roster coordinates this group, and has no setting \"%.*s\". Valid settings are "
+        "%s.",
         RESPONSE_SPAN(config.key), &keys[2]);
 }
 

@@ -13,7 +13,7 @@
 #include "server/gateway/rewrite/rewrite_message.h"
 
 enum { GROUP_CONFIGS_MAX = 1000 }; /* Roster's groups in one request */
-#define GROUP_CONFIGS_TOO_MANY SPAN_LITERAL("The request names too many groups: send several.")
+#define GROUP_CONFIGS_TOO_MANY SPAN_LITERAL("Too many groups. Split the request.")
 
 /* An entry of an alter request, with the operations of IncrementalAlterConfigs. */
 struct group_config {

@@ -8,13 +8,13 @@
 #include "rpc/kafka/limits.h"
 #include "server/gateway/rewrite/group_configs.h"
 
-#define NAMES_OWN                                                                                 \
-    SPAN_LITERAL(                                                                                 \
-        "Nothing was changed: the request names a topic or node of Roster's, whose settings are " \
-        "in the file of Roster's nodes.")
-#define IS_MIXED                                                                        \
-    SPAN_LITERAL(                                                                       \
-        "Nothing was changed: alter Roster's groups in a request of their own, or use " \
+#define NAMES_OWN                                                                                  \
+    SPAN_LITERAL(                                                                                  \
+        "Nothing was changed: the request includes a Roster topic or node, whose settings are in " \
+        "Roster's configuration file.")
+#define IS_MIXED                                                                    \
+    SPAN_LITERAL(                                                                   \
+        "Nothing was changed: alter Roster's groups in a separate request, or use " \
         "IncrementalAlterConfigs.")
 
 enum { LOOKUP_STEPS = 4 };

@@ -57,7 +57,7 @@ static struct find_coordinator_response *without_kafka(struct rewrite *a)
     struct find_coordinator_response *response =
         codec_new(a->arena, find_coordinator_response_schema(), 1);
     response->error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
-    response->error_message = SPAN_LITERAL("The gateway does not reach Kafka.");
+    response->error_message = SPAN_LITERAL("The gateway cannot reach Kafka.");
     response->coordinators_count = request->coordinator_keys_count;
     response->coordinators =
         codec_new_yielding(a->arena, find_coordinator_response_coordinator_schema(),

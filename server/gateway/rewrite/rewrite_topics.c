@@ -4,7 +4,7 @@
 #include "server/gateway/rewrite/rewrite_message.h"
 
 #define IS_OWN \
-    SPAN_LITERAL("This topic is Roster's own, not Kafka's: change it with rosterctl topic.")
+    SPAN_LITERAL("This topic belongs to Roster, not Kafka: change it with rosterctl topic.")
 
 static bool is_own_creation(const struct rewrite *a, const void *item)
 {

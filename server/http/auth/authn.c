@@ -94,9 +94,9 @@ static void reject_unavailable(struct exchange *exchange, const char *why)
 {
     exchange->retry_later = true;
     respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
-                  "This node cannot check the login now (%s). Try again, or ask another node. A "
-                  "node without data or without a majority still takes a client certificate, or a "
-                  "token of http.tokens.file.",
+                  "This node cannot verify credentials now (%s). Try again, or use another node. A "
+                  "node without data or without a majority still accepts a client certificate, or "
+                  "a token from http.tokens.file.",
                   why);
 }
 
@@ -117,7 +117,7 @@ static void on_result(struct exchange *exchange, const struct login_result *logi
                     "login_rejected listener=%s user=\"%s\" client=%s mechanism=%s reason=%s",
                     exchange->port->options.name, log_text(&name, login->name),
                     exchange->client_host, how, login->why);
-        challenge(exchange, "The login has failed: the user, the password or the token is wrong.");
+        challenge(exchange, "Authentication failed: invalid user name, password or token.");
     }
 }
 
@@ -165,7 +165,7 @@ static bool reserve_login_slot(const struct exchange *exchange)
          other = LIST_NEXT(other, login_link)) {
         if (other->conn->source->network->logins_count > own + 1) {
             login_cancel(other->login);
-            reject_unavailable(other, "too many logins wait");
+            reject_unavailable(other, "too many logins are pending");
             end_wait(other);
             return true;
         }
@@ -180,12 +180,11 @@ static void check(struct exchange *exchange, const struct login_credentials *cre
     if (*env->stop_phase == STOP_CLOSING) {
         reject_shutting_down(exchange);
     } else if (credentials->kind == LOGIN_PASSWORD && !driver_has_caught_up(env->driver)) {
-        reject_unavailable(exchange,
-                           "it does not know the users yet; /readyz says what it waits for");
+        reject_unavailable(exchange, "it has not loaded the users yet; see /readyz");
     } else if (login_from_cache(env->auth, credentials, &login)) {
         on_result(exchange, &login);
     } else if (!reserve_login_slot(exchange)) {
-        reject_unavailable(exchange, "too many logins wait");
+        reject_unavailable(exchange, "too many logins are pending");
     } else {
         exchange->login = login_check(env->auth, exchange->conn->source->address.bytes, credentials,
                                       on_checked, exchange);
@@ -230,13 +229,13 @@ void authn_authenticate(struct exchange *exchange)
     bool is_required = exchange->env->tls->listener[listener->index].info.requires_certificate;
     struct span certified = buf_span(&transport->user);
     if (is_required && !transport->has_certificate) {
-        challenge(exchange, "This port needs a client certificate (ssl.client.auth).");
+        challenge(exchange, "This port requires a client certificate (ssl.client.auth).");
     } else if (listener->has_sasl && log_in(exchange)) {
         return;
     } else if (listener->has_sasl && (is_required || span_is_null(certified))) {
         challenge(
             exchange,
-            "This port needs a login: send a user and a password (Basic), or a token (Bearer).");
+            "Authentication required: send a user and a password (Basic), or a token (Bearer).");
     } else if (!span_is_null(certified)) {
         admit(exchange, "certificate", &(struct login_result){LOGIN_ACCEPTED, .name = certified});
     }
@@ -251,7 +250,7 @@ bool authn_reject_revoked(struct exchange *exchange)
             : exchange->auth_kind == AUTH_GRANT &&
                   !login_is_valid(exchange->env->auth, &exchange->grant);
     if (has_ended) {
-        challenge(exchange, "The user was deleted, or the token has ended.");
+        challenge(exchange, "The user was deleted, or the token has expired.");
     }
     return has_ended;
 }
@@ -293,8 +292,8 @@ bool authn_reject_imported(struct exchange *exchange)
                        exchange->env->tls->listener[listener->index].info.requires_certificate;
     if (is_required && exchange->conn->user == NULL) {
         challenge(exchange,
-                  "The leader requires authentication on this port, but the node that you asked "
-                  "does not. Give all nodes the same security settings.");
+                  "The leader requires authentication on this port, but the forwarding node does "
+                  "not. Give all nodes the same security settings.");
     } else if (exchange->user_hash != user_hash(exchange)) {
         reject_unavailable(exchange, "the user has just changed");
     }

@@ -26,8 +26,8 @@ static void reject_unavailable(struct exchange *exchange)
 {
     exchange->retry_later = true;
     respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
-                  "This node is not sure of the rules now. Try again, or ask another node. A node "
-                  "without data or without a majority still serves those in super.users.");
+                  "This node cannot confirm that its ACLs are current. Try again, or use another "
+                  "node. A node without data or without a majority still serves super.users.");
 }
 
 /* Clients do not retry after 403, so only a node with current ACLs may send it. */
@@ -56,7 +56,7 @@ bool authz_deny(struct exchange *exchange,
     }
     access_check(access, exchange->principal, operation, resource, name); /* for the audit log */
     respond_error(exchange, HTTP_STATUS_FORBIDDEN, access_error(resource),
-                  "The user \"%.*s\" lacks the permission \"%s\" on the %s \"%.*s\".",
+                  "Permission denied: user \"%.*s\" needs \"%s\" on the %s \"%.*s\".",
                   (int)(user.len < 200 ? user.len : 200), (const char *)user.data,
                   acl_value_name(ACL_FIELD_OPERATION, (int)operation),
                   acl_value_name(ACL_FIELD_RESOURCE, (int)resource),

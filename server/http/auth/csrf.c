@@ -89,13 +89,13 @@ bool csrf_reject_host(struct exchange *exchange)
     }
     struct log_text shown;
     log_limited(&exchange->port->hosts, LOG_LEVEL_WARN,
-                "unknown_host listener=%s host=%s client=%s remedy=\"if the name is yours, add it "
-                "to http.allowed.hosts\"",
+                "unknown_host listener=%s host=%s client=%s hint=\"if the name is yours, add it to "
+                "http.allowed.hosts\"",
                 exchange->port->options.name, log_text(&shown, span_from_cstr(host)),
                 exchange->client_host);
     respond_error(exchange, HTTP_STATUS_MISDIRECTED_REQUEST, KAFKA_INVALID_REQUEST,
-                  "This node does not know the name \"%.*s\", under which a malicious web page "
-                  "could reach it. If the name is yours, add it to http.allowed.hosts.",
+                  "The host \"%.*s\" is not allowed, to prevent DNS rebinding. If the name is "
+                  "yours, add it to http.allowed.hosts.",
                   (int)strcspn(host, ":"), host);
     return true;
 }
@@ -135,14 +135,12 @@ bool csrf_reject_write(struct exchange *exchange)
 {
     if (is_from_other_site(exchange)) {
         respond_error(exchange, HTTP_STATUS_FORBIDDEN, KAFKA_INVALID_REQUEST,
-                      "A browser has sent this request for a page of another site, so nothing was "
-                      "changed. Make changes with rosterctl, or with a program that sends neither "
-                      "Origin nor Sec-Fetch-Site.");
+                      "Cross-site request rejected. Nothing was changed. Make changes with "
+                      "rosterctl, or with a program that sends neither Origin nor Sec-Fetch-Site.");
     } else if (exchange->route->kind != ROUTE_UPLOAD && route_has_body(exchange->route) &&
                has_body(exchange) && !is_json(exchange->headers[HEADER_CONTENT_TYPE])) {
         respond_error(exchange, HTTP_STATUS_UNSUPPORTED_MEDIA_TYPE, KAFKA_INVALID_REQUEST,
-                      "The body must be JSON and be declared as such. Send the header "
-                      "\"Content-Type: application/json\".");
+                      "The body must be JSON. Send the header \"Content-Type: application/json\".");
     }
     return exchange->has_responded;
 }

@@ -43,7 +43,7 @@ static const char *read_file(const char *path, struct buf *text)
            (count = read(fd, chunk, sizeof chunk)) > 0) {
         buf_append(text, chunk, (size_t)count);
     }
-    const char *error = !is_safe    ? "it must be a regular file that not everybody may write"
+    const char *error = !is_safe    ? "it must be a regular file that is not world-writable"
                         : count < 0 ? strerror(errno)
                         : text->len > HTTP_TOKENS_BYTES ? "it is longer than 256 KiB"
                                                         : NULL;
@@ -100,8 +100,8 @@ static bool load(struct tokens *tokens, char *message, size_t message_len)
         snprintf(message, message_len, "http.tokens.file: %.300s: %s", tokens->path, error);
     } else if (bad_line != 0) {
         snprintf(message, message_len,
-                 "http.tokens.file: %.300s:%d: write the token's SHA-256 as 64 hexadecimal digits, "
-                 "a blank, and a user's name",
+                 "http.tokens.file: %.300s:%d: expected the token's SHA-256 as 64 hexadecimal "
+                 "digits, a space, and a user name",
                  tokens->path, bad_line);
     }
     return error == NULL && bad_line == 0;

@@ -42,21 +42,21 @@ static void find_route(struct exchange *exchange, struct span path)
         exchange->allow =
             memcpy(arena_alloc(&exchange->arena, sizeof allowed), allowed, strlen(allowed));
         respond_error(exchange, HTTP_STATUS_METHOD_NOT_ALLOWED, KAFKA_INVALID_REQUEST,
-                      "This path has no method %.20s on this port (%s.listen); it has %s. "
+                      "Method %.20s is not allowed for this path on this port (%s.listen); use %s. "
                       "/openapi.json lists all paths.",
                       exchange->method, exchange->port->options.name, allowed);
     } else if (exchange->route == NULL) {
         respond_error(
             exchange, HTTP_STATUS_NOT_FOUND, KAFKA_INVALID_REQUEST,
-            "There is no such path on this port (%s.listen). /openapi.json lists its paths. "
-            "Workers send heartbeats to workers.listen (9095 by default), and operators use "
-            "admin.listen (9094).",
+            "Path not found on this port (%s.listen). /openapi.json lists its paths. Workers send "
+            "heartbeats to workers.listen (9095 by default), and operators use admin.listen "
+            "(9094).",
             exchange->port->options.name);
     } else if (!decode_parts(exchange)) {
         respond_error(
             exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
-            "The path has a '%%' without two hexadecimal digits behind it. Write %%25 for the "
-            "character '%%' itself.");
+            "Invalid percent-encoding in the path: '%%' must be followed by two hexadecimal "
+            "digits. Use %%25 for a literal '%%'.");
     }
 }
 
@@ -81,7 +81,7 @@ static void reject_body(struct exchange *exchange)
     respond_error(exchange, HTTP_STATUS_PAYLOAD_TOO_LARGE, KAFKA_INVALID_REQUEST,
                   "The body is longer than %zu bytes (%s%s).", body_bytes_max(exchange),
                   exchange->has_backup ? "" : exchange->port->options.name,
-                  exchange->has_backup ? "the largest backup" : ".request.max.bytes");
+                  exchange->has_backup ? "the maximum backup size" : ".request.max.bytes");
 }
 
 /* Of the target; a query may follow behind its '?'. */

@@ -75,8 +75,8 @@ static void reject(struct http_conn *conn, const struct parser_part *part)
     }
     if (!keepalive->exchange->has_responded) {
         respond_error(keepalive->exchange, part->status, KAFKA_INVALID_REQUEST,
-                      "This port cannot read the request: %s. It speaks HTTP/1.1, with at most %d "
-                      "bytes for the first line, and %d including the headers.",
+                      "Malformed request: %s. This port accepts HTTP/1.1, with at most %d bytes "
+                      "for the request line, and %d including the headers.",
                       part->error, HTTP_REQUEST_LINE_BYTES, HTTP_HEAD_BYTES);
     }
     keepalive->parser.keeps_alive = false;

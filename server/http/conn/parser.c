@@ -156,9 +156,9 @@ static const char *fault_of(const struct parser *parser, struct span line)
     } else if (parser->place == PARSER_AT_CHUNK) {
         return is_chunk_line(line) ? NULL : "a chunk does not begin with its size";
     } else if (parser->place == PARSER_IN_CHUNK) {
-        return line.len == 2 ? NULL : "a chunk is longer than it says";
+        return line.len == 2 ? NULL : "a chunk is longer than its declared size";
     } else if (parser->place == PARSER_IN_HEAD && parser->checked == 0) {
-        return is_request_line(line) ? NULL : "its first line is not \"METHOD /path HTTP/1.1\"";
+        return is_request_line(line) ? NULL : "the request line is not \"METHOD /path HTTP/1.1\"";
     }
     return line.len == 2 || token_before(line, ':') > 0
                ? NULL
@@ -215,9 +215,9 @@ static size_t length_limit(const struct parser *parser)
 static enum parser_event reject_length(const struct parser *parser, struct parser_part *part)
 {
     return parser->place == PARSER_IN_HEAD && parser->checked == 0
-               ? reject(part, HTTP_STATUS_URI_TOO_LONG, "its first line is too long")
+               ? reject(part, HTTP_STATUS_URI_TOO_LONG, "the request line is too long")
                : reject(part, HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE,
-                        "its headers are too long");
+                        "the headers are too long");
 }
 
 void parser_init(struct parser *parser, size_t head_bytes)

@@ -232,13 +232,13 @@ static void respond_failure(struct exchange *exchange)
                       "The leader has no %s port: set its %s.listen.", name, name);
     } else if (exchange->was_suspended && exchange->route->kind == ROUTE_WRITE) {
         respond_error(exchange, HTTP_STATUS_GATEWAY_TIMEOUT, KAFKA_REQUEST_TIMED_OUT,
-                      "This node lost the leader after forwarding this change. It may have "
-                      "happened: look before you repeat it.");
+                      "This node lost the leader after forwarding this change. Outcome unknown: "
+                      "check before you retry.");
     } else {
         exchange->retry_later = true;
         respond_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_NOT_AVAILABLE,
-                      "This node cannot reach the leader. Try again. If this does not pass, check "
-                      "that the nodes reach each other's peer ports.");
+                      "This node cannot reach the leader. Try again. If this persists, check that "
+                      "the nodes reach each other's peer ports.");
     }
     exchange->forward.state = FORWARD_NONE;
 }

@@ -27,14 +27,14 @@ bool body_has_only(struct exchange *exchange, const json_t *object, const char *
     json_t *value;
     if (!json_is_object(object)) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "This must be a JSON object with the fields %s.", names);
+                      "Expected a JSON object with the fields %s.", names);
         return false;
     }
     json_object_foreach((json_t *)(uintptr_t)object, name, value)
     {
         if (!is_among(names, name)) {
             respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                          "There is no field \"%.60s\" here. The fields are: %s.", name, names);
+                          "Unknown field \"%.60s\". Valid fields are: %s.", name, names);
             return false;
         }
     }
@@ -45,7 +45,7 @@ bool body_text(struct exchange *exchange, const json_t *object, const char *name
 {
     const json_t *value = json_object_get(object, name);
     if (!json_is_string(value)) {
-        respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "The field \"%s\" must be a text.",
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "The field \"%s\" must be a string.",
                       name);
         return false;
     }
@@ -93,7 +93,7 @@ bool body_texts(struct exchange *exchange,
     }
     if (!is_good) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "The field \"%s\" must be a list of at most %d strings.", name, max);
+                      "The field \"%s\" must be an array of at most %d strings.", name, max);
     }
     return is_good;
 }
@@ -114,8 +114,8 @@ bool body_number(struct exchange *exchange,
     int64_t number = json_integer_value(value);
     if (!json_is_integer(value) || number < min || number > max) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "The field \"%s\" must be a whole number from %" PRId64 " to %" PRId64 ".",
-                      name, min, max);
+                      "The field \"%s\" must be an integer from %" PRId64 " to %" PRId64 ".", name,
+                      min, max);
         return false;
     }
     *out = number;

@@ -53,7 +53,7 @@ static bool is_within_limits(struct span text, struct yield *yield, json_error_t
             value_bytes += ch == '"' ? 0 : 1 + escaped;
         } else if (ch == '[' || ch == '{') {
             if (depth == HTTP_JSON_DEPTH) {
-                return reject(error, "its depth is", HTTP_JSON_DEPTH, "lists and objects");
+                return reject(error, "its depth is", HTTP_JSON_DEPTH, "arrays and objects");
             }
             commas[++depth] = 0;
         } else if (ch == ']' || ch == '}') {
@@ -61,12 +61,12 @@ static bool is_within_limits(struct span text, struct yield *yield, json_error_t
                 depth--;
             }
         } else if (ch == ',' && ++commas[depth] == HTTP_JSON_ITEMS) {
-            return reject(error, "a list or an object has", HTTP_JSON_ITEMS, "items");
+            return reject(error, "an array or an object has", HTTP_JSON_ITEMS, "items");
         } else {
             value_bytes = ch == ',' || ch == ':' || ch <= ' ' ? 0 : value_bytes + 1;
         }
         if (value_bytes > HTTP_JSON_VALUE_BYTES) {
-            return reject(error, "a text or a number has", HTTP_JSON_VALUE_BYTES, "bytes");
+            return reject(error, "a string or a number has", HTTP_JSON_VALUE_BYTES, "bytes");
         }
     }
     return true;

@@ -149,7 +149,7 @@ static bool check_dates(struct builder *m)
         int64_t ends_s = seconds_of(X509_get0_notAfter(certificate));
         char date[TLS_DATE_BYTES];
         if (ends_s <= m->now_s) {
-            return fail(m, "%s: certificate %d has expired on %s; renew it", m->own.origin, i + 1,
+            return fail(m, "%s: certificate %d expired on %s; renew it", m->own.origin, i + 1,
                         tls_context_date(ends_s, date));
         }
         if (begins_s > m->now_s) {
@@ -192,21 +192,24 @@ static bool use_own(struct builder *m)
 {
     X509 *first = sk_X509_value(m->own.certificates, 0);
     if (!X509_check_private_key(first, m->own.key)) {
-        return fail(m, "%s: the private key does not fit the first certificate", m->own.origin);
+        return fail(m, "%s: the private key does not match the first certificate", m->own.origin);
     }
     if (m->listener->index == CONFIG_LISTENER_KAFKA) {
         if ((X509_get_extended_key_usage(first) & XKU_SSL_CLIENT) == 0) {
-            return fail(m, "%s: the certificate is not for clients; it needs the usage clientAuth",
-                        m->own.origin);
+            return fail(
+                m, "%s: the certificate is not valid for clients; it needs the usage clientAuth",
+                m->own.origin);
         }
     } else if ((X509_get_extended_key_usage(first) & XKU_SSL_SERVER) == 0) {
-        return fail(m, "%s: the certificate is not for servers; it needs the usage serverAuth",
+        return fail(m,
+                    "%s: the certificate is not valid for servers; it needs the usage serverAuth",
                     m->own.origin);
     }
     if (m->listener->index == CONFIG_LISTENER_PEERS &&
         (X509_get_extended_key_usage(first) & XKU_SSL_CLIENT) == 0) {
         return fail(m,
-                    "%s: nodes also call each other, so the certificate needs the usage clientAuth",
+                    "%s: nodes also connect to each other, so the certificate needs the usage "
+                    "clientAuth",
                     m->own.origin);
     }
     ERR_clear_error();
@@ -218,7 +221,7 @@ static bool use_own(struct builder *m)
     if (!is_used) {
         const char *reason = ERR_reason_error_string(ERR_peek_error());
         return fail(m, "%s: OpenSSL rejects the certificate: %s", m->own.origin,
-                    reason == NULL ? "no reason" : reason);
+                    reason == NULL ? "unknown error" : reason);
     }
     describe(m, first);
     return true;
@@ -269,8 +272,8 @@ static bool set_client_auth(struct builder *m)
     if (is_required || strcasecmp(asks, "requested") == 0) {
         if (sk_X509_num(m->trusted.certificates) == 0) {
             return fail(m,
-                        "ssl.client.auth=%s: set ssl.truststore.location to a file with the "
-                        "authorities that sign clients' certificates",
+                        "ssl.client.auth=%s: set ssl.truststore.location to a file with the CAs "
+                        "that sign client certificates",
                         asks);
         }
         SSL_CTX_set_verify(m->context,
@@ -299,7 +302,7 @@ SSL_CTX *tls_context_new(const struct config_listener *listener,
                         .message = message};
     *info = (struct tls_info){0};
     bool is_good =
-        (m.context != NULL || fail(&m, "OpenSSL cannot start; check its file openssl.cnf")) &&
+        (m.context != NULL || fail(&m, "cannot initialize OpenSSL; check openssl.cnf")) &&
         tls_policy_set(m.context, listener, message, TLS_MESSAGE_BYTES) && load_own(&m) &&
         tls_store_read_truststore(&m.trusted, listener, message, TLS_MESSAGE_BYTES) &&
         use_trusted(&m) && set_client_auth(&m);

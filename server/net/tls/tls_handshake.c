@@ -34,7 +34,7 @@ static void report(struct tls_listener *listener,
         listener->handshakes_failed++;
         log_limited(&listener->plaintext_clients, LOG_LEVEL_WARN,
                     "tls_expected listener=%s client=%s effect=closed reason=\"the client does not "
-                    "speak TLS, and this port speaks %s\"",
+                    "use TLS, and this port uses %s\"",
                     name, client, listener->config->protocol);
     } else if (state == TLS_FAILED) {
         listener->handshakes_failed++;

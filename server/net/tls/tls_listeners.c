@@ -12,7 +12,7 @@
     "clients that check the host will reject the certificate; add the host to its alternative " \
     "names, or advertise one of these"
 #define IGNORES_CLIENT_AUTH \
-    "with SASL_SSL the key counts only behind " CONFIG_LISTENER_PREFIX "NAME."
+    "with SASL_SSL the key applies only with the prefix " CONFIG_LISTENER_PREFIX "NAME."
 
 /* A thread pool job that reloads a listener's files if they changed. It owns copies of its
  * inputs. */
@@ -105,7 +105,8 @@ static void take_result(struct tls_listener *listener, struct tls_reload *reload
         listener->is_stale = 1;
         audit_log_node("certificate_reloaded", "listener", listener->config->name, reload->error);
         log_event(LOG_LEVEL_ERROR,
-                  "certificate_rejected listener=%s reason=\"%s\" effect=\"the old one stays\"",
+                  "certificate_rejected listener=%s reason=\"%s\" effect=\"the previous one "
+                  "remains in use\"",
                   listener->config->name, log_sentence(&reason, span_from_cstr(reload->error)));
     }
 }
@@ -235,7 +236,7 @@ void tls_listeners_check(const struct config *config, struct buf *errors, FILE *
         if (context == NULL) {
             config_error(errors, "TLS of %s: %s", listener->name, error);
         } else if (info.lacks_host) {
-            fprintf(warnings, "warning: TLS of %s: the certificate does not name %s: %s\n",
+            fprintf(warnings, "warning: TLS of %s: the certificate does not match %s: %s\n",
                     listener->name, listener->host, LACKS_HOST);
         }
         if (listener->ignores_client_auth) {
@@ -253,8 +254,8 @@ void tls_listeners_log_unexpected(const struct config_listener *listener,
                                   const char *client)
 {
     log_limited(rate, LOG_LEVEL_WARN,
-                "tls_unexpected listener=%s client=%s effect=closed reason=\"the client speaks "
-                "TLS, and this port speaks %s\"",
+                "tls_unexpected listener=%s client=%s effect=closed reason=\"the client uses TLS, "
+                "and this port uses %s\"",
                 listener->name, client, listener->protocol);
 }
 

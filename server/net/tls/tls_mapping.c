@@ -134,7 +134,7 @@ static const char *take_rule(struct rule *rule, struct span *text, char words[25
         return NULL;
     }
     if (!take(text, "RULE:") || !take_part(text, &pattern) || !take_part(text, &replacement)) {
-        return "write DEFAULT or RULE:pattern/replacement/";
+        return "expected DEFAULT or RULE:pattern/replacement/";
     }
     rule->recase = take(text, "L") ? "\\L$0" : take(text, "U") ? "\\U$0" : NULL;
     if (memmem(pattern.data, pattern.len, "&&", 2) != NULL) {
@@ -151,7 +151,7 @@ static const char *take_rule(struct rule *rule, struct span *text, char words[25
     struct buf unused = BUF_EMPTY;
     bool is_good = replace(rule, SPAN_EMPTY, NULL, &unused);
     buf_close(&unused);
-    return is_good ? NULL : "a $ in the replacement names no group; write \\$ for the sign itself";
+    return is_good ? NULL : "a $ in the replacement refers to no group; use \\$ for a literal $";
 }
 
 /* Skips blanks and commas. Returns whether a comma was among them, or the text is at its end. */
@@ -182,7 +182,7 @@ struct tls_mapping *tls_mapping_new(struct span text, char *message, size_t mess
         ensure(*link != NULL);
         const char *invalid = take_rule(*link, &text, words);
         if (invalid == NULL && !take_gap(&text)) {
-            invalid = "only L, U or a comma may follow; write \\/ for a / within the rule";
+            invalid = "only L, U or a comma may follow; use \\/ for a / within the rule";
         }
         if (invalid != NULL) {
             snprintf(message, message_len, "rule %d: %s", number, invalid);

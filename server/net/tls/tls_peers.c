@@ -144,7 +144,8 @@ static void encrypt(void *peer, struct span plain, struct buf *wire)
 static const char *failure(void *peer)
 {
     bool is_shut = tls_session_state(session_of(peer)) == TLS_SHUT;
-    return is_shut ? "the other side has ended TLS" : tls_session_failure(session_of(peer));
+    return is_shut ? "the other side closed the TLS session"
+                   : tls_session_failure(session_of(peer));
 }
 
 static void close_session(void *peer)

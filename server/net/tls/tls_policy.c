@@ -144,8 +144,8 @@ bool tls_policy_set(SSL_CTX *context,
     struct versions versions;
     if (!read_versions(listener->ssl_protocols, &versions)) {
         snprintf(message, message_len,
-                 "ssl.enabled.protocols=%.100s: write TLSv1.2, TLSv1.3 or both; older versions "
-                 "are not safe",
+                 "ssl.enabled.protocols=%.100s: must be TLSv1.2, TLSv1.3 or both; older versions "
+                 "are insecure",
                  listener->ssl_protocols);
         return false;
     }
@@ -163,7 +163,7 @@ bool tls_policy_set(SSL_CTX *context,
         return false;
     }
     if (!versions.has_12 && !versions.has_13) {
-        snprintf(message, message_len, "ssl.cipher.suites: no suite fits ssl.enabled.protocols");
+        snprintf(message, message_len, "ssl.cipher.suites: no suite matches ssl.enabled.protocols");
         return false;
     }
     SSL_CTX_set_min_proto_version(context, versions.has_12 ? TLS1_2_VERSION : TLS1_3_VERSION);

@@ -115,7 +115,7 @@ static enum tls_state fail_with_openssl_error(struct tls_session *session)
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());
     long verified = SSL_get_verify_result(session->ssl);
     ERR_clear_error();
-    return fail(&session->step, reason == NULL ? "the other side has ended TLS" : reason,
+    return fail(&session->step, reason == NULL ? "the other side closed the TLS session" : reason,
                 verified == X509_V_OK ? SPAN_EMPTY
                                       : span_from_cstr(X509_verify_cert_error_string(verified)));
 }
@@ -130,7 +130,7 @@ static enum tls_state shake(struct tls_session *session)
     if (result == 1) {
         return tls_context_user(session->ssl, &step->text)
                    ? TLS_OPEN
-                   : fail(step, "ssl.principal.mapping.rules give no name to this subject",
+                   : fail(step, "ssl.principal.mapping.rules yield no user name for this subject",
                           buf_span(&step->text));
     }
     if (SSL_get_error(session->ssl, result) != SSL_ERROR_WANT_READ) {
@@ -206,7 +206,7 @@ static void begin_step(struct tls_session *session)
     struct span kept = buf_span(&session->kept);
     if (!session->has_received && kept.len > 0 && !tls_record_begins(kept, TLS_RECORD_HANDSHAKE) &&
         (session->is_server || !tls_record_begins(kept, TLS_RECORD_ALERT))) {
-        fail(&session->step, "the other side does not speak TLS", SPAN_EMPTY);
+        fail(&session->step, "the other side does not use TLS", SPAN_EMPTY);
         session->state = TLS_NOT_TLS;
         return;
     }
@@ -260,7 +260,7 @@ static struct span decrypt(struct tls_session *session, struct span bytes, struc
         idle += decrypt_record(session, span_of(bytes.data, len), plain) ? 0 : 1;
         bytes = span_of(bytes.data + len, bytes.len - len);
         if (idle > TLS_IDLE_RECORDS_MAX || session->output.len > OUTPUT_BYTES_MAX) {
-            session->state = fail(&session->step, "too many records have no data", SPAN_EMPTY);
+            session->state = fail(&session->step, "too many empty records", SPAN_EMPTY);
         }
     }
     return session->state == TLS_OPEN ? bytes : SPAN_EMPTY;

@@ -59,7 +59,7 @@ static bool read_open_file(struct loader *r, int fd)
 {
     struct stat status;
     if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
-        return fail(r, "this is no regular file");
+        return fail(r, "not a regular file");
     }
     if (status.st_size > TLS_STORE_BYTES_MAX) {
         return fail(r, "the file is longer than %d bytes", TLS_STORE_BYTES_MAX);
@@ -156,12 +156,12 @@ static bool parse_pem_certificates(struct loader *r)
     BIO_free(bio);
     int count = sk_X509_num(r->store->certificates);
     if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
-        return fail(r, "certificate %d is damaged or cut off", count + 1);
+        return fail(r, "certificate %d is damaged or truncated", count + 1);
     }
     if (count == 0 && r->bytes.len > 0 && r->bytes.data[0] == 0x30) {
-        return fail(r, "this is no PEM; if it is PKCS#12, set ssl.%s.type=PKCS12", r->kind);
+        return fail(r, "not in PEM format; if it is PKCS#12, set ssl.%s.type=PKCS12", r->kind);
     }
-    return count > 0 || fail(r, "there is no -----BEGIN CERTIFICATE----- in it");
+    return count > 0 || fail(r, "no -----BEGIN CERTIFICATE----- found");
 }
 
 static bool parse_pem_key(struct loader *r, const char *text)
@@ -172,10 +172,10 @@ static bool parse_pem_key(struct loader *r, const char *text)
     BIO_free(bio);
     if (r->store->key == NULL && password.is_needed) {
         return fail(r, "the private key is encrypted, and ssl.key.password is %s",
-                    text[0] == '\0' ? "not set" : "not its password");
+                    text[0] == '\0' ? "not set" : "incorrect");
     }
     return r->store->key != NULL ||
-           fail(r, "there is no whole private key in it; add the key, or set ssl.key.location");
+           fail(r, "no complete private key found; add the key, or set ssl.key.location");
 }
 
 static bool parse_pkcs12(struct loader *r)
@@ -185,7 +185,7 @@ static bool parse_pkcs12(struct loader *r)
     PKCS12 *bundle = d2i_PKCS12_bio(bio, NULL);
     BIO_free(bio);
     if (bundle == NULL) {
-        return fail(r, "this is no PKCS#12, or it is cut off; if it is PEM, set ssl.%s.type=PEM",
+        return fail(r, "not in PKCS#12 format, or truncated; if it is PEM, set ssl.%s.type=PEM",
                     r->kind);
     }
     X509 *own = NULL;
@@ -193,7 +193,7 @@ static bool parse_pkcs12(struct loader *r)
     bool is_open = PKCS12_parse(bundle, r->password, &store->key, &own, &store->certificates);
     PKCS12_free(bundle);
     if (!is_open && ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE) {
-        return fail(r, "ssl.%s.password is not its password", r->kind);
+        return fail(r, "ssl.%s.password is incorrect", r->kind);
     }
     if (!is_open) {
         return fail(r,
@@ -202,7 +202,7 @@ static bool parse_pkcs12(struct loader *r)
                     r->path);
     }
     ensure(own == NULL || sk_X509_unshift(store->certificates, own) > 0);
-    return sk_X509_num(store->certificates) > 0 || fail(r, "there is no certificate in it");
+    return sk_X509_num(store->certificates) > 0 || fail(r, "no certificate found");
 }
 
 static bool is_pem(const struct loader *r)
@@ -231,7 +231,9 @@ static bool parse_certificates(struct loader *r)
     }
     return parse_pem_certificates(r) &&
            (r->password[0] == '\0' ||
-            fail(r, "PEM has no ssl.%s.password; that of a key is ssl.key.password", r->kind));
+            fail(r,
+                 "ssl.%s.password does not apply to PEM; use ssl.key.password for an encrypted key",
+                 r->kind));
 }
 
 /* ---- The two stores ---- */

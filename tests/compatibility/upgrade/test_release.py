@@ -95,7 +95,7 @@ class Release(LifecycleTest):
             timeout=100,
             check=False,
         )
-        self.assertIn("a newer rosterd has written this directory", old.stderr)
+        self.assertIn("was written by a newer rosterd", old.stderr)
 
     def test_a_new_cluster_begins_at_the_level_that_all_support(self):
         for third, level in ((OLD, OLD_LEVEL), (NEW, NEW_LEVEL)):

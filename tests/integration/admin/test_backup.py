@@ -88,7 +88,7 @@ class Backup(BackupTest):
         whole = path.read_bytes()
         newer = whole[:-32].replace(b"backup 1", b"backup 2", 1)
         for data, problem in (
-            (b"", "not a backup"),
+            (b"", "not a Roster backup"),
             (whole[:-1], "damaged"),
             (whole + b"\n", "damaged"),
             (whole.replace(b"jobs", b"jobt"), "damaged"),
@@ -260,7 +260,7 @@ class Restore(BackupTest):
         self.run_with({"cluster.id": "roster-test", "data.dir": former}, 1)
         self.assertEqual(self.stored("g"), {JOB: 6})
         self.run_with(with_count(1), 1)
-        self.assertIn("write a higher number", self.ctl("backup", "restore", path, status=REJECTED))
+        self.assertIn("use a higher number", self.ctl("backup", "restore", path, status=REJECTED))
         self.run_with(with_count(100), 1)
         self.ctl("backup", "restore", path)
         self.assertEqual(self.stored("g"), {JOB: 5})

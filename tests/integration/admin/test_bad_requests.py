@@ -73,7 +73,7 @@ class Bad(http_api.AdminTest):
         for target in ("/v1/groups/%", "/v1/groups/%4", "/v1/groups/%zz", "/v1/topics/a%g0"):
             self.rejected("GET", target, 400, "hexadecimal")
         for target in ("/v1/groups/%25", "/v1/groups/..", "/v1/groups/%2e%2e", "/v1/groups/%00"):
-            self.rejected("GET", target, 404, "There is no group")
+            self.rejected("GET", target, 404, "not found")
 
     def test_methods(self):
         for method in ("POST", "PUT", "DELETE", "OPTIONS", "PATCH", "X" * 60):

@@ -168,7 +168,7 @@ class Nodes(http_api.AdminTest):
         done = rosterctl("-b", self.bootstrap(left), "--timeout", "10", "topic", "list")
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertRegex(
-            done.stderr, "gave up after 10 s: (This node knows of no leader|No majority)"
+            done.stderr, "gave up after 10 s: (This node has no leader|This node could not confirm)"
         )
         done = rosterctl("-b", self.bootstrap(left), "--timeout", "3600", "cluster", "status")
         self.assertEqual(done.returncode, UNREACHABLE, done)

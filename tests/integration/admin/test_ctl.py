@@ -238,7 +238,9 @@ class Ctl(http_api.AdminTest):
         self.assertEqual(
             self.json("topic", "delete", "--execute", "other"), {"topic": "other", "deleted": True}
         )
-        self.assertIn("no topic", self.ctl("topic", "describe", "jobs", status=REJECTED).stderr)
+        self.assertIn(
+            'Topic "jobs" not found', self.ctl("topic", "describe", "jobs", status=REJECTED).stderr
+        )
 
     def test_a_shard_may_be_written_as_workers_write_it(self):
         self.assertIn(

@@ -37,8 +37,10 @@ class Follow(http_api.AdminTest):
                 )
             followed = http_api.get(cluster, node, "/v1/cluster")
             self.assertEqual((followed.status, followed.json["leader"]), (200, leader))
-            self.assertEqual(self.probe(cluster, node, "/livez"), (200, "live: the loop runs\n"))
-            role = "leads" if node == leader else "follows"
+            self.assertEqual(
+                self.probe(cluster, node, "/livez"), (200, "live: the event loop is running\n")
+            )
+            role = "is the leader" if node == leader else "is a follower"
             self.assertEqual(
                 self.probe(cluster, node, "/readyz"), (200, f"ready: this node {role}\n")
             )
@@ -55,7 +57,7 @@ class Follow(http_api.AdminTest):
                 "its admin port is not open",
             )
             missing = ", ".join(str(k) for k in cluster.ids if k > i)
-            isolated = f"this node knows of no leader, and does not hear these nodes: {missing}\n"
+            isolated = f"this node has no leader, and cannot reach these nodes: {missing}\n"
             self.wait(
                 lambda text=isolated: (
                     self.probe(cluster, 1, "/startedz") == (200, "started, not ready: " + text)
@@ -189,7 +191,7 @@ class Follow(http_api.AdminTest):
             client.api_versions()
             cluster.processes[leader].send_signal(signal.SIGTERM)
             self.wait(lambda: self.probe(cluster, leader, "/readyz")[0] == 503, 5, "it is ready")
-            self.assertIn("about to stop", self.probe(cluster, leader, "/readyz")[1])
+            self.assertIn("shutting down", self.probe(cluster, leader, "/readyz")[1])
             self.assertEqual(self.probe(cluster, leader, "/livez")[0], 200)
             self.wait(
                 lambda: http_api.get(cluster, leader, "/v1/topics").status == 200,

@@ -83,7 +83,9 @@ class Framing(http_api.SingleNodeTest):
         ):
             with self.subTest(sent):
                 responses = self.responses(sent)
-                self.assertRegex(responses, rb"(?s)^HTTP/1.1 400 .*Connection: close.*cannot read")
+                self.assertRegex(
+                    responses, rb"(?s)^HTTP/1.1 400 .*Connection: close.*Malformed request"
+                )
                 self.assertEqual(responses.count(b"\r\nDate: "), 1)
 
     def test_a_body_is_never_taken_for_a_request(self):

@@ -141,7 +141,8 @@ class Offsets(http_api.AdminTest):
         )
         self.assertEqual(response.status, 400)
         self.assertIn(
-            "Two offsets are for the shard bots/alice", self.load("g", plan(alice, first), REJECTED)
+            "Duplicate offsets for the shard bots/alice",
+            self.load("g", plan(alice, first), REJECTED),
         )
         far_apart = plan(alice, *({"name": name} for name in others), first)
         self.assertIn(
@@ -219,7 +220,7 @@ class Offsets(http_api.AdminTest):
         full = self.ctl("group", "export", "g", "-o", "json")
         self.assertEqual(text.splitlines()[0], f"wide,1,{1 + 2**60}")
         self.assertIn("no partition 700", self.load("csv", text + "wide,700,1\n", REJECTED))
-        self.assertIn('no topic "none"', self.load("csv", text + "none,0,1\n", REJECTED))
+        self.assertIn('Topic "none" not found', self.load("csv", text + "none,0,1\n", REJECTED))
         for line, problem in (
             ("wide,0", "export:700: write"),
             ("wide,0,-1", "export:700: the offset"),

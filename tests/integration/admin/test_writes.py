@@ -47,7 +47,7 @@ class Writes(http_api.AdminTest):
             "POST", "/v1/topics", 409, "TOPIC_ALREADY_EXISTS", "already exists", {"topic": "jobs"}
         )
         self.rejected(
-            "POST", "/v1/topics", 400, "INVALID_TOPIC_EXCEPTION", "name has", {"topic": "a b"}
+            "POST", "/v1/topics", 400, "INVALID_TOPIC_EXCEPTION", "name must be", {"topic": "a b"}
         )
         self.rejected(
             "POST",
@@ -62,7 +62,7 @@ class Writes(http_api.AdminTest):
         self.assertIsNone(self.send("DELETE", "/v1/topics/jobs", 204))
         self.send("GET", "/v1/topics/jobs", 404)
         self.assertEqual(self.send("GET", "/v1/groups/g/offsets", 200)["offsets"], [])
-        self.rejected("DELETE", "/v1/topics/jobs", 404, "UNKNOWN_TOPIC_OR_PARTITION", "no topic")
+        self.rejected("DELETE", "/v1/topics/jobs", 404, "UNKNOWN_TOPIC_OR_PARTITION", "not found")
         log = base.log_text(self.cluster, self.leader)
         for pattern in (
             r'admin_request method=POST target=/v1/topics body="{\\x22topic\\x22:\\x20'
@@ -79,7 +79,7 @@ class Writes(http_api.AdminTest):
 
     def test_bodies(self):
         for body, phrase in (
-            (b"", "must be a text"),
+            (b"", "must be a string"),
             (b"{", "not a JSON object"),
             (b"[]", "not a JSON object"),
             (b"null", "not a JSON object"),
@@ -88,11 +88,11 @@ class Writes(http_api.AdminTest):
             (b'{"topic": "\xff"}', "0xff"),
             (b'{"\\u0000": "t"}', "JSON"),
             (b"[" * 5000, "JSON"),
-            ({}, '"topic" must be a text'),
-            ({"topic": 5}, "must be a text"),
-            ({"topic": "a", "x": 1}, 'no field "x"'),
-            ({"topic": "a", "partitions": "3"}, "whole number"),
-            ({"topic": "a", "partitions": 1.5}, "whole number"),
+            ({}, '"topic" must be a string'),
+            ({"topic": 5}, "must be a string"),
+            ({"topic": "a", "x": 1}, 'Unknown field "x"'),
+            ({"topic": "a", "partitions": "3"}, "an integer"),
+            ({"topic": "a", "partitions": 1.5}, "an integer"),
             ({"topic": "a", "partitions": 0}, "from 1"),
             ({"topic": "a", "partitions": 2**31}, "to 2147483647"),
         ):
@@ -100,10 +100,10 @@ class Writes(http_api.AdminTest):
         self.send("POST", "/v1/topics", 201, {"topic": "jobs", "partitions": 2})
         split = "/v1/topics/jobs/shards/split"
         for body, phrase in (
-            ({}, '"shards" must be a list'),
-            ({"shards": []}, "at least one shard"),
-            ({"shards": [1]}, "must be a JSON object"),
-            ({"shards": {}}, "must be a list"),
+            ({}, '"shards" must be an array'),
+            ({"shards": []}, "array of 1 to"),
+            ({"shards": [1]}, "Expected a JSON object"),
+            ({"shards": {}}, "must be an array"),
             ({"shards": [{"partition": -1}]}, "from 0"),
             ({"shards": [{}]}, "partition"),
             ({"shards": [{"partition": 0, "end": -1}]}, "from 0"),
@@ -197,7 +197,7 @@ class Writes(http_api.AdminTest):
         member = self.member(self.cluster, "live/one", "m")
         groups.rebalance([member], [("jobs", 0)])
         self.rejected("DELETE", "/v1/groups/live%2Fone", 409, "NON_EMPTY_GROUP", "has members")
-        self.rejected("DELETE", "/v1/groups/none", 404, "GROUP_ID_NOT_FOUND", "no group")
+        self.rejected("DELETE", "/v1/groups/none", 404, "GROUP_ID_NOT_FOUND", "not found")
         member.leave()
         self.send("DELETE", "/v1/groups/live%2Fone", 204)
         self.send("GET", "/v1/groups/live%2Fone", 404)
@@ -209,10 +209,10 @@ class Writes(http_api.AdminTest):
     def test_where_a_group_starts(self):
         start = "/v1/groups/to%20come/start"
         for body, phrase in (
-            ({}, '"at" must be a text'),
+            ({}, '"at" must be a string'),
             ({"at": "x"}, '"latest" or "earliest"'),
-            ({"at": "latest", "x": 1}, 'no field "x"'),
-            (b"", "must be a text"),
+            ({"at": "latest", "x": 1}, 'Unknown field "x"'),
+            (b"", "must be a string"),
         ):
             self.rejected("PUT", start, 400, "INVALID_REQUEST", phrase, body)
         self.send("PUT", "/v1/groups/" + "g" * 250 + "/start", 400, {"at": "latest"})
@@ -257,7 +257,7 @@ class Writes(http_api.AdminTest):
             thread.join()
         for response in responses:
             self.assertEqual((response.status, response.json["code"]), (504, 7), response)
-            self.assertIn("look before you repeat it", response.json["message"])
+            self.assertIn("Outcome unknown", response.json["message"])
         for i in others:
             self.cluster.kill(i, signal.SIGCONT)
         self.cluster.wait_leader()

@@ -83,7 +83,7 @@ class ConfigEpochs(base.ClusterTest):
 
     def test_one_node_grows_to_three_and_loses_its_disk(self):
         cluster = self.form(1, count=170)
-        self.assert_rejected("has no port for peers", "add", 2, 3)
+        self.assert_rejected("has no peer port", "add", 2, 3)
         self.wait(lambda: "snapshot_taken" in base.log_text(cluster, 1), 10, "no snapshot")
         cluster.kill(1)
         self.assert_no_start(1, "rosterctl cluster add", named=[1, 2, 3])

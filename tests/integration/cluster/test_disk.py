@@ -118,7 +118,7 @@ class Rejections(SingleNode):
             self.wait(self.commits, 15, "the node does not serve")
             self.rejected(
                 "another rosterd uses this directory",
-                "data.dir of its own",
+                "its own data.dir",
                 listeners=f"PLAINTEXT://127.0.0.1:{self.port + 1}",
             )
         finally:
@@ -129,7 +129,7 @@ class Rejections(SingleNode):
         self.make_data()
         written = self.data / "format"
         written.write_text("roster-data 99\n" + written.read_text().split("\n", 1)[1])
-        self.rejected("a newer rosterd has written this directory (format 99", "start that version")
+        self.rejected("written by a newer rosterd (format 99", "use that version")
 
     def test_another_nodes_directory(self):
         self.make_data()
@@ -138,7 +138,7 @@ class Rejections(SingleNode):
     def test_a_directory_that_is_not_ours(self):
         self.data.mkdir()
         (self.data / "notes").write_text("somebody's")
-        self.rejected("not the file 'format' that a node writes", "empty directory")
+        self.rejected("not empty and has no file 'format'", "empty directory")
 
     def test_a_lone_node_does_not_start_without_what_it_acknowledged(self):
         """In a cluster this node would get the data from the others (tests below). Here there are

@@ -97,7 +97,7 @@ class Upstream(unittest.TestCase):
         old.versions[18] = (0, 2)
         self.assert_errors(
             {"gateway.socket.connection.setup.timeout.ms": 300},
-            (broker(1, ApiVersions=sends(b"\x15\3\3\0\2\2\x50")), "kind=protocol", "speaks TLS"),
+            (broker(1, ApiVersions=sends(b"\x15\3\3\0\2\2\x50")), "kind=protocol", "uses TLS"),
             (broker(2, ApiVersions=lambda call: SILENCE), "kind=timeout"),
             (broker(3, ApiVersions=sends(b"\0\0\0\4junk")), "kind=protocol", "invalid response to"),
             (old, "kind=version"),
@@ -288,4 +288,4 @@ class Upstream(unittest.TestCase):
             wait(lambda: len(kafka.calls("Metadata")) > 2, node.tails)
             self.assertEqual(node.logged(1, "upstream_error"), [])
             size += 1
-            node.wait_logged(1, "kind=too-large", "has 1000001 bytes, and may have 1000000")
+            node.wait_logged(1, "kind=too-large", "has 1000001 bytes, and the limit is 1000000")

@@ -335,9 +335,9 @@ class SetUps(unittest.TestCase):
             (
                 "PLAINTEXT",
                 {"gateway.security.protocol": "SSL", **own.settings("gateway.")},
-                ["rights of the gateway's certificate"],
+                ["permissions of the gateway's certificate"],
             ),
-            ("SASL_SSL", {**LOGIN, **own.settings()}, ["every group", "on to Kafka"]),
+            ("SASL_SSL", {**LOGIN, **own.settings()}, ["every group", "forwarded to Kafka"]),
         ):
             node = self.node(protocol, settings)
             node.spawn(1)

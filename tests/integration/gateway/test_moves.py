@@ -89,7 +89,7 @@ class OneNode(Moves):
             "Kafka coordinates this group",
             self.ctl("group", "seek", self.group, "3", "t", "--execute"),
         )
-        self.assertIn("leaves this name to Kafka", self.ctl("group", "describe", self.group))
+        self.assertIn("Kafka coordinates it", self.ctl("group", "describe", self.group))
         self.assertIn("name is empty", self.ctl("gateway", "move", "", "--to", "roster"))
 
     def test_a_mistyped_name_gets_a_warning(self):

@@ -510,7 +510,7 @@ class OneNode(Case):
             urllib.request.urlopen(
                 f"http://127.0.0.1:{self.cluster.admin_ports[1]}/v1/groups/{self.group}/offsets"
             )
-        self.assertIn(b"members at Kafka", rejection.exception.read())
+        self.assertIn(b"members in Kafka", rejection.exception.read())
 
     def test_invented_names_leave_nothing(self):
         client = self.client()

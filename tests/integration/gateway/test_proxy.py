@@ -623,7 +623,7 @@ class FewFiles(Case):
         member, waiting = self.connect(), []
         apis.call(member, "ListOffsets", 1)
         wait(is_rejected, self.node.tails)
-        self.node.wait_logged(1, "endpoint_connection_rejected", "the limit on open files")
+        self.node.wait_logged(1, "endpoint_connection_rejected", "the open file limit")
         wait(is_kept_waiting, self.node.tails)
         self.assert_carries(member, [1 << 20])
         self.allow_files(1000)

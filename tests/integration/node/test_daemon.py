@@ -66,9 +66,9 @@ class CommandLine(NodeTest):
         path = self.config("node.id=x\nlisteners=PLAINTEXT\nclusterid=7\n")
         status, text = rosterd("--config", path, "--check-config")
         self.assertEqual(status, 78)
-        self.assertIn(f"{path}:1: node.id=x: must be a whole number", text)
+        self.assertIn(f"{path}:1: node.id=x: must be an integer", text)
         self.assertIn(f'{path}:3: unknown key "clusterid"; did you mean cluster.id?', text)
-        self.assertIn('listeners: "PLAINTEXT": write NAME://host:port', text)
+        self.assertIn('listeners: "PLAINTEXT": expected NAME://host:port', text)
 
     def test_check_config_looks_at_the_machine(self):
         """What a start would reject here, the check rejects, and it changes nothing."""
@@ -83,7 +83,7 @@ class CommandLine(NodeTest):
             ("admin.listen=192.0.2.1:9094", "admin.listen: this machine cannot listen on"),
             (f"data.dir={data}/x/y", "No such file or directory; its parent must exist"),
             (f"audit.log.file={data}/audit", "cannot be opened: No such file or directory"),
-            (f"data.dir={ROSTERD}", "a file is in the way"),
+            (f"data.dir={ROSTERD}", "part of the path is not a directory"),
             (f"data.dir={pathlib.Path(ROSTERD).parent}", "choose an empty directory"),
             (f"data.dir={data}{'x' * 800}", "the path is longer than 800 bytes"),
         )
@@ -159,7 +159,7 @@ class DataDirectory(NodeTest):
         (node.directory / "data/format").write_text("roster-data 99\n")
         status, text = node.run()
         self.assertEqual(status, 1)
-        self.assertIn("a newer rosterd has written this directory (format 99, ", text)
+        self.assertIn("this directory was written by a newer rosterd (format 99, ", text)
 
     def test_of_another_node(self):
         node = self.start()

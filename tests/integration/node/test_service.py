@@ -108,7 +108,7 @@ class Systemd(ServiceTest):
         manager = self.listen(f"{self.directory}/notify")
         while b"READY=1\n" not in (message := manager.recv(1000)):
             pass
-        self.assertIn(b"STATUS=this node leads\n", message)
+        self.assertIn(b"STATUS=this node is the leader\n", message)
 
     def test_without_a_majority_it_lives_and_is_not_ready(self):
         manager = self.listen(f"\0{self.directory}")

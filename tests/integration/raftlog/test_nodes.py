@@ -74,7 +74,7 @@ class NodesTest(Case):
                     nodes[1].log(),
                     "whose nodes are "
                     f"{NAMES[before]}, but the configuration names the nodes "
-                    f"{NAMES[after]};.* name the former ones again",
+                    f"{NAMES[after]};.* restore the previous list",
                 )
                 for number in range(1, before + 1):
                     nodes.configure(number, before)

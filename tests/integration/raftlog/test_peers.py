@@ -148,7 +148,7 @@ class PeersTest(Case):
             time.sleep(3)
             for node in nodes.all.values():
                 wait_until(
-                    lambda: "two nodes that run have the same node.id" in node.log(), "the hint"
+                    lambda: "two running nodes have the same node.id" in node.log(), "the hint"
                 )
                 self.assertLess(node.log().count("\n"), 20, node.log())
             nodes[3].kill()

@@ -340,13 +340,13 @@ class Commands(http_api.AdminTest):
         self.assertIn("not enforced", self.ctl("acl", "list").stderr)
         for args, problem in [
             ("--role boss", "worker, operator or monitor"),
-            ("--role worker", "Name the groups"),
-            ("--allow read", "Name groups"),
-            ("--topic t", "Give a role"),
+            ("--role worker", "Specify the groups"),
+            ("--allow read", "Specify groups"),
+            ("--topic t", "Specify a role"),
             ("--allow fly --topic t", "unknown"),
             ("--allow read --topic a*b", "at its end"),
             ("--role monitor --deny read", "only with"),
-            ("--role monitor --host localhost", "never match"),
+            ("--role monitor --host localhost", "Host names are not supported"),
         ]:
             self.assertIn(problem, self.ctl("acl", "add", "ann", *args.split(), status=1).stderr)
         self.ctl("acl", "add", *role, "--topic", "u", status=2)

@@ -218,10 +218,10 @@ class Rosterctl(Case):
         at = f"127.0.0.1:{self.port()}"
         for args, nodes, status, phrase in (
             (ca, at, REJECTED, "--password-file"),
-            ((*ca, "--token-file", self.files / "password"), at, REJECTED, "login has failed"),
-            (bob, at, REJECTED, '"bob" lacks the permission "describe" on the topic "t". A super'),
+            ((*ca, "--token-file", self.files / "password"), at, REJECTED, "Authentication failed"),
+            (bob, at, REJECTED, '"bob" needs "describe" on the topic "t". A super'),
             ((), at, UNREACHABLE, "--ca-file"),
-            (bob, f"http://{at}", REJECTED, "write https://"),
+            (bob, f"http://{at}", REJECTED, "use https://"),
             (bob, self.cluster.workers(1), UNREACHABLE, "write http://"),
             (("--user", "bob"), at, USAGE, "needs a password"),
             (("--ca-file", "/no/file"), at, USAGE, "/no/file: No such file"),
@@ -273,7 +273,7 @@ class Rosterctl(Case):
         self.wait(self.listens, 20, "the node does not listen")
         trust = "--ca-file", self.ca.ca
         ann = "--token-file", self.file("ann", token("ann"))
-        for who, why in ((), "needs a login"), (ann, "super.users"):
+        for who, why in ((), "Authentication required"), (ann, "super.users"):
             self.assertIn(
                 why, self.ctl("cluster", "recover", path, *trust, *who, status=UNREACHABLE)
             )

@@ -184,7 +184,7 @@ class Logins(https_api.Case):
 
         self.assertEqual(check(good.ljust(256 << 10)), "")
         self.assertIn("longer than 256 KiB", check(good.ljust((256 << 10) + 1)))
-        self.assertIn("tokens:2: write the token's SHA-256", check(good + "a-token ann\n"))
+        self.assertIn("tokens:2: expected the token's SHA-256", check(good + "a-token ann\n"))
         self.wait_log(self.cluster, 1, "tokens_incomplete count=1", 2)
         self.assertEqual(
             [self.send("GET", "/node", who=bearer(user)).status for user in ("root", "ann")],

@@ -254,7 +254,7 @@ class Visibility(https_api.Case):
         }
         why = self.send("PUT", own, {**heartbeat, "offsets": guesses}, ann, listener="workers").json
         self.assertEqual(
-            ["no such shard" in why["refused"][shard] for shard in guesses], [True, True, False]
+            ["Shard not found" in why["refused"][shard] for shard in guesses], [True, True, False]
         )
         listed = {
             "heartbeats": [

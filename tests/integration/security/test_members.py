@@ -51,10 +51,10 @@ class Members(https_api.Case):
             ):
                 response = self.call(user, *request)
                 self.assertEqual(response.status, status, response)
-                self.assertIn("another user", response.json["message"])
+                self.assertIn("does not belong to the user", response.json["message"])
             responses = self.call(user, "PUT", "/v1/heartbeats", self.batch).json["responses"]
             self.assertEqual(responses[0]["status"], 403)
-        self.assertIn('lacks the permission "delete"', self.remove("eve").json["message"])
+        self.assertIn('needs "delete"', self.remove("eve").json["message"])
         with groups.connect(self.cluster, self.node) as client:
             for named in (self.listed, None), ("", "n"):
                 self.assertEqual(client.leave("members", [named])[0], GROUP_AUTHORIZATION_FAILED)

@@ -17,7 +17,9 @@ class Roles(https_api.Case):
         )
 
     def is_denied(self, user, line):
-        self.assertRegex(self.run_as(user, line, status=REJECTED), "right|may not|AUTHORIZATION")
+        self.assertRegex(
+            self.run_as(user, line, status=REJECTED), "Permission denied|may not|AUTHORIZATION"
+        )
 
     def work(self, options):
         """Runs a worker until it has a shard."""

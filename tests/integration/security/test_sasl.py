@@ -216,7 +216,7 @@ class Mechanisms(sasl.SaslTest):
             with self.assertRaises(logins.Rejected) as caught:
                 self.logged_in(*claim)
             texts.add((caught.exception.error, caught.exception.message))
-        self.assertEqual(texts, {(FAILED, "Authentication failed: wrong user name or password.")})
+        self.assertEqual(texts, {(FAILED, "Authentication failed: invalid user name or password.")})
 
     def client_final(self):
         def alice(**options):

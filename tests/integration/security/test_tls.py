@@ -152,7 +152,7 @@ class Traffic(TlsTest):
             self.assertTrue(raw.is_closed())
         self.node.wait_for(
             "tls_unexpected listener=PLAINTEXT client=/127.0.0.1 effect=closed "
-            'reason="the client speaks TLS'
+            'reason="the client uses TLS'
         )
         with node.Raw(self.port + 2) as raw:
             raw.put(b"PUT /v1/groups/g/members/m HTTP/1.1\r\n\r\n")
@@ -232,7 +232,7 @@ class Principals(TlsTest):
         self.assertFalse(
             self.manual(self.ca.context(self.ca.client("Alice"))).handshake().is_served()
         )
-        self.node.wait_for('rules give no name to this subject: CN=Alice"')
+        self.node.wait_for('rules yield no user name for this subject: CN=Alice"')
         reserved = self.ca.context(self.ca.client("/OU=workers/CN=kafka:ann"))
         self.assertFalse(self.manual(reserved).handshake().is_served())
 

@@ -82,24 +82,24 @@ class Stores(TlsTest):
         mistakes = [
             ({"keystore.location": ""}, "set ssl.keystore.location to a file"),
             ({"keystore.location": "/none"}, "=/none: cannot open the file: No such file"),
-            ({"keystore.location": f"{self.directory}/pipe"}, "no regular file"),
+            ({"keystore.location": f"{self.directory}/pipe"}, "not a regular file"),
             ({"keystore.location": file("long", full + "\n")}, "longer than 1048576 bytes"),
             ({"keystore.location": file("empty", "")}, "no -----BEGIN CERTIFICATE-----"),
-            ({"keystore.location": file("cut", read(own.pem)[:-99])}, "1 is damaged or cut off"),
-            ({"keystore.location": own.cert}, "no whole private key"),
-            ({"key.location": self.ca.key}, "the private key does not fit"),
+            ({"keystore.location": file("cut", read(own.pem)[:-99])}, "1 is damaged or truncated"),
+            ({"keystore.location": own.cert}, "no complete private key"),
+            ({"key.location": self.ca.key}, "the private key does not match"),
             ({"keystore.location": own.encrypted("k")}, "ssl.key.password is not set"),
-            ({"keystore.location": own.encrypted("k"), "key.password": "x"}, "not its password"),
-            ({"keystore.password": "k"}, "PEM has no ssl.keystore.password"),
+            ({"keystore.location": own.encrypted("k"), "key.password": "x"}, "incorrect"),
+            ({"keystore.password": "k"}, "ssl.keystore.password does not apply to PEM"),
             ({"keystore.location": bundle}, "set ssl.keystore.type=PKCS12"),
             (
                 {"keystore.location": bundle, "keystore.type": "PKCS12"},
-                "ssl.keystore.password is not its password",
+                "ssl.keystore.password is incorrect",
             ),
             ({"keystore.type": "PKCS12"}, "set ssl.keystore.type=PEM"),
             ({"keystore.type": "JKS"}, f"keytool -importkeystore -srckeystore {own.pem}"),
             ({"truststore.location": file("t.jks", b"\xfe\xed\xfe\xed\0")}, "JKS is not supported"),
-            ({"keystore.location": self.ca.node(days=-1).pem}, "certificate 1 has expired on 20"),
+            ({"keystore.location": self.ca.node(days=-1).pem}, "certificate 1 expired on 20"),
             ({"keystore.location": self.ca.node(from_days=1).pem}, "is not valid before"),
             ({"keystore.location": self.ca.client("x").pem}, "needs the usage serverAuth"),
             (
@@ -107,11 +107,11 @@ class Stores(TlsTest):
                 "all its certificates have expired",
             ),
             ({"client.auth": "required", "truststore.location": ""}, "set ssl.truststore.location"),
-            ({"enabled.protocols": "TLSv1.1,TLSv1.2"}, "older versions are not safe"),
+            ({"enabled.protocols": "TLSv1.1,TLSv1.2"}, "older versions are insecure"),
             ({"cipher.suites": "TLS_RSA_WITH_NULL_SHA"}, '"TLS_RSA_WITH_NULL_SHA" is unknown'),
             (
                 {"cipher.suites": "TLS_AES_128_GCM_SHA256", "enabled.protocols": "TLSv1.2"},
-                "no suite fits",
+                "no suite matches",
             ),
             ({"principal.mapping.rules": "DEFAULT,RULE:(/x/"}, "rules: rule 2: missing closing"),
         ]
@@ -144,7 +144,7 @@ class Stores(TlsTest):
         for host in "127.0.0.2", "node":  # "node" is the common name, which clients ignore
             status, text = self.check(advertised_listeners=f"SSL://{host}:1")
             self.assertEqual(status, 0)
-            self.assertIn(f"warning: TLS of SSL: the certificate does not name {host}:", text)
+            self.assertIn(f"warning: TLS of SSL: the certificate does not match {host}:", text)
         self.assertNotIn("warning", self.check(advertised_listeners="SSL://localhost:1")[1])
         self.start(advertised_listeners="SSL://far.example.org:1")
         self.assertIn(
@@ -198,7 +198,9 @@ class Renewal(TlsTest):
             write(path, text)
             self.node.wait(lambda: self.metric("roster_tls_reloads_failed_total") >= count, "none")
             self.assertEqual(self.shown(), new.der())
-        self.node.wait_for('the private key does not fit the first certificate" effect="the old')
+        self.node.wait_for(
+            'the private key does not match the first certificate" effect="the previous'
+        )
         self.assertEqual(self.metric("roster_tls_stale"), 1)
         self.assertEqual(self.metric("roster_tls_reloads_total"), 1)
         os.symlink(self.own.pem, f"{path}.link")  # as Kubernetes does it

@@ -281,16 +281,16 @@ class FirstUsers(sasl.SaslTest):
         self.prepare("")
         many = "".join(f"SCRAM-SHA-256=[name={i},password=p]\n" for i in range(20))
         for text, phrases in (
-            ("", "names no user"),
-            ("\nthe-password", "users:2: write NAME"),
-            ("a:", "a password has"),
-            ("*:p", "this name"),
+            ("", "contains no users"),
+            ("\nthe-password", "users:2: expected NAME"),
+            ("a:", "a password must be"),
+            ("*:p", "invalid user name"),
             ("a:p\na:q", ":2: an earlier line"),
             (many, None),
             (many + "a:p", ":21: the file has too many"),
             ("a:p\n".ljust(65536), None),
             ("a:p\n".ljust(65537), "too long"),
-            ("SCRAM-SHA-256=[name=a,password=p,the-password]", "no comma"),
+            ("SCRAM-SHA-256=[name=a,password=p,the-password]", "not contain a comma"),
             ("SCRAM-SHA-256=[name=a,password=p,iterations=1]", "iterations must"),
         ):
             self.file.write_text(text)

@@ -314,7 +314,7 @@ class Visit:
         self.check_layout()
         assert self.tab.texts("main img") == []
         self.open("view=group&group=none")
-        self.wait_for_text("main", "no such group")
+        self.wait_for_text("main", "Group not found")
 
     def fill(self):
         """Each group gets a member, and with it a history."""

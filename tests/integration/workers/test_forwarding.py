@@ -134,7 +134,7 @@ class Forwarding(Case):
         cluster.kill(self.leader, signal.SIGSTOP)
         unsent = worker_api.Held(cluster.admin_ports[self.other], "DELETE", "/v1/topics/jobs")
         self.assert_rejected(
-            http_api.delete(cluster, self.follower, "/v1/topics/jobs"), 504, "may have happened"
+            http_api.delete(cluster, self.follower, "/v1/topics/jobs"), 504, "Outcome unknown"
         )
         self.assertEqual((unsent.read_response().status, held.read_response().status), (503, 503))
         cluster.kill(self.leader)

@@ -92,7 +92,7 @@ class Consumers(Case):
         output = self.doctor("g")
         self.assertEqual((output.returncode, output.stdout.split("\n")[0]), (0, "g: info: at_end"))
         self.assertEqual(self.doctor().stdout, "No group is unhealthy (1 checked).\n")
-        self.assertIn("There is no group", self.doctor("other").stderr)
+        self.assertIn('Group "other" not found', self.doctor("other").stderr)
         self.assertEqual(self.get("/v1/groups?healthy=false")["groups"], [])
         self.report_ends(6)
         self.assertEqual(self.until("no_subscriber")["shards"], ["jobs/0"])

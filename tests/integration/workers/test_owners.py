@@ -85,7 +85,7 @@ class Alone(worker_api.Case):
         held = router.hold(self.port)
         self.wait_held(1)
         self.cluster.kill(1, signal.SIGTERM)
-        self.assert_rejected(held.read_response(), 503, "Ask another")
+        self.assert_rejected(held.read_response(), 503, "Try another")
         self.cluster.start()
         self.assertGreaterEqual(Router().poll(self.port)["version"], router.version)
         router.version += 1000
@@ -307,7 +307,7 @@ class Three(worker_api.Case):
             10,
             "a node that is cut off does not say so",
         )
-        self.assert_rejected(held.read_response(), 503, "out of touch")
+        self.assert_rejected(held.read_response(), 503, "lost contact")
         self.assert_rejected(http_api.send(self.port, "GET", OWNERS + "/jobs/0"), 503, "stale")
         cluster.restart(2)
         self.wait(lambda: router.poll(self.port), 10, "the node does not recover")

@@ -126,7 +126,7 @@ class Port(worker_api.Case):
         with socket.create_connection(("127.0.0.1", self.port), timing.RESPONSE_S) as silent:
             self.assertEqual(silent.recv(1), b"")
         self.cluster.kill(1, signal.SIGTERM)
-        self.assert_rejected(held.read_response(), 503, "Ask another")
+        self.assert_rejected(held.read_response(), 503, "Try another")
 
     def test_memory(self):
         one = worker_api.Member(

@@ -64,7 +64,7 @@ class Removal(worker_api.Case):
         other = worker_api.Member(self.cluster)
         self.assertRegex(
             self.remove("nobody", status=REJECTED),
-            "no member with this id or name.*not a worker's secret",
+            "member not found.*not a worker's secret",
         )
         table = rosterctl(
             "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "describe", "g"

@@ -69,4 +69,4 @@ class Throwaway(worker_api.Case):
             check=False,
         )
         self.assertEqual(ended.returncode, 78)
-        self.assertIn(b"leave out data.dir", ended.stderr)
+        self.assertIn(b"omit data.dir", ended.stderr)

@@ -77,5 +77,5 @@ Test(data_dir, parent_must_exist)
         data_dir_open(&data, "/nonexistent/dir", "c", 1, "REMEDY", message, sizeof message));
     cr_assert_str_eq(message,
                      "cannot create /nonexistent/dir: No such file or directory; create the "
-                     "directory above it");
+                     "parent directory");
 }

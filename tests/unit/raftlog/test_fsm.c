@@ -189,7 +189,7 @@ Test(fsm, a_state_with_another_hash_is_rejected)
     machine = (struct fsm){.library = &library, .report = &report, .recovery_hint = "REMEDY"};
     fsm_init(&machine);
     cr_assert_eq(restore(1), RAFT_CORRUPT);
-    cr_assert_not_null(strstr(machine.failure, "another hash"));
+    cr_assert_not_null(strstr(machine.failure, "does not match the saved one"));
     cr_assert_null(strstr(machine.failure, "REMEDY"), "its checksums are correct");
     cr_assert_eq(restore(0), 0);
     cr_assert_eq(machine.index, 7);

@@ -34,7 +34,7 @@ static void passes_and_ends(unsigned ticks, const char *what)
 Test(ticks, of_a_write)
 {
     guard.appends = 1;
-    passes_and_ends(GUARD_APPEND_TICKS_MAX, "a write to the log does not complete");
+    passes_and_ends(GUARD_APPEND_TICKS_MAX, "a write to the log is stalled");
 }
 
 Test(ticks, of_a_truncation)
@@ -46,7 +46,7 @@ Test(ticks, of_a_truncation)
 Test(ticks, of_a_snapshot)
 {
     guard.puts = 1;
-    passes_and_ends(GUARD_SNAPSHOT_TICKS_MAX, "writing a snapshot does not complete");
+    passes_and_ends(GUARD_SNAPSHOT_TICKS_MAX, "writing a snapshot is stalled");
 }
 
 Test(ticks, begin_anew_with_each_write)

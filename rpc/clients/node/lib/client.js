@@ -43,7 +43,7 @@ class Client {
 
   constructor(nodes, { logger = DEFAULT_LOGGER, ...credentials } = {}) {
     if (!Array.isArray(nodes) || nodes.length === 0) {
-      throw new TypeError("nodes must be a list like ['roster-1:9095', 'roster-2:9095']");
+      throw new TypeError("nodes must be an array like ['roster-1:9095', 'roster-2:9095']");
     }
     this.logger = logger;
     this.credentials = new Credentials(credentials);
@@ -171,7 +171,7 @@ class Client {
     if (this.#endpoints.get(node) === endpoint) this.#endpoints.set(node, endpoint.next());
     this.nodes = [...new Set([...redirects, ...this.nodes.filter((other) => other !== node), node])];
     await sleep(Math.min(20 * this.#failures++, 250));
-    if (this.#failures % 100 === 10) this.logger.warn(`no leader responds: ${message}`);
+    if (this.#failures % 100 === 10) this.logger.warn(`cannot reach a leader: ${message}`);
     return [503, { message }];
   }
 }
@@ -186,7 +186,7 @@ function parse(request, { status, text }) {
   }
   const isForeign = ([pattern, isValid]) => pattern.test(request) && !isValid(result, status);
   if (status < 300 && SUCCESSES.some(isForeign)) {
-    throw new Error(`status ${status} with a body that is not Roster's`);
+    throw new Error(`status ${status} with a body that is not from Roster`);
   }
   return result;
 }

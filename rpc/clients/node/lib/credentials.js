@@ -25,7 +25,7 @@ class Credentials {
 
   constructor({ token, ...given }) {
     for (const name of Object.keys(given)) {
-      if (!(name in VARIABLES)) throw new TypeError(`${name} is not an option of Client`);
+      if (!(name in VARIABLES)) throw new TypeError(`unknown option ${name} for Client`);
     }
     for (const [name, variable] of Object.entries(VARIABLES)) {
       const fallback = !given[CONFLICTS[name]] && process.env[variable];

@@ -36,7 +36,7 @@ exports.Endpoint = class Endpoint {
       const response = await Promise.race([
         once(controller.signal, 'abort').then(() => null),
         this.#exchange(path, { method, signal: controller.signal }, content)]);
-      if (!response) throw new Error('no response in time');
+      if (!response) throw new Error('the request timed out');
       return response;
     } finally {
       clearTimeout(timer);

@@ -48,7 +48,7 @@ class Member extends EventEmitter {
     for (const [name, value] of Object.entries(options)) {
       if (OPTIONS.includes(name)) this.joinFields[name.replace(/Ms$/, '_ms')] = value;
       else if (CALLBACKS.includes(name)) this.callbacks[name] = value;
-      else throw new TypeError(`${name} is not among ${[DURATIONS, OPTIONS, CALLBACKS]}`);
+      else throw new TypeError(`unknown option ${name}; expected one of ${[DURATIONS, OPTIONS, CALLBACKS]}`);
     }
     if (options.prepare) this.joinFields.prepare_ms = prepareMs;
     this.path = pathOf('groups', group, 'members', randomUUID());
@@ -284,7 +284,7 @@ class Member extends EventEmitter {
     } catch (thrown) {
       if (!shard.signal.aborted || thrown?.name !== 'AbortError') {
         failure = thrown instanceof Error ? thrown : new Error(inspect(thrown));
-        this.warn(`the work on ${shard.id} has failed: ${inspect(failure)}`, failure);
+        this.warn(`the work on ${shard.id} failed: ${inspect(failure)}`, failure);
       }
     }
     const backoffMs = shard.failures.ended(failure);
@@ -307,7 +307,7 @@ class Member extends EventEmitter {
     try {
       await this.callbacks[name]?.(...values);
     } catch (error) {
-      this.warn(`${name} has failed: ${inspect(error)}`);
+      this.warn(`${name} failed: ${inspect(error)}`);
     }
   }
 

@@ -27,7 +27,7 @@ class Router {
         if (!(error instanceof NotOwner)) throw error;
       }
       if (this.#closer.signal.aborted || performance.now() >= deadline) {
-        throw new NotOwner(`no owner of ${shard} has accepted the call`, { cause: this.#error });
+        throw new NotOwner(`no owner of ${shard} accepted the call`, { cause: this.#error });
       }
       await sleep(RETRY_INTERVAL_MS);
     }

@@ -13,7 +13,7 @@ exports.Throwaway = class Throwaway {
     const child = spawn(rosterd, ['--throwaway'], { stdio: ['pipe', 'pipe', 'inherit'] });
     await once(child, 'spawn');
     for await (const line of createInterface(child.stdout)) return new Throwaway(child, JSON.parse(line));
-    throw new Error(`${rosterd} has ended; see its standard error`);
+    throw new Error(`${rosterd} exited; see its standard error`);
   }
 
   constructor(child, { workers, admin, kafka }) {

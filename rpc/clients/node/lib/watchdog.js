@@ -62,7 +62,7 @@ class Watchdog {
 function endWorker() {
   try {
     process.stderr._handle?.setBlocking?.(false); // A log that nobody reads must not hold us.
-    writeSync(2, 'roster: the watchdog is gone, so the worker ends\n');
+    writeSync(2, 'roster: the watchdog exited; stopping the worker\n');
   } finally {
     process.exit(1);
   }
@@ -98,7 +98,7 @@ async function watchdogMain(worker, leavePath) {
   end = 0;
   if (!nodes) return;
   await new Client(nodes, { token }).call('DELETE', leavePath + cause).catch(({ message }) => {
-    console.error(`roster: could not leave, so the shards wait for the session's end: ${message}`);
+    console.error(`roster: could not leave, so shards move when the session expires: ${message}`);
   });
 }
 

@@ -369,7 +369,7 @@ test('a watchdog that does not start is an error, and the process lives on', asy
 test('an unknown option is an error at once', () => {
   for (const name of ['session', 'delta']) {
     const make = () => new Worker(null, GROUP, ['bots'], assert.fail, { [name]: 1 });
-    assert.throws(make, new RegExp(`${name} is not`));
+    assert.throws(make, new RegExp(`unknown option ${name}`));
   }
 });
 

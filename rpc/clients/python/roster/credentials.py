@@ -70,7 +70,7 @@ class Credentials:
         if futures.wait([call], started + (wait_s if has_token else PROVIDER_TIMEOUT_S) - now).done:
             call.result()
         elif "token" not in self.settings:
-            raise TimeoutError(f"the token provider has not returned in {PROVIDER_TIMEOUT_S} s")
+            raise TimeoutError(f"the token provider timed out after {PROVIDER_TIMEOUT_S} s")
 
     def call_provider(self, provider: Callable[[], str], call: futures.Future[None]) -> None:
         try:

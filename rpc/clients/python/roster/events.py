@@ -66,7 +66,7 @@ class Events:
                 else:
                     asyncio.run(result)
         except BaseException:
-            log.exception("the callback %r has failed", callback)
+            log.exception("the callback %r failed", callback)
 
 
 def summary(shards: Collection[str]) -> str:

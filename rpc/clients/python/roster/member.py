@@ -297,7 +297,7 @@ class Member:
 
     def work_ended(self, shard: BaseShard, error: BaseException | None) -> None:
         if error is not None:
-            log.error("the work on %s has failed", shard.id, exc_info=error)
+            log.error("the work on %s failed", shard.id, exc_info=error)
             self.events.last_error = error
         with self.changed:
             del self.running[shard.id]

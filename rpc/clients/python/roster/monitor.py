@@ -27,7 +27,7 @@ def monitor(member: Member) -> None:
         if is_lost and not was_lost:
             events.leader_lost()
         elif was_lost and not is_lost:
-            log.info("a leader responds again")
+            log.info("reached a leader again")
         was_lost = is_lost
         if events.on_lease_expired and running and reported_end < lease_end <= time:
             reported_end = lease_end
@@ -40,7 +40,7 @@ def monitor(member: Member) -> None:
             elif not execution.is_overdue and time > execution.permitted_at + grace_s:
                 execution.is_overdue = True
                 overdue.append(execution)
-        outcome = "on_lease_expired is called" if events.on_lease_expired else "the process ends"
+        outcome = "on_lease_expired is called" if events.on_lease_expired else "the process exits"
         for execution in overdue[:MAX_LOGGED_SHARDS]:
             log.warning(
                 "the work on %s was asked to stop %.1f s ago. If it outlasts the lease, "

@@ -72,7 +72,7 @@ class Router:
 
     def _check_deadline(self, shard: str, deadline: float) -> None:
         if self._closed.is_set() or time.monotonic() >= deadline:
-            raise NotOwner(f"no owner of {shard} has accepted the call") from self._error
+            raise NotOwner(f"no owner of {shard} accepted the call") from self._error
 
     def _watch(self, client: Client, group: str) -> None:
         while not self._closed.is_set():

@@ -22,7 +22,7 @@ class Throwaway:
         line = self._process.stdout.readline() if self._process.stdout else b""
         if not line:
             self._process.communicate()
-            raise RuntimeError(f"{command[0]} ended with status {self._process.returncode}")
+            raise RuntimeError(f"{command[0]} exited with status {self._process.returncode}")
         result = json.loads(line)
         self.workers, self.admin, self.kafka = result["workers"], result["admin"], result["kafka"]
         self.client = Client([self.workers])

@@ -96,7 +96,9 @@ class Transport:
             response = conn.getresponse()
             result = decode(response)
             if response.status < 300 and any(name not in result for name in required):
-                raise ValueError(f"status {response.status} with other JSON, probably from a proxy")
+                raise ValueError(
+                    f"status {response.status} with unexpected JSON, probably from a proxy"
+                )
             if response.status != 307 and response.status < 500:
                 self.failures = 0
                 if conn.sock:
@@ -121,7 +123,7 @@ class Transport:
         self.failures += 1
         log.log(
             logging.WARNING if self.failures % 100 == 10 else logging.DEBUG,
-            "no leader responds: %s",
+            "cannot reach a leader: %s",
             failure,
         )
         return 503, {"message": failure}

@@ -75,7 +75,7 @@ class Watchdog(threading.Thread):
                 if os.getpid() != 1:  # Otherwise the kernel kills them.
                     children.kill_tagged(self.tag)
                 threading.Timer(0.02, os._exit, [1]).start()  # A log that nobody reads blocks.
-                log.error("the watchdog is gone, so the worker ends")
+                log.error("the watchdog exited; stopping the worker")
             finally:
                 os._exit(1)
 
@@ -136,4 +136,4 @@ def main() -> None:
             path = os.environ["ROSTER_LEAVE_PATH"] + (f"&cause={cause}" if cause else "")
             Transport(state["nodes"], Credentials(state["credentials"])).call("DELETE", path)
     except Error as error:
-        log.error("roster: could not leave, so the shards wait for the session's end: %s", error)
+        log.error("roster: could not leave, so shards move when the session expires: %s", error)

@@ -193,7 +193,7 @@ class Worker:
                 self._member, has_joined = self._new_member(), True
                 self._stopping.wait(BACKOFF_S)
         except Exception as error:
-            log.error("the worker has ended: %s", error)
+            log.error("the worker stopped: %s", error)
             self._error = error
         self._events.close()
         callbacks.join()

@@ -255,9 +255,10 @@ static void describe_one(struct coordinator *c,
         if (!may_describe(c, req, &out->members[i].assignment) ||
             !may_describe(c, req, &out->members[i].target_assignment)) {
             clear(out);
-            set_error(out, response_format_error(
-                               req, KAFKA_TOPIC_AUTHORIZATION_FAILED,
-                               "The group has topics that this user may not describe."));
+            set_error(out,
+                      response_format_error(
+                          req, KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                          "Permission denied: the user may not describe all topics of the group."));
         }
     }
 }

@@ -24,15 +24,13 @@ static struct span text_of(int16_t error)
 {
     switch (error) {
         case KAFKA_GROUP_ID_NOT_FOUND:
-            return SPAN_LITERAL("There is no group of this name.");
+            return SPAN_LITERAL("Group not found.");
         case KAFKA_NON_EMPTY_GROUP:
             return SPAN_LITERAL(
-                "The group is in use. Stop its members, or wait until their "
-                "sessions have ended.");
+                "The group is in use. Stop its members, or wait until their sessions expire.");
         case KAFKA_INVALID_REQUEST:
             return SPAN_LITERAL(
-                "One request may name 1000 groups, and this one has more: nothing was done. Send "
-                "several requests.");
+                "A request may have at most 1000 groups. Nothing was changed. Split the request.");
         default:
             return SPAN_NULL;
     }

@@ -127,8 +127,8 @@ static struct request_error explain_dead(struct request *req,
     }
     return response_format_error(
         req, KAFKA_GROUP_ID_NOT_FOUND,
-        "Group %.*s is not a classic group: the server assigns its partitions. "
-        "ConsumerGroupDescribe describes it.",
+        "Group %.*s is not a classic group: the server assigns its partitions. Use "
+        "ConsumerGroupDescribe.",
         RESPONSE_SPAN(group_id));
 }
 

@@ -37,7 +37,8 @@ static int16_t check_request(struct coordinator *c, const struct request *req)
     }
     if (request->protocol_type.len > LIMIT_PROTOCOL_TYPE_BYTES ||
         request->protocols_count > LIMIT_PROTOCOLS) {
-        join_request_log_invalid(c, req, "It names too many protocols, or too long a type.", "");
+        join_request_log_invalid(
+            c, req, "The request has too many protocols, or its protocol type is too long.", "");
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
     int64_t max = c->limits.member_metadata_bytes_max;

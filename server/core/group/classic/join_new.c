@@ -155,7 +155,7 @@ void join_missing_group(struct coordinator *c, struct request *req)
         return;
     }
     if (request->protocol_type.len == 0 || request->protocols_count == 0) {
-        join_request_log_invalid(c, req, "It names no protocol.", "");
+        join_request_log_invalid(c, req, "The request has no protocols.", "");
         request_reject(c, req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }

@@ -103,7 +103,7 @@ bool classic_joiner_read_subscription(struct classic_joiner *joiner,
             return check_topic_limit(joiner, c, req);
         }
     }
-    join_request_log_invalid(c, req, "Its subscription cannot be read.", "");
+    join_request_log_invalid(c, req, "The member's subscription cannot be parsed.", "");
     request_reject(c, req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
     return false;
 }

@@ -191,7 +191,7 @@ void mixed_join(struct coordinator *c, struct group_slot *slot, struct request *
     if (c->limits.consumer_migration == MIGRATION_DISABLED) {
         join_request_log_invalid(c, req,
                                  "The server assigns this group's partitions, and "
-                                 "group.consumer.migration.policy keeps other members out.",
+                                 "group.consumer.migration.policy does not allow classic members.",
                                  "");
         request_reject(c, req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;

@@ -45,10 +45,10 @@ static const char *check_group(const struct coordinator *c, const struct group_r
     const struct group *group = runtime->slot->committed;
     bool is_empty = group->members_count == 0 && runtime->candidates_joined == 0;
     if (!is_empty && !span_equal(protocols_type(runtime), SPAN_LITERAL("consumer"))) {
-        return "The group is a classic one of another protocol type than consumer.";
+        return "The classic group cannot be upgraded: its protocol type is not consumer.";
     }
     if (group->members_count >= c->limits.consumer_group_size_max) {
-        return "The group is a classic one with as many members as group.consumer.max.size allows.";
+        return "The classic group cannot be upgraded: it has reached group.consumer.max.size.";
     }
     return NULL;
 }
@@ -69,33 +69,33 @@ static const char *check_members(const struct coordinator *c,
         if (!consumer_protocol_read_subscription(group_member_metadata(group, member), arena,
                                                  &subscription) ||
             !consumer_protocol_read_assignment(member_assignment(member), arena, &assignment)) {
-            return "The group is a classic one, and a member's subscription or assignment "
-                   "cannot be read.";
+            return "The classic group cannot be upgraded: a member's subscription or assignment "
+                   "cannot be parsed.";
         }
         if (assignment.user_data.len > 0 && group_has_custom_assignor(group)) {
-            return "The group is a classic one whose assignor has data of its own in its "
-                   "assignments.";
+            return "The classic group cannot be upgraded: its assignments contain custom user "
+                   "data.";
         }
         if (subscription.topics_count > c->limits.member_topics_max ||
             subscription.owned_partitions_count > c->limits.member_topics_max ||
             assignment.assigned_partitions_count > c->limits.member_topics_max) {
-            return "The group is a classic one, and a member has more topics than "
-                   "group.consumer.max.member.topics allows.";
+            return "The classic group cannot be upgraded: a member exceeds "
+                   "group.consumer.max.member.topics.";
         }
         int64_t assigned =
             count_partitions(assignment.assigned_partitions, assignment.assigned_partitions_count);
         int64_t owned =
             count_partitions(subscription.owned_partitions, subscription.owned_partitions_count);
         if (assigned > c->limits.member_partitions_max || owned > c->limits.member_partitions_max) {
-            return "The group is a classic one, and a member has more partitions than "
-                   "group.consumer.max.member.partitions allows.";
+            return "The classic group cannot be upgraded: a member exceeds "
+                   "group.consumer.max.member.partitions.";
         }
         total += assigned;
         total_owned += owned;
         if (total > c->limits.group_partitions_max ||
             total_owned > c->limits.group_partitions_max) {
-            return "The group is a classic one with more partitions than "
-                   "group.consumer.max.partitions allows.";
+            return "The classic group cannot be upgraded: it exceeds "
+                   "group.consumer.max.partitions.";
         }
         *growth += growth_of(&subscription, assigned + owned);
     }
@@ -182,7 +182,7 @@ static void upgraded(struct coordinator *c,
     if (outcome->req != NULL && outcome->error == KAFKA_NONE) {
         request_dispatch(c, outcome->req);
     } else if (outcome->req != NULL) {
-        reject_upgrade(c, outcome->req, "The group is a classic one that cannot be upgraded.");
+        reject_upgrade(c, outcome->req, "The classic group cannot be upgraded.");
     }
 }
 
@@ -236,8 +236,8 @@ static void upgrade_group(struct coordinator *c, struct group_slot *slot, struct
     if ((c->limits.consumer_migration & MIGRATION_UPGRADE) == 0) {
         reject_upgrade(
             c, req,
-            "The group is a classic one and has members; group.consumer.migration.policy does not "
-            "allow to upgrade it.");
+            "The classic group has members, and group.consumer.migration.policy does not allow "
+            "upgrading it.");
         return;
     }
     struct group_runtime *runtime = runtime_of(c, slot);
@@ -290,8 +290,9 @@ void upgrade_for(struct coordinator *c, struct group_slot *slot, struct request 
 
 static struct request_error conflict(struct request *req, const char *why)
 {
-    return response_format_error(req, KAFKA_INCONSISTENT_GROUP_PROTOCOL,
-                                 "This needs the server to assign the group's partitions. %s", why);
+    return response_format_error(
+        req, KAFKA_INCONSISTENT_GROUP_PROTOCOL,
+        "This requires server-side assignment of the group's partitions. %s", why);
 }
 
 struct request_error upgrade_check_policy(struct coordinator *c,
@@ -346,7 +347,7 @@ struct request_error upgrade_for_policy(struct coordinator *c,
         return REQUEST_ERROR_NONE;
     }
     if ((c->limits.consumer_migration & MIGRATION_UPGRADE) == 0) {
-        return conflict(req, "group.consumer.migration.policy does not allow to upgrade it.");
+        return conflict(req, "group.consumer.migration.policy does not allow upgrading it.");
     }
     struct group_runtime *runtime = runtime_of(c, slot);
     if (must_wait(runtime)) {

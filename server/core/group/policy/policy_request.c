@@ -174,8 +174,8 @@ static struct request_error check_limits(struct coordinator *c,
     if (!group_policy_fits(merged)) {
         return response_format_error(
             req, KAFKA_POLICY_VIOLATION,
-            "A group may have %d pauses, %d pins and %d draining members. A "
-            "paused topic counts as one pause.",
+            "A group may have at most %d pauses, %d pins and %d draining members. A paused topic "
+            "counts as one pause.",
             LIMIT_PAUSES, LIMIT_PINS, LIMIT_DRAINS);
     }
     for (int32_t i = 0; i < merged.count; i++) {

@@ -137,8 +137,9 @@ static struct request_error add_named(struct selection *s, struct span name, boo
     if (id.topic == NULL || (is_shard && shard_names_phase(id.topic, id.partition) != SHARD_LIVE)) {
         return response_format_error(
             s->req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-            "There is no %s \"%.*s\". Nothing was changed.%s", is_shard ? "shard" : "topic",
-            RESPONSE_SPAN(name), is_shard && slash == NULL ? " Write a shard as topic/name." : "");
+            "The %s \"%.*s\" was not found. Nothing was changed.%s", is_shard ? "shard" : "topic",
+            RESPONSE_SPAN(name),
+            is_shard && slash == NULL ? " Specify a shard as topic/name." : "");
     }
     add(s, id.topic->id, id.partition);
     return REQUEST_ERROR_NONE;
@@ -194,7 +195,7 @@ static struct request_error extend_resume(struct selection *s)
         if (!authorize_allows(s->c, s->req, ACL_READ, ACL_TOPIC, topic->name)) {
             return (struct request_error){
                 KAFKA_TOPIC_AUTHORIZATION_FAILED,
-                SPAN_LITERAL("Resuming all needs READ on each topic that has a pause.")};
+                SPAN_LITERAL("Resuming all requires READ on each topic that has a pause.")};
         }
         add(s, topic->id, pauses.at[i].partition);
     }
@@ -232,7 +233,8 @@ static struct request_error select_pauses(struct selection *s)
 {
     if (s->request->reason.len > LIMIT_PAUSE_REASON_BYTES) {
         return response_format_error(s->req, KAFKA_INVALID_REQUEST,
-                                     "A reason has at most %d bytes.", LIMIT_PAUSE_REASON_BYTES);
+                                     "A reason must be at most %d bytes.",
+                                     LIMIT_PAUSE_REASON_BYTES);
     }
     s->common.text = s->request->reason;
     if (!s->request->removes) {
@@ -358,7 +360,7 @@ struct request_error policy_select(struct coordinator *c,
             RESPONSE_SPAN(request->group_id));
     }
     if (slot == NULL && request->kind != POLICY_SETTING) {
-        return response_format_error(req, KAFKA_GROUP_ID_NOT_FOUND, "There is no group \"%.*s\".",
+        return response_format_error(req, KAFKA_GROUP_ID_NOT_FOUND, "Group \"%.*s\" not found.",
                                      RESPONSE_SPAN(request->group_id));
     }
     struct request_error failure = request->kind == POLICY_SETTING ? select_settings(&s)

@@ -12,7 +12,7 @@ static struct request_error unknown_shard(struct request *req,
     int16_t error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     if (topic == NULL) {
         return response_format_error(req, error,
-                                     "There is no topic \"%.*s\". Create or import it first.",
+                                     "Topic \"%.*s\" not found. Create or import it first.",
                                      RESPONSE_SPAN(item->topic));
     }
     if (!span_is_null(item->name)) {
@@ -76,15 +76,16 @@ static struct request_error add_shard(struct coordinator *c,
         return unknown_shard(req, item, topic);
     }
     if (item->metadata.len > (size_t)c->limits.offset_metadata_bytes_max) {
-        return response_format_error(req, KAFKA_OFFSET_METADATA_TOO_LARGE,
-                                     "Metadata may have %d bytes (offset.metadata.max.bytes).",
-                                     c->limits.offset_metadata_bytes_max);
+        return response_format_error(
+            req, KAFKA_OFFSET_METADATA_TOO_LARGE,
+            "Metadata must be at most %d bytes (offset.metadata.max.bytes).",
+            c->limits.offset_metadata_bytes_max);
     }
     if (group_seek_has_shard(seek, &shard)) {
         struct span name = shard_id_write(req->arena, (struct shard_id){topic, partition});
         return response_format_error(
             req, KAFKA_INVALID_REQUEST,
-            "Two offsets are for the shard %.*s. Remove one. Nothing was changed.",
+            "Duplicate offsets for the shard %.*s. Remove one. Nothing was changed.",
             RESPONSE_SPAN(name));
     }
     seek->shards[seek->shards_count++] = shard;

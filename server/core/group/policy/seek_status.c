@@ -84,7 +84,7 @@ void seek_status_handle(struct coordinator *c, struct request *req)
         shard_requests_reject(
             c, req,
             response_format_error(req, KAFKA_RESOURCE_NOT_FOUND,
-                                  "There is no group \"%.*s\" that has had a seek.",
+                                  "Group \"%.*s\" does not exist or has had no seek.",
                                   RESPONSE_SPAN(request->group_id)));
     } else if (request->cancels && group_seek_is_waiting(slot->committed)) {
         cancel(c, runtime_of(c, slot), req);

@@ -116,7 +116,7 @@ void protocols_log_mismatch(struct coordinator *c,
     const struct group_runtime *runtime = slot->runtime;
     char blockers[JOIN_REQUEST_BLOCKERS_BYTES] = "";
     if (request->protocol_type.len == 0 || request->protocols_count == 0) {
-        join_request_log_invalid(c, req, "It names no protocol.", "");
+        join_request_log_invalid(c, req, "The request has no protocols.", "");
     } else if (runtime != NULL &&
                span_compare(request->protocol_type, protocols_type(runtime)) != 0) {
         join_request_log_invalid(c, req, "The group's members use another protocol type.", "");

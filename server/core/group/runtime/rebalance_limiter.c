@@ -235,7 +235,7 @@ static void log_backoff(struct coordinator *c,
                 effect_text(&c->effects, req->client_id),
                 effect_text(&c->effects, req->client_host), backoff_ms,
                 member == NULL ? "members from this host leave soon after they have joined"
-                               : "this member keeps joining again or changing its subscription");
+                               : "this member keeps rejoining or changing its subscription");
 }
 
 /* Requests that time out within this interval fail together. Otherwise each timeout would dispatch

@@ -11,7 +11,7 @@ void rejection_log_sync(struct coordinator *c, const struct request *req, int16_
     }
     effects_log(effects, EFFECT_WARN,
                 "sync_rejected group=%s member=%s client_id=%s host=%s type=%s protocol=%s "
-                "reason=\"It must name the type and the protocol that JoinGroup returned.\"",
+                "reason=\"The protocol type and name must match the JoinGroup response.\"",
                 effect_text(effects, request->group_id), effect_text(effects, request->member_id),
                 effect_text(effects, req->client_id), effect_text(effects, req->client_host),
                 effect_text(effects, request->protocol_type),
@@ -46,6 +46,6 @@ void rejection_log_leave(struct coordinator *c,
                 effect_text(effects, instance_id), effect_text(effects, req->client_id),
                 effect_text(effects, req->client_host), kafka_error_name(error),
                 state_group(c->state, request->group_id) == NULL
-                    ? "there is no such group; rosterctl group list lists them"
+                    ? "group not found; see rosterctl group list"
                     : "rosterctl group describe shows the members");
 }

@@ -7,7 +7,7 @@
 #include "server/core/request/coordinator_private.h"
 
 #define REJECTION_LOG_FENCED_HINT \
-    "if this goes on, the client is too slow for its timeouts, or not the owner"
+    "if this persists, the client is too slow for its timeouts, or not the owner"
 
 /* Logs only INCONSISTENT_GROUP_PROTOCOL; other errors are normal during a rebalance. */
 void rejection_log_sync(struct coordinator *c, const struct request *req, int16_t error);

@@ -60,8 +60,8 @@ static struct request_error check_topics(const struct worker_heartbeat *hb)
         if (topic != NULL && topic->is_upstream && request->starts_latest) {
             return response_format_error(
                 hb->req, KAFKA_INVALID_REQUEST,
-                "The topic %.*s is Kafka's, so start cannot be \"latest\". Leave "
-                "it out, and run first: rosterctl group seek GROUP end TOPIC",
+                "The topic %.*s is a Kafka topic, so start cannot be \"latest\". Omit it, and "
+                "first run: rosterctl group seek GROUP end TOPIC",
                 RESPONSE_SPAN(topic->name));
         }
         has_one = has_one || topic != NULL;
@@ -72,7 +72,7 @@ static struct request_error check_topics(const struct worker_heartbeat *hb)
     hb->c->counters.topics_missed++;
     return response_format_error(
         hb->req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-        "There is no topic %.*s. PUT /v1/topics/%.*s/shards/NAME makes it, with a first shard.",
+        "Topic %.*s not found. PUT /v1/topics/%.*s/shards/NAME creates it, with a first shard.",
         RESPONSE_SPAN(request->topics[0]), RESPONSE_SPAN(request->topics[0]));
 }
 

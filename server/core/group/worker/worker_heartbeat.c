@@ -206,7 +206,8 @@ static void decide(struct worker_heartbeat *hb)
     } else if (consumer_is_fenced(hb->member)) {
         /* Only after propose_changes(): a fenced worker still holds its shards, and may store its
          * final offsets and release them. */
-        worker_respond_unknown_member(hb, "The member was fenced, and the leader's log says why.");
+        worker_respond_unknown_member(
+            hb, "The member was fenced; see the leader's log for the reason.");
     } else {
         worker_poll(hb);
     }

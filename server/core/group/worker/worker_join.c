@@ -48,8 +48,8 @@ static void fence_holder(const struct worker_heartbeat *hb,
     c->counters.members_fenced++;
     effects_log(
         effects, EFFECT_WARN,
-        "worker_replaced group=%s name=%s member=%s host=%s from=%s from_host=%s "
-        "hint=\"if both are meant to run, give each a name of its own\"",
+        "worker_replaced group=%s name=%s member=%s host=%s from=%s from_host=%s hint=\"if both "
+        "should run, give each a unique name\"",
         effect_text(effects, hb->request->group_id), effect_text(effects, holder->instance_id),
         effect_text(effects, hb->request->member_id), effect_text(effects, hb->req->client_host),
         effect_text(effects, holder->member_id), effect_text(effects, holder->client_host));
@@ -76,8 +76,8 @@ static void reject_rejoin(const struct worker_heartbeat *hb, const struct member
     }
     worker_respond_error(
         hb, response_format_error(hb->req, KAFKA_UNRELEASED_INSTANCE_ID,
-                                  "A member with the same host and process id has this "
-                                  "name. Retry until its session has ended."));
+                                  "A member with the same host and process id has this name. Retry "
+                                  "until its session has expired."));
 }
 
 static void take_name(const struct worker_heartbeat *hb,

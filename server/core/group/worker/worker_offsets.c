@@ -29,7 +29,7 @@ static const char *reserve_quota(struct collector *collector,
     if (row == NULL &&
         (int64_t)state_totals(c->state)->offsets + collector->new_rows >= c->limits.offsets_max) {
         c->counters.limit_offsets++;
-        return "The cluster has as many offsets as coordinator.max.offsets allows.";
+        return "The cluster has reached coordinator.max.offsets.";
     }
     int64_t more = state_size_of_offset(metadata) - (row == NULL ? 0 : state_size_of_row(row));
     enum state_quota_use use = row == NULL ? STATE_QUOTA_NEW : STATE_QUOTA_METADATA;
@@ -72,7 +72,7 @@ static const char *add(struct collector *collector,
     if (range == NULL) {
         return is_visible(hb, id.topic)
                    ? "The member does not hold the shard under this owner epoch."
-                   : "There is no such shard.";
+                   : "Shard not found.";
     }
     hb->writable_count++;
     const struct offset_row *row = offsets_find(&hb->group->offsets, range->topic, id.partition);

@@ -45,16 +45,16 @@ int8_t acl_value(enum acl_field field, struct span word)
 const char *acl_validate_filter(const struct acl *filter)
 {
     if (acl_value_name(ACL_FIELD_RESOURCE, filter->resource) == NULL) {
-        return "The type of the resource is unknown.";
+        return "Unknown resource type.";
     }
     if (acl_value_name(ACL_FIELD_PATTERN, filter->pattern) == NULL) {
-        return "The type of the pattern is unknown.";
+        return "Unknown pattern type.";
     }
     if (acl_value_name(ACL_FIELD_OPERATION, filter->operation) == NULL) {
-        return "The operation is unknown.";
+        return "Unknown operation.";
     }
     if (acl_value_name(ACL_FIELD_PERMISSION, filter->permission) == NULL) {
-        return "The permission is unknown.";
+        return "Unknown permission type.";
     }
     return NULL;
 }
@@ -70,21 +70,21 @@ const char *acl_validate(const struct acl *acl)
     }
     if (acl->resource == ACL_ANY || acl->operation == ACL_ANY || acl->permission == ACL_ANY ||
         acl->pattern < ACL_LITERAL) {
-        return "Only a filter may say \"any\" or \"match\".";
+        return "\"any\" and \"match\" are valid only in filters.";
     }
     if (acl->name.len == 0 || acl->name.len > LIMIT_ACL_NAME_BYTES) {
         return "The resource's name must have 1 to 249 bytes.";
     }
     if (acl->resource == ACL_CLUSTER && !span_equal(acl->name, ACL_CLUSTER_NAME)) {
-        return "The cluster's only name is kafka-cluster.";
+        return "The cluster resource must be named kafka-cluster.";
     }
     if (acl->principal.len == 0 || acl->principal.len > LIMIT_ACL_PRINCIPAL_BYTES ||
         memchr(acl->principal.data, ':', acl->principal.len) == NULL) {
-        return "Write the principal as User:NAME, with at most 1024 bytes.";
+        return "The principal must be User:NAME, with at most 1024 bytes.";
     }
     if (!acl_host_parse(acl->host, &(struct acl_host){0})) {
-        return "The host must be *, an IP address, or a range such as 10.0.0.0/8. A name would "
-               "never match.";
+        return "The host must be *, an IP address, or a range such as 10.0.0.0/8. Host names are "
+               "not supported.";
     }
     return NULL;
 }

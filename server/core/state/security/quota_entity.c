@@ -34,15 +34,15 @@ const char *quota_entity_add(struct quota_entity *entity,
 {
     int found = quota_entity_find_type(type);
     if (found < 0) {
-        return "The types of entities are user, client-id and ip.";
+        return "The entity type must be user, client-id or ip.";
     }
     if (quota_entity_has(entity, found)) {
-        return "An entity has each type only once.";
+        return "Duplicate entity type.";
     }
     if (found == QUOTA_IP && !span_is_null(name)) {
         struct acl_host host;
         if (!acl_host_parse(name, &host) || host.bits != 8 * ACL_HOST_BYTES) {
-            return "An ip is one address, and neither a range nor a host's name.";
+            return "An ip must be a single address, not a range or a host name.";
         }
         name = arena_copy(arena, span_of(host.address, sizeof host.address));
     }
@@ -56,14 +56,14 @@ _Static_assert(LIMIT_QUOTA_NAME_BYTES == 256, "the message below states this lim
 const char *quota_entity_validate(const struct quota_entity *entity)
 {
     if (entity->types <= 0 || entity->types > 1 << QUOTA_IP) {
-        return "An entity is a user, a client-id, both, or an ip alone.";
+        return "An entity must be a user, a client-id, both, or an ip alone.";
     }
     for (int type = 0; type < QUOTA_TYPES; type++) {
         struct span name = entity->names[type];
         bool fits = type == QUOTA_IP ? name.len == ACL_HOST_BYTES
                                      : name.len > 0 && name.len <= LIMIT_QUOTA_NAME_BYTES;
         if (!span_is_null(name) && !(fits && quota_entity_has(entity, type))) {
-            return "The name of a user or client-id has 1 to 256 bytes.";
+            return "The name of a user or client-id must be 1 to 256 bytes.";
         }
     }
     return NULL;
@@ -72,15 +72,15 @@ const char *quota_entity_validate(const struct quota_entity *entity)
 const char *quota_entity_validate_value(const struct quota_entity *entity, int key, double value)
 {
     if (quota_entity_has(entity, QUOTA_IP) != (key == QUOTA_CONNECTION_RATE)) {
-        return "An ip has only connection_creation_rate, and no other entity has it.";
+        return "connection_creation_rate applies only to an ip, and is its only quota.";
     }
     if (!(value > 0 && value <= 0x1p63)) { /* also rejects NaN */
-        return "A quota is above 0, and at most 2^63.";
+        return "A quota must be greater than 0 and at most 2^63.";
     }
     bool may_have_fraction = key == QUOTA_REQUEST_PERCENTAGE || key == QUOTA_MUTATION_RATE;
     return may_have_fraction || (double)(uint64_t)value >= value
                ? NULL
-               : "Rates of bytes and of connections are whole numbers.";
+               : "Byte and connection rates must be integers.";
 }
 
 /* Formats an address as Java's InetAddress does. */

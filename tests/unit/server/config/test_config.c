@@ -52,8 +52,8 @@ Test(config, file_syntax)
 Test(config, file_mistakes_say_where)
 {
     config_stage_load("node.id\nnode.id=1\nnode.id=2\nnode.ids=3\nbogus=1\n");
-    assert_says("file:1: write key=value, or # before a comment");
-    assert_says("file:3: this file has set node.id before");
+    assert_says("file:1: expected key=value, or # before a comment");
+    assert_says("file:3: duplicate key node.id");
     assert_says("file:4: unknown key \"node.ids\"; did you mean node.id?");
     assert_says("file:5: unknown key \"bogus\"\n");
 }
@@ -73,11 +73,11 @@ Test(config, numbers)
     config_stage_load(
         "node.id=\nmax.connections=10k\nsocket.request.max.bytes=99999999999999999999\n"
         "raft.election.timeout.ms=49\nraft.heartbeat.interval.ms= 5 0\n");
-    assert_says("file:1: node.id=: must be a whole number");
-    assert_says("file:2: max.connections=10k: must be a whole number");
-    assert_says("file:3: socket.request.max.bytes=99999999999999999999: must be a whole number");
+    assert_says("file:1: node.id=: must be an integer");
+    assert_says("file:2: max.connections=10k: must be an integer");
+    assert_says("file:3: socket.request.max.bytes=99999999999999999999: must be an integer");
     assert_says("file:4: raft.election.timeout.ms=49: must be from 50 to 60000");
-    assert_says("file:5: raft.heartbeat.interval.ms=5 0: must be a whole number");
+    assert_says("file:5: raft.heartbeat.interval.ms=5 0: must be an integer");
 }
 
 Test(config, range_at_its_ends)
@@ -198,8 +198,7 @@ Test(config, misspelt_environment)
     const char *const environment[] = {"ROSTER_NODEID=3", "ROSTER_MAX_CONNECTIONS=many", NULL};
     load_all(argv, environment);
     assert_says("unknown variable ROSTER_NODEID; did you mean ROSTER_NODE_ID?");
-    assert_says(
-        "environment: ROSTER_MAX_CONNECTIONS: max.connections=many: must be a whole number");
+    assert_says("environment: ROSTER_MAX_CONNECTIONS: max.connections=many: must be an integer");
 }
 
 Test(config, missing_file)

@@ -31,8 +31,8 @@ Test(config_check, relations)
     char rack[NODE_NAME_BYTES_MAX + 32] = "broker.rack=";
     memset(rack + strlen(rack), 'r', NODE_NAME_BYTES_MAX + 1);
     assert_rejected(rack, "broker.rack: the name is longer than 255 bytes");
-    assert_rejected("cluster.id=\n", "cluster.id: write 1 to 100 letters");
-    assert_rejected("cluster.id=a b\n", "cluster.id: write 1 to 100 letters");
+    assert_rejected("cluster.id=\n", "cluster.id: must be 1 to 100 letters");
+    assert_rejected("cluster.id=a b\n", "cluster.id: must be 1 to 100 letters");
     assert_rejected("log.level=loud\n", "log.level: \"loud\": must be debug, info, warn or error");
 }
 
@@ -66,7 +66,7 @@ Test(config_check, server_assigned_groups)
     assert_rejected("group.consumer.heartbeat.interval.ms=4999\n",
                     "4999 must be from 5000 to 15000");
     assert_rejected("group.consumer.assignors=sticky\n",
-                    "there are only the assignors uniform and range");
+                    "unknown assignor; must be uniform or range");
     assert_rejected("group.consumer.assignors=range,uniform,range\n",
                     "\"range\": this assignor is listed twice");
     assert_rejected("group.consumer.assignors=range,uniform,uniform\n",
@@ -142,7 +142,7 @@ Test(config_check, several_secrets)
     load_secrets(GOOD NEXT GOOD NEXT GOOD NEXT GOOD NEXT GOOD);
     assert_says("has more than 4 secrets");
     load_secrets(GOOD NEXT);
-    assert_says("holds 0 bytes");
+    assert_says("has 0 bytes");
 }
 
 Test(config_check, long_secret)
@@ -153,7 +153,7 @@ Test(config_check, long_secret)
     assert_silent();
     text[CONFIG_SECRET_BYTES_MAX] = 'x';
     load_secrets(text);
-    assert_says("holds 4097 bytes");
+    assert_says("has 4097 bytes");
 }
 
 Test(config_check, tls_of_peers)
@@ -167,7 +167,7 @@ Test(config_check, short_secret)
     const char *path = config_stage_write_file("0123456789abcde\n", 0600);
     load_with_secret(path);
     unlink(path);
-    assert_says("holds 15 bytes, but a secret has 16 to 4096");
+    assert_says("has 15 bytes, but a secret must have 16 to 4096");
 }
 
 static void check_mode(mode_t mode, gid_t group, bool is_good)
@@ -252,7 +252,7 @@ Test(config_check, the_admin_port)
     assert_silent();
     cr_assert_not(config.has_admin);
     assert_rejected("admin.listen=9094\n", "admin.listen: \"9094\": the port is missing");
-    assert_rejected("admin.advertised=:8\n", "admin.advertised: \":8\": nobody can connect");
+    assert_rejected("admin.advertised=:8\n", "admin.advertised: \":8\": this is a wildcard");
 }
 
 Test(config_check, names_that_promise_security)
@@ -282,10 +282,10 @@ Test(config_check, protocols_of_listeners)
     cr_assert_str_eq(listener[CONFIG_LISTENER_WORKERS].protocol, "SASL_SSL");
     assert_rejected("listeners=A://:1,B://:2\nlistener.security.protocol.map=A:SSL\n",
                     "the listener B is missing");
-    assert_rejected("listener.security.protocol.map=A:TLS\n", "\"A:TLS\": write NAME:PROTOCOL");
-    assert_rejected("listener.security.protocol.map=SSL\n", "\"SSL\": write NAME:PROTOCOL");
+    assert_rejected("listener.security.protocol.map=A:TLS\n", "\"A:TLS\": expected NAME:PROTOCOL");
+    assert_rejected("listener.security.protocol.map=SSL\n", "\"SSL\": expected NAME:PROTOCOL");
     assert_rejected("listeners=A://:1\nlistener.security.protocol.map=A:SSL,a:PLAINTEXT\n",
-                    "the listener A is named twice");
+                    "the listener A is listed twice");
     assert_rejected("admin.security.protocol=https\n", "\"https\": must be PLAINTEXT, SSL");
 }
 
@@ -304,7 +304,7 @@ Test(config_check, keys_of_one_listener)
     cr_assert_str_eq(listener[1].ssl_client_auth, "none");
     cr_assert(listener[1].ignores_client_auth && !listener[0].ignores_client_auth);
     cr_assert_str_eq(listener[CONFIG_LISTENER_ADMIN].ssl_client_auth, "requested");
-    assert_rejected("listener.name.x.ssl.client.auth=none\n", "no listener has this name");
+    assert_rejected("listener.name.x.ssl.client.auth=none\n", "unknown listener");
     assert_rejected("listeners=ADMIN://:1\nlistener.name.admin.ssl.client.auth=none\n",
                     "rename the listener");
     config_stage_load(
@@ -312,7 +312,7 @@ Test(config_check, keys_of_one_listener)
         "listener.name.admin.ssl.client.auth=none\nlistener.name.ADMIN.ssl.client.auth=none\n");
     assert_says("file:1: node.id is the same for all listeners");
     assert_says("did you mean ssl.client.auth?");
-    assert_says("file:4: this file has set");
+    assert_says("file:4: duplicate key");
 }
 
 #define THREE "cluster.nodes=1@a:9093,2@b:9093,3@c:9093\n"
@@ -349,9 +349,9 @@ Test(config_check, workers_get_9095_only_where_nobody_else_may_have_it)
 Test(config_check, one_port_for_two_purposes)
 {
     assert_rejected("listeners=A://:9094\n", "listener A and admin.listen have the same address");
-    assert_rejected(THREE "listeners=A://h:9093\n", "listener A and the port for peers have");
+    assert_rejected(THREE "listeners=A://h:9093\n", "listener A and the peer port have");
     assert_rejected(THREE "admin.listen=h:9093\npeer.listen=h\n",
-                    "admin.listen and the port for peers have");
+                    "admin.listen and the peer port have");
 }
 
 Test(config_check, where_peers_connect)
@@ -362,7 +362,7 @@ Test(config_check, where_peers_connect)
         snprintf(text, sizeof text, "peer.listen=%s\n", bad[i]);
         assert_rejected(text, "the port is that of this node in cluster.nodes");
     }
-    assert_rejected("peer.listen=127.0.0.1:3901\n", "write an address without a port");
+    assert_rejected("peer.listen=127.0.0.1:3901\n", "expected an address without a port");
     errors.len = 0;
     config_stage_load("peer.listen=fd00::1%eth0\n");
     config_check(&config, &errors);
@@ -373,17 +373,17 @@ Test(config_check, where_peers_connect)
 Test(config_check, listener_mistakes)
 {
     assert_rejected("listeners=\n", "listeners: the value is empty");
-    assert_rejected("listeners=:9092\n", "listeners: \":9092\": write NAME://host:port");
+    assert_rejected("listeners=:9092\n", "listeners: \":9092\": expected NAME://host:port");
     assert_rejected("listeners=A://:1,A://:2\n", "listeners: two listeners have the name A");
     assert_rejected("listeners=A://:1,B://h:1\n",
                     "listener A and listener B have the same address");
     assert_rejected("listeners=A://h:1,B://h:1\n",
                     "listener A and listener B have the same address");
-    assert_rejected("advertised.listeners=B://h:1\n", "the key listeners has no listener named B");
+    assert_rejected("advertised.listeners=B://h:1\n", "B is not defined in listeners");
     assert_rejected("advertised.listeners=PLAINTEXT://0.0.0.0:1\n",
                     "clients cannot connect to this address");
     assert_rejected("advertised.listeners=PLAINTEXT://h:1,PLAINTEXT://h:2\n",
-                    "the listener PLAINTEXT is named twice");
+                    "the listener PLAINTEXT is listed twice");
     assert_rejected("advertised.listeners=PLAINTEXT://h\n", "the port is missing");
     assert_rejected(
         "listeners=L1://:1,L2://:2,L3://:3,L4://:4,L5://:5,L6://:6,L7://:7,L8://:8,"
@@ -402,15 +402,17 @@ Test(config_check, gateway)
     assert_rejected(GATEWAY "listeners=A://:1,B://:2\nlistener.name.b.gateway.ports=19299-19300\n",
                     "gateway.ports of A and gateway.ports of B");
     assert_rejected(GATEWAY "gateway.ports=20000-21000\n",
-                    "write FIRST-LAST, with 1 to 1000 ports");
-    assert_rejected(GATEWAY "gateway.ports=20000\n", "write FIRST-LAST");
-    assert_rejected(GATEWAY "gateway.ports=\n", "no listener has any");
+                    "expected FIRST-LAST, with 1 to 1000 ports");
+    assert_rejected(GATEWAY "gateway.ports=20000\n", "expected FIRST-LAST");
+    assert_rejected(GATEWAY "gateway.ports=\n", "no listener has a port range");
     assert_rejected(GATEWAY "gateway.advertised.port=65437\n", "would be above 65535");
     assert_rejected(GATEWAY "listener.name.admin.gateway.ports=1-2\n", "cannot be a gateway");
     assert_rejected(GATEWAY "node.id=2147000000\n", "gateway.node.id.base: with the node");
-    assert_rejected(GATEWAY "gateway.security.protocol=SASL_SSL\n", "needs a login of its own");
-    assert_rejected(GATEWAY "gateway.sasl.username=a\n", "the gateway logs in only if");
-    assert_rejected(GATEWAY "gateway.ssl.truststore.location=a\n", "speaks TLS to Kafka only if");
+    assert_rejected(GATEWAY "gateway.security.protocol=SASL_SSL\n", "needs its own credentials");
+    assert_rejected(GATEWAY "gateway.sasl.username=a\n",
+                    "gateway.sasl.*: these keys apply only if");
+    assert_rejected(GATEWAY "gateway.ssl.truststore.location=a\n",
+                    "gateway.ssl.*: these keys apply only if");
     assert_rejected(GATEWAY "gateway.offsets.mirror=yes\n", "must be true or false");
 }
 

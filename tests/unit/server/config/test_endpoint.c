@@ -57,7 +57,7 @@ Test(endpoint, a_protocol_is_not_taken_for_ipv6)
 {
     struct endpoint at;
     cr_assert_str_eq(parse("PLAINTEXT://host:9092", &at),
-                     "write host:port, without a protocol before it");
+                     "expected host:port, without a protocol prefix");
 }
 
 Test(endpoint, host_length)

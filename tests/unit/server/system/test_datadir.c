@@ -64,7 +64,7 @@ Test(datadir, of_one_process)
 {
     struct datadir first;
     cr_assert(datadir_open(&first, path, "c", 1, "REMEDY", message, sizeof message));
-    assert_rejected(open_as("c", 1), "another rosterd uses this directory; end that process");
+    assert_rejected(open_as("c", 1), "another rosterd uses this directory; stop that process");
     datadir_close(&first);
     cr_assert(open_as("c", 1));
 }
@@ -84,22 +84,21 @@ Test(datadir, newer_format)
     cr_assert(open_as("c", 1));
     datadir_close(&datadir);
     write_file("format", "roster-data 99\nwhatever\n");
-    assert_rejected(open_as("c", 1),
-                    "a newer rosterd has written this directory (format 99, this one reads 1)");
+    assert_rejected(open_as("c", 1), "written by a newer rosterd (format 99, this one reads 1)");
 }
 
 Test(datadir, strange_format)
 {
     cr_assert_eq(mkdir(path, 0700), 0);
     write_file("format", "something else");
-    assert_rejected(open_as("c", 1), "no node has written its file 'format'");
+    assert_rejected(open_as("c", 1), "its file 'format' is invalid");
 }
 
 Test(datadir, of_somebody_else)
 {
     cr_assert_eq(mkdir(path, 0700), 0);
     write_file("precious", "bytes");
-    assert_rejected(open_as("c", 1), "this directory has files, but not the file 'format'");
+    assert_rejected(open_as("c", 1), "this directory is not empty and has no file 'format'");
 }
 
 /* The process died between the two steps of writing the format. */
@@ -121,5 +120,5 @@ Test(datadir, file_in_the_way)
 {
     FILE *out = fopen(path, "w");
     fclose(out);
-    assert_rejected(open_as("c", 1), "a file is in the way");
+    assert_rejected(open_as("c", 1), "part of the path is not a directory");
 }

@@ -51,8 +51,8 @@ static void reject_epoch(struct coordinator *c, const struct member *member, str
     consumer_respond_error(
         c, req, KAFKA_FENCED_MEMBER_EPOCH,
         response_text(req,
-                      "The member's epoch (%d) is %s than the coordinator's (%d). It "
-                      "must give up all its partitions and rejoin.",
+                      "The member's epoch (%d) is %s than the coordinator's (%d). It must release "
+                      "all its partitions and rejoin.",
                       request->member_epoch, relation, member->consumer->epoch));
 }
 

@@ -50,7 +50,7 @@ static bool check_quota(struct coordinator *c, struct request *req)
     join_request_log_rejected(c, &c->counters.limit_groups, "coordinator.max.groups",
                               requester.group_id, req);
     consumer_respond_error(c, req, KAFKA_POLICY_VIOLATION,
-                           SPAN_LITERAL("The cluster has as many groups as it may."));
+                           SPAN_LITERAL("The cluster has reached coordinator.max.groups."));
     return false;
 }
 
@@ -93,7 +93,7 @@ static bool find_old(struct coordinator *c,
     const struct member *holder = group_member_by_instance(slot->committed, request->instance_id);
     if (holder == NULL && *old != NULL) {
         consumer_respond_error(c, req, KAFKA_INVALID_REQUEST,
-                               SPAN_LITERAL("The member has no instance id, or another one."));
+                               SPAN_LITERAL("The instance id does not match the member's."));
         return false;
     }
     if (authorize_is_other_user(req, holder)) {
@@ -111,8 +111,8 @@ static bool find_old(struct coordinator *c,
         consumer_respond_error(
             c, req, KAFKA_UNRELEASED_INSTANCE_ID,
             response_text(req,
-                          "Static member %.*s is still alive. Either close it, or "
-                          "wait until its session has ended.",
+                          "Static member %.*s is still alive. Either close it, or wait until its "
+                          "session has expired.",
                           RESPONSE_SPAN(request->instance_id)));
         return false;
     }
@@ -130,7 +130,7 @@ static bool is_full(struct coordinator *c, const struct group_runtime *runtime, 
     join_request_log_rejected(c, &c->counters.limit_group_size, "group.consumer.max.size",
                               group->name, req);
     consumer_respond_error(c, req, KAFKA_GROUP_MAX_SIZE_REACHED,
-                           response_text(req, "The group has as many members as it may: %d.",
+                           response_text(req, "The group has reached its maximum of %d members.",
                                          c->limits.consumer_group_size_max));
     return true;
 }

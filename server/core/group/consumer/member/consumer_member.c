@@ -182,9 +182,10 @@ bool consumer_member_waits_for_pattern(struct coordinator *c,
     }
     if (group->consumer->patterns_count >= LIMIT_PATTERNS) {
         c->counters.limit_patterns++;
-        consumer_respond_error(c, req, KAFKA_INVALID_REQUEST,
-                               response_text(req, "The group has %d regular expressions already.",
-                                             group->consumer->patterns_count));
+        consumer_respond_error(
+            c, req, KAFKA_INVALID_REQUEST,
+            response_text(req, "The group has reached its maximum of %d regular expressions.",
+                          group->consumer->patterns_count));
     } else if (c->now_ms >= req->arrived_ms + LIMIT_FIRST_TARGET_MS) {
         request_reject(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
     } else {

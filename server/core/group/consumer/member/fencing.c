@@ -38,8 +38,8 @@ void fencing_begin(struct coordinator *c, struct member_session *session)
         deadline_set(&c->deadlines, &session->expiry, c->now_ms);
     }
     effects_log(&c->effects, EFFECT_INFO,
-                "owner_fenced group=%s member=%s session_left_ms=%lld "
-                "hint=\"its partitions move when it has stopped, or its session has ended\"",
+                "owner_fenced group=%s member=%s session_left_ms=%lld hint=\"its partitions move "
+                "when it has stopped, or its session has expired\"",
                 effect_text(&c->effects, session->runtime->slot->committed->name),
                 effect_text(&c->effects, session_id(session)),
                 (long long)(deadline_at_ms(&c->deadlines, &session->expiry) - c->now_ms));

@@ -90,7 +90,7 @@ void group_plan_handle(struct coordinator *c, struct request *req)
         return;
     }
     if (slot == NULL) {
-        reject_plan(c, req, KAFKA_GROUP_ID_NOT_FOUND, "There is no group of this name.");
+        reject_plan(c, req, KAFKA_GROUP_ID_NOT_FOUND, "Group not found.");
         return;
     }
     const struct group *group = slot->committed;

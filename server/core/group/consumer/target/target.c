@@ -158,7 +158,8 @@ void target_start_trial(struct coordinator *c, struct group_runtime *runtime)
 
 static void report_cuts(struct coordinator *c, const struct group *group, const struct job *job)
 {
-    const char *add_members = "add members and use the uniform assignor, or subscribe to less";
+    const char *add_members =
+        "add members and use the uniform assignor, or subscribe to fewer topics";
     const struct {
         int64_t unowned;
         uint64_t *counter;

@@ -43,12 +43,12 @@ Test(rules, a_pattern_that_runs_away_does_not_lead_to_the_next_rule)
 Test(rules, mistakes_are_found_before_a_client_comes)
 {
     static const char *const cases[][2] = {
-        {"", "rule 1: write DEFAULT or RULE:"},
-        {"DEFAULT,RULE:a/b", "rule 2: write DEFAULT or RULE:"},
+        {"", "rule 1: expected DEFAULT or RULE:"},
+        {"DEFAULT,RULE:a/b", "rule 2: expected DEFAULT or RULE:"},
         {"RULE:a/b/c/", "rule 1: only L, U or a comma"},
         {"RULE:[a-z&&[^b]]/x/", "&&, is not supported"},
-        {"RULE:a/$1/", "names no group"},
-        {"RULE:(a)/${b}/", "names no group"},
+        {"RULE:a/$1/", "refers to no group"},
+        {"RULE:(a)/${b}/", "refers to no group"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         cr_assert_eq(apply(cases[i][0], 1, ""), -1, "%s", cases[i][0]);

@@ -84,7 +84,7 @@ final class Authenticator {
             throw new KeyException("the token provider failed: " + error.getCause(), error);
         } catch (TimeoutException | InterruptedException error) {
             if (error instanceof InterruptedException) Thread.currentThread().interrupt();
-            if (token.isEmpty()) throw new IOException("the token provider is not done", error);
+            if (token.isEmpty()) throw new IOException("the token provider timed out", error);
         }
     }
 

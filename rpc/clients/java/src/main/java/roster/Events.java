@@ -71,7 +71,7 @@ final class Events {
 
     private synchronized void enqueue(Runnable callback) {
         lastCallback = lastCallback.thenRunAsync(callback, Watchdog::spawn).exceptionally(error -> {
-            warn("a callback has failed", error.getCause());
+            warn("a callback failed", error.getCause());
             return null;
         });
     }

@@ -308,7 +308,7 @@ final class Member {
         } catch (Throwable error) {
             failure = error;
             events.lastError = error;
-            events.warn("the work on %s has failed".formatted(shard.id()), error);
+            events.warn("the work on %s failed".formatted(shard.id()), error);
         } finally {
             synchronized (this) {
                 running.remove(shard.id());

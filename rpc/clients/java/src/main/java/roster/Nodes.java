@@ -30,7 +30,7 @@ public class Nodes {
     public Nodes(List<String> nodes) { this(nodes, new Credentials()); }
 
     public Nodes(List<String> nodes, Credentials credentials) {
-        if (nodes.isEmpty()) throw new IllegalArgumentException("a client needs a node");
+        if (nodes.isEmpty()) throw new IllegalArgumentException("at least one node is required");
         authenticator = new Authenticator(credentials);
         var scheme = authenticator.hasCredentials() ? "https://" : "http://";
         urls = nodes.stream()

@@ -41,7 +41,7 @@ public final class Router implements AutoCloseable {
                 if (cause == null) cause = rejection;
             }
             if (isClosed || timeout.minusNanos(System.nanoTime() - began).isNegative()) {
-                var message = "no owner of " + shard + " has accepted the call";
+                var message = "no owner of " + shard + " accepted the call";
                 throw new NotOwnerException(message, cause);
             }
         }

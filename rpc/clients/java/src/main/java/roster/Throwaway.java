@@ -19,7 +19,7 @@ public final class Throwaway implements AutoCloseable {
         process = new ProcessBuilder(rosterd, "--throwaway")
                 .redirectError(ProcessBuilder.Redirect.INHERIT).start();
         String line = process.inputReader().readLine();
-        if (line == null) throw new IOException(rosterd + " has ended; see its standard error");
+        if (line == null) throw new IOException(rosterd + " exited; see its standard error");
         addresses = Json.parse(line);
         client = new Client(List.of(workers()));
     }

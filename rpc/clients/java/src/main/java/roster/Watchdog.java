@@ -52,7 +52,7 @@ final class Watchdog {
             try {
                 process.inputReader().lines().count();
                 if (isClosed) return;
-                spawn(() -> System.err.println("roster: the watchdog is gone, so the worker ends"));
+                spawn(() -> System.err.println("roster: the watchdog exited; stopping the worker"));
                 park(20); // A log may block.
             } finally {
                 if (!isClosed) Runtime.getRuntime().halt(1);

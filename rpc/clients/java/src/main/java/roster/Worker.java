@@ -44,7 +44,7 @@ public final class Worker {
             Work work) {
         options.forEach((name, value) -> {
             if (!OPTIONS.getOrDefault(name, Void.class).isInstance(value)) {
-                throw new IllegalArgumentException(name + "=" + value + " fits none of " + OPTIONS);
+                throw new IllegalArgumentException(name + "=" + value + " matches none of " + OPTIONS);
             }
         });
         this.nodes = nodes;
