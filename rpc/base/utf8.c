@@ -1,7 +1,6 @@
 #include "rpc/base/utf8.h"
 
-/* The length of the UTF-8 sequence at [at]; 0: there is none. */
-static size_t sequence_len(const uint8_t *at, size_t left)
+size_t utf8_sequence_len(const uint8_t *at, size_t left)
 {
     static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
     size_t len = at[0] < 0x80 ? 1 : at[0] < 0xc0 ? 0 : at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : 4;
@@ -25,7 +24,7 @@ static size_t sequence_len(const uint8_t *at, size_t left)
 bool utf8_is_valid(struct span text)
 {
     for (size_t at = 0; at < text.len;) {
-        size_t len = sequence_len(text.data + at, text.len - at);
+        size_t len = utf8_sequence_len(text.data + at, text.len - at);
         if (len == 0) {
             return false;
         }

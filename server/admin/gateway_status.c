@@ -9,8 +9,8 @@
 #include "server/core/state/state.h"
 #include "server/gateway/proxy/proxy.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
@@ -45,46 +45,50 @@ bool gateway_status_is_unserved(const struct server *server, const struct broker
 
 /* ---- Brokers ---- */
 
-static json_t *show_endpoints(const struct server *server, int32_t broker_id)
+static void write_endpoints(struct buf *out,
+                            const char *name,
+                            const struct server *server,
+                            int32_t broker_id)
 {
     const struct broker_map *broker_map = gateway_status_frontend(server)->broker_map;
-    json_t *list = to_json_array();
+    json_writer_set_array(out, name);
     for (size_t i = 0; broker_map != NULL && i < server->config->listeners_count; i++) {
         const struct broker_map_endpoint *endpoint = broker_map_endpoint(broker_map, i, broker_id);
         if (endpoint != NULL) {
-            json_t *json = to_json_object();
-            to_json_set(json, "listener", json_string(server->config->bound[i].name));
-            to_json_set(json, "host", to_json_text(endpoint->host));
-            to_json_set(json, "port", json_integer(endpoint->port));
-            to_json_set(json, "node", to_json_number(endpoint->node_id));
-            to_json_set(json, "is_served", json_boolean(endpoint->is_served));
-            to_json_add(list, json);
+            json_writer_begin_object(out);
+            json_writer_set_string(out, "listener", server->config->bound[i].name);
+            json_writer_set_text(out, "host", endpoint->host);
+            json_writer_set_number(out, "port", endpoint->port);
+            json_writer_set_unsigned(out, "node", endpoint->node_id);
+            json_writer_set_bool(out, "is_served", endpoint->is_served);
+            json_writer_end_object(out);
         }
     }
-    return list;
+    json_writer_end_array(out);
 }
 
-static json_t *show_broker(const struct exchange *exchange,
-                           const struct record_kafka_broker *broker)
+static void write_broker(struct buf *out,
+                         const struct exchange *exchange,
+                         const struct record_kafka_broker *broker)
 {
-    json_t *json = to_json_object();
-    json_t *nodes = to_json_array();
+    json_writer_begin_object(out);
+    json_writer_set_number(out, "id", broker->id);
+    json_writer_set_text(out, "host", broker->host);
+    json_writer_set_number(out, "port", broker->port);
+    json_writer_set_text(out, "rack", broker->rack);
+    json_writer_set_bool(out, "is_listed", broker->is_listed);
+    json_writer_set_optional(out, "slot", broker->slot);
+    write_endpoints(out, "endpoints", exchange->server, broker->id);
+    json_writer_set_array(out, "unserved_by");
     uint64_t at = 0;
     for (const struct node *node;
          (node = state_next_node(exchange_state(exchange), &at)) != NULL;) {
         if (node_lists_unserved(node, broker->id)) {
-            to_json_add(nodes, to_json_number(node->id));
+            json_writer_number(out, (int64_t)node->id);
         }
     }
-    to_json_set(json, "id", json_integer(broker->id));
-    to_json_set(json, "host", to_json_text(broker->host));
-    to_json_set(json, "port", json_integer(broker->port));
-    to_json_set(json, "rack", to_json_text(broker->rack));
-    to_json_set(json, "is_listed", json_boolean(broker->is_listed));
-    to_json_set(json, "slot", to_json_optional(broker->slot));
-    to_json_set(json, "endpoints", show_endpoints(exchange->server, broker->id));
-    to_json_set(json, "unserved_by", nodes);
-    return json;
+    json_writer_end_array(out);
+    json_writer_end_object(out);
 }
 
 /* The first broker with this id or a higher one; NULL: there is none. */
@@ -101,21 +105,23 @@ static const struct record_kafka_broker *broker_from(const struct exchange *exch
 
 /* ---- Summary ---- */
 
-static json_t *show_refresh(const struct metadata_sync_status *status)
+static void write_refresh(struct buf *out,
+                          const char *name,
+                          const struct metadata_sync_status *status)
 {
     bool is_fine = status->problem == METADATA_SYNC_OK;
     bool has_error =
         status->problem == METADATA_SYNC_NO_RESPONSE && status->error != UPSTREAM_ERROR_NONE;
-    json_t *json = to_json_object();
-    to_json_set(json, "at", to_json_time(status->refreshed_ms));
-    to_json_set(json, "problem",
-                is_fine ? json_null() : json_string(metadata_sync_problem_name(status->problem)));
-    to_json_set(json, "remedy",
-                is_fine ? json_null()
-                        : json_string(has_error ? upstream_error_remedy(status->error)
-                                                : metadata_sync_problem_remedy(status->problem)));
-    to_json_set(json, "hidden_topics", json_integer(status->hidden.count));
-    return json;
+    json_writer_set_object(out, name);
+    json_writer_set_time(out, "at", status->refreshed_ms);
+    json_writer_set_string(out, "problem",
+                           is_fine ? NULL : metadata_sync_problem_name(status->problem));
+    json_writer_set_string(out, "remedy",
+                           is_fine     ? NULL
+                           : has_error ? upstream_error_remedy(status->error)
+                                       : metadata_sync_problem_remedy(status->problem));
+    json_writer_set_number(out, "hidden_topics", status->hidden.count);
+    json_writer_end_object(out);
 }
 
 struct stages {
@@ -139,19 +145,21 @@ static struct stages count_stages(struct exchange *exchange)
     return stages;
 }
 
-static json_t *show_groups(const struct server *server, struct stages stages)
+static void write_groups(struct buf *out,
+                         const char *name,
+                         const struct server *server,
+                         struct stages stages)
 {
     const struct offset_sync_counters *moves = gateway_status_sync_counters(server);
     bool is_known =
         server->to_kafka != NULL && offset_sync_is_loaded(server->to_kafka->offset_sync);
-    json_t *json = to_json_object();
-    to_json_set(json, "taken", to_json_number(stages.taken));
-    to_json_set(json, "copied", to_json_number(stages.copied));
-    to_json_set(json, "behind", is_known ? to_json_number(moves->groups_behind) : json_null());
-    to_json_set(json, "bypassing",
-                is_known ? to_json_number(moves->groups_bypassing) : json_null());
-    to_json_set(json, "mirror_lag_ms", is_known ? to_json_number(moves->lag_ms) : json_null());
-    return json;
+    json_writer_set_object(out, name);
+    json_writer_set_unsigned(out, "taken", stages.taken);
+    json_writer_set_unsigned(out, "copied", stages.copied);
+    json_writer_set_optional(out, "behind", is_known ? (int64_t)moves->groups_behind : -1);
+    json_writer_set_optional(out, "bypassing", is_known ? (int64_t)moves->groups_bypassing : -1);
+    json_writer_set_optional(out, "mirror_lag_ms", is_known ? (int64_t)moves->lag_ms : -1);
+    json_writer_end_object(out);
 }
 
 void gateway_status_respond(struct exchange *exchange, const void *response)
@@ -161,21 +169,23 @@ void gateway_status_respond(struct exchange *exchange, const void *response)
     const struct kafka_cluster *known = kafka_cluster_of(exchange_state(exchange));
     bool refreshes = server->to_kafka != NULL && driver_is_leading(&server->driver);
     (void)response;
-    page_begin_object(exchange, to_json_object());
-    page_set(exchange, "is_on", json_boolean(server->config->gateway.is_on));
-    page_set(exchange, "cluster_id",
-             to_json_text(known == NULL ? SPAN_NULL : known->record.cluster_id));
-    page_set(exchange, "topics",
-             to_json_number(state_totals(exchange_state(exchange))->kafka_topics));
-    page_set(exchange, "refresh",
-             refreshes ? show_refresh(gateway_status_refresh(server)) : json_null());
-    page_set(exchange, "groups", show_groups(server, stages));
-    page_begin_list(exchange, "brokers");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_bool(out, "is_on", server->config->gateway.is_on);
+    json_writer_set_text(out, "cluster_id", known == NULL ? SPAN_NULL : known->record.cluster_id);
+    json_writer_set_unsigned(out, "topics", state_totals(exchange_state(exchange))->kafka_topics);
+    if (refreshes) {
+        write_refresh(out, "refresh", gateway_status_refresh(server));
+    } else {
+        json_writer_set_null(out, "refresh");
+    }
+    write_groups(out, "groups", server, stages);
+    json_writer_set_array(out, "brokers");
     uint64_t id = exchange->query.after[0];
     const struct record_kafka_broker *broker = broker_from(exchange, id);
     for (int32_t n = 0; broker != NULL && n < exchange->query.limit; n++) {
         id = (uint64_t)broker->id + 1;
-        page_add(exchange, show_broker(exchange, broker));
+        write_broker(out, exchange, broker);
+        page_yield(exchange);
         broker = broker_from(exchange, id);
     }
     page_respond(exchange, broker != NULL, id, 0);

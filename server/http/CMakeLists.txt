@@ -27,8 +27,7 @@ add_library(http STATIC
     json/body.c
     json/json_body.c
     json/json_writer.c
-    json/page.c
-    json/to_json.c)
+    json/page.c)
 target_link_libraries(http PUBLIC http_request_parser auth server tls PkgConfig::JANSSON)
 
 # A library of its own, so that its fuzzer needs no node.

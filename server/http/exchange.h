@@ -92,6 +92,7 @@ struct exchange {
     struct span why; /* the message of an error, for the audit log */
     const char *type;
     struct buf text;
+    size_t counted_bytes; /* of [text], by page_yield() */
     struct span tail;     /* follows the text; many exchanges may share it */
     const char *location; /* the Location header, or NULL */
     const char *allow;    /* the Allow header, or NULL */

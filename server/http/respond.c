@@ -6,7 +6,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/http/exchange.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 
 enum { MESSAGE_BYTES = 600 };
 
@@ -18,10 +18,17 @@ void respond_written(struct exchange *exchange, unsigned status, const char *typ
     exchange->type = type;
 }
 
-void respond_json(struct exchange *exchange, unsigned status, json_t *json)
+struct buf *respond_begin_json(struct exchange *exchange)
 {
     exchange->text.len = 0;
-    to_json_write(&exchange->text, json);
+    exchange->counted_bytes = 0;
+    json_writer_begin_object(&exchange->text);
+    return &exchange->text;
+}
+
+void respond_end_json(struct exchange *exchange, unsigned status)
+{
+    json_writer_end_object(&exchange->text);
     respond_written(exchange, status, "application/json");
 }
 
@@ -49,12 +56,11 @@ void respond_error(struct exchange *exchange,
     va_end(arguments);
     ensure(len >= 0);
     size_t used = (size_t)len < sizeof message ? (size_t)len : sizeof message - 1;
-    json_t *json = json_object();
-    ensure(json != NULL);
-    json_object_set_new(json, "error", json_string(kafka_error_name(code)));
-    json_object_set_new(json, "code", json_integer(code));
-    json_object_set_new(json, "message", to_json_text(span_of(message, used)));
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_string(out, "error", kafka_error_name(code));
+    json_writer_set_number(out, "code", code);
+    json_writer_set_text(out, "message", span_of(message, used));
     exchange->error = code;
     exchange->why = arena_copy(&exchange->arena, span_of(message, used));
-    respond_json(exchange, status, json);
+    respond_end_json(exchange, status);
 }

@@ -1,20 +1,22 @@
-/* Sets the response of an exchange. A route handler calls exactly one of these functions.
+/* Sets the response of an exchange. A route handler responds exactly once.
  *
  * An error body is JSON: "error" is the Kafka error name, "code" its number, and "message" says
  * what is wrong and what to do. */
 #ifndef SERVER_HTTP_RESPOND_H
 #define SERVER_HTTP_RESPOND_H
 
-#include <jansson.h>
 #include <llhttp.h> /* names the statuses */
 #include <stdint.h>
 
+#include "rpc/base/buf.h"
 #include "rpc/base/span.h"
 
 struct exchange;
 
-/* Takes ownership of [json]. */
-void respond_json(struct exchange *exchange, unsigned status, json_t *json);
+/* Replaces the body with an open JSON object, and returns it for json/json_writer.h. */
+struct buf *respond_begin_json(struct exchange *exchange);
+/* Ends that object, and responds. */
+void respond_end_json(struct exchange *exchange, unsigned status);
 void respond_text(struct exchange *exchange, unsigned status, const char *type, struct span text);
 /* The handler has written the body into exchange->text. */
 void respond_written(struct exchange *exchange, unsigned status, const char *type);

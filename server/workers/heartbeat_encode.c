@@ -76,8 +76,7 @@ static void write_shards(struct exchange *exchange,
                          const struct worker_heartbeat_response *response)
 {
     struct buf *out = &exchange->text;
-    json_writer_name(out, SPAN_LITERAL("shards"));
-    json_writer_begin_object(out);
+    json_writer_set_object(out, "shards");
     for (int32_t i = 0; i < response->shards_count; i++) {
         const struct worker_offset *at = &response->shards[i];
         begin_item(exchange, at->shard, at->text.len);
@@ -96,8 +95,7 @@ static void write_shards(struct exchange *exchange,
 static void write_release(struct exchange *exchange,
                           const struct worker_heartbeat_response *response)
 {
-    json_writer_name(&exchange->text, SPAN_LITERAL("release"));
-    json_writer_begin_object(&exchange->text);
+    json_writer_set_object(&exchange->text, "release");
     for (int32_t i = 0; i < response->release_count; i++) {
         begin_item(exchange, response->release[i].shard, 0);
         json_writer_number(&exchange->text, response->release[i].owner_epoch);
@@ -109,8 +107,7 @@ static void write_prepare(struct exchange *exchange,
                           const struct worker_heartbeat_response *response)
 {
     struct buf *out = &exchange->text;
-    json_writer_name(out, SPAN_LITERAL("prepare"));
-    json_writer_begin_object(out);
+    json_writer_set_object(out, "prepare");
     for (int32_t i = 0; i < response->prepare_count; i++) {
         const struct worker_prepare *at = &response->prepare[i];
         begin_item(exchange, at->shard, at->text.len);
@@ -154,8 +151,7 @@ void heartbeat_encode(struct exchange *exchange,
                                driver_limits(&exchange->server->driver)->offset_metadata_bytes_max);
     }
     if (response->drained) {
-        json_writer_name(out, SPAN_LITERAL("drained"));
-        buf_append(out, "true", 4);
+        json_writer_set_bool(out, "drained", true);
     }
     if (response->since != 0) {
         json_writer_set_number(out, "since", response->since);
@@ -170,8 +166,7 @@ void heartbeat_encode(struct exchange *exchange,
         write_release(exchange, response);
     }
     if (request->rejected_count + response->rejected_count > 0) {
-        json_writer_name(out, SPAN_LITERAL("refused"));
-        json_writer_begin_object(out);
+        json_writer_set_object(out, "refused");
         write_rejected(exchange, request->rejected, request->rejected_count);
         write_rejected(exchange, response->rejected, response->rejected_count);
         json_writer_end_object(out);

@@ -56,8 +56,7 @@ static void write_response(struct exchange *exchange, const void *unused)
     (void)unused;
     if (batch->is_list) {
         json_writer_begin_object(out);
-        json_writer_name(out, SPAN_LITERAL("responses"));
-        buf_put_u8(out, '[');
+        json_writer_set_array(out, "responses");
     }
     for (const struct heartbeat *heartbeat = batch->heartbeats;
          heartbeat < batch->heartbeats + batch->count; heartbeat++) {

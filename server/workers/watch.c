@@ -107,8 +107,7 @@ static void respond_inline(const struct watcher *watcher)
     }
     json_writer_end_object(&exchange->text);
     if (is_missing) {
-        json_writer_name(&exchange->text, SPAN_LITERAL("missing"));
-        buf_append(&exchange->text, "true", strlen("true"));
+        json_writer_set_bool(&exchange->text, "missing", true);
     }
     json_writer_end_object(&exchange->text);
 }

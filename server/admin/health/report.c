@@ -9,7 +9,7 @@
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/respond.h"
 #include "server/server.h"
 
@@ -34,7 +34,10 @@ struct shard_id health_report_shard(const struct exchange *exchange, struct rang
     return (struct shard_id){is_shown ? topic : NULL, shard.first};
 }
 
-static json_t *show_message(const struct exchange *exchange, const struct finding *finding)
+static void write_message(struct buf *out,
+                          const char *name,
+                          const struct exchange *exchange,
+                          const struct finding *finding)
 {
     const struct finding_kind *kind = &finding_kinds[finding->code];
     char count[48] = "";
@@ -48,56 +51,59 @@ static json_t *show_message(const struct exchange *exchange, const struct findin
     }
     snprintf(text, sizeof text, "%s%s%s%s", kind->message, count, has_detail ? ": " : "",
              has_detail ? finding->detail : "");
-    return to_json_text(span_from_cstr(text));
+    json_writer_set_string(out, name, text);
 }
 
-static json_t *show_finding(struct exchange *exchange,
-                            const struct group *group,
-                            const struct finding *finding)
+static void write_finding(struct buf *out,
+                          struct exchange *exchange,
+                          const struct group *group,
+                          const struct finding *finding)
 {
     const struct finding_kind *kind = &finding_kinds[finding->code];
-    json_t *shards = to_json_array();
-    json_t *members = to_json_array();
+    json_writer_begin_object(out);
+    json_writer_set_string(out, "code", kind->code);
+    json_writer_set_string(out, "severity", finding_severities[kind->severity]);
+    write_message(out, "message", exchange, finding);
+    json_writer_set_string(out, "advice", kind->advice);
+    json_writer_set_number(out, "count", finding->count);
+    json_writer_set_array(out, "shards");
     for (int32_t i = 0; i < finding->shards_count; i++) {
         struct shard_id id = health_report_shard(exchange, finding->shards[i]);
         if (id.topic != NULL) {
-            to_json_add(shards, to_json_text(shard_id_write(&exchange->arena, id)));
+            json_writer_text(out, shard_id_write(&exchange->arena, id));
         }
     }
+    json_writer_end_array(out);
+    json_writer_set_array(out, "members");
     for (int32_t i = 0; i < finding->members_count; i++) {
         const struct member *member = group_member_by_id(group, finding->members[i]);
         if (member != NULL) {
-            to_json_add(members, to_json_text(rebalance_history_name(member)));
+            json_writer_text(out, rebalance_history_name(member));
         }
     }
-    json_t *json = to_json_object();
-    to_json_set(json, "code", json_string(kind->code));
-    to_json_set(json, "severity", json_string(finding_severities[kind->severity]));
-    to_json_set(json, "message", show_message(exchange, finding));
-    to_json_set(json, "advice", json_string(kind->advice));
-    to_json_set(json, "count", json_integer(finding->count));
-    to_json_set(json, "shards", shards);
-    to_json_set(json, "members", members);
-    return json;
+    json_writer_end_array(out);
+    json_writer_end_object(out);
 }
 
-void health_report_set(struct exchange *exchange, const struct group *group, json_t *json)
+void health_report_set(struct exchange *exchange, const struct group *group)
 {
+    struct buf *out = &exchange->text;
     const struct group_health *health = health_of_group(health_of(exchange), group->id);
     bool may_describe = authz_may_describe(exchange, ACL_GROUP, group->name);
-    json_t *findings = to_json_array();
+    if (driver_is_leading(&exchange->server->driver)) {
+        json_writer_set_bool(out, "healthy", health_report_is_healthy(exchange, group));
+    } else {
+        json_writer_set_null(out, "healthy");
+    }
+    json_writer_set_array(out, "findings");
     for (int32_t i = 0; health != NULL && i < health->findings_count; i++) {
         struct finding finding = health->findings[i];
         if (!may_describe) {
             finding = (struct finding){.code = finding.code, .count = finding.count};
         }
-        to_json_add(findings, show_finding(exchange, group, &finding));
+        write_finding(out, exchange, group, &finding);
     }
-    to_json_set(json, "healthy",
-                driver_is_leading(&exchange->server->driver)
-                    ? json_boolean(health_report_is_healthy(exchange, group))
-                    : json_null());
-    to_json_set(json, "findings", findings);
+    json_writer_end_array(out);
 }
 
 void group_health_respond(struct exchange *exchange, const void *response)
@@ -105,9 +111,9 @@ void group_health_respond(struct exchange *exchange, const void *response)
     const struct group_slot *slot = group_summary_find(exchange);
     (void)response;
     if (slot != NULL) {
-        json_t *json = to_json_object();
-        to_json_set(json, "group", to_json_text(slot->committed->name));
-        health_report_set(exchange, slot->committed, json);
-        respond_json(exchange, 200, json);
+        struct buf *out = respond_begin_json(exchange);
+        json_writer_set_text(out, "group", slot->committed->name);
+        health_report_set(exchange, slot->committed);
+        respond_end_json(exchange, 200);
     }
 }

@@ -2,8 +2,6 @@
 #ifndef SERVER_ADMIN_HEALTH_REPORT_H
 #define SERVER_ADMIN_HEALTH_REPORT_H
 
-#include <jansson.h>
-
 #include "server/admin/health/health.h"
 #include "server/core/group/worker/shard_id.h"
 
@@ -14,8 +12,8 @@ bool health_report_is_healthy(const struct exchange *exchange, const struct grou
 /* Resolves an example of a finding. The topic is NULL if the shard is gone, or if the user may not
  * describe it. */
 struct shard_id health_report_shard(const struct exchange *exchange, struct range shard);
-/* Sets "healthy" and "findings" in [json]. A user who may list the group but not describe it gets
- * only their kinds and counts. */
-void health_report_set(struct exchange *exchange, const struct group *group, json_t *json);
+/* Writes the fields "healthy" and "findings". A user who may list the group but not describe it
+ * gets only their kinds and counts. */
+void health_report_set(struct exchange *exchange, const struct group *group);
 
 #endif

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
-#include "server/http/json/to_json.h"
+#include "rpc/base/utf8.h"
 
 enum { NUMBER_BYTES = 24, PRINTED_BYTES = 256 };
 
@@ -118,7 +118,7 @@ const char *exposition_escape(struct arena *arena, struct span name)
     char *to = text;
     for (size_t i = 0; i < name.len;) {
         uint8_t byte = name.data[i];
-        size_t len = to_json_utf8_len(name.data + i, name.len - i);
+        size_t len = utf8_sequence_len(name.data + i, name.len - i);
         if (len == 0 || byte < ' ' || strchr("\"\\%\x7f", byte) != NULL) {
             to = mempcpy(to, (char[]){'%', digits[byte >> 4], digits[byte & 15]}, 3);
             i++;

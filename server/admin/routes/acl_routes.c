@@ -8,34 +8,34 @@
 #include "server/admin/routes/grant.h"
 #include "server/core/group/admin/linearizable_read.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 #include "server/server.h"
 
 static void begin_list(struct exchange *exchange)
 {
-    json_t *head = to_json_object();
-    to_json_set(head, "is_enforced",
-                json_boolean(access_is_on(driver_access(&exchange->server->driver))));
-    page_begin_object(exchange, head);
-    page_begin_list(exchange, "acls");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_bool(out, "is_enforced",
+                         access_is_on(driver_access(&exchange->server->driver)));
+    json_writer_set_array(out, "acls");
 }
 
 static void add(struct exchange *exchange, const struct acl *acl)
 {
-    json_t *json = to_json_object();
-    to_json_set(json, "principal", to_json_text(acl->principal));
-    to_json_set(json, "host", to_json_text(acl->host));
-    to_json_set(json, "permission",
-                json_string(acl_value_name(ACL_FIELD_PERMISSION, acl->permission)));
-    to_json_set(json, "operation",
-                json_string(acl_value_name(ACL_FIELD_OPERATION, acl->operation)));
-    to_json_set(json, "resource", json_string(acl_value_name(ACL_FIELD_RESOURCE, acl->resource)));
-    to_json_set(json, "pattern", json_string(acl_value_name(ACL_FIELD_PATTERN, acl->pattern)));
-    to_json_set(json, "name", to_json_text(acl->name));
-    page_add(exchange, json);
+    struct buf *out = &exchange->text;
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "principal", acl->principal);
+    json_writer_set_text(out, "host", acl->host);
+    json_writer_set_string(out, "permission",
+                           acl_value_name(ACL_FIELD_PERMISSION, acl->permission));
+    json_writer_set_string(out, "operation", acl_value_name(ACL_FIELD_OPERATION, acl->operation));
+    json_writer_set_string(out, "resource", acl_value_name(ACL_FIELD_RESOURCE, acl->resource));
+    json_writer_set_string(out, "pattern", acl_value_name(ACL_FIELD_PATTERN, acl->pattern));
+    json_writer_set_text(out, "name", acl->name);
+    json_writer_end_object(out);
+    page_yield(exchange);
 }
 
 /* Not paginated: positions shift, so a cursor could skip an ACL. */

@@ -6,7 +6,7 @@
 #include "server/backup/backup_job.h"
 #include "server/backup/restore.h"
 #include "server/http/exchange.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/respond.h"
 #include "server/server.h"
 
@@ -73,13 +73,14 @@ static uint64_t reachable_leader(const struct driver *driver)
     return id == driver->node_id || driver_is_peer_active(driver, id) ? id : 0;
 }
 
-static void add_nodes(const struct driver *driver, json_t *json)
+static void write_nodes(struct buf *out, const struct driver *driver)
 {
     struct raftlog_node nodes[RAFTLOG_NODES_MAX];
     size_t count = raftlog_nodes(driver->log, nodes);
-    json_t *heard = to_json_array();
     size_t members = 0;
     size_t voters = 0;
+    json_writer_set_unsigned(out, "node", driver->node_id);
+    json_writer_set_array(out, "hears");
     for (size_t i = 0; i < count; i++) {
         uint64_t id = nodes[i].id;
         if (nodes[i].is_member) {
@@ -87,33 +88,32 @@ static void add_nodes(const struct driver *driver, json_t *json)
         }
         struct raftlog_progress progress;
         if (nodes[i].is_member && (id == driver->node_id || driver_is_peer_active(driver, id))) {
-            to_json_add(heard, to_json_number(id));
+            json_writer_number(out, (int64_t)id);
             if (raftlog_progress(driver->log, id, &progress) && progress.may_vote) {
                 voters++;
             }
         }
     }
-    to_json_set(json, "node", to_json_number(driver->node_id));
-    to_json_set(json, "hears", heard);
-    to_json_set(json, "hears_majority", json_boolean(2 * voters > members));
+    json_writer_end_array(out);
+    json_writer_set_bool(out, "hears_majority", 2 * voters > members);
 }
 
 void backup_log_respond(struct exchange *exchange, const void *response)
 {
     const struct server *server = exchange->server;
-    json_t *json = to_json_object();
+    struct buf *out = respond_begin_json(exchange);
     uint64_t term = 0;
     uint64_t index = 0;
     uint64_t leader = reachable_leader(&server->driver);
     bool has_log = find_end(server, &term, &index);
     (void)response;
-    to_json_set(json, "cluster_id", json_string(server->config->cluster_id));
-    to_json_set(json, "leader", leader == 0 ? json_null() : to_json_number(leader));
-    to_json_set(json, "last_term", has_log ? to_json_number(term) : json_null());
-    to_json_set(json, "last_index", has_log ? to_json_number(index) : json_null());
-    add_nodes(&server->driver, json);
-    to_json_set(json, "awaits_backup", json_boolean(awaits_backup(server)));
-    respond_json(exchange, 200, json);
+    json_writer_set_string(out, "cluster_id", server->config->cluster_id);
+    json_writer_set_optional(out, "leader", leader == 0 ? -1 : (int64_t)leader);
+    json_writer_set_optional(out, "last_term", has_log ? (int64_t)term : -1);
+    json_writer_set_optional(out, "last_index", has_log ? (int64_t)index : -1);
+    write_nodes(out, &server->driver);
+    json_writer_set_bool(out, "awaits_backup", awaits_backup(server));
+    respond_end_json(exchange, 200);
 }
 
 void backup_salvage_respond(struct exchange *exchange, const void *response)

@@ -10,7 +10,7 @@
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 #include "server/server.h"
@@ -18,7 +18,7 @@
 enum { MESSAGE_BYTES = 600 };
 
 /* The members, as a value for cluster.nodes. */
-static json_t *show_members(const struct raftlog *log)
+static void write_members(struct buf *out, const char *name, const struct raftlog *log)
 {
     struct raftlog_node nodes[RAFTLOG_NODES_MAX];
     struct buf text = BUF_EMPTY;
@@ -30,9 +30,8 @@ static json_t *show_members(const struct raftlog *log)
                            is_v6 ? "]" : "", nodes[i].port);
         buf_append(&text, item, (size_t)len);
     }
-    json_t *json = to_json_text(buf_span(&text));
+    json_writer_set_text(out, name, buf_span(&text));
     buf_close(&text);
-    return json;
 }
 
 static void respond(struct exchange *exchange, enum raftlog_outcome outcome, const char *message)
@@ -41,11 +40,11 @@ static void respond(struct exchange *exchange, enum raftlog_outcome outcome, con
         respond_error(exchange, 409, KAFKA_POLICY_VIOLATION, "%s", message);
         return;
     }
-    json_t *json = to_json_object();
-    to_json_set(json, "is_done", json_boolean(outcome == RAFTLOG_DONE));
-    to_json_set(json, "message", json_string(message));
-    to_json_set(json, "cluster_nodes", show_members(exchange->server->driver.log));
-    respond_json(exchange, outcome == RAFTLOG_DONE ? 200 : 202, json);
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_bool(out, "is_done", outcome == RAFTLOG_DONE);
+    json_writer_set_string(out, "message", message);
+    write_members(out, "cluster_nodes", exchange->server->driver.log);
+    respond_end_json(exchange, outcome == RAFTLOG_DONE ? 200 : 202);
 }
 
 /* ---- The nodes ---- */

@@ -7,16 +7,17 @@
 #include "server/core/state/state.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
+#include "server/http/respond.h"
 
-static json_t *show_hidden(const struct hidden_topic *topic)
+static void write_hidden(struct buf *out, const struct hidden_topic *topic)
 {
-    json_t *json = to_json_object();
-    to_json_set(json, "topic", to_json_text(topic->name));
-    to_json_set(json, "reason", json_string(hidden_topics_reason_name(topic->reason)));
-    to_json_set(json, "remedy", json_string(hidden_topics_remedy(topic->reason)));
-    return json;
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "topic", topic->name);
+    json_writer_set_string(out, "reason", hidden_topics_reason_name(topic->reason));
+    json_writer_set_string(out, "remedy", hidden_topics_remedy(topic->reason));
+    json_writer_end_object(out);
 }
 
 /* A metadata refresh may replace the list during a yield. */
@@ -25,34 +26,34 @@ void gateway_lists_hidden(struct exchange *exchange, const void *response)
     const struct hidden_topics *hidden = &gateway_status_refresh(exchange->server)->hidden;
     uint64_t at = exchange->query.after[0];
     (void)response;
-    page_begin_object(exchange, to_json_object());
-    page_begin_list(exchange, "topics");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_array(out, "topics");
     for (int32_t n = 0; n < exchange->query.limit && at < (uint64_t)hidden->named_count; n++) {
         const struct hidden_topic *topic = &hidden->named[at++];
         if (authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
-            page_add(exchange, show_hidden(topic));
+            write_hidden(out, topic);
+            page_yield(exchange);
         }
     }
     page_respond(exchange, at < (uint64_t)hidden->named_count, at, 0);
 }
 
-static json_t *show_group(const struct state *state, struct span name)
+static void write_group(struct buf *out, const struct state *state, struct span name)
 {
     static const char *const stages[] = {"none", "copied", "taken"};
     static const struct group_cutover none;
     const struct group_slot *slot = state_group(state, name);
     const struct group_cutover *cutover = slot == NULL ? &none : group_cutover_of(slot->committed);
-    json_t *json = to_json_object();
-    to_json_set(json, "group", to_json_text(name));
-    to_json_set(json, "coordinator",
-                json_string(group_routes_is_upstream(state, name) ? "kafka" : "roster"));
-    to_json_set(json, "route", json_string(group_routes_kind_name(group_routes_kind(state, name))));
-    to_json_set(json, "stage", json_string(stages[cutover->stage]));
-    to_json_set(json, "transacts", json_boolean(cutover->transacts));
-    to_json_set(json, "is_mirrored", json_boolean(group_cutover_is_mirrored(cutover)));
-    to_json_set(json, "mirrored_at",
-                to_json_time(cutover->mirrored_ms > 0 ? cutover->mirrored_ms : -1));
-    return json;
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "group", name);
+    json_writer_set_string(out, "coordinator",
+                           group_routes_is_upstream(state, name) ? "kafka" : "roster");
+    json_writer_set_string(out, "route", group_routes_kind_name(group_routes_kind(state, name)));
+    json_writer_set_string(out, "stage", stages[cutover->stage]);
+    json_writer_set_bool(out, "transacts", cutover->transacts);
+    json_writer_set_bool(out, "is_mirrored", group_cutover_is_mirrored(cutover));
+    json_writer_set_time(out, "mirrored_at", cutover->mirrored_ms > 0 ? cutover->mirrored_ms : -1);
+    json_writer_end_object(out);
 }
 
 /* Advances over groups and routes, whose ids come from one counter. Returns false at the end. Sets
@@ -79,33 +80,34 @@ void gateway_lists_groups(struct exchange *exchange, const void *response)
     uint64_t at = exchange->query.after[0];
     bool any = true;
     (void)response;
-    page_begin_object(exchange, to_json_object());
-    page_begin_list(exchange, "groups");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_array(out, "groups");
     for (int32_t n = 0, scanned = 0; any && n < exchange->query.limit && scanned < ADMIN_SCAN_ITEMS;
          scanned++) {
         yield_steps(exchange->yield, 1);
         struct span name = SPAN_NULL;
         any = next_name(exchange_state(exchange), &at, &name);
         if (!span_is_null(name)) {
-            page_add(exchange, show_group(exchange_state(exchange), name));
+            write_group(out, exchange_state(exchange), name);
+            page_yield(exchange);
             n++;
         }
     }
     page_respond(exchange, any, at, 0);
 }
 
-static json_t *show_behind(const struct offset_sync_group *group)
+static void write_behind(struct buf *out, const struct offset_sync_group *group)
 {
-    json_t *json = to_json_object();
-    to_json_set(json, "group", to_json_text(group->name));
-    to_json_set(json, "lag_ms", to_json_optional(group->lag_ms));
-    to_json_set(json, "error", group->error == NULL ? json_null() : json_string(group->error));
-    to_json_set(json, "direct_members", json_integer(group->direct_members));
-    to_json_set(json, "direct_client_id",
-                to_json_text(group->direct_members > 0 ? group->client_id : SPAN_NULL));
-    to_json_set(json, "direct_host",
-                to_json_text(group->direct_members > 0 ? group->client_host : SPAN_NULL));
-    return json;
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "group", group->name);
+    json_writer_set_optional(out, "lag_ms", group->lag_ms);
+    json_writer_set_string(out, "error", group->error);
+    json_writer_set_number(out, "direct_members", group->direct_members);
+    json_writer_set_text(out, "direct_client_id",
+                         group->direct_members > 0 ? group->client_id : SPAN_NULL);
+    json_writer_set_text(out, "direct_host",
+                         group->direct_members > 0 ? group->client_host : SPAN_NULL);
+    json_writer_end_object(out);
 }
 
 void gateway_lists_mirror(struct exchange *exchange, const void *response)
@@ -115,12 +117,13 @@ void gateway_lists_mirror(struct exchange *exchange, const void *response)
     struct offset_sync_group group;
     bool any = gateway != NULL;
     (void)response;
-    page_begin_object(exchange, to_json_object());
-    page_begin_list(exchange, "groups");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_array(out, "groups");
     for (int32_t n = 0; any && n < exchange->query.limit &&
                         (any = offset_sync_next_group(gateway->offset_sync, &at, &group));
          n++) {
-        page_add(exchange, show_behind(&group));
+        write_behind(out, &group);
+        page_yield(exchange);
     }
     page_respond(exchange, any, at, 0);
 }

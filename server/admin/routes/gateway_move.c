@@ -7,7 +7,7 @@
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
@@ -32,13 +32,13 @@ void gateway_move_begin(struct exchange *exchange)
 }
 
 /* A name that Kafka does not know moves like any other, which would hide a typo. */
-static json_t *warning_of(struct exchange *exchange, const struct group_move_request *request)
+static const char *warning_of(struct exchange *exchange, const struct group_move_request *request)
 {
     const struct group_slot *slot = state_group(exchange_state(exchange), request->group_id);
     bool has_offsets = slot != NULL && slot->committed->offsets.count > 0;
     return request->to_kafka || request->is_dry_run || has_offsets
-               ? json_null()
-               : json_string("The group has no offsets. Unless it is new, check its name.");
+               ? NULL
+               : "The group has no offsets. Unless it is new, check its name.";
 }
 
 void gateway_move_respond(struct exchange *exchange, const void *response)
@@ -52,14 +52,14 @@ void gateway_move_respond(struct exchange *exchange, const void *response)
     } else if (result->error == KAFKA_INVALID_GROUP_ID) {
         respond_error(exchange, 400, result->error, "The group's name is empty or too long.");
     } else if (is_done || result->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
-        json_t *json = to_json_object();
-        to_json_set(json, "group", to_json_text(request->group_id));
-        to_json_set(json, "to", json_string(request->to_kafka ? "kafka" : "roster"));
-        to_json_set(json, "dry_run", json_boolean(request->is_dry_run));
-        to_json_set(json, "message",
-                    is_done ? warning_of(exchange, request)
-                            : json_string("Waiting for Kafka, the nodes, or commits to stop."));
-        respond_json(exchange, is_done ? 200 : 202, json);
+        struct buf *out = respond_begin_json(exchange);
+        json_writer_set_text(out, "group", request->group_id);
+        json_writer_set_string(out, "to", request->to_kafka ? "kafka" : "roster");
+        json_writer_set_bool(out, "dry_run", request->is_dry_run);
+        json_writer_set_string(out, "message",
+                               is_done ? warning_of(exchange, request)
+                                       : "Waiting for Kafka, the nodes, or commits to stop.");
+        respond_end_json(exchange, is_done ? 200 : 202);
     } else {
         reject_with_error(exchange, result->error, result->text);
     }

@@ -8,8 +8,9 @@
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
+#include "server/http/respond.h"
 
 /* The members are copied at one moment, so that no page shows a partition with two owners. */
 struct page {
@@ -73,14 +74,14 @@ void group_respond(struct exchange *exchange, const void *response)
         return;
     }
     const struct group *group = slot->committed;
-    json_t *json = group_summary(exchange, slot);
+    struct buf *out = respond_begin_json(exchange);
+    group_summary_write(exchange, slot);
     bool starts_latest = group_shards_starts_latest(group);
-    to_json_set(json, "assignor",
-                to_json_text(group->consumer == NULL ? group_protocol_name(group)
-                                                     : group->consumer->assignor));
-    to_json_set(json, "start", json_string(starts_latest ? "latest" : "earliest"));
-    page_begin_object(exchange, json);
-    page_begin_list(exchange, "members");
+    json_writer_set_text(
+        out, "assignor",
+        group->consumer == NULL ? group_protocol_name(group) : group->consumer->assignor);
+    json_writer_set_string(out, "start", starts_latest ? "latest" : "earliest");
+    json_writer_set_array(out, "members");
     struct page page;
     int32_t i = 0;
     copy_page(exchange, slot, &page);

@@ -8,77 +8,89 @@
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
+#include "server/http/respond.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
-/* Adds the phase that lasts from [*at_ms] to [end_ms], unless there was none (-1). The clock of a
- * new leader may be behind that of the old one, and then a phase takes no time. */
-static void add_phase(json_t *phases, const char *name, int64_t *at_ms, int64_t end_ms)
+static void write_times(struct buf *out, const struct rebalance *r, int64_t now_ms)
 {
-    if (end_ms < 0) {
-        return;
-    }
-    int64_t took_ms = end_ms > *at_ms ? end_ms - *at_ms : 0;
-    json_t *json = to_json_object();
-    to_json_set(json, "phase", json_string(name));
-    to_json_set(json, "took_ms", json_integer(took_ms));
-    to_json_add(phases, json);
-    *at_ms += took_ms;
-}
-
-static void set_times(json_t *json, const struct rebalance *r, int64_t now_ms)
-{
-    json_t *phases = to_json_array();
     int64_t began_ms = r->began_ms > 0 ? r->began_ms : 0;
     int64_t end_ms = r->ended_ms >= 0 ? r->ended_ms : now_ms;
-    int64_t at_ms = began_ms;
     bool has_plan = r->planned_ms >= 0;
-    add_phase(phases, r->is_classic ? "join" : "plan", &at_ms, has_plan ? r->planned_ms : end_ms);
-    if (has_plan) {
-        add_phase(phases, "release", &at_ms, r->released_ms > at_ms ? r->released_ms : -1);
-        add_phase(phases, "take", &at_ms, r->given_ms);
-        add_phase(phases, r->is_classic ? "sync" : "settle", &at_ms, end_ms);
+    bool has_release = r->released_ms > began_ms && r->released_ms > r->planned_ms;
+    struct {
+        const char *name;
+        int64_t end_ms; /* -1: there was no such phase */
+        int64_t took_ms;
+    } phases[] = {
+        {r->is_classic ? "join" : "plan", has_plan ? r->planned_ms : end_ms, 0},
+        {"release", has_release ? r->released_ms : -1, 0},
+        {"take", r->given_ms, 0},
+        {r->is_classic ? "sync" : "settle", end_ms, 0},
+    };
+    size_t count = has_plan ? sizeof phases / sizeof phases[0] : 1;
+    int64_t at_ms = began_ms;
+    for (size_t i = 0; i < count; i++) {
+        /* A new leader's clock may be behind the old one's. The phase then takes no time. */
+        phases[i].took_ms = phases[i].end_ms > at_ms ? phases[i].end_ms - at_ms : 0;
+        at_ms += phases[i].took_ms;
     }
-    to_json_set(json, "began_at", to_json_time(began_ms));
-    to_json_set(json, "took_ms", json_integer(at_ms - began_ms));
-    to_json_set(json, "phases", phases);
+    json_writer_set_time(out, "began_at", began_ms);
+    json_writer_set_number(out, "took_ms", at_ms - began_ms);
+    json_writer_set_array(out, "phases");
+    for (size_t i = 0; i < count; i++) {
+        if (phases[i].end_ms >= 0) {
+            json_writer_begin_object(out);
+            json_writer_set_string(out, "phase", phases[i].name);
+            json_writer_set_number(out, "took_ms", phases[i].took_ms);
+            json_writer_end_object(out);
+        }
+    }
+    json_writer_end_array(out);
 }
 
-static json_t *show_member(const struct rebalance *r)
+static void write_member(struct buf *out, const char *name, const struct rebalance *r)
 {
     if (r->member_id.len == 0) {
-        return json_null();
+        json_writer_set_null(out, name);
+        return;
     }
-    json_t *json = to_json_object();
-    to_json_set(json, "member_id", to_json_text(r->member_id));
-    to_json_set(json, "instance_id", to_json_text(r->instance_id));
-    to_json_set(json, "client_id", to_json_text(r->client_id));
-    to_json_set(json, "host", to_json_text(r->client_host));
-    to_json_set(json, "session_timeout_ms", to_json_optional(r->session_timeout_ms));
+    json_writer_set_object(out, name);
+    json_writer_set_text(out, "member_id", r->member_id);
+    json_writer_set_text(out, "instance_id", r->instance_id);
+    json_writer_set_text(out, "client_id", r->client_id);
+    json_writer_set_text(out, "host", r->client_host);
+    json_writer_set_optional(out, "session_timeout_ms", r->session_timeout_ms);
     if (!span_is_null(r->process)) {
-        to_json_set(json, "process", to_json_text(r->process));
+        json_writer_set_text(out, "process", r->process);
     }
-    return json;
+    json_writer_end_object(out);
 }
 
-static json_t *show_move(const struct topic *topic, const struct rebalance_move *move)
+static void write_move(struct buf *out,
+                       const struct topic *topic,
+                       const struct rebalance_move *move)
 {
-    json_t *json = to_json_object();
-    to_json_set(json, "topic", to_json_text(topic == NULL ? SPAN_NULL : topic->name));
-    to_json_set(json, "partition", json_integer(move->first));
-    to_json_set(json, "count", json_integer(move->count));
-    to_json_set(json, "name", to_json_text(move->name));
-    to_json_set(json, "from", to_json_text(move->from));
-    to_json_set(json, "to", to_json_text(move->to));
-    return json;
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "topic", topic == NULL ? SPAN_NULL : topic->name);
+    json_writer_set_number(out, "partition", move->first);
+    json_writer_set_number(out, "count", move->count);
+    json_writer_set_text(out, "name", move->name);
+    json_writer_set_text(out, "from", move->from);
+    json_writer_set_text(out, "to", move->to);
+    json_writer_end_object(out);
 }
 
-static json_t *show_awaited(struct exchange *exchange, const struct rebalance *r)
+static void write_awaited(struct buf *out,
+                          const char *name,
+                          struct exchange *exchange,
+                          const struct rebalance *r)
 {
     if (span_is_null(r->awaited_member)) {
-        return json_null();
+        json_writer_set_null(out, name);
+        return;
     }
     const struct topic *topic = state_topic_by_id(exchange_state(exchange), r->awaited_topic);
     struct span shard = SPAN_NULL;
@@ -88,39 +100,40 @@ static json_t *show_awaited(struct exchange *exchange, const struct rebalance *r
                 ? shard_id_join(&exchange->arena, topic->name, r->awaited_name)
                 : shard_id_write(&exchange->arena, (struct shard_id){topic, r->awaited_partition});
     }
-    json_t *json = to_json_object();
-    to_json_set(json, "member", to_json_text(r->awaited_member));
-    to_json_set(json, "shard", to_json_text(shard));
-    return json;
+    json_writer_set_object(out, name);
+    json_writer_set_text(out, "member", r->awaited_member);
+    json_writer_set_text(out, "shard", shard);
+    json_writer_end_object(out);
 }
 
 static void add_rebalance(struct exchange *exchange, const struct rebalance *r, int64_t now_ms)
 {
+    struct buf *out = &exchange->text;
     static const char *const outcomes[PROGRESSES] = {"running", "running", "done", "overtaken"};
-    json_t *json = to_json_object();
-    to_json_set(json, "epoch", json_integer(r->epoch));
-    to_json_set(json, "type", json_string(r->is_classic ? "classic" : "consumer"));
-    to_json_set(json, "outcome", json_string(outcomes[r->progress]));
-    to_json_set(json, "cause", json_string(rebalance_cause_name((enum rebalance_cause)r->cause)));
-    to_json_set(json, "member", show_member(r));
-    to_json_set(json, "reason", to_json_text(r->reason));
-    to_json_set(json, "waited_for", show_awaited(exchange, r));
-    to_json_set(json, "members_before", json_integer(r->members_before));
-    to_json_set(json, "members_after", json_integer(r->members));
-    set_times(json, r, now_ms);
-    to_json_set(json, "moved", to_json_optional(r->is_opaque ? -1 : (int64_t)r->moved));
-    to_json_set(json, "has_more_moves", json_boolean(r->has_more));
-    page_begin_object(exchange, json);
-    page_begin_list(exchange, "moves");
+    json_writer_begin_object(out);
+    json_writer_set_number(out, "epoch", r->epoch);
+    json_writer_set_string(out, "type", r->is_classic ? "classic" : "consumer");
+    json_writer_set_string(out, "outcome", outcomes[r->progress]);
+    json_writer_set_string(out, "cause", rebalance_cause_name((enum rebalance_cause)r->cause));
+    write_member(out, "member", r);
+    json_writer_set_text(out, "reason", r->reason);
+    write_awaited(out, "waited_for", exchange, r);
+    json_writer_set_number(out, "members_before", r->members_before);
+    json_writer_set_number(out, "members_after", r->members);
+    write_times(out, r, now_ms);
+    json_writer_set_optional(out, "moved", r->is_opaque ? -1 : (int64_t)r->moved);
+    json_writer_set_bool(out, "has_more_moves", r->has_more);
+    json_writer_set_array(out, "moves");
     for (int32_t i = 0; i < r->moves_count; i++) {
         const struct topic *topic = state_topic_by_id(exchange_state(exchange), r->moves[i].topic);
         /* Only a rule about all topics covers a deleted one, whose name is not known. */
         if (authz_may_describe(exchange, ACL_TOPIC, topic == NULL ? ACL_WILDCARD : topic->name)) {
-            page_add(exchange, show_move(topic, &r->moves[i]));
+            write_move(out, topic, &r->moves[i]);
+            page_yield(exchange);
         }
     }
-    page_end_list(exchange);
-    page_end_object(exchange);
+    json_writer_end_array(out);
+    json_writer_end_object(out);
 }
 
 /* A classic rebalance triggered by a join is not in the log until its generation is, which can take
@@ -201,9 +214,9 @@ void group_history_respond(struct exchange *exchange, const void *response)
         find_awaited(exchange, slot, copies);
     }
     int64_t now_ms = clock_wall_ms();
-    page_begin_object(exchange, to_json_object());
-    page_set(exchange, "group", to_json_text(slot->committed->name));
-    page_begin_list(exchange, "rebalances");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_text(out, "group", slot->committed->name);
+    json_writer_set_array(out, "rebalances");
     for (int32_t i = 0; i < count; i++) {
         add_rebalance(exchange, &copies[i], now_ms);
     }

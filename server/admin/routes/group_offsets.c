@@ -12,8 +12,9 @@
 #include "server/core/state/state.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
+#include "server/http/respond.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
@@ -98,33 +99,32 @@ static void find_history(struct exchange *exchange, uint64_t group, struct page 
     }
 }
 
-static json_t *show_item(const struct item *item, int64_t at_ms)
+static void write_item(struct buf *out, const struct item *item, int64_t at_ms)
 {
     const struct lag *lag = &item->lag;
-    json_t *json = to_json_object();
-    to_json_set(json, "topic", to_json_text(item->name));
-    to_json_set(json, "partition", json_integer(item->partition));
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "topic", item->name);
+    json_writer_set_number(out, "partition", item->partition);
     if (item->label.name.len > 0) {
-        to_json_set(json, "name", to_json_text(item->label.name));
+        json_writer_set_text(out, "name", item->label.name);
     }
     if (item->is_upstream) {
-        to_json_set(json, "is_kafkas", json_true());
-        to_json_set(json, "start", to_json_optional(lag->start));
+        json_writer_set_bool(out, "is_kafkas", true);
+        json_writer_set_optional(out, "start", lag->start);
     }
-    to_json_set(json, "committed", to_json_optional(lag->committed));
-    to_json_set(json, "end", to_json_optional(lag->end));
-    to_json_set(json, "lag", to_json_optional(lag->offsets));
-    to_json_set(json, "time_lag_ms", to_json_optional(lag->time_ms));
-    to_json_set(json, "leader_epoch", to_json_optional(item->leader_epoch));
-    to_json_set(json, "metadata", to_json_text(item->metadata));
-    to_json_set(json, "committed_at", to_json_time(item->commit_ms));
-    to_json_set(json, "commit_age_ms", to_json_optional(lag->commit_age_ms));
+    json_writer_set_optional(out, "committed", lag->committed);
+    json_writer_set_optional(out, "end", lag->end);
+    json_writer_set_optional(out, "lag", lag->offsets);
+    json_writer_set_optional(out, "time_lag_ms", lag->time_ms);
+    json_writer_set_optional(out, "leader_epoch", item->leader_epoch);
+    json_writer_set_text(out, "metadata", item->metadata);
+    json_writer_set_time(out, "committed_at", item->commit_ms);
+    json_writer_set_optional(out, "commit_age_ms", lag->commit_age_ms);
     if (at_ms >= 0) {
         bool is_unchanged = item->commit_ms >= 0 && item->commit_ms <= at_ms;
-        to_json_set(json, "committed_then",
-                    to_json_optional(is_unchanged ? lag->committed : item->then));
+        json_writer_set_optional(out, "committed_then", is_unchanged ? lag->committed : item->then);
     }
-    return json;
+    json_writer_end_object(out);
 }
 
 void group_offsets_respond(struct exchange *exchange, const void *response)
@@ -148,11 +148,12 @@ void group_offsets_respond(struct exchange *exchange, const void *response)
     if (exchange->query.at_ms >= 0) {
         find_history(exchange, topics.group, &page);
     }
-    page_begin_object(exchange, to_json_object());
-    page_set(exchange, "group", to_json_text(exchange->parts[0]));
-    page_begin_list(exchange, "offsets");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_text(out, "group", exchange->parts[0]);
+    json_writer_set_array(out, "offsets");
     for (int32_t i = 0; i < page.count; i++) {
-        page_add(exchange, show_item(&page.items[i], exchange->query.at_ms));
+        write_item(out, &page.items[i], exchange->query.at_ms);
+        page_yield(exchange);
     }
     page_respond(exchange, page.next.topic != 0, page.next.topic, (uint64_t)page.next.partition);
 }

@@ -8,12 +8,14 @@
 #include "server/core/state/consumer/consumer_group.h"
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
+#include "server/http/respond.h"
 
-static json_t *show_owner(const struct state *state,
-                          const struct group_slot *slot,
-                          const struct group_topics_cursor *cursor)
+static void write_owner(struct buf *out,
+                        const struct state *state,
+                        const struct group_slot *slot,
+                        const struct group_topics_cursor *cursor)
 {
     const struct group *group = slot->committed;
     const struct assigned_range *range =
@@ -21,24 +23,24 @@ static json_t *show_owner(const struct state *state,
     const struct member *member = consumer_owner(group, cursor->topic, cursor->partition);
     struct assigned_ranges revoking = consumer_revoking(member);
     bool is_revoking = assigned_ranges_find(revoking, cursor->topic, cursor->partition) != NULL;
-    json_t *json = to_json_object();
+    json_writer_begin_object(out);
     const struct topic *topic = state_topic_by_id(state, cursor->topic);
-    to_json_set(json, "topic", to_json_text(topic->name));
-    topic_page_set_partition(json, topic, cursor->partition);
-    to_json_set(json, "member_id", to_json_text(member->member_id));
-    to_json_set(json, "instance_id", to_json_text(member->instance_id));
-    to_json_set(json, "owner_epoch", to_json_number(range->owner_epoch));
-    to_json_set(json, "member_epoch", json_integer(range->epoch));
-    to_json_set(json, "is_revoking", json_boolean(is_revoking));
+    json_writer_set_text(out, "topic", topic->name);
+    topic_page_set_partition(out, topic, cursor->partition);
+    json_writer_set_text(out, "member_id", member->member_id);
+    json_writer_set_text(out, "instance_id", member->instance_id);
+    json_writer_set_unsigned(out, "owner_epoch", range->owner_epoch);
+    json_writer_set_number(out, "member_epoch", range->epoch);
+    json_writer_set_bool(out, "is_revoking", is_revoking);
     if (!span_is_null(consumer_worker_of(member)->process)) {
-        to_json_set(json, "process", to_json_text(consumer_worker_of(member)->process));
+        json_writer_set_text(out, "process", consumer_worker_of(member)->process);
     }
     const struct failure_report *failure = failures_of(slot, cursor->topic, cursor->partition);
     if (failure != NULL) {
-        to_json_set(json, "failures", json_integer(failure->count));
-        to_json_set(json, "last_error", to_json_text(failure->error));
+        json_writer_set_number(out, "failures", failure->count);
+        json_writer_set_text(out, "last_error", failure->error);
     }
-    return json;
+    json_writer_end_object(out);
 }
 
 void group_owners_respond(struct exchange *exchange, const void *response)
@@ -49,11 +51,11 @@ void group_owners_respond(struct exchange *exchange, const void *response)
     if (slot == NULL) {
         return;
     }
-    page_begin_object(exchange, to_json_object());
-    page_set(exchange, "group", to_json_text(slot->committed->name));
-    page_set(exchange, "type", json_string(group_summary_type(slot->committed)));
-    page_set(exchange, "epoch", json_integer(slot->committed->generation));
-    page_begin_list(exchange, "owners");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_text(out, "group", slot->committed->name);
+    json_writer_set_string(out, "type", group_summary_type(slot->committed));
+    json_writer_set_number(out, "epoch", slot->committed->generation);
+    json_writer_set_array(out, "owners");
     struct group_topics topics = group_topics_of_page(exchange, slot->committed->id);
     if (slot->committed->consumer != NULL) {
         group_topics_add_assigned(&topics);
@@ -68,7 +70,8 @@ void group_owners_respond(struct exchange *exchange, const void *response)
         if (count++ == exchange->query.limit) {
             break;
         }
-        page_add(exchange, show_owner(state, slot, &cursor));
+        write_owner(out, state, slot, &cursor);
+        page_yield(exchange);
     }
     page_respond(exchange, cursor.topic != 0, cursor.topic, (uint64_t)cursor.partition);
 }

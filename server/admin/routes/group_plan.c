@@ -6,8 +6,8 @@
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
@@ -22,24 +22,30 @@ void group_plan_route_begin(struct exchange *exchange)
     }
 }
 
-static json_t *show_member(const struct assignor_member *member, const struct job_totals *tally)
+static void write_member(struct buf *out,
+                         const struct assignor_member *member,
+                         const struct job_totals *tally)
 {
-    return json_pack("{so so si si si sf sf}", "member_id", to_json_text(member->member_id), "name",
-                     to_json_text(member->instance_id), "capacity", member->capacity,
-                     "shards_before", tally->partitions[0], "shards_after", tally->partitions[1],
-                     "load_before", tally->load[0], "load_after", tally->load[1]);
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "member_id", member->member_id);
+    json_writer_set_text(out, "name", member->instance_id);
+    json_writer_set_number(out, "capacity", member->capacity);
+    json_writer_set_number(out, "shards_before", tally->partitions[0]);
+    json_writer_set_number(out, "shards_after", tally->partitions[1]);
+    json_writer_set_real(out, "load_before", tally->load[0]);
+    json_writer_set_real(out, "load_after", tally->load[1]);
+    json_writer_end_object(out);
 }
 
-static json_t *show_id(const struct assignor_member *member)
+static void write_move(struct buf *out, const struct planned_move *move)
 {
-    return member == NULL ? json_null() : to_json_text(member->member_id);
-}
-
-static json_t *show_move(const struct planned_move *move)
-{
-    return json_pack("{so so sf so so}", "topic", to_json_text(move->topic), "name",
-                     to_json_text(move->shard), "load", move->load, "from", show_id(move->from),
-                     "to", show_id(move->to));
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "topic", move->topic);
+    json_writer_set_text(out, "name", move->shard);
+    json_writer_set_real(out, "load", move->load);
+    json_writer_set_text(out, "from", move->from == NULL ? SPAN_NULL : move->from->member_id);
+    json_writer_set_text(out, "to", move->to == NULL ? SPAN_NULL : move->to->member_id);
+    json_writer_end_object(out);
 }
 
 void group_plan_route_respond(struct exchange *exchange, const void *response)
@@ -49,25 +55,26 @@ void group_plan_route_respond(struct exchange *exchange, const void *response)
         reject_with_error(exchange, plan->failure.error, plan->failure.text);
         return;
     }
-    page_begin_object(exchange, to_json_object());
-    page_set(exchange, "group", to_json_text(exchange->parts[0]));
-    page_set(exchange, "assignor", to_json_text(plan->assignor));
-    page_set(exchange, "cooldown_ms", json_integer(plan->cooldown_ms));
-    page_set(exchange, "move_count", json_integer(plan->moves_total));
-    page_begin_list(exchange, "moves");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_text(out, "group", exchange->parts[0]);
+    json_writer_set_text(out, "assignor", plan->assignor);
+    json_writer_set_number(out, "cooldown_ms", plan->cooldown_ms);
+    json_writer_set_number(out, "move_count", plan->moves_total);
+    json_writer_set_array(out, "moves");
     for (int32_t i = 0; i < plan->moves_count; i++) {
         if (authz_may_describe(exchange, ACL_TOPIC, plan->moves[i].topic)) {
-            page_add(exchange, show_move(&plan->moves[i]));
+            write_move(out, &plan->moves[i]);
+            page_yield(exchange);
         } else {
             yield_steps(exchange->yield, 1);
         }
     }
-    page_end_list(exchange);
-    page_begin_list(exchange, "members");
+    json_writer_end_array(out);
+    json_writer_set_array(out, "members");
     for (int32_t i = 0; i < plan->members_count; i++) {
-        page_add(exchange, show_member(&plan->members[i], &plan->totals[i]));
+        write_member(out, &plan->members[i], &plan->totals[i]);
+        page_yield(exchange);
     }
-    page_end_list(exchange);
-    page_end_object(exchange);
-    respond_written(exchange, 200, "application/json");
+    json_writer_end_array(out);
+    respond_end_json(exchange, 200);
 }

@@ -1,6 +1,8 @@
 /* GET /v1/groups/{group}/policy: the group's settings, pauses, pins and drains. Rules of topics
  * that the user may not describe are omitted. */
 #include "server/core/state/group/group_policy.h"
+#include "server/http/json/json_writer.h"
+#include "server/http/respond.h"
 
 #include "server/admin/handlers.h"
 #include "server/admin/routes/group_summary.h"
@@ -8,54 +10,58 @@
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
 
-static json_t *settings_of(const struct group *group)
+static void write_settings(struct buf *out, const char *name, const struct group *group)
 {
-    json_t *json = to_json_object();
+    json_writer_set_object(out, name);
     for (enum group_setting key = 0; key < GROUP_SETTINGS; key++) {
         const struct group_setting_info *info = &GROUP_SETTING_INFO[key];
         int32_t value = group_policy_setting(group, key, -1);
-        to_json_set(json, info->name,
-                    value >= 0 && info->is_boolean ? json_boolean(value) : to_json_optional(value));
+        if (value >= 0 && info->is_boolean) {
+            json_writer_set_bool(out, info->name, value != 0);
+        } else {
+            json_writer_set_optional(out, info->name, value);
+        }
     }
-    return json;
+    json_writer_end_object(out);
 }
 
 static void add_rule(struct exchange *exchange,
                      const struct group *group,
                      const struct policy_rule *rule)
 {
+    struct buf *out = &exchange->text;
     const struct topic *topic = state_topic_by_id(exchange_state(exchange), rule->subject);
     if (!group_policy_is_live(exchange_state(exchange), group, rule) ||
         (topic != NULL && !authz_may_describe(exchange, ACL_TOPIC, topic->name))) {
         return;
     }
-    json_t *json = to_json_object();
+    json_writer_begin_object(out);
     struct span shard =
         rule->partition < 0
             ? SPAN_NULL
             : shard_id_write(&exchange->arena, (struct shard_id){topic, rule->partition});
     if (rule->kind == POLICY_PAUSE) {
-        to_json_set(json, "topic", to_json_text(topic == NULL ? SPAN_NULL : topic->name));
-        to_json_set(json, "shard", to_json_text(shard));
-        to_json_set(json, "reason", to_json_text(rule->text));
-        to_json_set(json, "user", to_json_text(rule->user));
-        to_json_set(json, "since_ms", json_integer(rule->value));
+        json_writer_set_text(out, "topic", topic == NULL ? SPAN_NULL : topic->name);
+        json_writer_set_text(out, "shard", shard);
+        json_writer_set_text(out, "reason", rule->text);
+        json_writer_set_text(out, "user", rule->user);
+        json_writer_set_number(out, "since_ms", rule->value);
     } else if (rule->kind == POLICY_PIN) {
-        to_json_set(json, "shard", to_json_text(shard));
-        to_json_set(json, "member", to_json_text(rule->text));
+        json_writer_set_text(out, "shard", shard);
+        json_writer_set_text(out, "member", rule->text);
     } else {
         const struct member *member = group_member_by_id(group, rule->subject);
-        to_json_set(json, "member",
-                    to_json_text(span_is_null(member->instance_id) ? member->member_id
-                                                                   : member->instance_id));
-        to_json_set(json, "deadline_ms", json_integer(rule->value));
+        json_writer_set_text(
+            out, "member",
+            span_is_null(member->instance_id) ? member->member_id : member->instance_id);
+        json_writer_set_number(out, "deadline_ms", rule->value);
     }
-    page_add(exchange, json);
+    json_writer_end_object(out);
+    page_yield(exchange);
 }
 
-/* page_add() may yield, so the group and each rule are looked up again. */
+/* add_rule() may yield, so the group and each rule are looked up again. */
 static void add_rules(struct exchange *exchange, const char *name, enum policy_kind kind)
 {
     const struct group_slot *slot = state_group(exchange_state(exchange), exchange->parts[0]);
@@ -66,7 +72,7 @@ static void add_rules(struct exchange *exchange, const char *name, enum policy_k
     for (int32_t i = 0; i < rules.count; i++) {
         keys[i] = rules.at[i];
     }
-    page_begin_list(exchange, name);
+    json_writer_set_array(&exchange->text, name);
     for (int32_t i = 0; i < rules.count && slot != NULL; i++) {
         const struct policy_rule *rule =
             group_policy_find(slot->committed, kind, keys[i].subject, keys[i].partition);
@@ -84,12 +90,12 @@ void group_policy_respond(struct exchange *exchange, const void *response)
     if (slot == NULL) {
         return;
     }
-    page_begin_object(exchange, to_json_object());
-    page_set(exchange, "settings", settings_of(slot->committed));
+    struct buf *out = respond_begin_json(exchange);
+    write_settings(out, "settings", slot->committed);
     add_rules(exchange, "pauses", POLICY_PAUSE);
-    page_end_list(exchange);
+    json_writer_end_array(out);
     add_rules(exchange, "pins", POLICY_PIN);
-    page_end_list(exchange);
+    json_writer_end_array(out);
     add_rules(exchange, "drains", POLICY_DRAIN);
     page_respond(exchange, false, 0, 0);
 }

@@ -7,7 +7,7 @@
 #include "server/core/topics/shard_requests.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 #include "server/system/clock.h"
@@ -142,20 +142,20 @@ static void respond_progress(struct exchange *exchange,
                              const struct group_policy_response *result,
                              bool is_pause)
 {
-    json_t *json = to_json_object();
-    json_t *rows = to_json_array();
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_array(out, is_pause ? "waiting_for" : "members");
     for (int32_t i = 0; i < result->members_count; i++) {
-        json_t *row = to_json_object();
-        to_json_set(row, "member", to_json_text(result->members[i].member));
+        json_writer_begin_object(out);
+        json_writer_set_text(out, "member", result->members[i].member);
         if (is_pause) {
-            to_json_set(row, "shard", to_json_text(result->members[i].shard));
+            json_writer_set_text(out, "shard", result->members[i].shard);
         } else {
-            to_json_set(row, "shards", json_integer(result->members[i].shards));
+            json_writer_set_number(out, "shards", result->members[i].shards);
         }
-        to_json_add(rows, row);
+        json_writer_end_object(out);
     }
-    to_json_set(json, is_pause ? "waiting_for" : "members", rows);
-    respond_json(exchange, result->is_done ? 200 : 202, json);
+    json_writer_end_array(out);
+    respond_end_json(exchange, result->is_done ? 200 : 202);
 }
 
 void group_policy_change_respond(struct exchange *exchange, const void *response)

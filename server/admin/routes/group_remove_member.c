@@ -10,7 +10,7 @@
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
@@ -57,9 +57,9 @@ void group_remove_member_respond(struct exchange *exchange, const void *response
     } else {
         const struct member *member = find_member(exchange, left->members->member_id);
         bool is_done = member == NULL || !consumer_is_fenced(member);
-        json_t *json = to_json_object();
-        to_json_set(json, "member_id", to_json_text(left->members->member_id));
-        to_json_set(json, "is_done", json_boolean(is_done));
-        respond_json(exchange, is_done ? 200 : 202, json);
+        struct buf *out = respond_begin_json(exchange);
+        json_writer_set_text(out, "member_id", left->members->member_id);
+        json_writer_set_bool(out, "is_done", is_done);
+        respond_end_json(exchange, is_done ? 200 : 202);
     }
 }

@@ -14,7 +14,7 @@
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 #include "server/system/entropy.h"
@@ -153,20 +153,20 @@ void group_seek_status_begin(struct exchange *exchange)
 
 /* ---- The response ---- */
 
-static json_t *offset_json(const struct group_seek_response_offset *item)
+static void write_offset(struct buf *out, const struct group_seek_response_offset *item)
 {
-    json_t *json = to_json_object();
-    to_json_set(json, "topic", to_json_text(item->topic));
-    to_json_set(json, "partition", json_integer(item->partition));
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "topic", item->topic);
+    json_writer_set_number(out, "partition", item->partition);
     if (!span_is_null(item->name)) {
-        to_json_set(json, "name", to_json_text(item->name));
+        json_writer_set_text(out, "name", item->name);
     }
-    to_json_set(json, "offset", json_integer(item->offset));
-    to_json_set(json, "previous", to_json_optional(item->previous));
-    to_json_set(json, "previous_metadata", to_json_text(item->previous_metadata));
-    to_json_set(json, "owner", to_json_text(item->owner));
-    to_json_set(json, "stays_paused", json_boolean(item->stays_paused));
-    return json;
+    json_writer_set_number(out, "offset", item->offset);
+    json_writer_set_optional(out, "previous", item->previous);
+    json_writer_set_text(out, "previous_metadata", item->previous_metadata);
+    json_writer_set_text(out, "owner", item->owner);
+    json_writer_set_bool(out, "stays_paused", item->stays_paused);
+    json_writer_end_object(out);
 }
 
 void group_seek_respond(struct exchange *exchange, const void *response)
@@ -186,20 +186,20 @@ void group_seek_respond(struct exchange *exchange, const void *response)
                              "shows how to undo it.");
         return;
     }
-    json_t *json = to_json_object();
-    json_t *offsets = to_json_array();
+    struct buf *out = respond_begin_json(exchange);
     if (request->validate_only) {
-        to_json_set(json, "is_new", json_boolean(seek->is_new));
-        to_json_set(json, "has_members", json_boolean(seek->has_members));
+        json_writer_set_bool(out, "is_new", seek->is_new);
+        json_writer_set_bool(out, "has_members", seek->has_members);
     } else {
-        to_json_set(json, "id", to_json_text(seek->id));
-        to_json_set(json, "status", json_string(seek_end_status_name(seek->status)));
-        to_json_set(json, "began_ms", json_integer(seek->began_ms));
-        to_json_set(json, "deadline_ms", json_integer(seek->deadline_ms));
+        json_writer_set_text(out, "id", seek->id);
+        json_writer_set_string(out, "status", seek_end_status_name(seek->status));
+        json_writer_set_number(out, "began_ms", seek->began_ms);
+        json_writer_set_number(out, "deadline_ms", seek->deadline_ms);
     }
+    json_writer_set_array(out, "offsets");
     for (int32_t i = 0; i < seek->offsets_count; i++) {
-        to_json_add(offsets, offset_json(&seek->offsets[i]));
+        write_offset(out, &seek->offsets[i]);
     }
-    to_json_set(json, "offsets", offsets);
-    respond_json(exchange, sets && seek->status == SEEK_WAITING ? 202 : 200, json);
+    json_writer_end_array(out);
+    respond_end_json(exchange, sets && seek->status == SEEK_WAITING ? 202 : 200);
 }

@@ -18,8 +18,8 @@
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
 #include "server/http/respond.h"
 #include "server/system/clock.h"
 
@@ -255,64 +255,67 @@ static void scan_topic(struct listing *list, int32_t index)
 
 /* ---- The response ---- */
 
-static json_t *show_owner(const struct row *row, int32_t partition)
+static void write_owner(struct buf *out, const char *name, const struct row *row, int32_t partition)
 {
-    json_t *json = to_json_object();
-    to_json_set(json, "name", to_json_text(rebalance_history_name(row->owner)));
-    to_json_set(json, "member_id", to_json_text(row->owner->member_id));
+    if (row->owner == NULL) {
+        json_writer_set_null(out, name);
+        return;
+    }
+    json_writer_set_object(out, name);
+    json_writer_set_text(out, "name", rebalance_history_name(row->owner));
+    json_writer_set_text(out, "member_id", row->owner->member_id);
     if (row->owner->consumer != NULL) {
         const struct assigned_range *range =
             consumer_assigned_range(row->slot->committed, row->topic->id, partition);
-        to_json_set(json, "owner_epoch", to_json_number(range->owner_epoch));
+        json_writer_set_unsigned(out, "owner_epoch", range->owner_epoch);
     }
-    return json;
+    json_writer_end_object(out);
 }
 
-static json_t *show_row(const struct row *row, struct entry *entry, bool may_change)
+static void write_row(struct buf *out, const struct row *row, struct entry *entry, bool may_change)
 {
-    json_t *json = to_json_object();
-    to_json_set(json, "shard", to_json_text(write_id(entry, row->topic)));
-    to_json_set(json, "topic", to_json_text(row->topic->name));
-    to_json_set(json, "partition", json_integer(entry->partition));
-    to_json_set(json, "status", json_string(shard_status_name(row->status)));
-    to_json_set(json, "owner",
-                row->owner == NULL ? json_null() : show_owner(row, entry->partition));
-    to_json_set(json, "committed", to_json_optional(row->lag.committed));
-    to_json_set(json, "end", to_json_optional(row->lag.end));
-    to_json_set(json, "lag", to_json_optional(row->lag.offsets));
-    to_json_set(json, "time_lag_ms", to_json_optional(row->lag.time_ms));
-    to_json_set(json, "commit_age_ms", to_json_optional(row->lag.commit_age_ms));
-    to_json_set(json, "metadata",
-                to_json_text(row->offset == NULL ? SPAN_NULL : offset_row_metadata(row->offset)));
-    to_json_set(json, "may_change", json_boolean(may_change));
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "shard", write_id(entry, row->topic));
+    json_writer_set_text(out, "topic", row->topic->name);
+    json_writer_set_number(out, "partition", entry->partition);
+    json_writer_set_string(out, "status", shard_status_name(row->status));
+    write_owner(out, "owner", row, entry->partition);
+    json_writer_set_optional(out, "committed", row->lag.committed);
+    json_writer_set_optional(out, "end", row->lag.end);
+    json_writer_set_optional(out, "lag", row->lag.offsets);
+    json_writer_set_optional(out, "time_lag_ms", row->lag.time_ms);
+    json_writer_set_optional(out, "commit_age_ms", row->lag.commit_age_ms);
+    json_writer_set_text(out, "metadata",
+                         row->offset == NULL ? SPAN_NULL : offset_row_metadata(row->offset));
+    json_writer_set_bool(out, "may_change", may_change);
     const struct failure_report *failure = failures_of(row->slot, row->topic->id, entry->partition);
     if (failure != NULL) {
-        to_json_set(json, "failures", json_integer(failure->count));
-        to_json_set(json, "last_error", to_json_text(failure->error));
+        json_writer_set_number(out, "failures", failure->count);
+        json_writer_set_text(out, "last_error", failure->error);
     }
-    return json;
+    json_writer_end_object(out);
 }
 
-static void show_page(const struct listing *list)
+static void write_page(const struct listing *list)
 {
     struct exchange *exchange = list->exchange;
     bool may_change = authz_allows(exchange, ACL_ALTER, ACL_GROUP, exchange->parts[0]);
     bool may_drain = authz_allows(exchange, ACL_READ, ACL_GROUP, exchange->parts[0]);
-    json_t *counts = to_json_object();
-    json_t *totals = to_json_object();
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_text(out, "group", exchange->parts[0]);
+    json_writer_set_bool(out, "may_change", may_change);
+    json_writer_set_bool(out, "may_drain", may_drain);
+    json_writer_set_object(out, "counts");
     for (enum shard_status status = 0; status < SHARD_STATUSES; status++) {
-        to_json_set(counts, shard_status_name(status), json_integer(list->counts[status]));
+        json_writer_set_number(out, shard_status_name(status), list->counts[status]);
     }
-    to_json_set(totals, "lag", to_json_optional(list->lag));
-    to_json_set(totals, "committed", to_json_number(list->committed & INT64_MAX));
-    to_json_set(totals, "offsets", json_integer(list->offsets));
-    page_begin_object(exchange, to_json_object());
-    page_set(exchange, "group", to_json_text(exchange->parts[0]));
-    page_set(exchange, "may_change", json_boolean(may_change));
-    page_set(exchange, "may_drain", json_boolean(may_drain));
-    page_set(exchange, "counts", counts);
-    page_set(exchange, "totals", totals);
-    page_begin_list(exchange, "shards");
+    json_writer_end_object(out);
+    json_writer_set_object(out, "totals");
+    json_writer_set_optional(out, "lag", list->lag);
+    json_writer_set_unsigned(out, "committed", list->committed & INT64_MAX);
+    json_writer_set_number(out, "offsets", list->offsets);
+    json_writer_end_object(out);
+    json_writer_set_array(out, "shards");
     uint64_t next[2] = {0};
     int32_t shown = 0;
     while (shown < list->count && exchange->text.len <= ADMIN_PAGE_BYTES) {
@@ -322,7 +325,8 @@ static void show_page(const struct listing *list)
         next[1] = list->topics.ids[entry->topic] << PARTITION_BITS | (uint64_t)entry->partition;
         if (read_row(list, entry, &row)) {
             bool may_read = authz_allows(exchange, ACL_READ, ACL_TOPIC, row.topic->name);
-            page_add(exchange, show_row(&row, entry, may_change && may_read));
+            write_row(out, &row, entry, may_change && may_read);
+            page_yield(exchange);
         }
     }
     page_respond(exchange, list->has_more || shown < list->count, next[0], next[1]);
@@ -343,5 +347,5 @@ void group_shard_list_respond(struct exchange *exchange, const void *response)
     for (int32_t i = 0; i < list.topics.count; i++, yield_steps(exchange->yield, 1)) {
         scan_topic(&list, i);
     }
-    show_page(&list);
+    write_page(&list);
 }

@@ -2,15 +2,14 @@
 #ifndef SERVER_ADMIN_ROUTES_GROUP_SUMMARY_H
 #define SERVER_ADMIN_ROUTES_GROUP_SUMMARY_H
 
-#include <jansson.h>
-
 struct exchange;
 struct group;
 struct group_slot;
 
 /* "classic", "consumer" */
 const char *group_summary_type(const struct group *group);
-json_t *group_summary(struct exchange *exchange, const struct group_slot *slot);
+/* Adds the fields to the open object of the response. */
+void group_summary_write(struct exchange *exchange, const struct group_slot *slot);
 
 /* Returns the group named in the path. If there is none, responds with 404 and returns NULL. */
 const struct group_slot *group_summary_find(struct exchange *exchange);

@@ -2,6 +2,7 @@
  * two pages comes last. */
 #include "rpc/base/yield.h"
 #include "server/admin/routes/group_summary.h"
+#include "server/http/json/json_writer.h"
 
 #include <string.h>
 #include <strings.h>
@@ -19,7 +20,6 @@
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
 #include "server/http/percent.h"
 #include "server/http/respond.h"
 
@@ -28,24 +28,25 @@ const char *group_summary_type(const struct group *group)
     return group->consumer == NULL ? "classic" : "consumer";
 }
 
-json_t *group_summary(struct exchange *exchange, const struct group_slot *slot)
+void group_summary_write(struct exchange *exchange, const struct group_slot *slot)
 {
     const struct group *group = slot->committed;
-    json_t *json = to_json_object();
-    to_json_set(json, "group", to_json_text(group->name));
-    to_json_set(json, "path",
-                json_string(percent_encode(&exchange->arena, "/v1/groups/", group->name)));
-    to_json_set(json, "type", json_string(group_summary_type(group)));
-    to_json_set(json, "state", to_json_text(group_state_name(slot)));
-    to_json_set(json, "protocol_type", to_json_text(group_protocol_type(group)));
-    to_json_set(json, "epoch", json_integer(group->generation));
-    to_json_set(
-        json, "assignment_epoch",
-        group->consumer == NULL ? json_null() : json_integer(group->consumer->assignment_epoch));
-    to_json_set(json, "member_count", json_integer(group->members_count));
-    to_json_set(json, "offset_count", json_integer(group->offsets.count));
-    health_report_set(exchange, group, json);
-    return json;
+    struct buf *out = &exchange->text;
+    json_writer_set_text(out, "group", group->name);
+    json_writer_set_string(out, "path",
+                           percent_encode(&exchange->arena, "/v1/groups/", group->name));
+    json_writer_set_string(out, "type", group_summary_type(group));
+    json_writer_set_text(out, "state", group_state_name(slot));
+    json_writer_set_text(out, "protocol_type", group_protocol_type(group));
+    json_writer_set_number(out, "epoch", group->generation);
+    if (group->consumer != NULL) {
+        json_writer_set_number(out, "assignment_epoch", group->consumer->assignment_epoch);
+    } else {
+        json_writer_set_null(out, "assignment_epoch");
+    }
+    json_writer_set_number(out, "member_count", group->members_count);
+    json_writer_set_number(out, "offset_count", group->offsets.count);
+    health_report_set(exchange, group);
 }
 
 void group_summary_not_found(struct exchange *exchange)
@@ -113,8 +114,8 @@ void groups_respond(struct exchange *exchange, const void *response)
     bool sees_all =
         authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME); /* as in ListGroups */
     (void)response;
-    page_begin_object(exchange, to_json_object());
-    page_begin_list(exchange, "groups");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_array(out, "groups");
     for (int64_t scanned = 0; any && scanned < ADMIN_SCAN_ITEMS; scanned++) {
         yield_steps(exchange->yield, 1);
         const struct group_slot *slot = state_next_group(state, &at);
@@ -131,7 +132,10 @@ void groups_respond(struct exchange *exchange, const void *response)
             at = id; /* this group begins the next page */
             break;
         }
-        page_add(exchange, group_summary(exchange, slot));
+        json_writer_begin_object(out);
+        group_summary_write(exchange, slot);
+        json_writer_end_object(out);
+        page_yield(exchange);
     }
     page_respond(exchange, any, at, 0);
 }

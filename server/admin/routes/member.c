@@ -8,8 +8,8 @@
 #include "server/core/state/state.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
 
 enum list { OWNED, REVOKING, TARGET, LISTS };
 enum { RANGES_PER_COPY = 8192 };
@@ -179,21 +179,21 @@ const struct member_copy *member_copy(struct arena *arena,
 
 static void begin_topic(struct exchange *exchange, struct span name)
 {
-    page_begin_object(exchange, to_json_object());
-    page_set(exchange, "topic", to_json_text(name));
-    page_begin_list(exchange, "partitions");
+    json_writer_begin_object(&exchange->text);
+    json_writer_set_text(&exchange->text, "topic", name);
+    json_writer_set_array(&exchange->text, "partitions");
 }
 
 static void end_topic(struct exchange *exchange)
 {
-    page_end_list(exchange);
-    page_end_object(exchange);
+    json_writer_end_array(&exchange->text);
+    json_writer_end_object(&exchange->text);
 }
 
-static int32_t show_ranges(struct exchange *exchange, const char *name, struct range_set set)
+static int32_t write_ranges(struct exchange *exchange, const char *name, struct range_set set)
 {
     int32_t numbers = 0;
-    page_begin_list(exchange, name);
+    json_writer_set_array(&exchange->text, name);
     for (int32_t i = 0; i < set.count; yield_steps(exchange->yield, 1)) {
         uint64_t id = set.ranges[i].topic;
         const struct topic *topic = state_topic_by_id(exchange_state(exchange), id);
@@ -205,60 +205,64 @@ static int32_t show_ranges(struct exchange *exchange, const char *name, struct r
         begin_topic(exchange, topic->name);
         for (; i < set.count && set.ranges[i].topic == id; i++) {
             for (int32_t k = 0; k < set.ranges[i].count; k++, numbers++) {
-                page_add(exchange, json_integer(set.ranges[i].first + k));
+                json_writer_number(&exchange->text, set.ranges[i].first + k);
+                page_yield(exchange);
             }
         }
         end_topic(exchange);
     }
-    page_end_list(exchange);
+    json_writer_end_array(&exchange->text);
     return numbers;
 }
 
 static void add_name(struct exchange *exchange, struct span topic)
 {
     if (authz_may_describe(exchange, ACL_TOPIC, topic)) {
-        page_add(exchange, to_json_text(topic));
+        json_writer_text(&exchange->text, topic);
+        page_yield(exchange);
     } else {
         yield_step(exchange->yield, topic.len);
     }
 }
 
-static int32_t show_consumer(struct exchange *exchange, const struct member_copy *member)
+static int32_t write_consumer(struct exchange *exchange, const struct member_copy *member)
 {
     int32_t numbers = 0;
-    page_set(exchange, "rack", to_json_text(member->rack));
-    page_begin_list(exchange, "subscribed_topics");
+    json_writer_set_text(&exchange->text, "rack", member->rack);
+    json_writer_set_array(&exchange->text, "subscribed_topics");
     for (struct reader r = reader_of(member->names); reader_left(&r) > 0; numbers++) {
         uint16_t len = reader_be16(&r);
         add_name(exchange, span_of(reader_take(&r, len), len));
     }
-    page_end_list(exchange);
-    numbers += show_ranges(exchange, "assignment", list_ranges(exchange, member, OWNED));
-    numbers += show_ranges(exchange, "revoking", list_ranges(exchange, member, REVOKING));
-    return numbers + show_ranges(exchange, "target", list_ranges(exchange, member, TARGET));
+    json_writer_end_array(&exchange->text);
+    numbers += write_ranges(exchange, "assignment", list_ranges(exchange, member, OWNED));
+    numbers += write_ranges(exchange, "revoking", list_ranges(exchange, member, REVOKING));
+    return numbers + write_ranges(exchange, "target", list_ranges(exchange, member, TARGET));
 }
 
-static int32_t show_subscription(struct exchange *exchange, struct span bytes)
+static int32_t write_subscription(struct exchange *exchange, struct span bytes)
 {
+    struct buf *out = &exchange->text;
     struct consumer_protocol_subscription subscription;
     if (span_is_null(bytes) || !consumer_protocol_read_subscription_yielding(
                                    bytes, &exchange->arena, &subscription, exchange->yield)) {
-        page_set(exchange, "rack", json_null());
-        page_set(exchange, "subscribed_topics", json_null());
+        json_writer_set_null(out, "rack");
+        json_writer_set_null(out, "subscribed_topics");
         return 0;
     }
-    page_set(exchange, "rack", to_json_text(subscription.rack_id));
-    page_begin_list(exchange, "subscribed_topics");
+    json_writer_set_text(out, "rack", subscription.rack_id);
+    json_writer_set_array(out, "subscribed_topics");
     for (int32_t i = 0; i < subscription.topics_count; i++) {
         add_name(exchange, subscription.topics[i]);
     }
-    page_end_list(exchange);
+    json_writer_end_array(out);
     return subscription.topics_count;
 }
 
 /* [bytes] is empty if the leader's assignment did not name the member. */
-static int32_t show_assignment(struct exchange *exchange, struct span bytes)
+static int32_t write_assignment(struct exchange *exchange, struct span bytes)
 {
+    struct buf *out = &exchange->text;
     struct consumer_protocol_assignment assignment = {0};
     struct reader reader = reader_of(bytes);
     int32_t numbers = 0;
@@ -267,63 +271,64 @@ static int32_t show_assignment(struct exchange *exchange, struct span bytes)
         (bytes.len > 0 &&
          codec_decode_yielding(consumer_protocol_assignment_schema(), 0, &reader, &exchange->arena,
                                &assignment, exchange->yield) != CODEC_OK)) {
-        page_set(exchange, "assignment", json_null());
+        json_writer_set_null(out, "assignment");
         return 0;
     }
-    page_begin_list(exchange, "assignment");
+    json_writer_set_array(out, "assignment");
     for (int32_t i = 0; i < assignment.assigned_partitions_count; i++) {
         const struct consumer_protocol_topic_partition *of = &assignment.assigned_partitions[i];
-        yield_steps(exchange->yield, 1);
+        page_yield(exchange);
         if (!authz_may_describe(exchange, ACL_TOPIC, of->topic)) {
             continue;
         }
         begin_topic(exchange, of->topic);
         for (int32_t k = 0; k < of->partitions_count; k++, numbers++) {
-            page_add(exchange, json_integer(of->partitions[k]));
+            json_writer_number(out, of->partitions[k]);
+            page_yield(exchange);
         }
         end_topic(exchange);
     }
-    page_end_list(exchange);
+    json_writer_end_array(out);
     return numbers;
 }
 
-static int32_t show_classic(struct exchange *exchange, const struct member_copy *member)
+static int32_t write_classic(struct exchange *exchange, const struct member_copy *member)
 {
-    int32_t numbers = show_subscription(exchange, member->subscription);
-    numbers += show_assignment(exchange, member->assignment);
-    page_set(exchange, "revoking", json_null());
-    page_set(exchange, "target", json_null());
+    int32_t numbers = write_subscription(exchange, member->subscription);
+    numbers += write_assignment(exchange, member->assignment);
+    json_writer_set_null(&exchange->text, "revoking");
+    json_writer_set_null(&exchange->text, "target");
     return numbers;
 }
 
 int32_t member_respond(struct exchange *exchange, const struct member_copy *member)
 {
-    json_t *json = to_json_object();
-    to_json_set(json, "member_id", to_json_text(member->member_id));
-    to_json_set(json, "instance_id", to_json_text(member->instance_id));
-    to_json_set(json, "client_id", to_json_text(member->client_id));
-    to_json_set(json, "host", to_json_text(member->host));
-    to_json_set(json, "address", to_json_text(member->address));
-    to_json_set(json, "session_timeout_ms", json_integer(member->session_timeout_ms));
-    to_json_set(json, "rebalance_timeout_ms", json_integer(member->rebalance_timeout_ms));
-    to_json_set(json, "is_leader", json_boolean(member->is_leader));
-    to_json_set(json, "protocol",
-                json_string(member->is_classic      ? "classic"
-                            : member->capacity >= 0 ? "worker"
-                                                    : "consumer"));
+    struct buf *out = &exchange->text;
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "member_id", member->member_id);
+    json_writer_set_text(out, "instance_id", member->instance_id);
+    json_writer_set_text(out, "client_id", member->client_id);
+    json_writer_set_text(out, "host", member->host);
+    json_writer_set_text(out, "address", member->address);
+    json_writer_set_number(out, "session_timeout_ms", member->session_timeout_ms);
+    json_writer_set_number(out, "rebalance_timeout_ms", member->rebalance_timeout_ms);
+    json_writer_set_bool(out, "is_leader", member->is_leader);
+    json_writer_set_string(out, "protocol",
+                           member->is_classic      ? "classic"
+                           : member->capacity >= 0 ? "worker"
+                                                   : "consumer");
     if (member->capacity >= 0) {
-        to_json_set(json, "capacity", json_integer(member->capacity));
+        json_writer_set_number(out, "capacity", member->capacity);
     }
     if (!span_is_null(member->process)) {
-        to_json_set(json, "process", to_json_text(member->process));
+        json_writer_set_text(out, "process", member->process);
     }
-    to_json_set(json, "role", json_string(member->role));
-    to_json_set(json, "epoch", json_integer(member->epoch));
-    to_json_set(json, "state", member->state == NULL ? json_null() : json_string(member->state));
-    to_json_set(json, "subscribed_regex", to_json_text(member->regex));
-    page_begin_object(exchange, json);
-    yield_steps(exchange->yield, 1);
-    int32_t numbers = (member->state != NULL ? show_consumer : show_classic)(exchange, member);
-    page_end_object(exchange);
+    json_writer_set_string(out, "role", member->role);
+    json_writer_set_number(out, "epoch", member->epoch);
+    json_writer_set_string(out, "state", member->state);
+    json_writer_set_text(out, "subscribed_regex", member->regex);
+    page_yield(exchange);
+    int32_t numbers = (member->state != NULL ? write_consumer : write_classic)(exchange, member);
+    json_writer_end_object(out);
     return numbers;
 }

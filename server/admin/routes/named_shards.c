@@ -7,7 +7,7 @@
 #include "server/core/topics/shard_requests.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
@@ -77,19 +77,21 @@ static bool is_rejected(struct exchange *exchange, const struct shard_names_resp
 
 static void respond_with_shard(struct exchange *exchange, unsigned status, int32_t partition)
 {
-    json_t *json = to_json_object();
-    to_json_set(json, "topic", to_json_text(exchange->parts[0]));
-    to_json_set(json, "name", to_json_text(exchange->parts[1]));
-    to_json_set(json, "partition", json_integer(partition));
-    respond_json(exchange, status, json);
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_text(out, "topic", exchange->parts[0]);
+    json_writer_set_text(out, "name", exchange->parts[1]);
+    json_writer_set_number(out, "partition", partition);
+    respond_end_json(exchange, status);
 }
 
 void named_shards_respond(struct exchange *exchange, const void *response)
 {
     const struct shard_names_response *done = response;
     if (!is_rejected(exchange, done)) {
-        respond_json(exchange, 200,
-                     json_pack("{si si}", "created", done->created, "deleted", done->deleted));
+        struct buf *out = respond_begin_json(exchange);
+        json_writer_set_number(out, "created", done->created);
+        json_writer_set_number(out, "deleted", done->deleted);
+        respond_end_json(exchange, 200);
     }
 }
 

@@ -6,17 +6,17 @@
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
 void owner_epoch_respond(struct exchange *exchange, const void *response)
 {
-    json_t *json = to_json_object();
+    struct buf *out = respond_begin_json(exchange);
     (void)response;
-    to_json_set(json, "owner_epoch",
-                to_json_number(state_totals(exchange_state(exchange))->owner_epoch));
-    respond_json(exchange, 200, json);
+    json_writer_set_unsigned(out, "owner_epoch",
+                             state_totals(exchange_state(exchange))->owner_epoch);
+    respond_end_json(exchange, 200);
 }
 
 void owner_epoch_raise_begin(struct exchange *exchange)

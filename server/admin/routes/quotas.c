@@ -1,5 +1,6 @@
 /* GET /v1/quotas, POST /v1/quotas. Both have an entity and its quotas as one flat object. */
 #include "server/core/state/security/quotas.h"
+#include "server/http/json/json_writer.h"
 
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
@@ -7,29 +8,27 @@
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
 static const char *const members[QUOTA_TYPES] = {"user", "client_id", "ip"};
 
-static json_t *quota_json(struct exchange *exchange, const struct quotas_row *row)
+static void write_quota(struct buf *out, struct exchange *exchange, const struct quotas_row *row)
 {
-    json_t *json = to_json_object();
+    json_writer_begin_object(out);
     int32_t count;
     const struct client_quota_part *parts =
         quota_entity_parts(&row->entity, &exchange->arena, &count);
     for (int32_t i = 0; i < count; i++) {
         struct span name = parts[i].entity_name;
-        to_json_set(json, members[quota_entity_find_type(parts[i].entity_type)],
-                    span_is_null(name) ? json_null() : to_json_text(name));
+        json_writer_set_text(out, members[quota_entity_find_type(parts[i].entity_type)], name);
     }
     for (int key = 0; key < QUOTA_KEYS; key++) {
         if (row->values[key] > 0) {
-            to_json_set(json, quota_entity_keys[key], json_real(row->values[key]));
+            json_writer_set_real(out, quota_entity_keys[key], row->values[key]);
         }
     }
-    return json;
+    json_writer_end_object(out);
 }
 
 void quotas_respond(struct exchange *exchange, const void *response)
@@ -38,11 +37,12 @@ void quotas_respond(struct exchange *exchange, const void *response)
     const struct quotas_row *row;
     uint64_t at = exchange->query.after[0];
     (void)response;
-    page_begin_object(exchange, to_json_object());
-    page_begin_list(exchange, "quotas");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_array(out, "quotas");
     for (int32_t count = 0;
          count < exchange->query.limit && (row = quotas_next(state, &at)) != NULL; count++) {
-        page_add(exchange, quota_json(exchange, row));
+        write_quota(out, exchange, row);
+        page_yield(exchange);
     }
     uint64_t next = at;
     page_respond(exchange, quotas_next(state, &next) != NULL, at, 0);

@@ -7,7 +7,7 @@
 #include "server/core/topics/shard_requests.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
@@ -88,12 +88,12 @@ void shard_change_respond(struct exchange *exchange, const void *response)
         reject_with_error(exchange, changed->error_code, changed->error_message);
         return;
     }
-    json_t *json = to_json_object();
-    json_t *children = to_json_array();
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_text(out, "topic", exchange->parts[0]);
+    json_writer_set_array(out, "children");
     for (int32_t i = 0; i < changed->children_count; i++) {
-        to_json_add(children, json_integer(changed->children[i]));
+        json_writer_number(out, changed->children[i]);
     }
-    to_json_set(json, "topic", to_json_text(exchange->parts[0]));
-    to_json_set(json, "children", children);
-    respond_json(exchange, 200, json);
+    json_writer_end_array(out);
+    respond_end_json(exchange, 200);
 }

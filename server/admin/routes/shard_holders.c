@@ -7,7 +7,7 @@
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/topics/shard_requests.h"
 #include "server/http/exchange.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
@@ -59,18 +59,18 @@ void shard_holders_respond(struct exchange *exchange, const void *response)
         reject_with_error(exchange, found->error_code, found->error_message);
         return;
     }
-    json_t *json = to_json_object();
-    json_t *groups = to_json_array();
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_string(out, "state", lineage_state_name((enum shard_state)found->state));
+    json_writer_set_optional(out, "end", found->end_offset);
+    json_writer_set_number(out, "group_count", found->groups_total);
+    json_writer_set_array(out, "groups");
     for (int32_t i = 0; i < found->groups_count; i++) {
         const struct shard_holders_response_group *of = &found->groups[i];
-        json_t *group = to_json_object();
-        to_json_set(group, "group", to_json_text(of->group_id));
-        to_json_set(group, "committed", to_json_optional(of->committed_offset));
-        to_json_add(groups, group);
+        json_writer_begin_object(out);
+        json_writer_set_text(out, "group", of->group_id);
+        json_writer_set_optional(out, "committed", of->committed_offset);
+        json_writer_end_object(out);
     }
-    to_json_set(json, "state", json_string(lineage_state_name((enum shard_state)found->state)));
-    to_json_set(json, "end", to_json_optional(found->end_offset));
-    to_json_set(json, "group_count", json_integer(found->groups_total));
-    to_json_set(json, "groups", groups);
-    respond_json(exchange, 200, json);
+    json_writer_end_array(out);
+    respond_end_json(exchange, 200);
 }

@@ -7,39 +7,40 @@
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/state/topic/topic.h"
 #include "server/http/exchange.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 
-static json_t *show_shard(const struct exchange *exchange,
-                          const struct topic *topic,
-                          int32_t partition)
+static void write_shard(struct buf *out,
+                        const struct exchange *exchange,
+                        const struct topic *topic,
+                        int32_t partition)
 {
     const struct shard *shard = lineage_shard(topic, partition);
-    json_t *json = to_json_object();
-    json_t *parents = to_json_array();
-    json_t *children = to_json_array();
+    json_writer_begin_object(out);
+    topic_page_set_partition(out, topic, partition);
+    json_writer_set_string(out, "state", lineage_state_name(shard->state));
+    json_writer_set_optional(out, "end", lag_end(exchange->server, topic, partition));
+    json_writer_set_array(out, "parents");
     for (int32_t i = 0; i < SHARD_PARENTS && shard->parents[i] >= 0; i++) {
-        to_json_add(parents, json_integer(shard->parents[i]));
+        json_writer_number(out, shard->parents[i]);
     }
+    json_writer_end_array(out);
+    json_writer_set_array(out, "children");
     for (int32_t i = 0; i < shard->children_count; i++) {
-        to_json_add(children, json_integer(shard->first_child + i));
+        json_writer_number(out, shard->first_child + i);
     }
-    topic_page_set_partition(json, topic, partition);
-    to_json_set(json, "state", json_string(lineage_state_name(shard->state)));
-    to_json_set(json, "end", to_json_optional(lag_end(exchange->server, topic, partition)));
-    to_json_set(json, "parents", parents);
-    to_json_set(json, "children", children);
+    json_writer_end_array(out);
     if (topic->labels != NULL) {
         static const char *const phases[] = {
             [SHARD_VACANT] = "vacant", [SHARD_LIVE] = "live", [SHARD_ENDING] = "ending"};
         struct shard_label label = shard_names_label(topic, partition);
-        to_json_set(json, "phase", json_string(phases[label.phase]));
-        to_json_set(json, "weight", json_integer(label.weight));
+        json_writer_set_string(out, "phase", phases[label.phase]);
+        json_writer_set_number(out, "weight", label.weight);
     }
-    return json;
+    json_writer_end_object(out);
 }
 
 void shards_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    topic_page_respond(exchange, "shards", show_shard);
+    topic_page_respond(exchange, "shards", write_shard);
 }

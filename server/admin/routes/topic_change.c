@@ -5,7 +5,7 @@
 #include "server/admin/handlers.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/percent.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
@@ -39,13 +39,13 @@ void topic_create_respond(struct exchange *exchange, const void *response)
         reject_with_error(exchange, topic->error_code, topic->error_message);
         return;
     }
-    json_t *json = to_json_object();
-    to_json_set(json, "topic", to_json_text(topic->name));
-    to_json_set(json, "path",
-                json_string(percent_encode(&exchange->arena, "/v1/topics/", topic->name)));
-    to_json_set(json, "id", to_json_uuid(topic->topic_id));
-    to_json_set(json, "partition_count", json_integer(topic->num_partitions));
-    respond_json(exchange, 201, json);
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_text(out, "topic", topic->name);
+    json_writer_set_string(out, "path",
+                           percent_encode(&exchange->arena, "/v1/topics/", topic->name));
+    json_writer_set_uuid(out, "id", topic->topic_id);
+    json_writer_set_number(out, "partition_count", topic->num_partitions);
+    respond_end_json(exchange, 201);
 }
 
 void topic_grow_begin(struct exchange *exchange)

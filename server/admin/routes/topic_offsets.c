@@ -10,7 +10,7 @@
 #include "server/core/state/topic/shard_names.h"
 #include "server/gateway/gateway.h"
 #include "server/http/exchange.h"
-#include "server/http/json/to_json.h"
+#include "server/http/json/json_writer.h"
 
 static void on_offsets(struct exchange *exchange, const struct offset_query *query)
 {
@@ -49,9 +49,10 @@ static const struct offset_query_partition *part_of(const struct exchange *excha
     return is_asked ? &range->parts[at] : NULL;
 }
 
-static json_t *show_partition(const struct exchange *exchange,
-                              const struct topic *topic,
-                              int32_t partition)
+static void write_partition(struct buf *out,
+                            const struct exchange *exchange,
+                            const struct topic *topic,
+                            int32_t partition)
 {
     const struct offset_query_partition *part = part_of(exchange, topic, partition);
     int64_t start = 0, end = lineage_shard(topic, partition)->end, at = -1;
@@ -59,7 +60,7 @@ static json_t *show_partition(const struct exchange *exchange,
                     : topic->is_upstream ? KAFKA_BROKER_NOT_AVAILABLE
                                          : KAFKA_NONE;
     if (shard_names_phase(topic, partition) != SHARD_LIVE) {
-        return NULL;
+        return;
     }
     if (error != KAFKA_NONE) {
         start = end = -1;
@@ -68,20 +69,19 @@ static json_t *show_partition(const struct exchange *exchange,
         end = part->offsets[KAFKA_OFFSETS_END];
         at = part->offsets[KAFKA_OFFSETS_AT] < 0 ? end : part->offsets[KAFKA_OFFSETS_AT];
     }
-    json_t *json = to_json_object();
-    topic_page_set_partition(json, topic, partition);
-    to_json_set(json, "start", to_json_optional(start));
-    to_json_set(json, "end", to_json_optional(end));
+    json_writer_begin_object(out);
+    topic_page_set_partition(out, topic, partition);
+    json_writer_set_optional(out, "start", start);
+    json_writer_set_optional(out, "end", end);
     if (exchange->query.at_ms >= 0) {
-        to_json_set(json, "offset_then", to_json_optional(at));
+        json_writer_set_optional(out, "offset_then", at);
     }
-    to_json_set(json, "error",
-                error == KAFKA_NONE ? json_null() : json_string(kafka_error_name(error)));
-    return json;
+    json_writer_set_string(out, "error", error == KAFKA_NONE ? NULL : kafka_error_name(error));
+    json_writer_end_object(out);
 }
 
 void topic_offsets_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    topic_page_respond(exchange, "partitions", show_partition);
+    topic_page_respond(exchange, "partitions", write_partition);
 }

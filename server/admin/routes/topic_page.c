@@ -4,31 +4,30 @@
 #include "server/core/state/state.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
 #include "server/http/percent.h"
 #include "server/http/respond.h"
 
-json_t *topic_page_head(struct exchange *exchange, const struct topic *topic)
+void topic_page_write_head(struct exchange *exchange, const struct topic *topic)
 {
-    json_t *json = to_json_object();
-    to_json_set(json, "topic", to_json_text(topic->name));
-    to_json_set(json, "path",
-                json_string(percent_encode(&exchange->arena, "/v1/topics/", topic->name)));
-    to_json_set(json, "id", to_json_uuid(topic->uuid));
-    to_json_set(json, "partition_count", json_integer(topic->partitions_count));
+    struct buf *out = &exchange->text;
+    json_writer_set_text(out, "topic", topic->name);
+    json_writer_set_string(out, "path",
+                           percent_encode(&exchange->arena, "/v1/topics/", topic->name));
+    json_writer_set_uuid(out, "id", topic->uuid);
+    json_writer_set_number(out, "partition_count", topic->partitions_count);
     if (topic->is_upstream) {
-        to_json_set(json, "is_kafkas", json_true());
+        json_writer_set_bool(out, "is_kafkas", true);
     }
-    return json;
 }
 
-void topic_page_set_partition(json_t *item, const struct topic *topic, int32_t partition)
+void topic_page_set_partition(struct buf *out, const struct topic *topic, int32_t partition)
 {
     struct span name = shard_names_label(topic, partition).name;
-    to_json_set(item, "partition", json_integer(partition));
+    json_writer_set_number(out, "partition", partition);
     if (name.len > 0) {
-        to_json_set(item, "name", to_json_text(name));
+        json_writer_set_text(out, "name", name);
     }
 }
 
@@ -44,7 +43,7 @@ static const struct topic *find_topic(struct exchange *exchange)
     return topic;
 }
 
-void topic_page_respond(struct exchange *exchange, const char *key, topic_page_item *show)
+void topic_page_respond(struct exchange *exchange, const char *key, topic_page_item *write_item)
 {
     const struct topic *topic = find_topic(exchange);
     if (topic == NULL) {
@@ -53,21 +52,18 @@ void topic_page_respond(struct exchange *exchange, const char *key, topic_page_i
     uint64_t id = topic->id;
     uint64_t at = exchange->query.after[0];
     uint64_t count = (uint64_t)topic->partitions_count;
-    page_begin_object(exchange, topic_page_head(exchange, topic));
-    page_begin_list(exchange, key);
+    struct buf *out = respond_begin_json(exchange);
+    topic_page_write_head(exchange, topic);
+    json_writer_set_array(out, key);
     for (int32_t n = 0; n < exchange->query.limit && at < count && topic != NULL; at++) {
         struct shard_digits digits;
         bool is_found = query_finds(&exchange->query, shard_names_of(topic, (int32_t)at, &digits),
                                     exchange->yield);
-        json_t *item = is_found ? show(exchange, topic, (int32_t)at) : NULL;
         if (is_found) {
+            write_item(out, exchange, topic, (int32_t)at);
             n++;
         }
-        if (item != NULL) {
-            page_add(exchange, item);
-        } else {
-            yield_steps(exchange->yield, 1);
-        }
+        page_yield(exchange);
         topic = state_topic_by_id(exchange_state(exchange), id);
     }
     page_respond(exchange, at < count, at, 0);

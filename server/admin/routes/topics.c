@@ -9,8 +9,9 @@
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
+#include "server/http/respond.h"
 
 static bool matches_filter(const struct query *query, const struct topic *topic)
 {
@@ -27,8 +28,8 @@ void topics_respond(struct exchange *exchange, const void *response)
     const struct topic *topic = NULL;
     uint64_t at = query->after[0];
     (void)response;
-    page_begin_object(exchange, to_json_object());
-    page_begin_list(exchange, "topics");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_array(out, "topics");
     for (int32_t scanned = 0; scanned < ADMIN_SCAN_ITEMS; scanned++) {
         yield_steps(exchange->yield, 1);
         uint64_t before = at;
@@ -42,28 +43,32 @@ void topics_respond(struct exchange *exchange, const void *response)
                 at = before;
                 break;
             }
-            page_add(exchange, topic_page_head(exchange, topic));
+            json_writer_begin_object(out);
+            topic_page_write_head(exchange, topic);
+            json_writer_end_object(out);
+            page_yield(exchange);
         }
     }
     page_respond(exchange, topic != NULL, at, 0);
 }
 
-static json_t *show_partition(const struct exchange *exchange,
-                              const struct topic *topic,
-                              int32_t partition)
+static void write_partition(struct buf *out,
+                            const struct exchange *exchange,
+                            const struct topic *topic,
+                            int32_t partition)
 {
     if (shard_names_phase(topic, partition) != SHARD_LIVE) {
-        return NULL;
+        return;
     }
-    json_t *json = to_json_object();
-    topic_page_set_partition(json, topic, partition);
-    to_json_set(json, "end", to_json_optional(lag_end(exchange->server, topic, partition)));
-    return json;
+    json_writer_begin_object(out);
+    topic_page_set_partition(out, topic, partition);
+    json_writer_set_optional(out, "end", lag_end(exchange->server, topic, partition));
+    json_writer_end_object(out);
 }
 
 /* GET /v1/topics/{topic}: a topic and a page of its partitions. */
 void topic_respond(struct exchange *exchange, const void *response)
 {
     (void)response;
-    topic_page_respond(exchange, "partitions", show_partition);
+    topic_page_respond(exchange, "partitions", write_partition);
 }

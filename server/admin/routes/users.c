@@ -7,27 +7,26 @@
 #include "server/core/access/change_users.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
-#include "server/http/json/to_json.h"
 #include "server/http/percent.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 #include "server/server.h"
 
-static json_t *iterations_json(const struct record_credential *credential)
+static int64_t iterations_of(const struct record_credential *credential)
 {
-    return credential != NULL ? json_integer(credential->rounds) : json_null();
+    return credential != NULL ? credential->rounds : -1;
 }
 
-static json_t *user_json(struct exchange *exchange, const struct user *user)
+static void write_user(struct buf *out, struct exchange *exchange, const struct user *user)
 {
-    json_t *json = to_json_object();
-    to_json_set(json, "user", to_json_text(user->name));
-    to_json_set(json, "path",
-                json_string(percent_encode(&exchange->arena, "/v1/users/", user->name)));
-    to_json_set(json, "sha_256_iterations", iterations_json(user_credential(user, USER_SHA_256)));
-    to_json_set(json, "sha_512_iterations", iterations_json(user_credential(user, USER_SHA_512)));
-    return json;
+    json_writer_set_text(out, "user", user->name);
+    json_writer_set_string(out, "path", percent_encode(&exchange->arena, "/v1/users/", user->name));
+    json_writer_set_optional(out, "sha_256_iterations",
+                             iterations_of(user_credential(user, USER_SHA_256)));
+    json_writer_set_optional(out, "sha_512_iterations",
+                             iterations_of(user_credential(user, USER_SHA_512)));
 }
 
 void users_respond(struct exchange *exchange, const void *response)
@@ -36,11 +35,14 @@ void users_respond(struct exchange *exchange, const void *response)
     const struct user *user;
     uint64_t at = exchange->query.after[0];
     (void)response;
-    page_begin_object(exchange, to_json_object());
-    page_begin_list(exchange, "users");
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_array(out, "users");
     for (int32_t count = 0; count < exchange->query.limit && (user = user_next(state, &at)) != NULL;
          count++) {
-        page_add(exchange, user_json(exchange, user));
+        json_writer_begin_object(out);
+        write_user(out, exchange, user);
+        json_writer_end_object(out);
+        page_yield(exchange);
     }
     uint64_t next = at;
     page_respond(exchange, user_next(state, &next) != NULL, at, 0);
@@ -53,7 +55,8 @@ static void respond_with_user(struct exchange *exchange, unsigned status, struct
         respond_error(exchange, 404, KAFKA_RESOURCE_NOT_FOUND,
                       "User not found. rosterctl user list or GET /v1/users lists all users.");
     } else {
-        respond_json(exchange, status, user_json(exchange, user));
+        write_user(respond_begin_json(exchange), exchange, user);
+        respond_end_json(exchange, status);
     }
 }
 

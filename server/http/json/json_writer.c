@@ -1,6 +1,11 @@
 #include "server/http/json/json_writer.h"
 
-#include "server/http/json/to_json.h"
+#include <jansson.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "rpc/base/ensure.h"
+#include "rpc/base/utf8.h"
 
 void json_writer_separate(struct buf *out)
 {
@@ -10,21 +15,46 @@ void json_writer_separate(struct buf *out)
     }
 }
 
+static void put_escaped(struct buf *out, struct span text)
+{
+    static const char special[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt",
+                      hex[] = "0123456789ABCDEF";
+    for (size_t i = 0, len; i < text.len; i += len) {
+        uint8_t ch = text.data[i];
+        const char *found = memchr(special, ch, sizeof special - 1);
+        len = utf8_sequence_len(text.data + i, text.len - i);
+        if (len == 0) {
+            buf_append(out, "\xef\xbf\xbd", 3);
+            len = 1;
+        } else if (found != NULL) {
+            buf_append(out, (char[]){'\\', letters[found - special]}, 2);
+        } else if (ch < ' ') {
+            buf_append(out, (char[]){'\\', 'u', '0', '0', hex[ch >> 4], hex[ch & 15]}, 6);
+        } else {
+            buf_append(out, text.data + i, len);
+        }
+    }
+}
+
 void json_writer_text(struct buf *out, struct span text)
 {
-    bool is_plain = !span_is_null(text);
+    json_writer_separate(out);
+    if (span_is_null(text)) {
+        buf_append(out, "null", 4);
+        return;
+    }
+    bool is_plain = true;
     for (size_t i = 0; i < text.len; i++) {
         uint8_t ch = text.data[i];
         is_plain &= ch >= ' ' && ch <= '~' && ch != '"' && ch != '\\';
     }
-    json_writer_separate(out);
+    buf_put_u8(out, '"');
     if (is_plain) {
-        buf_put_u8(out, '"');
         buf_append(out, text.data, text.len);
-        buf_put_u8(out, '"');
     } else {
-        to_json_write(out, to_json_text(text));
+        put_escaped(out, text);
     }
+    buf_put_u8(out, '"');
 }
 
 void json_writer_digits(struct buf *out, uint64_t number)
@@ -63,6 +93,11 @@ void json_writer_end_object(struct buf *out)
     buf_put_u8(out, '}');
 }
 
+void json_writer_end_array(struct buf *out)
+{
+    buf_put_u8(out, ']');
+}
+
 void json_writer_set_text(struct buf *out, const char *name, struct span text)
 {
     json_writer_name(out, span_from_cstr(name));
@@ -73,4 +108,80 @@ void json_writer_set_number(struct buf *out, const char *name, int64_t number)
 {
     json_writer_name(out, span_from_cstr(name));
     json_writer_number(out, number);
+}
+
+void json_writer_set_string(struct buf *out, const char *name, const char *text)
+{
+    json_writer_set_text(out, name, span_from_cstr(text));
+}
+
+void json_writer_set_null(struct buf *out, const char *name)
+{
+    json_writer_set_text(out, name, SPAN_NULL);
+}
+
+void json_writer_set_bool(struct buf *out, const char *name, bool value)
+{
+    const char *text = value ? "true" : "false";
+    json_writer_name(out, span_from_cstr(name));
+    buf_append(out, text, strlen(text));
+}
+
+void json_writer_set_unsigned(struct buf *out, const char *name, uint64_t number)
+{
+    json_writer_name(out, span_from_cstr(name));
+    json_writer_digits(out, number);
+}
+
+void json_writer_set_optional(struct buf *out, const char *name, int64_t number)
+{
+    if (number < 0) {
+        json_writer_set_null(out, name);
+    } else {
+        json_writer_set_number(out, name, number);
+    }
+}
+
+void json_writer_set_real(struct buf *out, const char *name, double number)
+{
+    char text[32];
+    json_t *real = json_real(number);
+    size_t len = json_dumpb(real, text, sizeof text, JSON_ENCODE_ANY);
+    ensure(len > 0 && len <= sizeof text);
+    json_decref(real);
+    json_writer_name(out, span_from_cstr(name));
+    buf_append(out, text, len);
+}
+
+void json_writer_set_time(struct buf *out, const char *name, int64_t wall_ms)
+{
+    char text[40];
+    struct tm parts;
+    time_t seconds = (time_t)(wall_ms / 1000);
+    if (wall_ms < 0 || gmtime_r(&seconds, &parts) == NULL || parts.tm_year > 8099) {
+        json_writer_set_null(out, name);
+        return;
+    }
+    size_t len = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
+    snprintf(text + len, sizeof text - len, ".%03dZ", (int)(wall_ms % 1000));
+    json_writer_set_string(out, name, text);
+}
+
+void json_writer_set_uuid(struct buf *out, const char *name, struct uuid uuid)
+{
+    char text[UUID_TEXT_LEN + 1];
+    uuid_format(uuid, text);
+    json_writer_set_string(out, name, text);
+}
+
+void json_writer_set_object(struct buf *out, const char *name)
+{
+    json_writer_name(out, span_from_cstr(name));
+    buf_put_u8(out, '{');
+}
+
+void json_writer_set_array(struct buf *out, const char *name)
+{
+    json_writer_name(out, span_from_cstr(name));
+    buf_put_u8(out, '[');
 }

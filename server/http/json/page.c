@@ -1,67 +1,36 @@
 #include "server/http/json/page.h"
 
+#include <stdio.h>
+
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
-#include "server/http/json/to_json.h"
 #include "server/http/respond.h"
 
 /* To make and write so many bytes of JSON takes about as long as other steps. */
 enum { STEP_BYTES = 4 };
 
-static void put(struct exchange *exchange, json_t *value)
+static void count_steps(struct exchange *exchange)
 {
-    size_t before = exchange->text.len;
-    json_writer_separate(&exchange->text);
-    to_json_write(&exchange->text, value);
     if (exchange->yield != NULL) {
-        exchange->yield->steps += (int64_t)(exchange->text.len - before) / STEP_BYTES;
+        exchange->yield->steps +=
+            (int64_t)(exchange->text.len - exchange->counted_bytes) / STEP_BYTES;
     }
+    exchange->counted_bytes = exchange->text.len;
 }
 
-static void put_name(struct exchange *exchange, const char *name)
+void page_yield(struct exchange *exchange)
 {
-    put(exchange, json_string(name));
-    buf_put_u8(&exchange->text, ':');
-}
-
-void page_begin_object(struct exchange *exchange, json_t *head)
-{
-    put(exchange, head);
-    exchange->text.len--; /* its closing brace */
-}
-
-void page_end_object(struct exchange *exchange)
-{
-    buf_put_u8(&exchange->text, '}');
-}
-
-void page_set(struct exchange *exchange, const char *name, json_t *value)
-{
-    put_name(exchange, name);
-    put(exchange, value);
-}
-
-void page_begin_list(struct exchange *exchange, const char *name)
-{
-    put_name(exchange, name);
-    buf_put_u8(&exchange->text, '[');
-}
-
-void page_end_list(struct exchange *exchange)
-{
-    buf_put_u8(&exchange->text, ']');
-}
-
-void page_add(struct exchange *exchange, json_t *item)
-{
-    put(exchange, item);
+    count_steps(exchange);
     yield_steps(exchange->yield, 1);
 }
 
-void page_respond(struct exchange *exchange, bool any, uint64_t major, uint64_t minor)
+void page_respond(struct exchange *exchange, bool has_more, uint64_t major, uint64_t minor)
 {
-    page_end_list(exchange);
-    page_set(exchange, "next", to_json_cursor(any, major, minor));
-    page_end_object(exchange);
-    respond_written(exchange, 200, "application/json");
+    char cursor[48];
+    snprintf(cursor, sizeof cursor, "%llu.%llu", (unsigned long long)major,
+             (unsigned long long)minor);
+    json_writer_end_array(&exchange->text);
+    json_writer_set_string(&exchange->text, "next", has_more ? cursor : NULL);
+    count_steps(exchange);
+    respond_end_json(exchange, 200);
 }

@@ -1,14 +1,18 @@
 /* The parts of the admin port that need no node: paths, parameters and texts. */
 #include <criterion/criterion.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/admin/admin.h"
 #include "server/admin/limits.h"
 #include "server/admin/metrics/exposition.h"
 #include "server/admin/metrics/top_k.h"
-#include "server/http/json/to_json.h"
+#include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
+#include "server/http/json/page.h"
 #include "server/http/percent.h"
 #include "server/http/query.h"
+#include "server/http/respond.h"
 
 static struct span text(const char *of)
 {
@@ -116,12 +120,28 @@ Test(admin_query, limits_and_places)
     arena_close(&arena);
 }
 
+static void check_written(struct buf *out, const char *expected)
+{
+    buf_put_u8(out, 0);
+    cr_assert_str_eq((const char *)out->data, expected);
+    buf_close(out);
+}
+
+/* The writer's bytes for [in] must be Jansson's for [expected]. */
+static void check_span(struct span in, struct span expected)
+{
+    struct buf out = BUF_EMPTY;
+    json_t *json = json_stringn((const char *)expected.data, expected.len);
+    char *text = json_dumps(json, JSON_ENCODE_ANY);
+    json_writer_text(&out, in);
+    check_written(&out, text);
+    free(text);
+    json_decref(json);
+}
+
 static void check_text(const char *in, size_t len, const char *out)
 {
-    json_t *json = to_json_text(span_of(in, len));
-    cr_assert_eq(json_string_length(json), strlen(out), "%s", out);
-    cr_assert_str_eq(json_string_value(json), out);
-    json_decref(json);
+    check_span(span_of(in, len), span_from_cstr(out));
 }
 
 Test(admin_shape, texts_that_are_no_text_are_repaired)
@@ -137,22 +157,30 @@ Test(admin_shape, texts_that_are_no_text_are_repaired)
     check_text("\xf4\x90\x80\x80", 4, "\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd");
     check_text("\xf8\x88\x80\x80\x80x", 6,
                "\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbdx");
-    cr_assert(json_is_null(to_json_text(SPAN_NULL)));
+    for (uint8_t ch = 0; ch < 128; ch++) {
+        check_span(span_of(&ch, 1), span_of(&ch, 1));
+    }
 }
 
 Test(admin_shape, times_and_pages)
 {
-    json_t *json = to_json_time(1796099400123);
-    cr_assert_str_eq(json_string_value(json), "2026-12-01T04:30:00.123Z");
-    json_decref(json);
-    cr_assert(json_is_null(to_json_time(-1)));
-    cr_assert(json_is_null(to_json_time(INT64_MAX)));
-    json = to_json_object();
-    to_json_set(json, "next", to_json_cursor(true, 7, 65));
-    cr_assert_str_eq(json_string_value(json_object_get(json, "next")), "7.65");
-    to_json_set(json, "next", to_json_cursor(false, 7, 65));
-    cr_assert(json_is_null(json_object_get(json, "next")));
-    json_decref(json);
+    struct exchange exchange = {0};
+    struct buf *out = respond_begin_json(&exchange);
+    json_writer_set_time(out, "a", 1796099400123);
+    json_writer_set_time(out, "b", -1);
+    json_writer_set_time(out, "c", INT64_MAX);
+    json_writer_set_real(out, "d", 2);
+    json_writer_set_array(out, "e");
+    json_writer_text(out, SPAN_NULL);
+    page_respond(&exchange, true, 7, 65);
+    check_written(out,
+                  "{\"a\":\"2026-12-01T04:30:00.123Z\",\"b\":null,\"c\":null,\"d\":2.0,"
+                  "\"e\":[null],\"next\":\"7.65\"}");
+
+    exchange = (struct exchange){0};
+    json_writer_set_array(respond_begin_json(&exchange), "e");
+    page_respond(&exchange, false, 7, 65);
+    check_written(out, "{\"e\":[],\"next\":null}");
 }
 
 static void check_top_k(int32_t cap, int32_t count)
