@@ -1,12 +1,11 @@
 #include "raftlog/channel.h"
 
-#include <stdlib.h>
-
 #include "raftlog/bytes.h"
 #include "raftlog/network.h"
 #include "raftlog/peer/close_first.h"
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 enum {
     LENGTH_LEN = 4,
@@ -119,8 +118,8 @@ static void on_handshake(void *ctx, const struct handshake_result *result)
 static struct raftlog_channel *new_channel(struct raftlog *log,
                                            const struct raftlog_channel_events *events)
 {
-    struct raftlog_channel *channel = calloc(1, sizeof *channel);
-    ensure(channel != NULL && uv_timer_init(log->loop, &channel->flusher) == 0);
+    struct raftlog_channel *channel = memory_new(sizeof *channel);
+    ensure(uv_timer_init(log->loop, &channel->flusher) == 0);
     channel->flusher.data = channel;
     channel->events = events;
     LIST_INSERT_HEAD(&log->channels, channel, link);

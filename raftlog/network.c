@@ -2,13 +2,13 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "raftlog/membership/members.h"
 #include "raftlog/peer/peer_socket.h"
 #include "raftlog/peer_exchange.h"
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 _Static_assert((int)GUARD_CHUNK_ENTRIES_MAX == (int)PEER_MESSAGE_ENTRIES_MAX &&
                    (int)GUARD_CHUNK_BYTES_MAX == (int)PEER_MESSAGE_ENTRIES_BYTES_MAX,
@@ -210,8 +210,7 @@ static void on_preconnected(struct raft_io_send *request, int status)
 static void preconnect(struct raftlog *log, uint64_t node_id)
 {
     struct raft_message message = {.type = RAFT_IO_REQUEST_VOTE_RESULT, .server_id = node_id};
-    struct raft_io_send *request = calloc(1, sizeof *request);
-    ensure(request != NULL);
+    struct raft_io_send *request = memory_new(sizeof *request);
     if (send_message(&log->io, request, &message, on_preconnected) != 0) {
         free(request);
     }

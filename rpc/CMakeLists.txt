@@ -9,6 +9,7 @@ add_library(rpc STATIC
     base/ensure.c
     kafka/errors.c
     kafka/frame.c
+    base/memory.c
     base/reader.c
     kafka/schema.c
     base/utf8.c

@@ -3,13 +3,13 @@
 #include <raft.h>
 #include <raft/uv.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "raftlog/batch.h"
 #include "raftlog/disk/raft_dir.h"
 #include "raftlog/disk/raft_dir_repair.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 struct log_reader_loader {
     uv_loop_t loop;
@@ -144,8 +144,7 @@ bool log_reader_open(struct log_reader *reader, const char *dir, char *message, 
     if (!inspect(reader, dir, message, message_len)) {
         return false;
     }
-    struct log_reader_loader *loader = calloc(1, sizeof *loader);
-    ensure(loader != NULL);
+    struct log_reader_loader *loader = memory_new(sizeof *loader);
     if (!init_loader(loader, dir, message, message_len)) {
         ensure(uv_loop_close(&loader->loop) == 0);
         free(loader);

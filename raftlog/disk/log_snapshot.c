@@ -1,11 +1,11 @@
 #include "raftlog/disk/log_snapshot.h"
 
 #include <lz4.h>
-#include <stdlib.h>
 
 #include "raftlog/bytes.h"
 #include "raftlog/crc32c.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 enum { SUM_AT = 52, FRAME_SUM_AT = 8, LARGE_BYTES = 2 << 20 };
 static const uint32_t magic = 0x524c5331; /* "RLS1" */
@@ -119,8 +119,7 @@ static void make_room(const struct log_snapshot_header *header, struct buf *stat
     if (header->raw_len >= LARGE_BYTES && header->raw_len / 255 <= header->len && state->len == 0) {
         size_t cap = header->raw_len + 1; /* buf_reserve() keeps a byte free */
         buf_close(state);
-        *state = (struct buf){.data = malloc(cap), .cap = cap};
-        ensure(state->data != NULL);
+        *state = (struct buf){.data = memory_alloc(cap), .cap = cap};
     }
 }
 

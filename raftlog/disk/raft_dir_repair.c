@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -12,7 +11,7 @@
 #include "raftlog/disk/log_snapshot.h"
 #include "raftlog/disk/raft_segment.h"
 #include "rpc/base/buf.h"
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 /* Orders log entries by their content, because an open segment does not store indexes:
  *
@@ -149,8 +148,7 @@ static bool begins_with_zeros(const struct repair *r, const char *name)
 
 static int read_open(struct repair *r)
 {
-    r->open = calloc(r->files.open_count + 1, sizeof *r->open);
-    ensure(r->open != NULL);
+    r->open = memory_new_array(r->files.open_count + 1, sizeof *r->open);
     int rv = 0;
     for (size_t i = 0; rv == 0 && i < r->files.open_count; i++) {
         if (!begins_with_zeros(r, r->files.open[i])) {

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "raftlog/disk/raft_segment.h"
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 enum { FILE_BYTES_MAX = 64 << 20, READ_BYTES = 1 << 16 };
 
@@ -70,8 +70,7 @@ static int record_file(void *ctx, int dir, const char *name)
     }
     if (raft_files_is_closed(name, &range)) {
         size_t size = (files->closed_count + 1) * sizeof *files->closed;
-        files->closed = realloc(files->closed, size);
-        ensure(files->closed != NULL);
+        files->closed = memory_resize(files->closed, size);
         files->closed[files->closed_count++] = range;
         files->has_log = files->has_log || range.last > 1;
         return 0;
@@ -79,8 +78,7 @@ static int record_file(void *ctx, int dir, const char *name)
     files->has_log = files->has_log || strncmp(name, RAFT_FILES_INITIAL_SNAPSHOT,
                                                strlen(RAFT_FILES_INITIAL_SNAPSHOT)) != 0;
     if (is_open_segment(name)) {
-        files->open = realloc(files->open, (files->open_count + 1) * sizeof *files->open);
-        ensure(files->open != NULL);
+        files->open = memory_resize(files->open, (files->open_count + 1) * sizeof *files->open);
         memcpy(files->open[files->open_count++], name, strlen(name) + 1);
     }
     record_snapshot(files, name);
@@ -152,8 +150,7 @@ static int read_all(int fd, struct buf *out)
     }
     size_t fresh = status.st_size < FILE_BYTES_MAX ? (size_t)status.st_size : FILE_BYTES_MAX;
     buf_close(out);
-    *out = (struct buf){.data = calloc(1, fresh + 1), .cap = fresh + 1};
-    ensure(out->data != NULL);
+    *out = (struct buf){.data = memory_new(fresh + 1), .cap = fresh + 1};
     for (ssize_t n; (n = read(fd, piece, sizeof piece)) != 0;) {
         if (n < 0 || out->len + (size_t)n > FILE_BYTES_MAX) {
             return n < 0 ? -errno : -EFBIG;

@@ -6,10 +6,9 @@
  *
  * A truncation has no callback, so later writes wait until the files show that it is complete.
  * guard_disk_tick() enforces a timeout. */
-#include <stdlib.h>
 
 #include "raftlog/guard/guard_rules.h"
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 /* libraft appends entries after each truncation. When these are written, the truncation is over for
  * libraft, too. */
@@ -33,8 +32,7 @@ int guard_order(struct guard *guard, const struct guard_write *write)
         (guard->waiting == NULL && may_write(guard, write->kind))) {
         return guard_write(guard, write);
     }
-    struct guard_write *copy = malloc(sizeof *copy);
-    ensure(copy != NULL);
+    struct guard_write *copy = memory_alloc(sizeof *copy);
     *copy = *write;
     copy->next = NULL;
     struct guard_write **at = &guard->waiting;

@@ -1,10 +1,9 @@
 /* Detects state transitions, for which libraft has no callback, by polling after every libraft
  * call. A new leader appends a barrier (G1, barrier), RAFT_UNAVAILABLE is fatal (G6, fail-stop),
  * and a node that has caught up regains its vote (G8, rejoin). */
-#include <stdlib.h>
 
 #include "raftlog/guard/guard_rules.h"
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 void guard_stop(struct guard *guard, const char *what)
 {
@@ -37,8 +36,7 @@ static void barrier_done(struct raft_barrier *request, int status)
  * state that may lack acknowledged writes. */
 static void submit_barrier(struct guard *guard)
 {
-    struct barrier *barrier = calloc(1, sizeof *barrier);
-    ensure(barrier != NULL);
+    struct barrier *barrier = memory_new(sizeof *barrier);
     raft_term term = guard->raft->current_term;
     *barrier = (struct barrier){.guard = guard, .term = term};
     if (raft_barrier(guard->raft, &barrier->request, barrier_done) == 0) {

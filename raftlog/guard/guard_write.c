@@ -1,11 +1,10 @@
 /* One write to the disk: entries, a truncation or a snapshot. The guard's callbacks come before
  * libraft's, so that a failed write exits the process before anything else is done (G6, fail-stop),
  * and a new leader learns when its first own entry is durable (G2, own term first). */
-#include <stdlib.h>
 #include <uv.h>
 
 #include "raftlog/guard/guard_rules.h"
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 struct append {
     struct raft_io_append request;
@@ -47,8 +46,7 @@ static void append_done(struct raft_io_append *request, int status)
 
 static int write_append(struct guard *guard, const struct guard_write *write)
 {
-    struct append *append = calloc(1, sizeof *append);
-    ensure(append != NULL);
+    struct append *append = memory_new(sizeof *append);
     *append = (struct append){.inner = write->append.request,
                               .cb = write->append.cb,
                               .guard = guard,
@@ -120,8 +118,7 @@ static void put_done(struct raft_io_snapshot_put *request, int status)
 
 static int write_snapshot(struct guard *guard, const struct guard_write *write)
 {
-    struct put *put = calloc(1, sizeof *put);
-    ensure(put != NULL);
+    struct put *put = memory_new(sizeof *put);
     *put = (struct put){.inner = write->put.request,
                         .cb = write->put.cb,
                         .guard = guard,

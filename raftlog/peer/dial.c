@@ -2,10 +2,10 @@
 
 #include <netdb.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "raftlog/peer/peer_socket.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 struct dial {
     uv_timer_t timer;
@@ -199,8 +199,7 @@ struct dial *dial_start(uv_loop_t *loop,
                         handshake_cb done,
                         void *ctx)
 {
-    struct dial *dial = calloc(1, sizeof *dial);
-    ensure(dial != NULL);
+    struct dial *dial = memory_new(sizeof *dial);
     dial->target = *target;
     snprintf(dial->host, sizeof dial->host, "%s", target->host);
     dial->purpose = purpose;

@@ -2,12 +2,12 @@
 
 #include <openssl/crypto.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
 #include "raftlog/bytes.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 enum { READ_BYTES = 4096, LENGTH_LEN = 4, DETAIL_BYTES = 160 };
 
@@ -401,8 +401,7 @@ static struct handshake *start(struct peer_socket *socket,
                                handshake_cb done,
                                void *ctx)
 {
-    struct handshake *handshake = calloc(1, sizeof *handshake);
-    ensure(handshake != NULL);
+    struct handshake *handshake = memory_new(sizeof *handshake);
     *handshake = (struct handshake){.socket = socket,
                                     .role = role,
                                     .self = self,

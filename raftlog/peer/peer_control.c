@@ -1,10 +1,9 @@
 #include "raftlog/peer/peer_control.h"
 
-#include <stdlib.h>
-
 #include "raftlog/peer/peer_link.h"
 #include "raftlog/peer/peer_socket.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 struct peer_control_out {
     struct peer_control_out *next;
@@ -165,8 +164,7 @@ void peer_control_add(struct peer_control *control, uint64_t node_id)
     if (find_out(control, node_id) != NULL) {
         return;
     }
-    struct peer_control_out *out = malloc(sizeof *out);
-    ensure(out != NULL);
+    struct peer_control_out *out = memory_alloc(sizeof *out);
     *out = (struct peer_control_out){.next = control->outs, .control = control, .node_id = node_id};
     control->outs = out;
     ensure(uv_timer_init(control->loop, &out->timer) == 0);

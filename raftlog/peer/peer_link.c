@@ -1,11 +1,9 @@
 #include "raftlog/peer/peer_link.h"
 
-#include <stdlib.h>
-
 #include "raftlog/bytes.h"
 #include "raftlog/peer/close_first.h"
 #include "raftlog/peer/peer_socket.h"
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 enum { LENGTH_LEN = 4 };
 
@@ -106,8 +104,7 @@ struct peer_link *peer_link_start(struct peer_socket *socket,
                                   void (*ended)(struct peer_link *),
                                   void *owner)
 {
-    struct peer_link *link = calloc(1, sizeof *link);
-    ensure(link != NULL);
+    struct peer_link *link = memory_new(sizeof *link);
     *link = (struct peer_link){.socket = socket,
                                .close_first = close_first_open(&socket->tcp, CLOSE_FIRST_LINK),
                                .node_id = node_id,

@@ -2,12 +2,12 @@
 
 #include <netdb.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "raftlog/peer/close_first.h"
 #include "raftlog/peer/peer_socket.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/network.h"
 
 struct peer_listener_pending {
@@ -116,8 +116,7 @@ static void on_connection(uv_stream_t *server, int status)
     if (listener->pending_count == PEER_LISTENER_PENDING_MAX) {
         drop_one(listener);
     }
-    struct peer_listener_pending *pending = calloc(1, sizeof *pending);
-    ensure(pending != NULL);
+    struct peer_listener_pending *pending = memory_new(sizeof *pending);
     pending->listener = listener;
     record_source(pending, &socket->tcp);
     count_same_network(pending, true);

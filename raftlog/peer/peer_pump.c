@@ -1,12 +1,12 @@
 #include "raftlog/peer/peer_pump.h"
 
 #include <raft.h>
-#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "raftlog/peer/peer_socket.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 struct peer_pump {
     uv_pipe_t near;
@@ -162,8 +162,7 @@ struct peer_pump *peer_pump_start(struct peer_socket *socket,
         peer_socket_close(socket);
         return NULL;
     }
-    struct peer_pump *pump = calloc(1, sizeof *pump);
-    ensure(pump != NULL);
+    struct peer_pump *pump = memory_new(sizeof *pump);
     bool is_outbound = socket->params.role == HELLO_DIALER;
     pump->socket = socket;
     pump->source = is_outbound ? (uv_stream_t *)&pump->near : peer_socket_stream(socket);

@@ -3,15 +3,14 @@
 #include <linux/pkt_sched.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <stdlib.h>
 #include <sys/socket.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 struct peer_socket *peer_socket_new(uv_loop_t *loop)
 {
-    struct peer_socket *socket = calloc(1, sizeof *socket);
-    ensure(socket != NULL);
+    struct peer_socket *socket = memory_new(sizeof *socket);
     ensure(uv_tcp_init(loop, &socket->tcp) == 0);
     return socket;
 }
@@ -86,8 +85,7 @@ void peer_socket_write(uv_stream_t *stream,
                        void (*written)(void *ctx, int status),
                        void *ctx)
 {
-    struct write *write = malloc(sizeof *write);
-    ensure(write != NULL);
+    struct write *write = memory_alloc(sizeof *write);
     *write = (struct write){.bytes = bytes, .written = written, .ctx = ctx};
     uv_buf_t buf = uv_buf_init((char *)bytes.data, (unsigned)bytes.len);
     int rv = uv_write(&write->request, stream, &buf, 1, on_written);

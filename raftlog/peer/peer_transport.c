@@ -2,11 +2,10 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "raftlog/peer/dial.h"
 #include "raftlog/peer/peer_socket.h"
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 struct transport_dial {
     struct transport_dial *next;
@@ -80,8 +79,7 @@ static uv_stream_t *start_pump(struct peer_transport *transport,
             peer_pump_stop(old->pump, "replaced by a newer connection");
         }
     }
-    struct transport_pump *pump = calloc(1, sizeof *pump);
-    ensure(pump != NULL);
+    struct transport_pump *pump = memory_new(sizeof *pump);
     *pump = (struct transport_pump){.transport = transport, .node_id = node_id, .params = params};
     uv_stream_t *far = NULL;
     pump->pump = peer_pump_start(result->socket, node_id, transport->configuration,
@@ -131,8 +129,7 @@ static int on_connect(struct raft_uv_transport *raft,
     if (!transport->find(transport->ctx, id, &target)) {
         return RAFT_NOCONNECTION;
     }
-    struct transport_dial *dial = calloc(1, sizeof *dial);
-    ensure(dial != NULL);
+    struct transport_dial *dial = memory_new(sizeof *dial);
     *dial = (struct transport_dial){
         .next = transport->dials, .transport = transport, .request = request, .node_id = id};
     transport->dials = dial;

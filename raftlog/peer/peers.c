@@ -1,10 +1,10 @@
 #include "raftlog/peer/peers.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "raftlog/peer/peer_control.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 void peers_close(struct peers *peers)
 {
@@ -28,9 +28,9 @@ struct peer *peers_find(const struct peers *peers, uint64_t id)
 struct peer *peers_add(struct peers *peers, const struct peer *peer)
 {
     if (peers->items == NULL) {
-        peers->items = calloc(CONFIG_EPOCH_NODES_MAX, sizeof *peers->items);
+        peers->items = memory_new_array(CONFIG_EPOCH_NODES_MAX, sizeof *peers->items);
     }
-    ensure(peers->items != NULL && peers->count < CONFIG_EPOCH_NODES_MAX);
+    ensure(peers->count < CONFIG_EPOCH_NODES_MAX);
     peers->items[peers->count] = *peer;
     return &peers->items[peers->count++];
 }

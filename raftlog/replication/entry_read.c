@@ -1,12 +1,12 @@
 #include "raftlog/replication/entry_read.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "raftlog/disk/log_search.h"
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 /* A copy of a message, whose entries point into an entry_read. */
 struct sending {
@@ -72,8 +72,7 @@ static struct sending *sending_new(struct entry_read *entry_read,
 {
     const struct raft_append_entries *append = &message->append_entries;
     struct sending *sending =
-        calloc(1, sizeof *sending + append->n_entries * sizeof *append->entries);
-    ensure(sending != NULL);
+        memory_new(sizeof *sending + append->n_entries * sizeof *append->entries);
     sending->request.data = sending;
     sending->entry_read = entry_read;
     sending->message = *message;
@@ -166,9 +165,8 @@ static struct entry_read *entry_read_new(struct raftlog *log, raft_index first, 
         bytes += entry_cache_entry(&log->raft.log, first + count++)->buf.len;
     }
     struct entry_read *entry_read =
-        calloc(1, sizeof *entry_read + count * sizeof *entry_read->entries);
-    uint8_t *at = malloc(bytes + 1);
-    ensure(entry_read != NULL && at != NULL);
+        memory_new(sizeof *entry_read + count * sizeof *entry_read->entries);
+    uint8_t *at = memory_alloc(bytes + 1);
     *entry_read =
         (struct entry_read){.log = log, .users = 2, .bytes = at, .first = first, .count = count};
     for (size_t i = 0; i < count; i++) {

@@ -7,6 +7,7 @@
 
 #include "raftlog/disk/raft_files.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 enum {
     TRAIL_CAP_MIN = 1024,
@@ -25,8 +26,7 @@ static struct fsm *fsm_of(struct raft_fsm *raft)
 static void trail_grow(struct fsm_trail *trail)
 {
     size_t cap = trail->cap == 0 ? TRAIL_CAP_MIN : trail->cap * 2;
-    uint32_t *sizes = malloc(cap * sizeof *sizes);
-    ensure(sizes != NULL);
+    uint32_t *sizes = memory_alloc(cap * sizeof *sizes);
     for (size_t i = 0; i < trail->count; i++) {
         sizes[i] = trail->sizes[(trail->first + i) & (trail->cap - 1)];
     }

@@ -2,11 +2,10 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "raftlog/membership/members.h"
 #include "raftlog/raftlog_state.h"
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 /* The timeout of a transfer to a specific node, and the backoff after a failure, both in election
  * timeouts. The backoff is needed because a transfer blocks proposals. */
@@ -90,8 +89,7 @@ static void ask_next(struct raftlog *log)
     if (id == 0) {
         return;
     }
-    struct leader_transfer_request *request = calloc(1, sizeof *request);
-    ensure(request != NULL);
+    struct leader_transfer_request *request = memory_new(sizeof *request);
     request->next = leader_transfer->requests;
     leader_transfer->requests = request;
     request->request.data = log;

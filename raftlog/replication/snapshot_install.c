@@ -1,9 +1,8 @@
 #include "raftlog/replication/snapshot_install.h"
 
-#include <stdlib.h>
-
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 static void unpack_in_thread(uv_work_t *work)
 {
@@ -61,8 +60,7 @@ static void on_freed(uv_work_t *work, int status)
 
 static void dispose(void *loop, void *memory)
 {
-    uv_work_t *work = calloc(1, sizeof *work);
-    ensure(work != NULL);
+    uv_work_t *work = memory_new(sizeof *work);
     work->data = memory;
     ensure(uv_queue_work(loop, work, free_in_thread, on_freed) == 0);
 }

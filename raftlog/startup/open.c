@@ -1,7 +1,6 @@
 /* Opens and closes the log, and owns the libuv handles that drive it. */
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/random.h>
 
 #include "raftlog/clocks.h"
@@ -16,6 +15,7 @@
 #include "raftlog/startup/recover.h"
 #include "raftlog/startup/start.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 enum { SECOND_MS = 1000 };
 
@@ -178,8 +178,7 @@ static struct raftlog *new_log(const struct raftlog_options *options,
                                const struct raftlog_events *events,
                                void *ctx)
 {
-    struct raftlog *log = calloc(1, sizeof *log);
-    ensure(log != NULL);
+    struct raftlog *log = memory_new(sizeof *log);
     log->options = *options;
     log->report = (struct report){.events = events, .ctx = ctx};
     log->loop = options->loop;

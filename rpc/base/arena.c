@@ -1,8 +1,7 @@
 #include "rpc/base/arena.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/sanitizer.h"
 
 /* AddressSanitizer then reports any use of memory that is not handed out. */
@@ -95,8 +94,7 @@ static struct arena_block *next_block(struct arena *arena, size_t size)
     whole = arena->held >= 4 * BLOCK_HUGE ? BLOCK_HUGE : whole;
     size_t usual = whole - sizeof(struct arena_block);
     size_t bytes = size > usual ? size : usual;
-    struct arena_block *block = malloc(sizeof *block + bytes);
-    ensure(block != NULL);
+    struct arena_block *block = memory_alloc(sizeof *block + bytes);
     *block = (struct arena_block){.next = *link, .size = bytes};
     poison(block->bytes, block->size);
     arena->held += sizeof *block + bytes;

@@ -1,8 +1,7 @@
 #include "rpc/base/buf.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 enum { CAP_MIN = 64 };
 
@@ -19,8 +18,7 @@ void buf_grow(struct buf *buf, size_t more)
     while (cap <= buf->len + more) {
         cap *= 2;
     }
-    buf->data = realloc(buf->data, cap);
-    ensure(buf->data != NULL);
+    buf->data = memory_resize(buf->data, cap);
     buf->cap = cap;
 }
 

@@ -1,11 +1,10 @@
 #include "server/auth/auth_cache.h"
 
 #include <openssl/evp.h>
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/auth/limits.h"
-#include "server/core/containers/cow.h"
 #include "server/system/entropy.h"
 
 void auth_cache_init(struct auth_cache *auth_cache)

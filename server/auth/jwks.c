@@ -1,9 +1,8 @@
 #include "server/auth/jwks.h"
 
 #include <jansson.h>
-#include <stdlib.h>
 
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/key_hash.h"
 
 enum { RSA_BITS_MIN = 2048, RSA_BITS_MAX = 8192 };

@@ -6,12 +6,11 @@
 #include "server/auth/login.h"
 
 #include <openssl/crypto.h>
-#include <stdlib.h>
 
+#include "rpc/base/memory.h"
 #include "server/auth/authenticator.h"
 #include "server/auth/jwt.h"
 #include "server/auth/scram_keys.h"
-#include "server/core/containers/cow.h"
 #include "server/system/clock.h"
 
 struct login {

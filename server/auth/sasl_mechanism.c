@@ -1,8 +1,8 @@
 /* Handles the client messages of PLAIN, OAUTHBEARER and SCRAM. */
+#include "rpc/base/memory.h"
 #include "server/auth/base64.h"
 #include "server/auth/sasl_parse.h"
 #include "server/auth/sasl_session.h"
-#include "server/core/containers/cow.h"
 #include "server/system/entropy.h"
 
 enum { NONCE_RANDOM_BYTES = 24 };

@@ -1,9 +1,7 @@
 #include "server/auth/sasl_session.h"
 
-#include <stdlib.h>
-
+#include "rpc/base/memory.h"
 #include "rpc/kafka/frame.h"
-#include "server/core/containers/cow.h"
 #include "server/core/handlers.h"
 #include "server/net/conn.h"
 #include "server/net/conn_response.h"

@@ -1,11 +1,11 @@
 #include "server/backup/backup_job.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/build.h"
 #include "server/core/state/snapshot/snapshot.h"
 #include "server/driver/driver_log.h"

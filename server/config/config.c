@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 const struct config_row config_rows[] = {
 #define SECTION(title) {.section = (title)},
@@ -48,8 +48,7 @@ struct config_override *config_override(const struct config *config,
 
 static char *copy_text(struct span text)
 {
-    char *copy = malloc(text.len + 1);
-    ensure(copy != NULL);
+    char *copy = memory_alloc(text.len + 1);
     memcpy(copy, text.data, text.len);
     copy[text.len] = '\0';
     return copy;
@@ -213,8 +212,7 @@ static void store(struct config *config, struct config_override value)
     if (value.listener[0] != '\0') {
         struct config_override *override = config_override(config, value.listener, value.row);
         if (override == NULL) {
-            override = calloc(1, sizeof *override);
-            ensure(override != NULL);
+            override = memory_new(sizeof *override);
             override->next = config->overrides;
             config->overrides = override;
         }

@@ -1,8 +1,7 @@
 #include "server/core/coordinator.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/gateway/import_waits.h"
@@ -80,8 +79,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
                                                .offset_replaced = offset_replaced,
                                                .cutover_changed = cutover_changed,
                                                .topic_deleted = topic_deleted};
-    struct coordinator *c = calloc(1, sizeof *c);
-    ensure(c != NULL);
+    struct coordinator *c = memory_new(sizeof *c);
     c->limits = *limits;
     c->node_id = node_id;
     c->kinds = &group_types;
@@ -217,8 +215,8 @@ static void reserve_apply_results(struct coordinator *c, size_t bytes)
         return;
     }
     free(c->apply_results);
-    c->apply_results = malloc(cap * sizeof *c->apply_results); /* most of it is never touched */
-    ensure(c->apply_results != NULL);
+    c->apply_results =
+        memory_alloc(cap * sizeof *c->apply_results); /* most of it is never touched */
     c->apply_results_cap = cap;
 }
 

@@ -3,9 +3,8 @@
  * waits for the next one from that node. */
 #include "server/core/nodes.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/state/records/record.h"
 
@@ -105,8 +104,7 @@ static struct announced *find(struct coordinator *c, uint64_t node_id)
 static struct announced *add(struct coordinator *c, uint64_t node_id)
 {
     struct registrations *registrations = c->announced;
-    struct announced *node = calloc(1, sizeof *node);
-    ensure(node != NULL);
+    struct announced *node = memory_new(sizeof *node);
     node->id = node_id;
     struct announced **link = &registrations->first;
     while (node_id != c->node_id && *link != NULL) {
@@ -195,8 +193,7 @@ int32_t nodes_first_level(const struct coordinator *c)
 
 void nodes_init(struct coordinator *c)
 {
-    c->announced = calloc(1, sizeof *c->announced);
-    ensure(c->announced != NULL);
+    c->announced = memory_new(sizeof *c->announced);
     deadline_init(&c->announced->retry, retry);
 }
 

@@ -1,9 +1,7 @@
 #include "server/driver/compute.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/group/consumer/subscription/topic_names.h"
 #include "server/core/group/consumer/target/job.h"
 #include "server/driver/pattern.h"

@@ -1,8 +1,7 @@
 #include "server/driver/leader_call.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/containers/deadline.h"
 #include "server/core/state/group/group_policy.h"
@@ -65,8 +64,7 @@ static bool send_call(const struct driver *driver,
                       struct request *req)
 {
     static const struct raftlog_channel_events events = {on_received, on_closed};
-    struct call *call = malloc(sizeof *call);
-    ensure(call != NULL);
+    struct call *call = memory_alloc(sizeof *call);
     *call = (struct call){.req = req, .timer.data = call};
     if (driver->log != NULL && driver->leader_id != 0 && driver->leader_id != driver->node_id) {
         call->channel = raftlog_channel_dial(driver->log, driver->leader_id, &events, call);
@@ -138,8 +136,7 @@ static struct served_call *serve_policy(struct driver *driver,
                                         struct raftlog_channel *channel,
                                         struct span message)
 {
-    struct served_call *served = malloc(sizeof *served);
-    ensure(served != NULL);
+    struct served_call *served = memory_alloc(sizeof *served);
     *served = (struct served_call){.req = {.api_key = SHARD_REQUEST_GroupPolicy,
                                            .client_host = SPAN_LITERAL("-"),
                                            .arena = &served->arena,

@@ -3,9 +3,9 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/driver/pattern_syntax.h"
 #include "server/system/clock.h"
 
@@ -42,10 +42,8 @@ static void put_error(struct buf *error, const char *what, size_t at)
  * anywhere else. */
 static void *allocate(size_t size, void *ctx)
 {
-    void *memory = malloc(size);
-    ensure(memory != NULL);
     (void)ctx;
-    return memory;
+    return memory_alloc(size);
 }
 
 static void deallocate(void *memory, void *ctx)

@@ -2,10 +2,10 @@
 
 #include <netinet/in.h>
 #include <stdbool.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/key_hash.h"
 #include "server/system/ip_text.h"
 
@@ -73,8 +73,7 @@ static void grow(struct addresses *addresses)
 {
     struct addresses old = *addresses;
     addresses->cap = old.cap == 0 ? CAP_MIN : old.cap * 2;
-    addresses->entries = calloc(addresses->cap, sizeof *addresses->entries);
-    ensure(addresses->entries != NULL);
+    addresses->entries = memory_new_array(addresses->cap, sizeof *addresses->entries);
     for (size_t i = 0; i < old.cap; i++) {
         if (old.entries[i].count != 0) {
             *find(addresses, &old.entries[i].address) = old.entries[i];

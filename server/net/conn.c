@@ -1,9 +1,9 @@
 #include "server/net/conn.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/net/conn_input.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pending.h"
@@ -49,8 +49,7 @@ static void unlink_conn(struct conns *conns, struct conn *conn)
 
 struct conn *conn_open(struct conns *conns, const struct listener_conn *accepted)
 {
-    struct conn *conn = calloc(1, sizeof *conn);
-    ensure(conn != NULL);
+    struct conn *conn = memory_new(sizeof *conn);
     ensure(uv_tcp_init(conns->loop, &conn->socket.tcp) == 0);
     ensure(uv_tcp_open(&conn->socket.tcp, accepted->fd) == 0);
     conn->socket.tcp.data = conn;

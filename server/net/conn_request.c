@@ -1,9 +1,9 @@
 #include "server/net/conn_request.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/frame.h"
 #include "rpc/kafka/limits.h"
 #include "server/system/tasks/lazy_free.h"
@@ -33,8 +33,7 @@ void conn_request_pool_close(struct conn_request_pool *pool)
 
 static struct conn_request *new_request(deadline_fn *hold_over)
 {
-    struct conn_request *request = calloc(1, sizeof *request);
-    ensure(request != NULL);
+    struct conn_request *request = memory_new(sizeof *request);
     arena_init(&request->arena, RPC_REQUEST_ARENA_BYTES);
     deadline_init(&request->hold, hold_over);
     return request;

@@ -1,8 +1,6 @@
 #include "server/net/conn_tls.h"
 
-#include <stdlib.h>
-
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conn_queue.h"
 #include "server/net/conn_unauth.h"
@@ -15,8 +13,7 @@ static struct tls_listener *listener_of(const struct conn *conn)
 
 void conn_tls_open(struct conn *conn, void (*stepped)(void *conn))
 {
-    conn->tls = calloc(1, sizeof *conn->tls);
-    ensure(conn->tls != NULL);
+    conn->tls = memory_new(sizeof *conn->tls);
     conn->tls->stepped = stepped;
     outbox_init(&conn->tls->wire);
     conn->socket.room = TLS_READ_BYTES;

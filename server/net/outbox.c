@@ -1,9 +1,9 @@
 #include "server/net/outbox.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/system/tasks/lazy_free.h"
 
 void outbox_pool_init(struct outbox_pool *pool, uv_loop_t *loop)
@@ -35,8 +35,7 @@ struct outbuf *outbox_pool_acquire(struct outbox_pool *pool)
         pool->count--;
         return buffer;
     }
-    buffer = malloc(sizeof *buffer);
-    ensure(buffer != NULL);
+    buffer = memory_alloc(sizeof *buffer);
     buffer->bytes = BUF_EMPTY;
     return buffer;
 }

@@ -1,9 +1,8 @@
 #include "server/net/sources.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/network.h"
 #include "server/core/containers/key_hash.h"
 
@@ -29,8 +28,7 @@ static struct source_network *network_of(struct sources *sources, struct address
     struct source_network *network =
         table_find(&sources->networks, hash_of(&address), has_address, &address);
     if (network == NULL) {
-        network = malloc(sizeof *network);
-        ensure(network != NULL);
+        network = memory_alloc(sizeof *network);
         *network = (struct source_network){.address = address};
         TAILQ_INIT(&network->unauth);
         table_put(&sources->networks, hash_of(&address), network);
@@ -42,8 +40,7 @@ struct source *sources_add(struct sources *sources, struct address address)
 {
     struct source *source = sources_find(sources, &address);
     if (source == NULL) {
-        source = malloc(sizeof *source);
-        ensure(source != NULL);
+        source = memory_alloc(sizeof *source);
         *source = (struct source){.address = address, .network = network_of(sources, address)};
         address_format(&address, source->host);
         table_put(&sources->addresses, hash_of(&address), source);

@@ -1,9 +1,9 @@
 #include "server/workers/owners_response.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/request/access.h"
@@ -263,8 +263,7 @@ struct owners_response *owners_response_acquire(struct owners_responses *all,
     if (listing != NULL) {
         stop_sharing(listing);
     }
-    listing = malloc(sizeof *listing);
-    ensure(listing != NULL);
+    listing = memory_alloc(sizeof *listing);
     *listing = wanted;
     listing->users = 2; /* the caller and the task */
     listing->is_shared = true;

@@ -1,8 +1,7 @@
 #include "server/workers/watch_cache.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/reader.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/group/worker/shard_id.h"
@@ -238,8 +237,7 @@ struct watch_cache *watch_cache_acquire(struct watch_caches *all, struct span gr
 {
     struct watch_cache *cache = find(all, group);
     if (cache == NULL) {
-        cache = malloc(sizeof *cache + group.len);
-        ensure(cache != NULL);
+        cache = memory_alloc(sizeof *cache + group.len);
         *cache = (struct watch_cache){.all = all, .group = span_of(cache + 1, group.len)};
         memcpy(cache + 1, group.data, group.len);
         TAILQ_INIT(&cache->waiting);

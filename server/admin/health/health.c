@@ -1,10 +1,9 @@
 #include "server/admin/health/health.h"
 
-#include <stdlib.h>
 #include <sys/param.h>
 
+#include "rpc/base/memory.h"
 #include "server/admin/health/check.h"
-#include "server/core/containers/cow.h"
 #include "server/core/state/group/group_cutover.h"
 #include "server/core/state/group_routes.h"
 #include "server/server.h"

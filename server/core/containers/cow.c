@@ -1,8 +1,7 @@
 #include "server/core/containers/cow.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 static void push(struct cow_block_list *list, void *block)
 {
@@ -98,8 +97,7 @@ struct blob *blob_new(const struct cow *cow, struct span bytes)
         }
     }
     ensure(bytes.len <= UINT32_MAX);
-    struct blob *blob = malloc(sizeof *blob + bytes.len);
-    ensure(blob != NULL);
+    struct blob *blob = memory_alloc(sizeof *blob + bytes.len);
     blob->cow_epoch = cow->current;
     blob->len = (uint32_t)bytes.len;
     memcpy(blob->bytes, bytes.data, bytes.len);
@@ -111,50 +109,4 @@ void blob_drop(struct cow *cow, struct blob *blob)
     if (blob != NULL && (uintptr_t)blob - (uintptr_t)common >= sizeof common) {
         cow_drop(cow, blob, blob->cow_epoch);
     }
-}
-
-void *memory_new(size_t size)
-{
-    void *memory = calloc(1, size);
-    ensure(memory != NULL);
-    return memory;
-}
-
-void *memory_resize(void *memory, size_t size)
-{
-    ensure(size > 0);
-    memory = realloc(memory, size);
-    ensure(memory != NULL);
-    return memory;
-}
-
-void *memory_copy(const void *from, size_t size)
-{
-    if (size == 0) {
-        return NULL;
-    }
-    void *memory = malloc(size);
-    ensure(memory != NULL);
-    return memcpy(memory, from, size);
-}
-
-void *memory_grow(void *array, int32_t count, size_t size)
-{
-    enum { FEW = 16 };
-    bool is_few = count >= 2 && count < FEW;
-    bool is_full = is_few ? count % 2 == 0 : (count & (count - 1)) == 0;
-    size_t cap = count == 0 ? 1 : is_few ? (size_t)count + 2 : 2 * (size_t)count;
-    return is_full ? memory_resize(array, cap * size) : array;
-}
-
-void *memory_copy_array(const void *array, int32_t count, size_t size)
-{
-    if (count == 0) {
-        return NULL;
-    }
-    size_t cap = 1;
-    while (cap < (size_t)count) {
-        cap *= 2;
-    }
-    return memcpy(memory_new(cap * size), array, (size_t)count * size);
 }

@@ -1,5 +1,5 @@
 /* Copy on write, so that a snapshot can be encoded while the state changes: R17 (frozen snapshots).
- * Also immutable blobs and allocation helpers.
+ * Also immutable blobs.
  *
  * Each allocation records the *COW epoch* in which it was made, and cow_freeze() starts a new
  * epoch. Until all snapshot views are released, memory of an earlier epoch is frozen: a writer
@@ -70,30 +70,6 @@ static inline struct blob *blob_of(struct span span)
     return span_is_null(span)
                ? NULL
                : (struct blob *)(uintptr_t)(span.data - offsetof(struct blob, bytes));
-}
-
-/* ---- Allocation. These functions abort if memory is exhausted ---- */
-
-/* Reallocates an array of [count] entries of [size] bytes, if necessary, to fit one more. The
- * capacity is a function of the count, so the caller does not store it. */
-void *memory_grow(void *array, int32_t count, size_t size);
-/* Returns a copy that can be passed to memory_grow(); NULL if [count] is 0. */
-void *memory_copy_array(const void *array, int32_t count, size_t size);
-
-/* Returns zeroed memory. */
-void *memory_new(size_t size);
-void *memory_resize(void *memory, size_t size);
-void *memory_copy(const void *from, size_t size); /* NULL for size 0 */
-
-/* Copies [bytes] to [*at], advances it, and returns the copy. A null span stays null. */
-static inline struct span memory_put(uint8_t **at, struct span bytes)
-{
-    struct span copy = span_is_null(bytes) ? SPAN_NULL : span_of(*at, bytes.len);
-    if (bytes.len > 0) {
-        span_copy(*at, bytes);
-        *at += bytes.len;
-    }
-    return copy;
 }
 
 #endif

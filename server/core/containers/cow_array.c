@@ -1,6 +1,6 @@
 #include "server/core/containers/cow_array.h"
 
-#include <stdlib.h>
+#include "rpc/base/memory.h"
 
 /* Free slots form a linked list: each holds the previous free_head << 1 | 1. */
 struct cow_array_page {

@@ -1,8 +1,7 @@
 #include "server/core/containers/deadline.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 /* The sort key is stored in the heap to avoid cache misses. */
 struct deadline_entry {
@@ -76,8 +75,7 @@ static void sift_down(struct deadlines *deadlines, size_t at)
 static void grow(struct deadlines *deadlines)
 {
     size_t cap = deadlines->cap == 0 ? 64 : deadlines->cap + deadlines->cap / 2;
-    deadlines->heap = realloc(deadlines->heap, cap * sizeof *deadlines->heap);
-    ensure(deadlines->heap != NULL);
+    deadlines->heap = memory_resize(deadlines->heap, cap * sizeof *deadlines->heap);
     deadlines->cap = cap;
 }
 

@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 static int compare(const void *left, const void *right)
 {
@@ -36,8 +36,7 @@ static int32_t sort_dense(uint64_t *ids, int32_t count)
     if (words > (uint64_t)count) {
         return 0;
     }
-    uint64_t *bits = calloc(words, sizeof *bits);
-    ensure(bits != NULL);
+    uint64_t *bits = memory_new_array(words, sizeof *bits);
     for (int32_t i = 0; i < count; i++) {
         bits[(ids[i] - min) / 64] |= UINT64_C(1) << (ids[i] - min) % 64;
     }

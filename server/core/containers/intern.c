@@ -1,7 +1,6 @@
 #include "server/core/containers/intern.h"
 
-#include <stdlib.h>
-
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 
 enum { SLOTS = 2048, HASHED_BYTES = 128 };

@@ -1,6 +1,7 @@
 #include "server/core/containers/paged.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 static struct paged_page **slot_of(struct paged *paged, uint32_t number, int32_t length)
 {
@@ -28,7 +29,7 @@ struct paged_page *paged_copy_page(struct cow *cow,
     struct paged_page *old = *slot;
     uint32_t count = (uint32_t)(length - index + index % PAGED_ITEMS);
     count = count < PAGED_ITEMS ? count : PAGED_ITEMS;
-    struct paged_page *page = memory_resize(NULL, sizeof *page + count * kind.size);
+    struct paged_page *page = memory_alloc(sizeof *page + count * kind.size);
     *page = (struct paged_page){.cow_epoch = cow->current, .count = count};
     size_t filled = old == NULL ? 0 : old->count * kind.size;
     if (old != NULL) {

@@ -1,10 +1,10 @@
 #include "server/core/containers/sorted_array.h"
 
 #include <stdbool.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 void sorted_array_close(struct sorted_array *array)
 {
@@ -48,8 +48,7 @@ void sorted_array_put(struct sorted_array *array, uint64_t id, void *item)
     }
     if (array->used == array->cap) {
         array->cap = array->cap == 0 ? 16 : array->cap * 2;
-        array->entries = realloc(array->entries, array->cap * sizeof *array->entries);
-        ensure(array->entries != NULL);
+        array->entries = memory_resize(array->entries, array->cap * sizeof *array->entries);
     }
     memmove(&array->entries[at + 1], &array->entries[at],
             (array->used - at) * sizeof *array->entries);

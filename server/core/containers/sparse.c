@@ -1,9 +1,8 @@
 #include "server/core/containers/sparse.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 
 struct sparse_page {
     char *items;

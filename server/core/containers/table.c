@@ -1,9 +1,7 @@
 #include "server/core/containers/table.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 
 enum {
     CAP_MIN = 8,
@@ -87,7 +85,7 @@ static void clear_some(struct table *table, size_t slots)
     size_t cap = 2 * (size_t)table->cap;
     if (table->other == NULL) {
         table->other = memory_new(sizeof *table->other);
-        table->other->table.entries = memory_resize(NULL, cap * sizeof *table->entries);
+        table->other->table.entries = memory_alloc(cap * sizeof *table->entries);
     }
     struct table_rehash *next = table->other;
     slots = slots < cap - next->at ? slots : cap - next->at;

@@ -1,8 +1,6 @@
 #include "server/core/containers/token_buckets.h"
 
-#include <stdlib.h>
-
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 
 struct bucket {
     uint64_t key;

@@ -1,11 +1,9 @@
 #include "server/core/gateway/import_waits.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/buf.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
-#include "server/core/containers/cow.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/containers/sorted_array.h"
 #include "server/core/containers/table.h"

@@ -7,9 +7,7 @@
  * topics expire. */
 #include "server/core/offsets/expiry.h"
 
-#include <stdlib.h>
-
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/offsets/expiry_batch.h"
@@ -258,8 +256,7 @@ static void run_batch(void *ctx, struct deadline *deadline)
 
 void expiry_init(struct coordinator *c)
 {
-    c->expiry = calloc(1, sizeof *c->expiry);
-    ensure(c->expiry != NULL);
+    c->expiry = memory_new(sizeof *c->expiry);
     deadline_init(&c->expiry->due, run_batch);
     expiry_batch_init(&c->expiry->batch, &c->effects);
 }

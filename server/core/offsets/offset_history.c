@@ -1,8 +1,6 @@
 #include "server/core/offsets/offset_history.h"
 
-#include <stdlib.h>
-
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/limits.h"
 
 enum { MINUTE_MS = 60000, BLOCK_OFFSETS = 1024, BLOCKS = LIMIT_OFFSET_HISTORY / BLOCK_OFFSETS };
@@ -15,8 +13,7 @@ struct offset_history {
 
 struct offset_history *offset_history_new(void)
 {
-    struct offset_history *history = calloc(1, sizeof *history);
-    ensure(history != NULL);
+    struct offset_history *history = memory_new(sizeof *history);
     return history;
 }
 
@@ -41,8 +38,7 @@ void offset_history_add(struct offset_history *history, const struct overwrite *
     }
     struct offset_history_entry **block = &history->blocks[history->added / BLOCK_OFFSETS % BLOCKS];
     if (*block == NULL) {
-        *block = malloc(BLOCK_OFFSETS * sizeof **block);
-        ensure(*block != NULL);
+        *block = memory_alloc(BLOCK_OFFSETS * sizeof **block);
     }
     (*block)[history->added++ % BLOCK_OFFSETS] = (struct offset_history_entry){
         .group = overwrite->group->id,

@@ -2,10 +2,10 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/read_barrier.h"
@@ -26,8 +26,7 @@ bool audit_rejects_count(struct coordinator *c, struct request *req, int32_t cha
 
 struct audit *audit_new(struct coordinator *c, const struct request *req, void *response)
 {
-    struct audit *audit = calloc(1, sizeof *audit);
-    ensure(audit != NULL);
+    struct audit *audit = memory_new(sizeof *audit);
     audit->effects = &c->effects;
     audit->who = req->principal == NULL ? NULL : principal_hold(req->principal);
     buf_append(&audit->client_id, req->client_id.data, req->client_id.len);
@@ -53,8 +52,7 @@ static void add(struct audit *audit, int32_t item, enum record_type type, const 
 {
     if (audit->count == audit->cap) {
         audit->cap = audit->cap == 0 ? 8 : 2 * audit->cap;
-        audit->changes = realloc(audit->changes, sizeof *audit->changes * (size_t)audit->cap);
-        ensure(audit->changes != NULL);
+        audit->changes = memory_resize(audit->changes, sizeof *audit->changes * (size_t)audit->cap);
     }
     audit->changes[audit->count++] = (struct audit_change){.item = item};
     if (audit->records.len <= LIMIT_PROPOSAL_BYTES) { /* a longer proposal is rejected anyway */
@@ -75,8 +73,7 @@ void audit_add(struct audit *audit,
     ensure(vsnprintf(line, sizeof line, format, args) >= 0);
     va_end(args);
     add(audit, item, type, record);
-    audit->changes[audit->count - 1].line = strdup(line);
-    ensure(audit->changes[audit->count - 1].line != NULL);
+    audit->changes[audit->count - 1].line = memory_strdup(line);
 }
 
 static enum audit_kind kind_of(struct span action)

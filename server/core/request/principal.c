@@ -1,15 +1,13 @@
 #include "server/core/request/principal.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/buf.h"
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 struct principal *principal_new(struct span name, const uint8_t address[PRINCIPAL_ADDRESS_BYTES])
 {
-    struct principal *principal = calloc(1, sizeof *principal + name.len);
-    ensure(principal != NULL);
+    struct principal *principal = memory_new(sizeof *principal + name.len);
     *principal = (struct principal){.name = span_of(principal + 1, name.len), .refs = 1};
     if (name.len > 0) {
         memcpy(principal + 1, name.data, name.len);

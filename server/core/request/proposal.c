@@ -1,8 +1,7 @@
 #include "server/core/request/proposal.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/request/coordinator_private.h"
 
@@ -18,8 +17,7 @@ struct proposal *proposal_submit_span(struct coordinator *c,
 {
     ensure(c->role != ROLE_FOLLOWING);
     ensure(req == NULL || req->link == NULL);
-    struct proposal *proposal = calloc(1, sizeof *proposal);
-    ensure(proposal != NULL);
+    struct proposal *proposal = memory_new(sizeof *proposal);
     proposal->number = c->next_number++;
     proposal->req = req;
     proposal->done = done;

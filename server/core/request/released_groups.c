@@ -1,8 +1,6 @@
 #include "server/core/request/released_groups.h"
 
-#include <stdlib.h>
-
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/key_hash.h"
 
 /* The latest release of a group. */

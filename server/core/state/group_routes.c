@@ -1,6 +1,7 @@
 #include "server/core/state/group_routes.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/limits.h"
 #include "server/core/state/kafka_cluster.h"

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/reader.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"

@@ -1,8 +1,7 @@
 /* Holds the parts of a split record, in log order, until the last one is applied: R8 (large
  * decisions). */
-#include <stdlib.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
@@ -18,8 +17,7 @@ uint64_t staged_hash(const struct staged *staged)
 
 void state_stage(struct state *state, uint64_t id, uint64_t group, struct span body)
 {
-    struct staged *staged = malloc(sizeof *staged + body.len);
-    ensure(staged != NULL);
+    struct staged *staged = memory_alloc(sizeof *staged + body.len);
     *staged = (struct staged){.id = id, .group = group, .len = body.len};
     memcpy(staged->body, body.data, body.len);
     staged->cow_epoch = state->cow.current;

@@ -2,9 +2,8 @@
  * state/apply/. */
 #include "server/core/state/state.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/limits.h"
 #include "server/core/containers/hash.h"

@@ -1,8 +1,6 @@
 #include "server/core/state/usage.h"
 
-#include <stdlib.h>
-
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/state_size.h"
 #include "server/core/state/topic/shard_names.h"

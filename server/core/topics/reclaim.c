@@ -1,9 +1,8 @@
 #include "server/core/topics/reclaim.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/group/runtime/member_principal.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/group/group_policy.h"

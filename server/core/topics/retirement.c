@@ -6,9 +6,7 @@
  * has rewound into it in the meantime: R5 (conditional decisions). */
 #include "server/core/topics/retirement.h"
 
-#include <stdlib.h>
-
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/group/runtime/member_principal.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/state/records/record.h"
@@ -175,8 +173,7 @@ static void run_batch(void *ctx, struct deadline *deadline)
 void retirement_init(struct coordinator *c)
 {
     static const struct shard_scan_ops ops = {has_sealed, lineage_can_retire, filter};
-    c->retirement = calloc(1, sizeof *c->retirement);
-    ensure(c->retirement != NULL);
+    c->retirement = memory_new(sizeof *c->retirement);
     c->retirement->scan.ops = &ops;
     deadline_init(&c->retirement->due, run_batch);
 }

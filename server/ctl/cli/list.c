@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/ctl/cli/table.h"
 #include "server/ctl/client/client.h"
 
@@ -38,8 +39,7 @@ static int compare(const void *a, const void *b)
 static struct named *sorted(const json_t *list, const char *name)
 {
     size_t count = json_array_size(list);
-    struct named *items = calloc(count + 1, sizeof *items);
-    ensure(items != NULL);
+    struct named *items = memory_new_array(count + 1, sizeof *items);
     for (size_t i = 0; i < count; i++) {
         items[i].item = json_array_get(list, i);
         items[i].name = ctl_text(items[i].item, name);
@@ -75,8 +75,7 @@ enum ctl_status list_run(struct ctl *ctl,
                          const char *members)
 {
     json_t *response;
-    char *asked = strdup(path);
-    ensure(asked != NULL);
+    char *asked = memory_strdup(path);
     asked = add_parameter(asked, "prefix", ctl->prefix);
     asked = add_parameter(asked, "state", ctl->state);
     asked = add_parameter(asked, "type", ctl->type);

@@ -2,20 +2,20 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 enum { GENERATED_LETTERS = 26 }; /* of five bits each */
 
 char *password_generate(void)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyz234567";
-    unsigned char *password = calloc(GENERATED_LETTERS + 1, 1);
-    ensure(password != NULL && getrandom(password, GENERATED_LETTERS, 0) == GENERATED_LETTERS);
+    unsigned char *password = memory_new_array(GENERATED_LETTERS + 1, 1);
+    ensure(getrandom(password, GENERATED_LETTERS, 0) == GENERATED_LETTERS);
     for (size_t i = 0; i < GENERATED_LETTERS; i++) {
         password[i] = (unsigned char)letters[password[i] % (sizeof letters - 1)];
     }
@@ -25,8 +25,7 @@ char *password_generate(void)
 static char *ask(const char *question)
 {
     const char *typed = getpass(question);
-    char *copy = strdup(typed != NULL ? typed : "");
-    ensure(copy != NULL);
+    char *copy = memory_strdup(typed != NULL ? typed : "");
     return copy;
 }
 
@@ -55,8 +54,7 @@ static char *read_line(const char *path)
     size_t cap = 0;
     if (getline(&line, &cap, file) < 0) {
         free(line);
-        line = strdup("");
-        ensure(line != NULL);
+        line = memory_strdup("");
     }
     line[strcspn(line, "\r\n")] = '\0';
     if (path != NULL) {

@@ -2,20 +2,18 @@
 
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 static void put(struct table *table, const char *text, size_t len)
 {
     if (table->count == table->cap) {
         table->cap = table->cap == 0 ? 64 : 2 * table->cap;
-        table->cells = realloc(table->cells, table->cap * sizeof *table->cells);
-        ensure(table->cells != NULL);
+        table->cells = memory_resize(table->cells, table->cap * sizeof *table->cells);
     }
-    char *cell = malloc(len + 1);
-    ensure(cell != NULL);
+    char *cell = memory_alloc(len + 1);
     for (size_t i = 0; i < len; i++) {
         unsigned char ch = (unsigned char)text[i];
         cell[i] = ch < ' ' || ch == 0x7f ? '?' : (char)ch;

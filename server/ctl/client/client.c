@@ -2,13 +2,13 @@
 
 #include <curl/curl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/build.h"
 #include "server/ctl/client/addresses.h"
 #include "server/ctl/client/credentials.h"
@@ -66,8 +66,7 @@ static size_t on_data(char *data, size_t size, size_t count, void *ctx)
 
 struct client *client_new(const char *nodes, int64_t timeout_s, const char **problem)
 {
-    struct client *client = calloc(1, sizeof *client);
-    ensure(client != NULL);
+    struct client *client = memory_new(sizeof *client);
     client->timeout_ms = timeout_s * 1000;
     *problem = nodes_parse(&client->nodes, nodes, CLIENT_PORT);
     if (*problem != NULL) {
@@ -631,8 +630,7 @@ char *client_path(const char *before, const char *segment, const char *after)
     size_t len = strlen(before);
     size_t size = len + 3 * strlen(segment) + strlen(after) + 1;
     bool is_dots = strcmp(segment, ".") == 0 || strcmp(segment, "..") == 0;
-    char *path = malloc(size);
-    ensure(path != NULL);
+    char *path = memory_alloc(size);
     memcpy(path, before, len);
     for (const char *ch = segment; *ch != '\0'; ch++) {
         bool is_plain = (*ch >= 'a' && *ch <= 'z') || (*ch >= 'A' && *ch <= 'Z') ||

@@ -3,14 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 static struct group_row *add(struct group_rows *rows)
 {
     if (rows->count == rows->cap) {
         rows->cap = rows->cap == 0 ? 64 : 2 * rows->cap;
-        rows->rows = realloc(rows->rows, rows->cap * sizeof *rows->rows);
-        ensure(rows->rows != NULL);
+        rows->rows = memory_resize(rows->rows, rows->cap * sizeof *rows->rows);
     }
     struct group_row *row = &rows->rows[rows->count++];
     *row = (struct group_row){0};

@@ -1,13 +1,13 @@
 #include "server/ctl/work/command.h"
 
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/ctl/work/lines.h"
 #include "server/system/clock.h"
 
@@ -187,8 +187,7 @@ static char **shim_argv(char **argv)
     while (argv[count] != NULL) {
         count++;
     }
-    char **out = calloc(count + 2, sizeof *out);
-    ensure(out != NULL);
+    char **out = memory_new_array(count + 2, sizeof *out);
     static char name[] = SHIM_NAME;
     out[0] = name;
     memcpy(out + 1, argv, (count + 1) * sizeof *out);
@@ -256,8 +255,7 @@ struct command *command_start(uv_loop_t *loop,
                               const struct shim_deadlines *deadlines,
                               int *error)
 {
-    struct command *command = calloc(1, sizeof *command);
-    ensure(command != NULL);
+    struct command *command = memory_new(sizeof *command);
     command->spec = *spec;
     command->status = SIGKILL;
     command->shim.data = command;

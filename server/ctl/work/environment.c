@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/ctl/client/credentials.h"
 #include "server/ctl/work/cron_job.h"
 #include "server/ctl/work/options.h"
@@ -34,8 +35,7 @@ static bool is_own(const char *entry)
 static char *entry(const char *name, const char *value)
 {
     size_t size = strlen(name) + strlen(value) + 2;
-    char *text = malloc(size);
-    ensure(text != NULL);
+    char *text = memory_alloc(size);
     snprintf(text, size, "%s=%s", name, value);
     return text;
 }
@@ -50,8 +50,7 @@ static char *number_entry(const char *name, int64_t value)
 /* Cuts the value at a zero byte, since an environment variable cannot hold one. */
 static char *span_entry(const char *name, struct span value)
 {
-    char *text = malloc(value.len + 1);
-    ensure(text != NULL);
+    char *text = memory_alloc(value.len + 1);
     memcpy(text, value.len == 0 ? (const uint8_t *)"" : value.data, value.len);
     text[value.len] = '\0';
     char *out = entry(name, text);
@@ -67,8 +66,7 @@ void environment_capture(void)
     while (environ[count] != NULL) {
         count++;
     }
-    inherited = calloc(count + 1, sizeof(char *));
-    ensure(inherited != NULL);
+    inherited = memory_new_array(count + 1, sizeof(char *));
     for (size_t i = 0; i < count; i++) {
         if (!is_own(environ[i]) && !credentials_has_entry(environ[i])) {
             inherited[inherited_count++] = environ[i];
@@ -81,8 +79,7 @@ void environment_init(struct environment *environment,
                       const struct task *task)
 {
     size_t at = inherited_count;
-    environment->entries = calloc(at + ENVIRONMENT_OWN + 1, sizeof(char *));
-    ensure(environment->entries != NULL);
+    environment->entries = memory_new_array(at + ENVIRONMENT_OWN + 1, sizeof(char *));
     memcpy(environment->entries, inherited, at * sizeof(char *));
     char **own = environment->own;
     const char *slash = strchr(task->shard, '/');

@@ -1,12 +1,12 @@
 #include "server/ctl/work/task.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/wait.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/ctl/work/cron_job.h"
 #include "server/ctl/work/environment.h"
 #include "server/ctl/work/lines.h"
@@ -27,16 +27,14 @@ static struct log_rate warning_rate;
 
 struct task *task_new(struct worker *worker, const char *shard, int64_t owner_epoch)
 {
-    struct task *task = malloc(sizeof *task);
-    ensure(task != NULL);
+    struct task *task = memory_alloc(sizeof *task);
     *task = (struct task){
         .worker = worker,
-        .shard = strdup(shard),
+        .shard = memory_strdup(shard),
         .owner_epoch = owner_epoch,
         .load = -1,
         .restarts = {.first_ms = RESTART_FIRST_MS, .max_ms = worker->options.restart_pause_max_ms},
     };
-    ensure(task->shard != NULL);
     return task;
 }
 

@@ -2,11 +2,11 @@
 
 #include <curl/curl.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/build.h"
 #include "server/ctl/client/addresses.h"
 #include "server/ctl/client/credentials.h"
@@ -192,8 +192,8 @@ static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, v
         return 0;
     }
     if (poll == NULL) {
-        poll = malloc(sizeof *poll);
-        ensure(poll != NULL && uv_poll_init(transport->timer.loop, poll, socket) == 0);
+        poll = memory_alloc(sizeof *poll);
+        ensure(uv_poll_init(transport->timer.loop, poll, socket) == 0);
         poll->data = transport;
         curl_multi_assign(transport->multi, socket, poll);
         fcntl(socket, F_SETFD, FD_CLOEXEC); /* a command must not keep the connection open */
@@ -215,8 +215,8 @@ static int set_timer(CURLM *multi, long ms, void *ctx)
 
 struct transport *transport_new(uv_loop_t *loop, const struct nodes *nodes, int64_t timeout_ms)
 {
-    struct transport *transport = malloc(sizeof *transport);
-    ensure(transport != NULL && curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
+    struct transport *transport = memory_alloc(sizeof *transport);
+    ensure(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
     *transport = (struct transport){
         .timer.data = transport,
         .multi = curl_multi_init(),

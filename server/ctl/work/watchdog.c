@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/ctl/work/transport.h"
 #include "server/system/clock.h"
 #include "server/system/log/log.h"
@@ -53,8 +54,8 @@ static char **environment_with(const char *member)
     while (environ[count] != NULL) {
         count++;
     }
-    char **env = calloc(count + 2, sizeof *env);
-    ensure(env != NULL && asprintf(&env[0], WATCHDOG_PATH_VARIABLE "=%s", member) > 0);
+    char **env = memory_new_array(count + 2, sizeof *env);
+    ensure(asprintf(&env[0], WATCHDOG_PATH_VARIABLE "=%s", member) > 0);
     memcpy(env + 1, environ, count * sizeof *env);
     return env;
 }
@@ -86,8 +87,7 @@ int64_t watchdog_tick(struct watchdog *watchdog,
         .stdio = stdio,
     };
     watchdog->start_at_ms = now_ms + RESTART_MS;
-    watchdog->process = malloc(sizeof *watchdog->process);
-    ensure(watchdog->process != NULL);
+    watchdog->process = memory_alloc(sizeof *watchdog->process);
     watchdog->process->data = watchdog;
     int error = uv_spawn(loop, watchdog->process, &how);
     free(how.env[0]);

@@ -1,10 +1,10 @@
 /* Events only add a connection to the ready queue. All work runs from that queue. */
 #include <errno.h>
 #include <netinet/tcp.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/frame.h"
 #include "server/gateway/client/broker_conn_state.h"
 #include "server/system/tasks/lazy_free.h"
@@ -128,8 +128,8 @@ static void dial(struct broker_conn *conn)
         skip_address(conn, errno);
         return;
     }
-    conn->poll = malloc(sizeof *conn->poll);
-    ensure(conn->poll != NULL && uv_poll_init(conn->conns->loop, conn->poll, conn->socket) == 0);
+    conn->poll = memory_alloc(sizeof *conn->poll);
+    ensure(uv_poll_init(conn->conns->loop, conn->poll, conn->socket) == 0);
     conn->poll->data = conn;
     setsockopt(conn->socket, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     if (connect(conn->socket, &address->any,
@@ -238,8 +238,8 @@ void broker_conn_send_frame(struct broker_conn *conn,
                             struct buf *frame,
                             struct broker_conn_response response)
 {
-    struct broker_conn_request *request = malloc(sizeof *request);
-    ensure(request != NULL && frame->len >= FRAME_PREFIX_BYTES);
+    struct broker_conn_request *request = memory_alloc(sizeof *request);
+    ensure(frame->len >= FRAME_PREFIX_BYTES);
     *request = (struct broker_conn_request){.frame = *frame, .response = response};
     *frame = BUF_EMPTY;
     TAILQ_INSERT_TAIL(&conn->requests, request, entry);
@@ -286,8 +286,7 @@ struct broker_conn *broker_conn_new(struct broker_conns *conns,
                                     const struct broker_conn_callbacks *callbacks,
                                     void *ctx)
 {
-    struct broker_conn *conn = malloc(sizeof *conn);
-    ensure(conn != NULL);
+    struct broker_conn *conn = memory_alloc(sizeof *conn);
     *conn = (struct broker_conn){
         .conns = conns, .broker = *broker, .callbacks = callbacks, .ctx = ctx, .socket = -1};
     TAILQ_INIT(&conn->requests);

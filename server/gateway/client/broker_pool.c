@@ -1,8 +1,6 @@
 #include "server/gateway/client/broker_pool.h"
 
-#include <stdlib.h>
-
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 static const struct broker_session_callbacks session_callbacks;
 
@@ -201,8 +199,7 @@ struct broker_pool *broker_pool_new(struct broker_conns *conns,
                                     int32_t id,
                                     const struct endpoint *at)
 {
-    struct broker_pool *pool = malloc(sizeof *pool);
-    ensure(pool != NULL);
+    struct broker_pool *pool = memory_alloc(sizeof *pool);
     *pool = (struct broker_pool){.conns = conns, .id = id, .at = *at, .status.is_reachable = true};
     pool->last_response_ms = pool->status.since_ms = clock_ms(pool);
     TAILQ_INIT(&pool->waiting);

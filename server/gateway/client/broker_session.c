@@ -1,9 +1,8 @@
 #include "server/gateway/client/broker_session.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/gateway/client/sasl_client.h"
 #include "server/kafka/api_versions.h"
@@ -193,8 +192,7 @@ struct broker_session *broker_session_new(struct broker_conns *conns,
 {
     static const struct broker_conn_callbacks conn_callbacks = {.responded = on_responded,
                                                                 .failed = on_failed};
-    struct broker_session *session = malloc(sizeof *session);
-    ensure(session != NULL);
+    struct broker_session *session = memory_alloc(sizeof *session);
     *session = (struct broker_session){
         .conns = conns, .callbacks = callbacks, .ctx = ctx, .stale_ms = INT64_MAX};
     session->conn = broker_conn_new(conns, broker, &conn_callbacks, session);

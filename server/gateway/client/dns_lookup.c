@@ -3,9 +3,9 @@
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/system/tasks/thread_pool.h"
 
 enum { CLOSE_POLL_MS = 10 };
@@ -94,8 +94,7 @@ static struct dns_lookup_name *find(struct dns_resolver *resolver, const char *h
 
 static struct dns_lookup_name *start_query(struct dns_resolver *resolver, const char *host)
 {
-    struct dns_lookup_name *name = malloc(sizeof *name);
-    ensure(name != NULL);
+    struct dns_lookup_name *name = memory_alloc(sizeof *name);
     *name = (struct dns_lookup_name){
         .job = {.run = resolve, .done = notify_waiters, .is_continuation = true},
         .resolver = resolver,
@@ -138,8 +137,8 @@ void dns_lookup_cancel(struct dns_lookup *lookup)
 
 struct dns_resolver *dns_resolver_new(uv_loop_t *loop)
 {
-    struct dns_resolver *resolver = malloc(sizeof *resolver);
-    ensure(resolver != NULL && uv_timer_init(loop, &resolver->close_timer) == 0);
+    struct dns_resolver *resolver = memory_alloc(sizeof *resolver);
+    ensure(uv_timer_init(loop, &resolver->close_timer) == 0);
     resolver->close_timer.data = resolver;
     thread_pool_init(&resolver->threads, loop, DNS_LOOKUP_THREADS);
     LIST_INIT(&resolver->names);

@@ -1,6 +1,6 @@
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/gateway/client/kafka_client_state.h"
 
 /* ---- The brokers ---- */
@@ -22,8 +22,7 @@ static size_t slot_of(const struct kafka_client_pools *list, int32_t id)
 
 static void insert(struct kafka_client_pools *list, size_t slot, struct broker_pool *pool)
 {
-    list->at = realloc(list->at, (list->count + 1) * sizeof(struct broker_pool *));
-    ensure(list->at != NULL);
+    list->at = memory_resize(list->at, (list->count + 1) * sizeof(struct broker_pool *));
     memmove(&list->at[slot + 1], &list->at[slot],
             (list->count++ - slot) * sizeof(struct broker_pool *));
     list->at[slot] = pool;
@@ -157,8 +156,8 @@ static void maintain(uv_timer_t *timer)
 struct kafka_client *kafka_client_new(struct server *server)
 {
     const struct config_gateway *config = &server->config->gateway;
-    struct kafka_client *kafka = calloc(1, sizeof *kafka);
-    ensure(kafka != NULL && config->servers_count > 0);
+    struct kafka_client *kafka = memory_new(sizeof *kafka);
+    ensure(config->servers_count > 0);
     kafka->scheduler = &server->dispatch.scheduler;
     broker_conn_init_all(&kafka->conns, &server->loop,
                          &server->tls.listener[CONFIG_LISTENER_KAFKA]);

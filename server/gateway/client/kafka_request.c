@@ -6,9 +6,9 @@
 #include "server/gateway/client/kafka_request.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/key_hash.h"
 #include "server/gateway/client/kafka_client_state.h"
@@ -370,8 +370,7 @@ struct kafka_request *kafka_request_new(struct kafka_client *kafka, enum api_key
 {
     const struct api *api = api_find((int)key);
     struct broker_conns *conns = &kafka->conns;
-    struct pending_request *r = malloc(sizeof *r);
-    ensure(r != NULL);
+    struct pending_request *r = memory_alloc(sizeof *r);
     *r = (struct pending_request){.req = {.min_version = api->min_version,
                                           .max_version = api->max_version,
                                           .timeout_ms = conns->config->gateway_request_ms,

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/gateway/client/limits.h"
 #include "server/gateway/client/scram_client.h"
 #include "server/system/entropy.h"
@@ -140,17 +140,15 @@ struct sasl_client *sasl_client_new(const struct config *config,
                                                     struct span text),
                                     void *ctx)
 {
-    struct sasl_client *sasl = malloc(sizeof *sasl);
+    struct sasl_client *sasl = memory_alloc(sizeof *sasl);
     uint8_t random[24];
-    ensure(sasl != NULL);
     *sasl = (struct sasl_client){.job = {.run = run, .done = done, .is_continuation = true},
                                  .threads = threads,
                                  .stepped = stepped,
                                  .ctx = ctx,
                                  .mechanism = config->gateway.mechanism,
-                                 .name = strdup(config->gateway_sasl_username),
-                                 .path = strdup(config->gateway_sasl_token_file)};
-    ensure(sasl->name != NULL && sasl->path != NULL);
+                                 .name = memory_strdup(config->gateway_sasl_username),
+                                 .path = memory_strdup(config->gateway_sasl_token_file)};
     append(&sasl->secret, span_from_cstr(config->gateway_sasl_password));
     entropy_fill(random, sizeof random);
     scram_client_init(&sasl->scram,

@@ -1,7 +1,6 @@
 #include "server/gateway/listener/intercept.h"
 
-#include <stdlib.h>
-
+#include "rpc/base/memory.h"
 #include "rpc/kafka/limits.h"
 #include "server/core/topics/shard_requests.h"
 #include "server/driver/leader_call.h"
@@ -293,8 +292,7 @@ struct intercept *intercept_begin(struct frontend *frontend,
                                   void *ctx)
 {
     const struct config *config = frontend->server->config;
-    struct intercept *c = malloc(sizeof *c);
-    ensure(c != NULL);
+    struct intercept *c = memory_alloc(sizeof *c);
     *c = (struct intercept){
         .frontend = frontend,
         .client = *client,

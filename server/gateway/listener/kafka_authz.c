@@ -1,7 +1,6 @@
 #include "server/gateway/listener/kafka_authz.h"
 
-#include <stdlib.h>
-
+#include "rpc/base/memory.h"
 #include "rpc/base/utf8.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
@@ -193,8 +192,7 @@ static struct entry *add(struct kafka_authz *authz, enum acl_probe_kind kind, st
         authz->is_full = true;
         return NULL;
     }
-    struct entry *entry = calloc(1, sizeof *entry + name.len);
-    ensure(entry != NULL);
+    struct entry *entry = memory_new(sizeof *entry + name.len);
     *entry = (struct entry){.kind = kind, .name = span_of(entry + 1, name.len), .allowed = UNKNOWN};
     memcpy(entry + 1, name.data, name.len);
     table_put(&authz->entries, key_hash(name), entry);
@@ -347,8 +345,7 @@ static void on_send_due(void *ctx, struct deadline *deadline)
 
 static struct kafka_authz *create(struct frontend *frontend, struct conn *conn)
 {
-    struct kafka_authz *authz = malloc(sizeof *authz);
-    ensure(authz != NULL);
+    struct kafka_authz *authz = memory_alloc(sizeof *authz);
     *authz = (struct kafka_authz){.delegate = {decide, 1},
                                   .frontend = frontend,
                                   .conn = conn,

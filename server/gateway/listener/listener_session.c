@@ -1,7 +1,6 @@
 #include "server/gateway/listener/listener_session.h"
 
-#include <stdlib.h>
-
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/gateway/listener/intercept.h"
 #include "server/gateway/listener/kafka_authz.h"
@@ -40,8 +39,7 @@ static void close_session(struct conn_session *base)
 static struct listener_session *session_of(struct frontend *frontend, struct conn *conn)
 {
     if (conn->gateway == NULL) {
-        struct listener_session *session = malloc(sizeof *session);
-        ensure(session != NULL);
+        struct listener_session *session = memory_alloc(sizeof *session);
         *session =
             (struct listener_session){.base = {close_session},
                                       .frontend = frontend,

@@ -1,8 +1,6 @@
 #include "server/gateway/listener/sasl_relay.h"
 
-#include <stdlib.h>
-
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/auth/limits.h"
 #include "server/auth/sasl_session.h"
@@ -108,8 +106,7 @@ static void on_client_message(void *ctx, struct sasl_session *session, struct sp
         send_message(login);
         return;
     }
-    login = session->relayed = malloc(sizeof *login);
-    ensure(login != NULL);
+    login = session->relayed = memory_alloc(sizeof *login);
     *login = (struct sasl_relay){.session = session,
                                  .upstream = listener_session_renew_upstream(ctx, session->conn),
                                  .message = message};

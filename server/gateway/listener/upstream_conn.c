@@ -1,7 +1,6 @@
 #include "server/gateway/listener/upstream_conn.h"
 
-#include <stdlib.h>
-
+#include "rpc/base/memory.h"
 #include "rpc/kafka/frame.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conns_reaper.h"
@@ -209,8 +208,7 @@ void upstream_conn_close_all(struct upstream_conns *all)
 
 struct upstream_conn *upstream_conn_new(struct upstream_conns *all, struct conn *conn)
 {
-    struct upstream_conn *upstream = malloc(sizeof *upstream);
-    ensure(upstream != NULL);
+    struct upstream_conn *upstream = memory_alloc(sizeof *upstream);
     *upstream = (struct upstream_conn){.all = all, .conn = conn};
     deadline_init(&upstream->deadline, on_deadline);
     return upstream;

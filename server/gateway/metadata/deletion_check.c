@@ -1,11 +1,8 @@
 #include "server/gateway/metadata/deletion_check.h"
 
-#include <stdlib.h>
-
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
-#include "server/core/containers/cow.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/gateway/metadata/limits.h"

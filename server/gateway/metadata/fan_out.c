@@ -1,8 +1,6 @@
 #include "server/gateway/metadata/fan_out.h"
 
-#include <stdlib.h>
-
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 
 void fan_out_stop(struct fan_out *fan_out)
 {

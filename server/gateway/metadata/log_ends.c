@@ -1,10 +1,8 @@
 /* Each round scans all committed offsets for their topics, then queries Kafka in batches. */
 #include "server/gateway/metadata/log_ends.h"
 
-#include <stdlib.h>
-
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
-#include "server/core/containers/cow.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/containers/table.h"
 #include "server/core/state/state.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/coordinator.h"
 #include "server/driver/leader_call.h"
 #include "server/gateway/metadata/limits.h"

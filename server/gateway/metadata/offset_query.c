@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
-#include "server/core/containers/cow.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/containers/table.h"
 #include "server/core/state/kafka_cluster.h"

@@ -1,8 +1,6 @@
 #include "server/gateway/metadata/reachability.h"
 
-#include <stdlib.h>
-
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/state.h"
 #include "server/gateway/metadata/limits.h"

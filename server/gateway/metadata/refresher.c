@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
-#include "server/core/containers/cow.h"
 #include "server/kafka/api_versions.h"
 #include "server/system/clock.h"
 

@@ -1,9 +1,8 @@
 #include "server/gateway/offsets/group_sync.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/key_hash.h"
 #include "server/gateway/offsets/offset_sync_state.h"
 

@@ -3,12 +3,12 @@
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 
 void offset_batch_init(struct offset_batch *batch)
 {
     *batch = (struct offset_batch){0};
-    batch->items = memory_resize(NULL, OFFSET_SYNC_BATCH_OFFSETS * sizeof *batch->items);
+    batch->items = memory_alloc(OFFSET_SYNC_BATCH_OFFSETS * sizeof *batch->items);
     arena_init(&batch->arena, SIZE_MAX);
 }
 

@@ -1,9 +1,7 @@
 #include "server/gateway/offsets/offset_sync.h"
 
-#include <stdlib.h>
-
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
-#include "server/core/containers/cow.h"
 #include "server/core/coordinator.h"
 #include "server/gateway/offsets/ledger.h"
 #include "server/gateway/offsets/offset_sync_state.h"

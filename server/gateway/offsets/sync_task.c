@@ -1,10 +1,8 @@
 #include "server/gateway/offsets/sync_task.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
-#include "server/core/containers/cow.h"
 #include "server/core/group/admin/linearizable_read.h"
 #include "server/gateway/offsets/offset_sync_state.h"
 #include "server/system/clock.h"
@@ -100,7 +98,7 @@ struct sync_task *sync_task_new(struct offset_sync *sync,
     *task = (struct sync_task){.sync = sync, .group_sync = group_sync, .run = run};
     task->req.client_id = SPAN_LITERAL("gateway");
     task->req.client_host = SPAN_EMPTY;
-    task->stack = memory_resize(NULL, STACK_BYTES);
+    task->stack = memory_alloc(STACK_BYTES);
     arena_init(&task->arena, SIZE_MAX);
     arena_init(&task->call_arena, SIZE_MAX);
     coroutine_init(&task->coroutine, begin, task, task->stack, STACK_BYTES);

@@ -1,10 +1,10 @@
 #include "server/gateway/proxy/broker_listener.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/gateway/proxy/downstream.h"
 #include "server/net/listen_socket.h"
 
@@ -76,8 +76,7 @@ static struct broker_listener_port *open_port(struct broker_listener *endpoint,
         }
         return NULL;
     }
-    struct broker_listener_port *port = malloc(sizeof *port);
-    ensure(port != NULL);
+    struct broker_listener_port *port = memory_alloc(sizeof *port);
     *port = (struct broker_listener_port){
         .fd = fd, .endpoint = endpoint, .listener = address->listener};
     ensure(uv_poll_init(&server->loop, &port->poll, fd) == 0);
@@ -128,8 +127,7 @@ void broker_listener_close_ports(struct broker_listener *endpoint)
 struct broker_listener *broker_listener_new(struct proxy *proxy,
                                             const struct broker_map_broker *broker)
 {
-    struct broker_listener *endpoint = calloc(1, sizeof *endpoint);
-    ensure(endpoint != NULL);
+    struct broker_listener *endpoint = memory_new(sizeof *endpoint);
     endpoint->proxy = proxy;
     endpoint->broker_id = broker->id;
     endpoint->slot = broker->slot;

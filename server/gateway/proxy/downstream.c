@@ -1,10 +1,10 @@
 #include "server/gateway/proxy/downstream.h"
 
 #include <openssl/ssl.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/network.h"
 #include "server/core/limits.h"
 #include "server/gateway/proxy/downstream_intercept.h"
@@ -342,8 +342,7 @@ void downstream_accept(struct broker_listener *endpoint,
         close(fd);
         return;
     }
-    struct downstream *downstream = malloc(sizeof *downstream);
-    ensure(downstream != NULL);
+    struct downstream *downstream = memory_alloc(sizeof *downstream);
     *downstream = (struct downstream){
         .endpoint = endpoint, .listener = listener, .address = address, .fd = fd};
     LIST_INSERT_HEAD(&endpoint->downstreams, downstream, in_endpoint);

@@ -1,8 +1,6 @@
 #include "server/gateway/proxy/mailbox.h"
 
-#include <stdlib.h>
-
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/gateway/proxy/limits.h"
 
 static bool read_one(void *ctx)
@@ -42,8 +40,7 @@ void mailbox_close(struct mailbox *box)
 
 void mailbox_post(struct mailbox *box, struct message message)
 {
-    struct message *posted = malloc(sizeof *posted);
-    ensure(posted != NULL);
+    struct message *posted = memory_alloc(sizeof *posted);
     *posted = message;
     pthread_mutex_lock(&box->lock);
     STAILQ_INSERT_TAIL(&box->messages, posted, link);

@@ -1,9 +1,8 @@
 #include "server/gateway/proxy/proxy.h"
 
 #include <sched.h>
-#include <stdlib.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/gateway/proxy/downstream.h"
 #include "server/system/tasks/lazy_free.h"
 
@@ -127,8 +126,7 @@ struct proxy *proxy_new(struct server *server,
         "raise the open file limit (LimitNOFILE= in a systemd unit, ulimit -Hn in a shell) or "
         "lower max.connections";
     const struct config *config = server->config;
-    struct proxy *proxy = calloc(1, sizeof *proxy);
-    ensure(proxy != NULL);
+    struct proxy *proxy = memory_new(sizeof *proxy);
     proxy->server = server;
     proxy->owner = *owner;
     proxy->pool.count = thread_count(config);
@@ -149,8 +147,7 @@ struct proxy *proxy_new(struct server *server,
     TAILQ_INIT(&proxy->unauthenticated);
     alarm_init(&proxy->alarm, &server->loop, listen_all, proxy);
     mailbox_init(&proxy->pool.main, &server->loop, on_message, server);
-    proxy->threads = calloc(proxy->pool.count, sizeof(struct proxy_thread *));
-    ensure(proxy->threads != NULL);
+    proxy->threads = memory_new_array(proxy->pool.count, sizeof(struct proxy_thread *));
     for (size_t i = 0; i < proxy->pool.count; i++) {
         proxy->threads[i] = proxy_thread_new(&proxy->pool);
     }

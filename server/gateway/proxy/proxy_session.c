@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <openssl/ssl.h>
 #include <stdarg.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/gateway/proxy/proxy_thread.h"
 #include "server/gateway/proxy/request_path.h"
 #include "server/gateway/proxy/response_path.h"
@@ -358,8 +358,7 @@ static void open_session(struct proxy_session *session)
 struct proxy_session *proxy_session_new(struct proxy_thread *thread,
                                         const struct proxy_session_config *config)
 {
-    struct proxy_session *session = calloc(1, sizeof *session);
-    ensure(session != NULL);
+    struct proxy_session *session = memory_new(sizeof *session);
     session->config = *config;
     session->thread = thread;
     return session;

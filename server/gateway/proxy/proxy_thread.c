@@ -1,8 +1,7 @@
 #include "server/gateway/proxy/proxy_thread.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 static void on_message(void *ctx, struct message *message)
 {
@@ -32,8 +31,8 @@ static void *thread_main(void *ctx)
 
 struct proxy_thread *proxy_thread_new(struct proxy_threads *all)
 {
-    struct proxy_thread *thread = calloc(1, sizeof *thread);
-    ensure(thread != NULL && uv_loop_init(&thread->context.loop) == 0);
+    struct proxy_thread *thread = memory_new(sizeof *thread);
+    ensure(uv_loop_init(&thread->context.loop) == 0);
     thread->all = all;
     mailbox_init(&thread->mailbox, &thread->context.loop, on_message, thread);
     thread_pool_init(&thread->context.handshakes, &thread->context.loop, 1);

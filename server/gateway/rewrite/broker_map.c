@@ -1,10 +1,9 @@
 #include "server/gateway/rewrite/broker_map.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/node.h"
 
@@ -120,8 +119,7 @@ struct broker_map *broker_map_new(const struct config *config,
                                   const struct broker_map_node *nodes,
                                   size_t nodes_count)
 {
-    struct broker_map *broker_map = calloc(1, sizeof *broker_map);
-    ensure(broker_map != NULL);
+    struct broker_map *broker_map = memory_new(sizeof *broker_map);
     struct arena *arena = &broker_map->arena;
     arena_init(arena, SIZE_MAX);
     atomic_init(&broker_map->refs, 1);

@@ -4,6 +4,7 @@
 #include <sys/epoll.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/http/exchange.h"
 #include "server/http/port_env.h"
 #include "server/http/rate_limit.h"
@@ -85,8 +86,7 @@ void http_conn_run(struct http_conn *conn)
 
 static struct http_conn *new_conn(struct port *port, struct address address)
 {
-    struct http_conn *conn = malloc(sizeof *conn);
-    ensure(conn != NULL);
+    struct http_conn *conn = memory_alloc(sizeof *conn);
     *conn = (struct http_conn){.port = port, .is_new = true};
     conn->source = sources_add(&port->sources, address);
     conn->is_excess = conn->source->conns_count - conn->source->excess_count >

@@ -1,8 +1,7 @@
 #include "server/http/forward/forward.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/http/auth/authn.h"
 #include "server/http/conn/http_conn.h"
@@ -156,8 +155,7 @@ static struct upstream *connect_to_leader(struct port *port)
     if (port->upstream != NULL && port->upstream->node_id == driver->leader_id) {
         return port->upstream;
     }
-    struct upstream *upstream = malloc(sizeof *upstream);
-    ensure(upstream != NULL);
+    struct upstream *upstream = memory_alloc(sizeof *upstream);
     *upstream = (struct upstream){.port = port, .node_id = driver->leader_id};
     upstream->channel = raftlog_channel_dial(driver->log, driver->leader_id, &events, upstream);
     if (upstream->channel == NULL) {

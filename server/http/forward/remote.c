@@ -1,8 +1,6 @@
 #include "server/http/forward/remote.h"
 
-#include <stdlib.h>
-
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/driver/leader_call.h"
 #include "server/http/auth/authn.h"
 #include "server/http/conn/http_conn.h"
@@ -174,8 +172,7 @@ static void on_closed(void *ctx, bool was_connected)
 
 static void *on_accepted(void *targets, struct raftlog_channel *channel)
 {
-    struct downstream *downstream = malloc(sizeof *downstream);
-    ensure(downstream != NULL);
+    struct downstream *downstream = memory_alloc(sizeof *downstream);
     *downstream = (struct downstream){.targets = targets, .channel = channel};
     return downstream;
 }

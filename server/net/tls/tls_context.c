@@ -5,11 +5,11 @@
 #include <openssl/x509v3.h>
 #include <pthread.h>
 #include <stdarg.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/config/config.h"
 #include "server/core/request/principal.h"
 #include "server/net/tls/tls_mapping.h"
@@ -281,9 +281,8 @@ static bool set_client_auth(struct builder *m)
                            NULL);
     }
     char invalid[400];
-    struct user_mapping *user_mapping = calloc(1, sizeof *user_mapping);
-    ensure(user_mapping != NULL &&
-           SSL_CTX_set_ex_data(m->context, index_of_mapping(), user_mapping));
+    struct user_mapping *user_mapping = memory_new(sizeof *user_mapping);
+    ensure(SSL_CTX_set_ex_data(m->context, index_of_mapping(), user_mapping));
     user_mapping->is_optional =
         m->listener->has_sasl || m->listener->index == CONFIG_LISTENER_PEERS;
     user_mapping->rules =

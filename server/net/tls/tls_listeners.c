@@ -1,11 +1,10 @@
 #include "server/net/tls/tls_listeners.h"
 
 #include <openssl/ssl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/system/log/audit_log.h"
 
 #define LACKS_HOST                                                                              \
@@ -135,8 +134,7 @@ static void start_reload(struct tls_listener *listener)
     if (listener->context == NULL || listener->reload != NULL) {
         return;
     }
-    struct tls_reload *reload = listener->reload = malloc(sizeof *reload);
-    ensure(reload != NULL);
+    struct tls_reload *reload = listener->reload = memory_alloc(sizeof *reload);
     /* A continuation job does not wait behind a flood of new handshakes. */
     *reload =
         (struct tls_reload){.job = {.run = run_reload, .done = end_reload, .is_continuation = true},
@@ -148,8 +146,7 @@ static void start_reload(struct tls_listener *listener)
     for (size_t i = 0; i < config_rows_count; i++) {
         char **text = text_of(&reload->config, &config_rows[i]);
         if (text != NULL && *text != NULL) {
-            *text = strdup(*text);
-            ensure(*text != NULL);
+            *text = memory_strdup(*text);
         }
     }
     listener->must_load = false;

@@ -4,10 +4,10 @@
 #include <ctype.h>
 #include <pcre2.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 enum { NO_GROUP = -1, HEAP_KIB = 1024, NAME_BYTES = 64 };
 
@@ -166,9 +166,8 @@ static bool take_gap(struct span *text)
 
 struct tls_mapping *tls_mapping_new(struct span text, char *message, size_t message_len)
 {
-    struct tls_mapping *rules = calloc(1, sizeof *rules);
+    struct tls_mapping *rules = memory_new(sizeof *rules);
     int error;
-    ensure(rules != NULL);
     rules->everything = compile(SPAN_LITERAL(".*"), PCRE2_DOTALL, &error);
     rules->limits = pcre2_match_context_create(NULL);
     ensure(rules->everything != NULL && rules->limits != NULL);
@@ -178,8 +177,7 @@ struct tls_mapping *tls_mapping_new(struct span text, char *message, size_t mess
     struct rule **link = &rules->first;
     for (int number = 1; text.len > 0 || number == 1; number++, link = &(*link)->next) {
         char words[256];
-        *link = calloc(1, sizeof **link);
-        ensure(*link != NULL);
+        *link = memory_new(sizeof **link);
         const char *invalid = take_rule(*link, &text, words);
         if (invalid == NULL && !take_gap(&text)) {
             invalid = "only L, U or a comma may follow; use \\/ for a / within the rule";

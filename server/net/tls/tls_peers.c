@@ -2,9 +2,9 @@
 
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 /* A pre-shared key is bound to one digest, and so to the suites that use it. */
 #define KEYED_SUITES "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256"
@@ -95,8 +95,7 @@ static void *open_session(void *ctx, const char *host, const uint8_t *key)
     } else {
         SSL_set_accept_state(ssl);
     }
-    struct peer_session *peer = calloc(1, sizeof *peer);
-    ensure(peer != NULL);
+    struct peer_session *peer = memory_new(sizeof *peer);
     peer->session = tls_session_new(ssl, &peers->threads, report_step, peer);
     return peer;
 }

@@ -4,11 +4,11 @@
 #include <openssl/ssl.h>
 #include <openssl/types.h>
 #include <pthread.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/net/tls/tls_context.h"
 #include "server/net/tls/tls_record.h"
 
@@ -333,8 +333,7 @@ struct tls_session *tls_session_new(SSL *ssl,
                                     void (*stepped)(void *ctx),
                                     void *ctx)
 {
-    struct tls_session *session = malloc(sizeof *session);
-    ensure(session != NULL);
+    struct tls_session *session = memory_alloc(sizeof *session);
     *session = (struct tls_session){.job = {.run = run_step, .done = end_step},
                                     .threads = threads,
                                     .stepped = stepped,

@@ -6,11 +6,11 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/system/clock.h"
 
 /* Double buffering: each buffer retains at most this capacity. */
@@ -128,8 +128,7 @@ bool async_writer_can_open(const char *path)
     if (errno != ENOENT) {
         return false;
     }
-    char *copy = strdup(path);
-    ensure(copy != NULL);
+    char *copy = memory_strdup(path);
     bool can_create = access(dirname(copy), W_OK | X_OK) == 0;
     free(copy); /* this keeps errno */
     return can_create;
@@ -141,8 +140,7 @@ struct async_writer *async_writer_new(const char *path)
     if (fd < 0) {
         return NULL;
     }
-    struct async_writer *writer = malloc(sizeof *writer);
-    ensure(writer != NULL);
+    struct async_writer *writer = memory_alloc(sizeof *writer);
     *writer = (struct async_writer){.path = path,
                                     .fd = fd,
                                     .lock = PTHREAD_MUTEX_INITIALIZER,

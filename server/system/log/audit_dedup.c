@@ -1,8 +1,6 @@
 #include "server/system/log/audit_dedup.h"
 
-#include <stdlib.h>
-
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/network.h"
 #include "server/core/containers/key_hash.h"
 
@@ -77,8 +75,8 @@ static struct audit_dedup_entry *add(struct audit_dedup *dedup,
     brief.why.len = brief.why.len < AUDIT_NAME_BYTES ? brief.why.len : AUDIT_NAME_BYTES;
     struct span name = event->who == NULL ? SPAN_EMPTY : event->who->name;
     name.len = name.len < AUDIT_NAME_BYTES ? name.len : AUDIT_NAME_BYTES;
-    struct audit_dedup_entry *entry = malloc(sizeof *entry + name.len + audit_event_bytes(event));
-    ensure(entry != NULL);
+    struct audit_dedup_entry *entry =
+        memory_alloc(sizeof *entry + name.len + audit_event_bytes(event));
     *entry = (struct audit_dedup_entry){.hash = hash, .began_ms = now_ms};
     entry->event = audit_event_copy(event, entry->texts + name.len);
     if (event->who != NULL) {

@@ -1,10 +1,8 @@
 #include "server/system/tasks/fair_queue.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/network.h"
-#include "server/core/containers/cow.h"
 #include "server/core/containers/key_hash.h"
 
 struct fair_queue_flow {

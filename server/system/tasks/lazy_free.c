@@ -1,8 +1,7 @@
 #include "server/system/tasks/lazy_free.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 
 struct lazy_free {
     uv_work_t work;
@@ -25,8 +24,7 @@ static void after(uv_work_t *work, int status)
 
 static void start(uv_loop_t *loop, struct lazy_free what)
 {
-    struct lazy_free *lazy_free = malloc(sizeof *lazy_free);
-    ensure(lazy_free != NULL);
+    struct lazy_free *lazy_free = memory_alloc(sizeof *lazy_free);
     *lazy_free = what;
     lazy_free->work.data = lazy_free;
     ensure(uv_queue_work(loop, &lazy_free->work, run, after) == 0);

@@ -1,9 +1,9 @@
 #include "server/system/tasks/scheduler.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/deadline.h"
 #include "server/system/tasks/coroutine.h"
 
@@ -45,8 +45,8 @@ static void work(void *arg)
 static bool run_slice(struct scheduler *scheduler, struct task *task)
 {
     if (task->stack == NULL) {
-        task->stack = scheduler->spare_stack != NULL ? scheduler->spare_stack : malloc(STACK_BYTES);
-        ensure(task->stack != NULL);
+        task->stack =
+            scheduler->spare_stack != NULL ? scheduler->spare_stack : memory_alloc(STACK_BYTES);
         scheduler->spare_stack = NULL;
         coroutine_init(&task->coroutine, work, task, task->stack, STACK_BYTES);
     }
@@ -142,8 +142,7 @@ struct task *scheduler_add_for(struct scheduler *scheduler,
                                const struct task_kind *kind,
                                void *data)
 {
-    struct task *task = malloc(sizeof *task);
-    ensure(task != NULL);
+    struct task *task = memory_alloc(sizeof *task);
     *task = (struct task){.yield = {.pause = pause_task}, .kind = kind, .data = data};
     memcpy(task->address, address, sizeof task->address);
     enqueue(scheduler, task, QUEUE_SHORT);

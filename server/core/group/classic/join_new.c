@@ -2,9 +2,9 @@
  *
  * A client without an id gets one with MEMBER_ID_REQUIRED. The id is committed before the response,
  * so it survives a failover. */
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/classic/join.h"
 #include "server/core/group/runtime/join_request.h"
@@ -109,8 +109,7 @@ static void propose_member_id(struct coordinator *c,
         .session_timeout_ms = request->session_timeout_ms,
     };
     record_append(records, RECORD_MEMBER_PENDING, &pending);
-    struct issued_id *issued_id = calloc(1, sizeof *issued_id + member_id.len);
-    ensure(issued_id != NULL);
+    struct issued_id *issued_id = memory_new(sizeof *issued_id + member_id.len);
     issued_id->group = group;
     issued_id->session_timeout_ms = request->session_timeout_ms;
     issued_id->member_id_len = member_id.len;

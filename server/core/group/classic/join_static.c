@@ -3,9 +3,9 @@
  * A restarted client sends its instance id without a member id. It replaces the member with that
  * instance id under a new member id, and the old id is fenced. A stable group does not rebalance
  * unless the selected protocol changes, or the old member was revoking partitions. */
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/classic/join.h"
 #include "server/core/group/classic/rebalance.h"
@@ -165,8 +165,7 @@ static struct replacement *replacement_new(struct span old_id,
                                            struct span new_id,
                                            bool has_same_names)
 {
-    struct replacement *replacement = calloc(1, sizeof *replacement + old_id.len + new_id.len);
-    ensure(replacement != NULL);
+    struct replacement *replacement = memory_new(sizeof *replacement + old_id.len + new_id.len);
     replacement->has_same_names = has_same_names;
     replacement->old_id_len = old_id.len;
     replacement->new_id_len = new_id.len;

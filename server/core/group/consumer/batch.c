@@ -1,10 +1,8 @@
 #include "server/core/group/consumer/batch.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
-#include "server/core/containers/cow.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/containers/names.h"
 #include "server/core/group/consumer/consumer_runtime.h"
@@ -270,8 +268,7 @@ static void claim_ids(struct group_runtime *runtime,
                       struct principal *principal)
 {
     struct consumer_runtime *cg = runtime->consumer;
-    struct batch_claim *claim = malloc(sizeof *claim + member_id.len + instance_id.len);
-    ensure(claim != NULL);
+    struct batch_claim *claim = memory_alloc(sizeof *claim + member_id.len + instance_id.len);
     claim->replaced = replaced;
     claim->principal = principal == NULL ? NULL : principal_hold(principal);
     claim->key = key_hash(member_id);

@@ -1,8 +1,7 @@
 #include "server/core/group/consumer/consumer_runtime.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/member/consumer_session.h"
@@ -45,8 +44,7 @@ void consumer_runtime_count_epoch(struct coordinator *c,
 
 void consumer_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
 {
-    struct consumer_runtime *cg = calloc(1, sizeof *cg);
-    ensure(cg != NULL);
+    struct consumer_runtime *cg = memory_new(sizeof *cg);
     wait_init(cg);
     deadline_init(&cg->resume, resume_due);
     deadline_init(&cg->target_due, target_due);

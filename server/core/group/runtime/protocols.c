@@ -1,8 +1,7 @@
 #include "server/core/group/runtime/protocols.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/protocol_set.h"
 
@@ -48,8 +47,7 @@ static void find_common(struct group_runtime *runtime)
         protocol_set_narrow(&set, &view);
     }
     free(runtime->common);
-    runtime->common = malloc((size_t)set.count * sizeof *set.keys + 1);
-    ensure(runtime->common != NULL);
+    runtime->common = memory_alloc((size_t)set.count * sizeof *set.keys + 1);
     memcpy(runtime->common, set.keys, (size_t)set.count * sizeof *set.keys);
     runtime->common_count = set.count;
     runtime->common_is_known = true;

@@ -1,8 +1,7 @@
 #include "server/core/group/runtime/rebalance_limiter.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/runtime/pending_write.h"
@@ -118,8 +117,7 @@ static void idle_due(void *ctx, struct deadline *deadline)
 static struct rebalance_limiter *limiter_of(struct group_runtime *runtime)
 {
     if (runtime->limiter == NULL) {
-        runtime->limiter = calloc(1, sizeof *runtime->limiter);
-        ensure(runtime->limiter != NULL);
+        runtime->limiter = memory_new(sizeof *runtime->limiter);
         runtime->limiter->runtime = runtime;
         runtime->limiter->generation = -1;
         request_list_init(&runtime->limiter->delayed);

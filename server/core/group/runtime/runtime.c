@@ -1,8 +1,7 @@
 #include "server/core/group/runtime/runtime.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/runtime/pending_leaves.h"
 #include "server/core/group/runtime/pending_write.h"
@@ -32,8 +31,7 @@ static void grace_due(void *ctx, struct deadline *deadline)
 
 static struct group_runtime *add_runtime(struct coordinator *c, struct group_slot *slot)
 {
-    struct group_runtime *runtime = calloc(1, sizeof *runtime);
-    ensure(runtime != NULL);
+    struct group_runtime *runtime = memory_new(sizeof *runtime);
     runtime->slot = slot;
     runtime->sessions_last = &runtime->sessions;
     runtime->removals_last = &runtime->removals;

@@ -1,8 +1,7 @@
 #include "server/core/group/runtime/session.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/group/runtime/join_request.h"
@@ -71,8 +70,7 @@ static void unlink_session(struct member_session *session)
 void session_add_consumer(struct member_session *session)
 {
     if (session->consumer == NULL) {
-        session->consumer = calloc(1, sizeof *session->consumer);
-        ensure(session->consumer != NULL);
+        session->consumer = memory_new(sizeof *session->consumer);
         session->consumer->session = session;
         deadline_init(&session->consumer->revoke_due, NULL);
     }
@@ -92,8 +90,7 @@ struct member_session *session_add(struct group_runtime *runtime,
                                    struct span member_id,
                                    enum session_kind kind)
 {
-    struct member_session *session = calloc(1, sizeof *session + member_id.len);
-    ensure(session != NULL);
+    struct member_session *session = memory_new(sizeof *session + member_id.len);
     deadline_init(&session->expiry, session_timed_out);
     if (runtime->slot->committed->consumer != NULL) {
         session_add_consumer(session);

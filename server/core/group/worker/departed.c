@@ -1,6 +1,6 @@
 #include "server/core/group/worker/departed.h"
 
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/consumer/consumer_group.h"
 

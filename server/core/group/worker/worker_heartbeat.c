@@ -1,8 +1,7 @@
 /* The handler of worker heartbeats. worker_heartbeat.h lists its stages. */
 #include "server/core/group/worker/worker_heartbeat.h"
-#include <stdlib.h>
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
-#include "server/core/containers/cow.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/consumer/subscription/deleted_topic.h"

@@ -1,5 +1,5 @@
 /* The `prepare` and `ready` fields of a worker that warms up before it takes over a shard. */
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/group/consumer/target/target.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_heartbeat.h"

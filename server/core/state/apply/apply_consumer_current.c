@@ -1,7 +1,7 @@
 /* Record consumer_current: one reconciliation step of a member towards its target assignment. This
  * file enforces guarantee 3: a member gets a partition only if no other member holds it. */
-#include <stdlib.h>
 
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/rebalance_tracker.h"
@@ -104,7 +104,7 @@ static bool grant_ranges(struct grant *grant,
 {
     if (count > 0) {
         list->cap = count;
-        list->at = memory_resize(NULL, (size_t)count * sizeof *list->at);
+        list->at = memory_alloc((size_t)count * sizeof *list->at);
     }
     struct assigned_lists had = consumer_lists(grant->member);
     grant->owned = had.of[0];

@@ -1,4 +1,5 @@
 /* Records about shards: seal, split, merge, end, retirement (docs/guides/shards.md). */
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
 #include "server/core/state/apply/apply.h"

@@ -1,5 +1,6 @@
 /* Reassembles records that were split because they are too large for one log entry: R8 (large
  * decisions). The parts are replicated state until the last one is applied. */
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply.h"
 
@@ -13,7 +14,7 @@ static void join_parts(struct apply *apply, uint64_t group)
     if (len == 0) {
         return;
     }
-    apply->reassembled = memory_resize(NULL, len);
+    apply->reassembled = memory_alloc(len);
     apply->reassembled_len = len;
     uint8_t *at = apply->reassembled;
     for (const struct staged *staged = first; staged != NULL; staged = staged->next) {

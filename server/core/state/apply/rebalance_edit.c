@@ -1,8 +1,7 @@
 #include "server/core/state/apply/rebalance_edit.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/state/topic/shard_names.h"
 

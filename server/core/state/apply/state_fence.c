@@ -1,7 +1,7 @@
 /* Fences the members of the old cluster after a restore from backup: state/restore_fence.h. */
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/state/apply/apply.h"
 #include "server/core/state/apply/rebalance_tracker.h"
 #include "server/core/state/consumer/consumer_edit.h"

@@ -1,9 +1,8 @@
 /* Modifies, copies and drops consumer groups and their members. */
 #include "server/core/state/consumer/consumer_edit.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/ids.h"
 #include "server/core/limits.h"
 #include "server/core/state/consumer/consumer_owners.h"
@@ -48,7 +47,7 @@ static const struct current_assignment *new_current(const struct cow *cow,
     struct assigned_ranges none = {0};
     struct assigned_ranges owned = revokes_all ? none : lists.of[0];
     struct current_assignment *current =
-        memory_resize(NULL, sizeof *current + (size_t)count * sizeof *current->ranges);
+        memory_alloc(sizeof *current + (size_t)count * sizeof *current->ranges);
     *current = (struct current_assignment){
         .owned_count = owned.count,
         .revoking_count = count - owned.count,
@@ -293,7 +292,7 @@ void consumer_set_target(struct cow *cow,
 {
     int32_t count = ranges.count + former.count;
     struct consumer_target *target =
-        memory_resize(NULL, sizeof *target + (size_t)count * sizeof *ranges.at);
+        memory_alloc(sizeof *target + (size_t)count * sizeof *ranges.at);
     *target = (struct consumer_target){
         .epoch = epoch,
         .count = ranges.count,

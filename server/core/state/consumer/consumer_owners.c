@@ -5,7 +5,7 @@
 
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 
 enum { LEAF_RANGES = 32 };
 
@@ -211,7 +211,7 @@ static struct leaf *add_leaf(struct consumer_owners *owners, int32_t at)
     owners->gap_count--;
     owners->leaves_count++;
     *leaf = (struct leaf){.cap = at == 0 ? 2 : LEAF_RANGES};
-    leaf->ranges = memory_resize(NULL, (size_t)leaf->cap * sizeof *leaf->ranges);
+    leaf->ranges = memory_alloc((size_t)leaf->cap * sizeof *leaf->ranges);
     return leaf;
 }
 

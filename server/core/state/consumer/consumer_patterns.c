@@ -1,7 +1,7 @@
 /* The reference-counted regex subscriptions of a consumer group, and the topics they match. */
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/containers/ids.h"
 #include "server/core/state/consumer/consumer_edit.h"

@@ -1,6 +1,7 @@
 #include "server/core/state/consumer/consumer_subscription.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 
 /* Only an evenly spaced sample of the topic names is hashed. */
@@ -36,7 +37,7 @@ static struct consumer_subscription *copy_of(const struct consumer_subscription 
         bytes += sizeof *from->topics + from->topics[i].len;
     }
     ensure(bytes <= UINT32_MAX);
-    struct consumer_subscription *copy = memory_resize(NULL, sizeof *copy + bytes);
+    struct consumer_subscription *copy = memory_alloc(sizeof *copy + bytes);
     copy->bytes = (uint32_t)bytes;
     copy->topics = (struct span *)(void *)(copy + 1);
     copy->topics_count = from->topics_count;

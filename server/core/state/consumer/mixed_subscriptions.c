@@ -1,10 +1,8 @@
 #include "server/core/state/consumer/mixed_subscriptions.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/state/consumer/consumer_subscription.h"
 
 struct mixed_subscription {

@@ -1,5 +1,6 @@
 #include "server/core/state/group/group_cutover.h"
 
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/restore_fence.h"
 #include "server/core/state/state_edit.h"

@@ -1,7 +1,7 @@
 /* Adds, replaces and removes the members and pending member ids of a group. */
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"
 #include "server/core/state/consumer/consumer_edit.h"

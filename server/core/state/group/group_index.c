@@ -1,8 +1,7 @@
 /* Looks up members and pending member ids: by linear search in a small group, and with hash tables
  * in a large one. */
-#include <stdlib.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/state/state_edit.h"
 

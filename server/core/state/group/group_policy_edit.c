@@ -1,4 +1,5 @@
 /* Validates, merges and stores the rules of a group's policy. */
+#include "rpc/base/memory.h"
 #include "server/core/limits.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/state_edit.h"

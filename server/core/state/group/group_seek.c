@@ -1,5 +1,6 @@
 #include "server/core/state/group/group_seek.h"
 
+#include "rpc/base/memory.h"
 #include "server/core/state/group/group_pause.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"

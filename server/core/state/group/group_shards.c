@@ -1,6 +1,7 @@
 #include "server/core/state/group/group_shards.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/state_edit.h"
 
@@ -81,8 +82,7 @@ void group_shards_set(struct cow *cow, struct group *group, struct group_shards 
     struct group_shards *old = group_ext(group)->shards;
     size_t count = (size_t)group_shards_ranges(&next);
     if (next.starts_latest || count > 0) {
-        struct group_shards *copy =
-            memory_resize(NULL, sizeof *copy + count * sizeof(struct range));
+        struct group_shards *copy = memory_alloc(sizeof *copy + count * sizeof(struct range));
         struct range *to = (void *)(copy + 1);
         next.granted = copy_set(next.granted, &to);
         next.skipped = copy_set(next.skipped, &to);

@@ -1,6 +1,6 @@
 /* Creates, copies, hashes and drops the copy-on-write versions of a group. Versions share unchanged
  * members and strings. */
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/consumer/consumer_edit.h"
 #include "server/core/state/group/group_seek.h"

@@ -1,6 +1,7 @@
 /* The fields that a snapshot view may read are immutable. A change creates a new member: R17
  * (frozen snapshots). */
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/deadline.h"
 #include "server/core/containers/hash.h"
 #include "server/core/containers/key_hash.h"
@@ -129,7 +130,7 @@ static const struct member_assignment *new_assignment(struct cow *cow, struct sp
         return NULL;
     }
     ensure(bytes.len <= UINT32_MAX);
-    struct member_assignment *assignment = memory_resize(NULL, sizeof *assignment + bytes.len);
+    struct member_assignment *assignment = memory_alloc(sizeof *assignment + bytes.len);
     assignment->cow_epoch = cow->current;
     assignment->len = (uint32_t)bytes.len;
     memcpy(assignment->bytes, bytes.data, bytes.len);

@@ -1,6 +1,7 @@
 #include "server/core/state/group/rebalance_history.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"

@@ -1,4 +1,5 @@
 #include "server/core/state/offsets/offset_row.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 
 /* The fields of a row that cannot be packed. Immutable, so versions of a group share it. */
@@ -65,7 +66,7 @@ uint64_t offset_row_version(const struct offset_row *row)
 static struct offset_ext *ext_new(const struct cow *cow, const struct offset_value *value)
 {
     size_t len = value->metadata.len;
-    struct offset_ext *ext = memory_resize(NULL, sizeof *ext + len);
+    struct offset_ext *ext = memory_alloc(sizeof *ext + len);
     *ext = (struct offset_ext){
         .version = value->version,
         .commit_ms = value->commit_ms,

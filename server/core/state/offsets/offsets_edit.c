@@ -1,7 +1,7 @@
 /* Adds, removes and copies the rows of a group's offsets table. */
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/limits.h"
 #include "server/core/state/offsets/offsets_table.h"
 #include "server/core/state/state_edit.h"

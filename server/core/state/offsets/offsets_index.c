@@ -1,8 +1,7 @@
 /* The hash index of an offsets table, with linear probing and incremental rehashing. */
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/state/offsets/offsets_table.h"
 
@@ -71,7 +70,7 @@ static void put(struct offsets_index *index,
 static struct offsets_index *clear(struct offsets_index *index, uint32_t cap, uint32_t max)
 {
     if (index == NULL) {
-        index = memory_resize(NULL, sizeof *index + cap * sizeof *index->slots);
+        index = memory_alloc(sizeof *index + cap * sizeof *index->slots);
         *index = (struct offsets_index){.cap = cap};
     }
     max = max < index->cap - index->cleared ? max : index->cap - index->cleared;

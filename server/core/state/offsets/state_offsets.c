@@ -1,5 +1,5 @@
 /* Inserts and removes offsets, and maintains the state's totals and hash. */
-#include <stdlib.h>
+#include "rpc/base/memory.h"
 #include "server/core/state/offsets/offsets_table.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"

@@ -1,8 +1,7 @@
 #include "server/core/state/security/acls.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"

@@ -1,6 +1,7 @@
 #include "server/core/state/security/quotas.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/limits.h"

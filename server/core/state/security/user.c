@@ -1,6 +1,7 @@
 #include "server/core/state/security/user.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/base/utf8.h"
 #include "server/core/containers/hash.h"
 #include "server/core/containers/key_hash.h"

@@ -1,7 +1,7 @@
 /* Encodes a snapshot. This runs concurrently with apply, so it may read only the snapshot view. */
 #include <stdlib.h>
 
-#include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/group/group_seek.h"

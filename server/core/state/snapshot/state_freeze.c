@@ -1,7 +1,7 @@
 /* Creates copy-on-write views of the state: R17 (frozen snapshots). */
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/state/snapshot/snapshot.h"
 #include "server/core/state/state_edit.h"
 

@@ -1,8 +1,8 @@
 /* Replaces the state by a snapshot. The new state is built separately and then swapped in, so an
  * invalid snapshot changes nothing. */
-#include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/state/consumer/owners_change.h"
 #include "server/core/state/snapshot/restore.h"
 

@@ -1,5 +1,6 @@
 /* Modifies and validates lineages. [topic] must come from state_edit_topic(). */
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/topic/lineage.h"

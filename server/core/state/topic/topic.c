@@ -1,8 +1,7 @@
 #include "server/core/state/topic/topic.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"
 #include "server/core/state/state_edit.h"

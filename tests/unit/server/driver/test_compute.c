@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/group/consumer/target/job.h"
 #include "server/driver/compute.h"
 #include "tests/unit/rpc/leaks.h"

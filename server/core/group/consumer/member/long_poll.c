@@ -1,10 +1,8 @@
 #include "server/core/group/consumer/member/long_poll.h"
 
-#include <stdlib.h>
-
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
-#include "server/core/containers/cow.h"
 #include "server/core/group/consumer/subscription/deleted_topic.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/request/response.h"

@@ -1,8 +1,6 @@
 #include "server/core/group/consumer/placement/failures.h"
 
-#include <stdlib.h>
-
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/target/target.h"

@@ -1,8 +1,6 @@
 #include "server/core/group/consumer/placement/strikes.h"
 
-#include <stdlib.h>
-
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"

@@ -2,8 +2,7 @@
 
 #include <string.h>
 
-#include <stdlib.h>
-
+#include "rpc/base/memory.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/state.h"

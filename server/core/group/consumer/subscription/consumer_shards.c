@@ -1,9 +1,7 @@
 #include "server/core/group/consumer/subscription/consumer_shards.h"
 
-#include <stdlib.h>
-
+#include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
-#include "server/core/containers/cow.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/runtime/pending_write.h"

@@ -1,9 +1,8 @@
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/ids.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/containers/table.h"

@@ -1,8 +1,6 @@
 #include "server/core/group/consumer/subscription/topic_names.h"
 
-#include <stdlib.h>
-
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 
 static struct topic_names *new_copy(const struct state *state)
 {

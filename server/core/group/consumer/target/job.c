@@ -1,9 +1,9 @@
 #include "server/core/group/consumer/target/job.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/placement/plan.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
@@ -15,8 +15,7 @@ enum { MEMBER_RANGES = 16 }; /* copying this many ranges costs as much as one me
 
 static struct job *job_new(const struct state *state, const struct group *group, enum job_kind kind)
 {
-    struct job *job = calloc(1, sizeof *job);
-    ensure(job != NULL);
+    struct job *job = memory_new(sizeof *job);
     arena_init(&job->arena, SIZE_MAX);
     job->kind = kind;
     job->group = group->id;

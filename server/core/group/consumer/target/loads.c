@@ -1,8 +1,6 @@
 #include "server/core/group/consumer/target/loads.h"
 
-#include <stdlib.h>
-
-#include "server/core/containers/cow.h"
+#include "rpc/base/memory.h"
 #include "server/core/containers/ids.h"
 #include "server/core/limits.h"
 
