@@ -5,6 +5,7 @@ add_library(rpc STATIC
     base/buf.c
     kafka/codec_decode.c
     kafka/codec_encode.c
+    base/decimal.c
     base/durations.c
     base/ensure.c
     kafka/errors.c

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "rpc/base/decimal.h"
 #include "server/core/state/offsets/offsets.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/gateway/gateway.h"
@@ -15,15 +16,10 @@ static int64_t marked_ms(struct span metadata)
             (i > 0 && strchr(" ,;", metadata.data[i - 1]) == NULL)) {
             continue;
         }
-        int64_t at_ms = 0;
-        size_t k = i + sizeof mark;
-        while (k < metadata.len && metadata.data[k] >= '0' && metadata.data[k] <= '9' &&
-               at_ms < INT64_MAX / 100) {
-            at_ms = at_ms * 10 + (metadata.data[k++] - '0');
-        }
-        bool is_number =
-            k > i + sizeof mark && (k == metadata.len || strchr(" ,;", metadata.data[k]) != NULL);
-        if (is_number) {
+        struct span rest = span_of(metadata.data + i + sizeof mark, metadata.len - i - sizeof mark);
+        int64_t at_ms = decimal_take(&rest);
+        if (at_ms >= 0 && at_ms / 10 < INT64_MAX / 100 &&
+            (rest.len == 0 || strchr(" ,;", rest.data[0]) != NULL)) {
             return at_ms;
         }
     }

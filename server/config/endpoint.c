@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/base/decimal.h"
+
 /* Returns where [c] stands first, or text.len if it is not there. */
 static size_t find(struct span text, char c)
 {
@@ -21,20 +23,11 @@ static struct span tail(struct span text, size_t from)
     return span_of(text.data + from, text.len - from);
 }
 
-static bool parse_number(struct span text, uint64_t max, uint64_t *out)
+static bool parse_number(struct span text, int64_t limit, uint64_t *out)
 {
-    uint64_t value = 0;
-    if (text.len == 0 || text.len > 10) {
-        return false;
-    }
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9') {
-            return false;
-        }
-        value = value * 10 + (uint64_t)(text.data[i] - '0');
-    }
-    *out = value;
-    return value >= 1 && value <= max;
+    int64_t value = decimal_parse(text, limit);
+    *out = (uint64_t)value;
+    return value >= 1 && text.len <= 10;
 }
 
 static bool is_host(struct span host, const char *marks)

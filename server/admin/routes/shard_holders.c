@@ -1,5 +1,6 @@
 /* GET /v1/topics/{topic}/shards/{partition}/holders: which groups keep a sealed shard from being
  * retired. */
+#include "rpc/base/decimal.h"
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/core/state/state.h"
@@ -14,17 +15,7 @@
 /* Returns -1 if [text] is not a partition number. */
 static int32_t parse_partition(struct span text)
 {
-    int64_t value = 0;
-    if (text.len == 0 || text.len > 9) {
-        return -1;
-    }
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9') {
-            return -1;
-        }
-        value = value * 10 + (text.data[i] - '0');
-    }
-    return (int32_t)value;
+    return text.len > 9 ? -1 : (int32_t)decimal_parse(text, INT32_MAX);
 }
 
 void shard_holders_begin(struct exchange *exchange)

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "rpc/base/decimal.h"
+
 static void emit_buffered(struct lines *lines,
                           bool is_complete,
                           lines_callback *callback,
@@ -58,20 +60,13 @@ bool lines_parse_offset(struct span line, struct offset_report *offset_report)
         memcmp(line.data, word.data, at) != 0) {
         return false;
     }
-    int64_t offset = 0;
-    for (; at < line.len && line.data[at] >= '0' && line.data[at] <= '9'; at++) {
-        int digit = line.data[at] - '0';
-        if (offset > (INT64_MAX - digit) / 10) {
-            return false;
-        }
-        offset = offset * 10 + digit;
-    }
-    if (at == word.len || (at < line.len && line.data[at] != ' ')) {
+    struct span rest = span_of(line.data + at, line.len - at);
+    int64_t offset = decimal_take(&rest);
+    if (offset < 0 || (rest.len > 0 && rest.data[0] != ' ')) {
         return false;
     }
     offset_report->offset = offset;
-    offset_report->metadata =
-        at < line.len ? span_of(line.data + at + 1, line.len - at - 1) : SPAN_EMPTY;
+    offset_report->metadata = rest.len > 0 ? span_of(rest.data + 1, rest.len - 1) : SPAN_EMPTY;
     return true;
 }
 

@@ -2,6 +2,7 @@
 
 #include <openssl/crypto.h>
 
+#include "rpc/base/decimal.h"
 #include "server/auth/base64.h"
 #include "server/auth/sasl_parse.h"
 
@@ -44,10 +45,7 @@ void scram_client_first(struct scram_client *client, struct span name, struct bu
 static bool read_rounds(struct span text, int32_t *rounds)
 {
     bool ok = sasl_parse_prefix(&text, "i=");
-    for (size_t i = 0; ok && i < text.len; i++) {
-        *rounds = *rounds * 10 + text.data[i] - '0';
-        ok = text.data[i] >= '0' && text.data[i] <= '9' && *rounds <= LIMIT_ROUNDS_MAX;
-    }
+    *rounds = (int32_t)decimal_parse(text, LIMIT_ROUNDS_MAX);
     return ok && *rounds >= LIMIT_ROUNDS_MIN;
 }
 

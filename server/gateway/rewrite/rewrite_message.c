@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "rpc/base/decimal.h"
 #include "server/core/request/access.h"
 #include "server/core/state/group_routes.h"
 #include "server/gateway/rewrite/routes.h"
@@ -152,14 +153,7 @@ bool rewrite_message_check_group(const struct rewrite *a,
 
 int64_t rewrite_message_number(struct span text)
 {
-    int64_t number = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        if (i == 10 || text.data[i] < '0' || text.data[i] > '9') {
-            return -1;
-        }
-        number = 10 * number + (text.data[i] - '0');
-    }
-    return text.len == 0 ? -1 : number;
+    return text.len > 10 ? -1 : decimal_parse(text, INT64_MAX);
 }
 
 bool rewrite_message_is_own_resource(const struct rewrite *a, int8_t type, struct span name)

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "rpc/base/decimal.h"
+
 enum { MARK_BYTES = 3, HEAD_BYTES = 32 };
 
 struct span offset_metadata_encode(struct arena *arena, const struct worker_offset *entry)
@@ -23,23 +25,14 @@ struct worker_offset offset_metadata_decode(const struct offset_row *row)
     struct span text = row == NULL ? SPAN_EMPTY : offset_row_metadata(row);
     struct worker_offset entry = {
         .offset = row == NULL || row->offset < 0 ? 0 : row->offset, .time_ms = -1, .text = text};
-    if (text.len <= MARK_BYTES || memcmp(text.data, "ts=", MARK_BYTES) != 0 ||
-        text.data[MARK_BYTES] == ' ') {
+    if (text.len <= MARK_BYTES || memcmp(text.data, "ts=", MARK_BYTES) != 0) {
         return entry;
     }
-    int64_t time_ms = 0;
-    size_t at = MARK_BYTES;
-    for (; at < text.len && text.data[at] != ' '; at++) {
-        int digit = text.data[at] - '0';
-        if (digit < 0 || digit > 9 || time_ms > (INT64_MAX - digit) / 10) {
-            return entry;
-        }
-        time_ms = time_ms * 10 + digit;
+    struct span rest = span_of(text.data + MARK_BYTES, text.len - MARK_BYTES);
+    int64_t time_ms = decimal_take(&rest);
+    if (time_ms >= 0 && (rest.len == 0 || rest.data[0] == ' ')) {
+        entry.time_ms = time_ms;
+        entry.text = rest.len == 0 ? rest : span_of(rest.data + 1, rest.len - 1);
     }
-    if (at < text.len) {
-        at++;
-    }
-    entry.time_ms = time_ms;
-    entry.text = span_of(text.data + at, text.len - at);
     return entry;
 }

@@ -1,5 +1,6 @@
 #include "server/core/state/topic/shard_names.h"
 
+#include "rpc/base/decimal.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/limits.h"
 #include "server/core/state/topic/shard_labels.h"
@@ -97,17 +98,7 @@ struct span shard_names_number(int32_t number, struct shard_digits *digits)
 /* Accepts only the canonical form, so "07" yields -1. */
 static int32_t read_number(struct span name, int32_t count)
 {
-    int32_t number = 0;
-    if (name.len == 0 || (name.len > 1 && name.data[0] == '0')) {
-        return -1;
-    }
-    for (size_t i = 0; i < name.len; i++) {
-        number = 10 * number + name.data[i] - '0';
-        if (name.data[i] < '0' || name.data[i] > '9' || number >= count) {
-            return -1;
-        }
-    }
-    return number;
+    return name.len > 1 && name.data[0] == '0' ? -1 : (int32_t)decimal_parse(name, count - 1);
 }
 
 struct span shard_names_of(const struct topic *topic,
