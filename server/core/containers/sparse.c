@@ -88,18 +88,3 @@ void *sparse_edit(struct sparse *sparse, size_t size, int32_t index)
     page = page == NULL ? add_page(sparse, index / SPARSE_PAGE) : page;
     return grow_to(&page->items, &page->count, size, index % SPARSE_PAGE);
 }
-
-void sparse_trim(struct sparse *sparse, size_t size, int32_t index)
-{
-    struct sparse_page *page = find_page(sparse, index / SPARSE_PAGE);
-    /* All bytes are zero if the first one is, and each equals the next. */
-    if (page == NULL || page->items[0] != 0 ||
-        memcmp(page->items, page->items + 1, (size_t)page->count * size - 1) != 0) {
-        return;
-    }
-    free(page->items);
-    int32_t count = --sparse->pages_count;
-    memmove(page, page + 1, (size_t)(sparse->pages + count - page) * sizeof *page);
-    /* This shrinks the list whenever its count falls to one at which it would grow. */
-    sparse->pages = memory_grow(sparse->pages, count, sizeof *page);
-}

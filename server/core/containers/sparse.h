@@ -1,5 +1,6 @@
 /* A sparse array of zero-initialized items that allocates only the modified pages. Unlike paged.h,
- * it is not copy-on-write. Always pass the same item [size] for one array. */
+ * it is not copy-on-write, and has no table entry for a missing page. Always pass the same item
+ * [size] for one array. */
 #ifndef SERVER_CORE_CONTAINERS_SPARSE_H
 #define SERVER_CORE_CONTAINERS_SPARSE_H
 
@@ -21,11 +22,7 @@ void sparse_close(struct sparse *sparse);
 /* Returns NULL if the item is not allocated, and therefore zero. */
 const void *sparse_find(const struct sparse *sparse, size_t size, int32_t index);
 
-/* Returns a writable item, valid until the next change. The lower items of its page precede it in
- * memory. */
+/* Returns a writable item, valid until the next change. */
 void *sparse_edit(struct sparse *sparse, size_t size, int32_t index);
-
-/* Frees the item's page if it is all zero. Page 0 is never freed. */
-void sparse_trim(struct sparse *sparse, size_t size, int32_t index);
 
 #endif
