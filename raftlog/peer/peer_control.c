@@ -220,11 +220,7 @@ static void on_in_received(struct peer_link *link, const struct peer_status *sta
 static void on_in_ended(struct peer_link *link)
 {
     struct peer_control *control = link->owner;
-    struct peer_link **at = &control->inbound;
-    while (*at != link) {
-        at = &(*at)->next;
-    }
-    *at = link->next;
+    LIST_REMOVE(link, entry);
     release_ref(control);
 }
 
@@ -234,15 +230,15 @@ void peer_control_accept(struct peer_control *control, const struct handshake_re
         peer_socket_close(result->socket);
         return;
     }
-    for (struct peer_link *old = control->inbound; old != NULL; old = old->next) {
+    struct peer_link *old;
+    LIST_FOREACH (old, &control->inbound, entry) {
         if (old->node_id == result->peer.node_id) {
             peer_link_stop(old);
         }
     }
     struct peer_link *link = peer_link_start(result->socket, result->peer.node_id, result->leftover,
                                              on_in_received, on_in_ended, control);
-    link->next = control->inbound;
-    control->inbound = link;
+    LIST_INSERT_HEAD(&control->inbound, link, entry);
     control->open_count++;
     peer_control_add(control, link->node_id);
     struct peer_control_out *out = find_out(control, link->node_id);
@@ -256,7 +252,7 @@ void peer_control_accept(struct peer_control *control, const struct handshake_re
 void peer_control_start(struct peer_control *control)
 {
     control->outs = NULL;
-    control->inbound = NULL;
+    LIST_INIT(&control->inbound);
     control->is_closing = false;
     control->open_count = 1; /* the control itself, until it is closed */
     control->period_ms = PEER_CONTROL_FAST_PERIOD_MS;
@@ -283,14 +279,16 @@ void peer_control_revalidate(struct peer_control *control)
     for (struct peer_control_out *out = control->outs; out != NULL; out = out->next) {
         revalidate(control, out->link);
     }
-    for (struct peer_link *link = control->inbound; link != NULL; link = link->next) {
+    struct peer_link *link;
+    LIST_FOREACH (link, &control->inbound, entry) {
         revalidate(control, link);
     }
 }
 
 void peer_control_close_inbound(struct peer_control *control)
 {
-    for (struct peer_link *link = control->inbound; link != NULL; link = link->next) {
+    struct peer_link *link;
+    LIST_FOREACH (link, &control->inbound, entry) {
         peer_link_stop(link);
     }
 }

@@ -3,6 +3,8 @@
 #ifndef RAFTLOG_PEER_CONTROL_H
 #define RAFTLOG_PEER_CONTROL_H
 
+#include <sys/queue.h>
+
 #include "raftlog/peer/dial.h"
 #include "raftlog/peer/peer_status.h"
 
@@ -43,7 +45,7 @@ struct peer_control {
     const struct peer_control_events *events;
     void *ctx;
     struct peer_control_out *outs; /* a list */
-    struct peer_link *inbound;
+    LIST_HEAD(, peer_link) inbound;
     size_t open_count; /* links, dials and timers that have not come back from libuv */
     uint64_t period_ms;
     bool is_closing;

@@ -2,6 +2,7 @@
 #ifndef RAFTLOG_PEER_LINK_H
 #define RAFTLOG_PEER_LINK_H
 
+#include <sys/queue.h>
 #include <uv.h>
 
 #include "raftlog/peer/peer_socket.h"
@@ -11,7 +12,7 @@
 enum { PEER_LINK_BEHIND_BYTES_MAX = 65536, PEER_LINK_READ_BYTES = 4096 };
 
 struct peer_link {
-    struct peer_link *next; /* for the owner */
+    LIST_ENTRY(peer_link) entry; /* for the owner */
     void *owner;
     int close_first;
     uint64_t node_id;

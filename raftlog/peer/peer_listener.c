@@ -11,7 +11,7 @@
 #include "rpc/base/network.h"
 
 struct peer_listener_pending {
-    struct peer_listener_pending *next;
+    LIST_ENTRY(peer_listener_pending) link;
     struct peer_listener *listener;
     struct handshake *handshake;
     char from[INET6_ADDRSTRLEN + 8];
@@ -22,8 +22,8 @@ struct peer_listener_pending {
 /* Updates the per-network counts when [pending] is added or removed. */
 static void count_same_network(struct peer_listener_pending *pending, bool is_added)
 {
-    for (struct peer_listener_pending *other = pending->listener->pending; other != NULL;
-         other = other->next) {
+    struct peer_listener_pending *other;
+    LIST_FOREACH (other, &pending->listener->pending, link) {
         if (memcmp(other->network, pending->network, NETWORK_BYTES) == 0) {
             other->same_network = is_added ? other->same_network + 1 : other->same_network - 1;
             pending->same_network++;
@@ -34,11 +34,7 @@ static void count_same_network(struct peer_listener_pending *pending, bool is_ad
 static void unlink_pending(struct peer_listener_pending *pending)
 {
     struct peer_listener *listener = pending->listener;
-    struct peer_listener_pending **at = &listener->pending;
-    while (*at != pending) {
-        at = &(*at)->next;
-    }
-    *at = pending->next;
+    LIST_REMOVE(pending, link);
     listener->pending_count--;
     count_same_network(pending, false);
 }
@@ -65,8 +61,9 @@ static size_t eviction_rank(const struct peer_listener_pending *pending)
 /* Evicts the oldest handshake of the highest rank. */
 static void drop_one(struct peer_listener *listener)
 {
-    struct peer_listener_pending *oldest = listener->pending;
-    for (struct peer_listener_pending *other = oldest->next; other != NULL; other = other->next) {
+    struct peer_listener_pending *oldest = LIST_FIRST(&listener->pending);
+    struct peer_listener_pending *other;
+    LIST_FOREACH (other, &listener->pending, link) {
         if (eviction_rank(other) >= eviction_rank(oldest)) {
             oldest = other;
         }
@@ -120,8 +117,7 @@ static void on_connection(uv_stream_t *server, int status)
     pending->listener = listener;
     record_source(pending, &socket->tcp);
     count_same_network(pending, true);
-    pending->next = listener->pending;
-    listener->pending = pending;
+    LIST_INSERT_HEAD(&listener->pending, pending, link);
     listener->pending_count++;
     pending->handshake = handshake_accept(socket, listener->self, on_handshake_done, pending);
 }
@@ -189,8 +185,8 @@ static void on_closed(uv_handle_t *handle)
 
 void peer_listener_close(struct peer_listener *listener, void (*closed)(void *ctx))
 {
-    while (listener->pending != NULL) {
-        struct peer_listener_pending *pending = listener->pending;
+    while (!LIST_EMPTY(&listener->pending)) {
+        struct peer_listener_pending *pending = LIST_FIRST(&listener->pending);
         unlink_pending(pending);
         handshake_cancel(pending->handshake);
         free(pending);

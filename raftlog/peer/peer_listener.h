@@ -3,6 +3,8 @@
 #ifndef RAFTLOG_PEER_LISTENER_H
 #define RAFTLOG_PEER_LISTENER_H
 
+#include <sys/queue.h>
+
 #include "raftlog/peer/handshake.h"
 
 enum {
@@ -23,7 +25,7 @@ struct peer_listener {
     /* The handshake with [from], an address, has failed. */
     void (*rejected)(void *ctx, const char *from, const struct handshake_result *result);
     void *ctx;
-    struct peer_listener_pending *pending; /* newest first */
+    LIST_HEAD(, peer_listener_pending) pending; /* newest first */
     size_t pending_count;
     int close_first;
     bool is_open;

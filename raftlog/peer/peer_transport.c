@@ -8,7 +8,7 @@
 #include "rpc/base/memory.h"
 
 struct transport_dial {
-    struct transport_dial *next;
+    LIST_ENTRY(transport_dial) link;
     struct peer_transport *transport;
     struct raft_uv_connect *request;
     uint64_t node_id;
@@ -16,7 +16,7 @@ struct transport_dial {
 };
 
 struct transport_pump {
-    struct transport_pump *next;
+    LIST_ENTRY(transport_pump) link;
     struct peer_transport *transport;
     uint64_t node_id;
     struct security_params params;
@@ -25,7 +25,7 @@ struct transport_pump {
 
 static void maybe_closed(struct peer_transport *transport)
 {
-    if (transport->is_closing && transport->dials == NULL && transport->pumps == NULL &&
+    if (transport->is_closing && LIST_EMPTY(&transport->dials) && LIST_EMPTY(&transport->pumps) &&
         transport->closed != NULL) {
         raft_uv_transport_close_cb closed = transport->closed;
         transport->closed = NULL;
@@ -55,11 +55,7 @@ static void on_pump_ended(void *ctx,
 {
     struct transport_pump *pump = ctx;
     struct peer_transport *transport = pump->transport;
-    struct transport_pump **at = &transport->pumps;
-    while (*at != pump) {
-        at = &(*at)->next;
-    }
-    *at = pump->next;
+    LIST_REMOVE(pump, link);
     if (!transport->is_closing) {
         transport->ended(transport->ctx, peer_id, error, reason);
     }
@@ -74,7 +70,8 @@ static uv_stream_t *start_pump(struct peer_transport *transport,
 {
     uint64_t node_id = result->peer.node_id;
     struct security_params params = result->socket->params;
-    for (struct transport_pump *old = transport->pumps; old != NULL; old = old->next) {
+    struct transport_pump *old;
+    LIST_FOREACH (old, &transport->pumps, link) {
         if (old->node_id == node_id && old->params.role == params.role) {
             peer_pump_stop(old->pump, "replaced by a newer connection");
         }
@@ -89,8 +86,7 @@ static uv_stream_t *start_pump(struct peer_transport *transport,
         transport->ended(transport->ctx, node_id, PEER_MESSAGE_OK, "out of file descriptors");
         return NULL;
     }
-    pump->next = transport->pumps;
-    transport->pumps = pump;
+    LIST_INSERT_HEAD(&transport->pumps, pump, link);
     return far;
 }
 
@@ -98,11 +94,7 @@ static void on_dialed(void *ctx, const struct handshake_result *result)
 {
     struct transport_dial *dial = ctx;
     struct peer_transport *transport = dial->transport;
-    struct transport_dial **at = &transport->dials;
-    while (*at != dial) {
-        at = &(*at)->next;
-    }
-    *at = dial->next;
+    LIST_REMOVE(dial, link);
     transport->dialed(transport->ctx, dial->node_id, result);
     int status = result->error == UV_ECANCELED ? RAFT_CANCELED : RAFT_NOCONNECTION;
     uv_stream_t *stream = NULL;
@@ -130,9 +122,8 @@ static int on_connect(struct raft_uv_transport *raft,
         return RAFT_NOCONNECTION;
     }
     struct transport_dial *dial = memory_new(sizeof *dial);
-    *dial = (struct transport_dial){
-        .next = transport->dials, .transport = transport, .request = request, .node_id = id};
-    transport->dials = dial;
+    *dial = (struct transport_dial){.transport = transport, .request = request, .node_id = id};
+    LIST_INSERT_HEAD(&transport->dials, dial, link);
     request->cb = cb;
     dial->dial = dial_start(transport->loop, &target, HELLO_RAFT, transport->self, on_dialed, dial);
     return 0;
@@ -155,7 +146,8 @@ void peer_transport_accept(struct peer_transport *transport, const struct handsh
 
 void peer_transport_revalidate(struct peer_transport *transport)
 {
-    for (struct transport_pump *pump = transport->pumps; pump != NULL; pump = pump->next) {
+    struct transport_pump *pump;
+    LIST_FOREACH (pump, &transport->pumps, link) {
         if (pump->params.role == HELLO_ACCEPTOR &&
             !security_params_are_current(&pump->params, transport->self->security)) {
             peer_pump_stop(pump->pump, "the security settings changed");
@@ -168,12 +160,13 @@ static void on_close(struct raft_uv_transport *raft, raft_uv_transport_close_cb 
     struct peer_transport *transport = raft->impl;
     transport->is_closing = true;
     transport->closed = closed;
-    for (struct transport_dial *dial = transport->dials; dial != NULL;) {
-        struct transport_dial *next = dial->next;
+    for (struct transport_dial *dial = LIST_FIRST(&transport->dials); dial != NULL;) {
+        struct transport_dial *next = LIST_NEXT(dial, link);
         dial_cancel(dial->dial); /* unlinks and frees it */
         dial = next;
     }
-    for (struct transport_pump *pump = transport->pumps; pump != NULL; pump = pump->next) {
+    struct transport_pump *pump;
+    LIST_FOREACH (pump, &transport->pumps, link) {
         peer_pump_stop(pump->pump, "closing");
     }
     maybe_closed(transport);
@@ -182,8 +175,8 @@ static void on_close(struct raft_uv_transport *raft, raft_uv_transport_close_cb 
 void peer_transport_init(struct peer_transport *transport)
 {
     transport->accept = NULL;
-    transport->dials = NULL;
-    transport->pumps = NULL;
+    LIST_INIT(&transport->dials);
+    LIST_INIT(&transport->pumps);
     transport->closed = NULL;
     transport->is_closing = false;
     transport->raft = (struct raft_uv_transport){.impl = transport,

@@ -6,6 +6,7 @@
 
 #include <raft.h>
 #include <raft/uv.h>
+#include <sys/queue.h>
 
 #include "raftlog/peer/dial.h"
 #include "raftlog/peer/peer_pump.h"
@@ -26,8 +27,8 @@ struct peer_transport {
     void (*ended)(void *ctx, uint64_t node_id, enum peer_message_error error, const char *reason);
     void *ctx;
     raft_uv_accept_cb accept;
-    struct transport_dial *dials;
-    struct transport_pump *pumps;
+    LIST_HEAD(, transport_dial) dials;
+    LIST_HEAD(, transport_pump) pumps;
     raft_uv_transport_close_cb closed;
     bool is_closing;
 };

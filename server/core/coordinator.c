@@ -409,7 +409,7 @@ void coordinator_check(const struct coordinator *c)
     deadlines_check(&c->deadlines);
     runtime_check(c);
     int64_t reserved = c->reservations.total.stored_size;
-    bool has_proposals = c->proposals.first != NULL;
+    bool has_proposals = !TAILQ_EMPTY(&c->proposals.all);
     ensure(reserved == 0 || (reserved > 0 && (c->delayed > 0 || has_proposals)));
 }
 

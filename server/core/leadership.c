@@ -223,8 +223,8 @@ void coordinator_stopping(struct coordinator *c, int64_t now_ms)
     reclaim_stop(c);
     ready_cancel_undecided(c);
     ready_redirect_all(c, &c->loading);
-    for (struct group_runtime *runtime = c->runtime.first; runtime != NULL;
-         runtime = runtime->next) {
+    struct group_runtime *runtime;
+    LIST_FOREACH (runtime, &c->runtime.all, link) {
         runtime_redirect(c, runtime);
     }
     runtime_process_dirty(c);

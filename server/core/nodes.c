@@ -53,7 +53,8 @@ static void node_done(struct coordinator *c,
 
 static bool is_in_flight(const struct coordinator *c, const struct announced *node)
 {
-    for (const struct proposal *p = c->proposals.first; p != NULL; p = p->next) {
+    const struct proposal *p;
+    TAILQ_FOREACH (p, &c->proposals.all, link) {
         if (p->done == node_done && p->data == node) {
             return true;
         }

@@ -28,22 +28,14 @@ static void on_closed(uv_handle_t *handle)
 
 static void link_conn(struct conns *conns, struct conn *conn)
 {
-    conn->next = conns->first;
-    conn->link = &conns->first;
-    if (conn->next != NULL) {
-        conn->next->link = &conn->next;
-    }
-    conns->first = conn;
+    LIST_INSERT_HEAD(&conns->all, conn, link);
     conns->count++;
     conn->source = sources_add(&conns->sources, conn->address);
 }
 
 static void unlink_conn(struct conns *conns, struct conn *conn)
 {
-    *conn->link = conn->next;
-    if (conn->next != NULL) {
-        conn->next->link = conn->link;
-    }
+    LIST_REMOVE(conn, link);
     conns->count--;
 }
 

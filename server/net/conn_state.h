@@ -138,7 +138,7 @@ struct conns {
 
     struct listener listener;
     struct read_poller poller;
-    struct conn *first; /* the list of all connections */
+    LIST_HEAD(, conn) all;
     size_t count;
     struct sources sources;
     struct conns_unauth unauth;
@@ -179,7 +179,7 @@ struct conn_session {
 struct conn {
     struct read_poller_socket socket;
     struct conns *conns;
-    struct conn *next, **link; /* the list conns->first */
+    LIST_ENTRY(conn) link; /* in conns->all */
     TAILQ_ENTRY(conn) ready, dirty, waiting, unauth, in_network;
     struct conn_tls *tls;  /* NULL: its listener has no TLS */
     struct source *source; /* NULL once the connection is closed */

@@ -253,7 +253,8 @@ static void run_waiting(struct conns *conns)
 
 static void wake_paused(struct conns *conns)
 {
-    for (struct conn *conn = conns->first; conn != NULL; conn = conn->next) {
+    struct conn *conn;
+    LIST_FOREACH (conn, &conns->all, link) {
         if (conn->is_paused) {
             conn_queue_add_ready(conn);
         }
@@ -287,7 +288,8 @@ void conns_begin_iteration(struct conns *conns)
 void conns_finish_others(struct conns *conns)
 {
     conns_stop_holding(conns);
-    for (struct conn *conn = conns->first; conn != NULL; conn = conn->next) {
+    struct conn *conn;
+    LIST_FOREACH (conn, &conns->all, link) {
         if (!conn->is_group_member) {
             conn_end(conn);
         }
@@ -297,14 +299,15 @@ void conns_finish_others(struct conns *conns)
 void conns_finish(struct conns *conns)
 {
     conns_stop_holding(conns);
-    for (struct conn *conn = conns->first; conn != NULL; conn = conn->next) {
+    struct conn *conn;
+    LIST_FOREACH (conn, &conns->all, link) {
         conn_end(conn);
     }
 }
 
 void conns_close_all(struct conns *conns)
 {
-    while (conns->first != NULL) {
-        conn_close(conns->first);
+    while (!LIST_EMPTY(&conns->all)) {
+        conn_close(LIST_FIRST(&conns->all));
     }
 }

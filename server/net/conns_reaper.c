@@ -27,8 +27,8 @@ static bool close_idle(struct conns *conns)
     if (now_ms - conns->active_ms < conns->limits.idle_ms) {
         return true;
     }
-    for (struct conn *conn = conns->first, *next; conn != NULL; conn = next) {
-        next = conn->next;
+    for (struct conn *conn = LIST_FIRST(&conns->all), *next; conn != NULL; conn = next) {
+        next = LIST_NEXT(conn, link);
         if (!is_idle(conn, now_ms)) {
             active_ms = conn->active_ms < active_ms ? conn->active_ms : active_ms;
             continue;
@@ -108,7 +108,8 @@ void conns_reaper_watch(struct conn *unauth)
 static struct conn *find_largest(const struct conns *conns)
 {
     struct conn *largest = NULL;
-    for (struct conn *conn = conns->first; conn != NULL; conn = conn->next) {
+    struct conn *conn;
+    LIST_FOREACH (conn, &conns->all, link) {
         if (conn->charged > MEMORY_BUDGET_ALLOWANCE_BYTES &&
             (largest == NULL || conn->charged > largest->charged)) {
             largest = conn;

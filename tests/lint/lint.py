@@ -90,7 +90,7 @@ FOLDERS = {
 # socket, file, thread or random number.
 PURE = ("rpc/", "server/core/")
 IMPURE_HEADERS = re.compile(
-    r"<(uv|raft|raft/.*|time|sys/.*|unistd|pthread|fcntl|signal|netdb|arpa/.*|netinet/.*"
+    r"<(uv|raft|raft/.*|time|sys/(?!queue).*|unistd|pthread|fcntl|signal|netdb|arpa/.*|netinet/.*"
     r"|openssl/.*|threads)\.h>"
 )
 IMPURE_CALLS = re.compile(

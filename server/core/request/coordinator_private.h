@@ -5,6 +5,8 @@
 #ifndef SERVER_CORE_REQUEST_COORDINATOR_PRIVATE_H
 #define SERVER_CORE_REQUEST_COORDINATOR_PRIVATE_H
 
+#include <sys/queue.h>
+
 #include "server/core/containers/deadline.h"
 #include "server/core/containers/token_buckets.h"
 #include "server/core/limits.h"
@@ -21,7 +23,7 @@ enum role { ROLE_FOLLOWING, ROLE_LOADING, ROLE_LEADING };
 
 /* All group runtimes (group/runtime/runtime.h). */
 struct group_runtimes {
-    struct group_runtime *first;
+    LIST_HEAD(, group_runtime) all;
     struct group_runtime *dirty; /* FIFO for runtime_process_dirty() */
     struct group_runtime **dirty_last;
     int64_t looked; /* members and shards visited during this input: LIMIT_SCAN_BATCH */

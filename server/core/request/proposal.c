@@ -8,6 +8,7 @@
 void proposals_init(struct proposals *proposals)
 {
     *proposals = (struct proposals){0};
+    TAILQ_INIT(&proposals->all);
 }
 
 struct proposal *proposal_submit_span(struct coordinator *c,
@@ -25,13 +26,7 @@ struct proposal *proposal_submit_span(struct coordinator *c,
     if (req != NULL) {
         reservation_move(&proposal->reserved, &req->reserved);
     }
-    proposal->prev = c->proposals.last;
-    if (proposal->prev != NULL) {
-        proposal->prev->next = proposal;
-    } else {
-        c->proposals.first = proposal;
-    }
-    c->proposals.last = proposal;
+    TAILQ_INSERT_TAIL(&c->proposals.all, proposal, link);
     if (c->proposals.due == NULL) {
         c->proposals.due = proposal;
     }
@@ -55,21 +50,10 @@ static struct proposal *take(struct coordinator *c, struct proposal *proposal)
 {
     struct proposals *proposals = &c->proposals;
     reservation_release(&c->reservations, &proposal->reserved);
-    if (proposal->prev != NULL) {
-        proposal->prev->next = proposal->next;
-    } else {
-        proposals->first = proposal->next;
-    }
-    if (proposal->next != NULL) {
-        proposal->next->prev = proposal->prev;
-    } else {
-        proposals->last = proposal->prev;
-    }
     if (proposals->due == proposal) {
-        proposals->due = proposal->next;
+        proposals->due = TAILQ_NEXT(proposal, link);
     }
-    proposal->next = NULL;
-    proposal->prev = NULL;
+    TAILQ_REMOVE(&proposals->all, proposal, link);
     return proposal;
 }
 
@@ -99,8 +83,8 @@ void proposals_applied(struct coordinator *c,
                        const struct apply_result *apply_results,
                        int count)
 {
-    ensure(c->proposals.first != NULL && c->proposals.first->number == number);
-    struct proposal *proposal = take(c, c->proposals.first);
+    ensure(!TAILQ_EMPTY(&c->proposals.all) && TAILQ_FIRST(&c->proposals.all)->number == number);
+    struct proposal *proposal = take(c, TAILQ_FIRST(&c->proposals.all));
     c->applied = number;
     proposal->done(c, proposal, apply_results, count);
     free(proposal);
@@ -111,7 +95,7 @@ static void reject_with_parts(struct coordinator *c, struct proposal *first, int
 {
     uint64_t group = first->group;
     for (struct proposal *proposal = first, *next; proposal != NULL; proposal = next) {
-        next = proposal->next;
+        next = TAILQ_NEXT(proposal, link);
         bool is_behind = group != 0 && proposal->group == group;
         if (proposal == first || (is_behind && effects_cancel(&c->effects, proposal->number))) {
             take(c, proposal);
@@ -125,9 +109,9 @@ static void reject_with_parts(struct coordinator *c, struct proposal *first, int
 void proposals_rejected(struct coordinator *c, uint64_t number, bool full)
 {
     c->counters.proposals_rejected++;
-    struct proposal *proposal = c->proposals.last;
+    struct proposal *proposal = TAILQ_LAST(&c->proposals.all, proposal_list);
     while (proposal != NULL && proposal->number > number) {
-        proposal = proposal->prev;
+        proposal = TAILQ_PREV(proposal, proposal_list, link);
     }
     if (proposal != NULL && proposal->number == number) {
         reject_with_parts(c, proposal,
@@ -139,7 +123,7 @@ void proposals_expire(struct coordinator *c)
 {
     while (proposals_next_deadline(c) <= c->now_ms) {
         struct proposal *proposal = c->proposals.due;
-        c->proposals.due = proposal->next;
+        c->proposals.due = TAILQ_NEXT(proposal, link);
         int16_t error = KAFKA_COORDINATOR_NOT_AVAILABLE;
         if (proposal->req != NULL) {
             c->counters.proposals_timed_out++;
@@ -156,9 +140,9 @@ int64_t proposals_next_deadline(const struct coordinator *c)
 
 void proposals_drop(struct coordinator *c)
 {
-    while (c->proposals.first != NULL) {
-        struct request *req = c->proposals.first->req;
-        dispose(take(c, c->proposals.first));
+    while (!TAILQ_EMPTY(&c->proposals.all)) {
+        struct request *req = TAILQ_FIRST(&c->proposals.all)->req;
+        dispose(take(c, TAILQ_FIRST(&c->proposals.all)));
         if (req != NULL) {
             ready_redirect(c, req);
         }

@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 #include "rpc/base/buf.h"
 #include "server/core/request/request.h"
@@ -54,8 +55,7 @@ struct proposal {
 
     request_fn *next_step; /* for request/read_barrier.c */
 
-    struct proposal *next;
-    struct proposal *prev;
+    TAILQ_ENTRY(proposal) link;
 };
 
 /* Proposes [records] and empties the buffer. [req], which may be NULL, is delayed until the result.
@@ -75,8 +75,7 @@ struct proposal *proposal_submit_span(struct coordinator *c,
 
 /* The queue of proposals; the oldest is the first. */
 struct proposals {
-    struct proposal *first;
-    struct proposal *last;
+    TAILQ_HEAD(proposal_list, proposal) all;
     struct proposal *due; /* the oldest that has not timed out; NULL: none */
 };
 

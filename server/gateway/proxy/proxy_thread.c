@@ -71,8 +71,7 @@ void proxy_thread_charge(struct proxy_session *session, size_t held)
     while (has_grown && all->held > limit && thread->held > limit / all->count) {
         struct proxy_session *largest = LIST_FIRST(&thread->sessions);
         struct proxy_session *each;
-        LIST_FOREACH(each, &thread->sessions, link)
-        {
+        LIST_FOREACH (each, &thread->sessions, link) {
             largest = each->held > largest->held ? each : largest;
         }
         proxy_session_end(largest, SESSION_END_MEMORY,

@@ -62,8 +62,8 @@ static void add_candidates(struct group_reader *reader,
                            struct describe_groups_response_group *out)
 {
     out->protocol_type = group_reader_copy(reader, protocols_type(runtime));
-    for (const struct member_session *session = runtime->sessions; session != NULL && capacity > 0;
-         session = session->next) {
+    for (const struct member_session *session = TAILQ_FIRST(&runtime->sessions);
+         session != NULL && capacity > 0; session = TAILQ_NEXT(session, link)) {
         if (session->kind != SESSION_CANDIDATE || session->join == NULL) {
             continue;
         }

@@ -39,8 +39,8 @@ void classic_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
 
 void classic_runtime_orphan(struct coordinator *c, struct group_runtime *runtime)
 {
-    for (struct member_session *session = runtime->sessions; session != NULL;
-         session = session->next) {
+    struct member_session *session;
+    TAILQ_FOREACH (session, &runtime->sessions, link) {
         /* Apply cannot see candidates, so the group may have been deleted as empty while they
          * waited. */
         struct request *join =
@@ -64,9 +64,9 @@ void classic_runtime_redirect(struct coordinator *c, struct group_runtime *runti
     if (runtime->pending_writes > 0) {
         return; /* delayed joins and syncs may be part of the pending write */
     }
-    for (struct member_session *session = runtime->sessions, *next; session != NULL;
+    for (struct member_session *session = TAILQ_FIRST(&runtime->sessions), *next; session != NULL;
          session = next) {
-        next = session->next;
+        next = TAILQ_NEXT(session, link);
         redirect(c, session_take_join(session));
         redirect(c, session_take_sync(session));
         if (session->kind == SESSION_CANDIDATE) {

@@ -28,8 +28,8 @@ static struct record_members_late list_late(struct coordinator *c,
         .waited_ms = step_ms(runtime),
     };
     size_t bytes = 0;
-    for (const struct member_session *session = runtime->sessions;
-         session != NULL && bytes < LIMIT_PROPOSAL_BYTES; session = session->next) {
+    for (const struct member_session *session = TAILQ_FIRST(&runtime->sessions);
+         session != NULL && bytes < LIMIT_PROPOSAL_BYTES; session = TAILQ_NEXT(session, link)) {
         const struct member *member = session->join == NULL ? session_member(session) : NULL;
         if (member != NULL && (int64_t)member->late_ms + record.waited_ms < runtime->timeout_ms) {
             record.members[record.members_count++] = member->id;
@@ -43,8 +43,8 @@ static struct record_members_late list_late(struct coordinator *c,
  * their timeout. A client that joins later enters the next generation. */
 static bool awaits_new_id(const struct group_runtime *runtime)
 {
-    for (const struct member_session *session = runtime->sessions; session != NULL;
-         session = session->next) {
+    const struct member_session *session;
+    TAILQ_FOREACH (session, &runtime->sessions, link) {
         if (session->kind == SESSION_PENDING && !session->is_inherited) {
             return true;
         }
@@ -99,8 +99,8 @@ static int32_t rebalance_timeout_ms(const struct group_runtime *runtime)
     const struct group *group = runtime->slot->committed;
     int32_t longest_ms = 0;
     int32_t joins = runtime->members_joined + runtime->candidates_joined;
-    for (const struct member_session *session = runtime->sessions; joins > 0;
-         session = session->next) {
+    for (const struct member_session *session = TAILQ_FIRST(&runtime->sessions); joins > 0;
+         session = TAILQ_NEXT(session, link)) {
         int32_t timeout_ms = session->join == NULL ? 0 : join_request_timeout_ms(session->join);
         longest_ms = timeout_ms > longest_ms ? timeout_ms : longest_ms;
         if (session->join != NULL) {
@@ -122,8 +122,8 @@ static int32_t rebalance_timeout_ms(const struct group_runtime *runtime)
 static void fail_syncs(struct coordinator *c, struct group_runtime *runtime)
 {
     deadline_clear(&c->deadlines, &runtime->sync_due);
-    for (struct member_session *session = runtime->sessions; runtime->syncs > 0;
-         session = session->next) {
+    for (struct member_session *session = TAILQ_FIRST(&runtime->sessions); runtime->syncs > 0;
+         session = TAILQ_NEXT(session, link)) {
         session_fail_sync(c, session, KAFKA_REBALANCE_IN_PROGRESS);
     }
 }
@@ -214,8 +214,8 @@ static void sync_due(void *ctx, struct deadline *deadline)
         deadline_set(&c->deadlines, deadline, c->now_ms + SYNC_RECHECK_MS);
         return;
     }
-    for (struct member_session *session = runtime->sessions; session != NULL;
-         session = session->next) {
+    struct member_session *session;
+    TAILQ_FOREACH (session, &runtime->sessions, link) {
         if (session->kind != SESSION_MEMBER || session->has_synced ||
             session->removal != CAUSE_NONE) {
             continue;

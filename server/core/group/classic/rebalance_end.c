@@ -130,9 +130,9 @@ static void remove_absent(struct coordinator *c, struct group_runtime *runtime)
     if ((int32_t)runtime->by_id.count - runtime->pending == group->members_count) {
         return; /* every session belongs to a member */
     }
-    for (struct member_session *session = runtime->sessions, *next; session != NULL;
+    for (struct member_session *session = TAILQ_FIRST(&runtime->sessions), *next; session != NULL;
          session = next) {
-        next = session->next;
+        next = TAILQ_NEXT(session, link);
         if (session->kind == SESSION_PENDING ||
             group_find_member(group, session_id(session)) != NULL) {
             continue;
@@ -229,9 +229,9 @@ static void generation_failed(struct coordinator *c,
                               struct group_runtime *runtime,
                               const struct write_result *outcome)
 {
-    for (struct member_session *session = runtime->sessions, *next; session != NULL;
+    for (struct member_session *session = TAILQ_FIRST(&runtime->sessions), *next; session != NULL;
          session = next) {
-        next = session->next;
+        next = TAILQ_NEXT(session, link);
         if (outcome->is_rejected && session->kind == SESSION_CANDIDATE) {
             session_reject(c, session, outcome->error, CAUSE_NONE);
         } else {
@@ -287,8 +287,8 @@ static bool wait_for_static(struct coordinator *c, struct group_runtime *runtime
     if (!has_static) {
         return false;
     }
-    for (struct member_session *session = runtime->sessions; session != NULL;
-         session = session->next) {
+    struct member_session *session;
+    TAILQ_FOREACH (session, &runtime->sessions, link) {
         const struct member *member =
             session->kind == SESSION_MEMBER
                 ? group_member_by_id(runtime->slot->committed, session->member)

@@ -40,8 +40,8 @@ static void complete_syncs(struct coordinator *c, struct group_runtime *runtime)
 
 static void fail_syncs(struct coordinator *c, struct group_runtime *runtime, int16_t error)
 {
-    for (struct member_session *session = runtime->sessions; session != NULL;
-         session = session->next) {
+    struct member_session *session;
+    TAILQ_FOREACH (session, &runtime->sessions, link) {
         session_fail_sync(c, session, error);
     }
 }

@@ -82,9 +82,9 @@ void consumer_runtime_arm_member(struct coordinator *c,
 
 void consumer_runtime_begin(struct coordinator *c, struct group_runtime *runtime)
 {
-    for (struct member_session *session = runtime->sessions, *next; session != NULL;
+    for (struct member_session *session = TAILQ_FIRST(&runtime->sessions), *next; session != NULL;
          session = next) {
-        next = session->next;
+        next = TAILQ_NEXT(session, link);
         if (session->kind != SESSION_MEMBER) {
             session_free(c, session);
         } else {

@@ -47,8 +47,8 @@ static void downgraded(struct coordinator *c,
     rebalance_cause_set(runtime, CAUSE_LEAVE, SPAN_EMPTY, SPAN_EMPTY);
     runtime->common_is_known = false;
     runtime->vote_is_known = false;
-    for (struct member_session *session = runtime->sessions; session != NULL;
-         session = session->next) {
+    struct member_session *session;
+    TAILQ_FOREACH (session, &runtime->sessions, link) {
         deadline_clear(&c->deadlines, &session->consumer->revoke_due);
         session->has_synced = true;
         session->consumer->batch = 0; /* batch numbers restart after an upgrade */

@@ -146,8 +146,8 @@ static bool may_convert(struct coordinator *c,
 /* Aborts any classic rebalance. Members rejoin under the rules of the consumer group. */
 static void clear_runtime(struct coordinator *c, struct group_runtime *runtime)
 {
-    for (struct member_session *session = runtime->sessions; session != NULL;
-         session = session->next) {
+    struct member_session *session;
+    TAILQ_FOREACH (session, &runtime->sessions, link) {
         session_fail_requests(c, session, KAFKA_REBALANCE_IN_PROGRESS);
         session->has_synced = true;
         if (session->is_unconfirmed) {

@@ -49,7 +49,8 @@ struct span rebalance_cause_reason(const struct group_runtime *runtime)
 
 uint64_t rebalance_cause_awaited(const struct group_runtime *runtime)
 {
-    for (const struct member_session *at = runtime->sessions; at != NULL; at = at->next) {
+    const struct member_session *at;
+    TAILQ_FOREACH (at, &runtime->sessions, link) {
         if (at->kind == SESSION_MEMBER && at->join == NULL) {
             return at->member;
         }

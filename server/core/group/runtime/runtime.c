@@ -33,7 +33,7 @@ static struct group_runtime *add_runtime(struct coordinator *c, struct group_slo
 {
     struct group_runtime *runtime = memory_new(sizeof *runtime);
     runtime->slot = slot;
-    runtime->sessions_last = &runtime->sessions;
+    TAILQ_INIT(&runtime->sessions);
     runtime->removals_last = &runtime->removals;
     request_list_init(&runtime->waiting);
     deadline_init(&runtime->join_due, NULL);
@@ -43,12 +43,7 @@ static struct group_runtime *add_runtime(struct coordinator *c, struct group_slo
     deadline_init(&runtime->retry, retry_due);
     deadline_init(&runtime->pause, NULL);
     deadline_init(&runtime->grace, grace_due);
-    runtime->next = c->runtime.first;
-    if (runtime->next != NULL) {
-        runtime->next->link = &runtime->next;
-    }
-    runtime->link = &c->runtime.first;
-    c->runtime.first = runtime;
+    LIST_INSERT_HEAD(&c->runtime.all, runtime, link);
     slot->runtime = runtime;
     return runtime;
 }
@@ -90,16 +85,13 @@ static void runtime_free(struct coordinator *c, struct group_runtime *runtime)
 {
     ensure(runtime->waiting.count == 0 && runtime->pending_leaves == NULL &&
            runtime->proposed_leaves == NULL);
-    while (runtime->sessions != NULL) {
-        session_free(c, runtime->sessions);
+    while (!TAILQ_EMPTY(&runtime->sessions)) {
+        session_free(c, TAILQ_FIRST(&runtime->sessions));
     }
     if (runtime->is_dirty) {
         unmark(c, runtime);
     }
-    *runtime->link = runtime->next;
-    if (runtime->next != NULL) {
-        runtime->next->link = runtime->link;
-    }
+    LIST_REMOVE(runtime, link);
     runtime->slot->runtime = NULL;
     if (runtime->consumer != NULL) {
         c->kinds->server_assigned.free(c, runtime);
@@ -125,7 +117,7 @@ static void runtime_free(struct coordinator *c, struct group_runtime *runtime)
 
 static bool is_idle(const struct coordinator *c, const struct group_runtime *runtime)
 {
-    return runtime->sessions == NULL && runtime->pending_writes == 0 &&
+    return TAILQ_EMPTY(&runtime->sessions) && runtime->pending_writes == 0 &&
            runtime->waiting.count == 0 && runtime->pending_proposed == 0 &&
            kind_of(c, runtime)->is_idle(runtime);
 }
@@ -159,8 +151,8 @@ void runtime_drop_all(struct coordinator *c)
     while (c->runtime.dirty != NULL) {
         unmark(c, c->runtime.dirty); /* avoids a list search in each runtime_free() */
     }
-    while (c->runtime.first != NULL) {
-        struct group_runtime *runtime = c->runtime.first;
+    while (!LIST_EMPTY(&c->runtime.all)) {
+        struct group_runtime *runtime = LIST_FIRST(&c->runtime.all);
         runtime->pending_writes = 0; /* its proposals have been dropped */
         pending_leaves_complete(c, &runtime->proposed_leaves, KAFKA_NOT_COORDINATOR);
         runtime_redirect(c, runtime);
@@ -227,8 +219,8 @@ void runtime_log_in_use(struct coordinator *c,
     const struct group *group = slot->committed;
     const struct member *member = group->members_count > 0 ? group->members[0] : NULL;
     struct span user = member != NULL ? member->member_id
-                       : slot->runtime != NULL && slot->runtime->sessions != NULL
-                           ? session_id(slot->runtime->sessions)
+                       : slot->runtime != NULL && !TAILQ_EMPTY(&slot->runtime->sessions)
+                           ? session_id(TAILQ_FIRST(&slot->runtime->sessions))
                        : group->pending_count > 0 ? group_ext(group)->pending[0].member_id
                                                   : SPAN_EMPTY;
     effects_log(

@@ -10,6 +10,8 @@
 #ifndef SERVER_CORE_GROUP_RUNTIME_RUNTIME_H
 #define SERVER_CORE_GROUP_RUNTIME_RUNTIME_H
 
+#include <sys/queue.h>
+
 #include "server/core/containers/table.h"
 #include "server/core/group/runtime/session.h"
 #include "server/core/request/coordinator_private.h"
@@ -30,9 +32,8 @@
 enum rebalance_stage { REBALANCE_IDLE, REBALANCE_DELAYED, REBALANCE_JOINING, REBALANCE_GENERATING };
 
 struct group_runtime {
-    struct group_slot *slot;    /* the committed group */
-    struct group_runtime *next; /* in the list of all runtimes */
-    struct group_runtime **link;
+    struct group_slot *slot;          /* the committed group */
+    LIST_ENTRY(group_runtime) link;   /* in the list of all runtimes */
     struct group_runtime *next_dirty; /* in the dirty list */
     bool is_dirty;
 
@@ -45,8 +46,7 @@ struct group_runtime {
     struct deadline pause; /* ends pending_write_yield(), which counts as a pending write */
 
     /* Member sessions (session.h) and their counts. */
-    struct member_session *sessions; /* in join order */
-    struct member_session **sessions_last;
+    TAILQ_HEAD(, member_session) sessions; /* in join order */
     struct table by_id;
     struct table by_instance;        /* candidates only; the state indexes the members */
     struct member_session *removals; /* sessions scheduled for removal, in order */

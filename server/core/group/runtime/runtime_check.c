@@ -30,8 +30,8 @@ static void check_group(const struct group_runtime *runtime)
     int32_t syncs = 0;
     int64_t bytes = 0;
     size_t sessions = 0;
-    for (const struct member_session *session = runtime->sessions; session != NULL;
-         session = session->next) {
+    const struct member_session *session;
+    TAILQ_FOREACH (session, &runtime->sessions, link) {
         check_session(session);
         sessions++;
         bytes += session->bytes;
@@ -65,9 +65,9 @@ static void check_group(const struct group_runtime *runtime)
 
 void runtime_check(const struct coordinator *c)
 {
-    ensure(c->role != ROLE_FOLLOWING || c->runtime.first == NULL);
-    for (const struct group_runtime *runtime = c->runtime.first; runtime != NULL;
-         runtime = runtime->next) {
+    ensure(c->role != ROLE_FOLLOWING || LIST_EMPTY(&c->runtime.all));
+    const struct group_runtime *runtime;
+    LIST_FOREACH (runtime, &c->runtime.all, link) {
         check_group(runtime);
     }
 }

@@ -49,24 +49,6 @@ const struct member *session_member(const struct member_session *session)
     return session->kind == SESSION_MEMBER ? group_member_by_id(group, session->member) : NULL;
 }
 
-static void link_last(struct group_runtime *runtime, struct member_session *session)
-{
-    session->next = NULL;
-    session->link = runtime->sessions_last;
-    *runtime->sessions_last = session;
-    runtime->sessions_last = &session->next;
-}
-
-static void unlink_session(struct member_session *session)
-{
-    *session->link = session->next;
-    if (session->next != NULL) {
-        session->next->link = session->link;
-    } else {
-        session->runtime->sessions_last = session->link;
-    }
-}
-
 void session_add_consumer(struct member_session *session)
 {
     if (session->consumer == NULL) {
@@ -100,7 +82,7 @@ struct member_session *session_add(struct group_runtime *runtime,
     session->member_id_len = (uint32_t)member_id.len;
     memcpy(session->member_id, member_id.data, member_id.len);
     table_put(&runtime->by_id, key_hash(session_id(session)), session);
-    link_last(runtime, session);
+    TAILQ_INSERT_TAIL(&runtime->sessions, session, link);
     if (kind == SESSION_PENDING) {
         runtime->pending++;
     }
@@ -152,7 +134,7 @@ void session_free(struct coordinator *c, struct member_session *session)
         session_forget_principal(session);
     }
     table_remove(&runtime->by_id, key_hash(session_id(session)), session);
-    unlink_session(session);
+    TAILQ_REMOVE(&session->runtime->sessions, session, link);
     if (session->kind == SESSION_PENDING) {
         runtime->pending--;
     }
@@ -177,8 +159,8 @@ void session_become_candidate(struct coordinator *c,
         session->kind = SESSION_CANDIDATE;
         runtime->pending--;
         runtime->candidates++;
-        unlink_session(session); /* keeps the list in join order */
-        link_last(runtime, session);
+        TAILQ_REMOVE(&session->runtime->sessions, session, link); /* keeps the list in join order */
+        TAILQ_INSERT_TAIL(&runtime->sessions, session, link);
     }
     ensure(session->kind == SESSION_CANDIDATE);
     rebalance_limiter_record_join(c, session, join->client_host);

@@ -8,6 +8,8 @@
 #ifndef SERVER_CORE_GROUP_RUNTIME_SESSION_H
 #define SERVER_CORE_GROUP_RUNTIME_SESSION_H
 
+#include <sys/queue.h>
+
 #include "rpc/kafka/schema.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/state/ranges/range_set.h"
@@ -68,8 +70,7 @@ struct member_session {
     enum rebalance_cause removal; /* why it is to be removed; CAUSE_NONE: it stays */
     uint64_t member;              /* MEMBER: member->id */
     struct group_runtime *runtime;
-    struct member_session *next; /* in join order */
-    struct member_session **link;
+    TAILQ_ENTRY(member_session) link;
 
     struct deadline expiry;
     struct request *join; /* the delayed JoinGroup; NULL: none */

@@ -43,9 +43,10 @@ bool session_walk_next(const struct group_runtime *runtime,
     if (candidates == runtime->candidates_joined) {
         return false;
     }
-    struct member_session *session = candidates == 0 ? runtime->sessions : walk->session->next;
+    struct member_session *session =
+        candidates == 0 ? TAILQ_FIRST(&runtime->sessions) : TAILQ_NEXT(walk->session, link);
     while (session->kind != SESSION_CANDIDATE || session->join == NULL) {
-        session = session->next;
+        session = TAILQ_NEXT(session, link);
     }
     walk->passed++;
     walk->session = session;

@@ -246,7 +246,7 @@ int32_t fixture_next_response(int fd)
 struct conn *fixture_only_conn(void)
 {
     cr_assert_eq(fixture.conns.count, 1);
-    return fixture.conns.first;
+    return LIST_FIRST(&fixture.conns.all);
 }
 
 void fixture_send_part(int fd, uint32_t claim, size_t sent)

@@ -82,7 +82,7 @@ Test(conns_hold, a_throttled_client_is_served_when_its_time_is_over)
 static int commit_at(const struct config_listener *listener)
 {
     int fd = fixture_dial();
-    struct conn *conn = fixture.conns.first;
+    struct conn *conn = LIST_FIRST(&fixture.conns.all);
     conn->listener = listener;
     principal_release(conn->principal);
     conn->principal = principal_new(SPAN_LITERAL("user"), conn->address.bytes);

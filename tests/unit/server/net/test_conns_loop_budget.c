@@ -192,7 +192,8 @@ Test(conns_loop_budget, late_unauthenticated_are_closed_while_the_iteration_has_
     for (int i = 0; i < UNAUTH; i++) {
         fixture_dial();
     }
-    for (struct conn *conn = fixture.conns.first; conn != NULL; conn = conn->next) {
+    struct conn *conn;
+    LIST_FOREACH (conn, &fixture.conns.all, link) {
         conns_reaper_watch(conn);
     }
     struct alarm *alarm = &fixture.conns.unauth.alarm;

@@ -60,7 +60,8 @@ static bool has_event(void)
  * client. */
 static bool is_under_way(void)
 {
-    for (const struct conn *conn = fixture.conns.first; conn != NULL; conn = conn->next) {
+    const struct conn *conn;
+    LIST_FOREACH (conn, &fixture.conns.all, link) {
         int unheard = 0;
         ioctl(conn->socket.fd, SIOCOUTQ, &unheard);
         if (unheard > 0 || conn->outbox.writing != NULL) {

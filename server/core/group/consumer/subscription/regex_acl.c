@@ -119,8 +119,8 @@ static void add_sample(struct job_pattern *pattern, struct principal *principal)
 /* Adds the existing samples or, if not [are_samples], picks one for each regex without any. */
 static void add_members(struct group_runtime *runtime, struct job *job, bool are_samples)
 {
-    for (struct member_session *session = runtime->sessions; session != NULL;
-         session = session->next) {
+    struct member_session *session;
+    TAILQ_FOREACH (session, &runtime->sessions, link) {
         struct consumer_session *consumer = session->consumer;
         if (consumer == NULL || consumer->principal == NULL || consumer->is_sample != are_samples) {
             continue;
