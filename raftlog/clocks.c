@@ -6,6 +6,7 @@
 #include "raftlog/raftlog_state.h"
 #include "raftlog/wall_clock.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 static int64_t read_ms(clockid_t id)
 {
@@ -92,7 +93,7 @@ int64_t raftlog_expiry_clock_ms(struct raftlog *log)
     /* Expiry cannot be undone, so it ignores even a forward jump that the timestamps have accepted:
      * R19 (wall clock). */
     int64_t steady_ms = read_ms(CLOCK_MONOTONIC) + log->clock.lowest_offset_ms;
-    return steady_ms < stamp_ms ? steady_ms : stamp_ms;
+    return min(steady_ms, stamp_ms);
 }
 
 static void watch_system_clock(struct raftlog *log)

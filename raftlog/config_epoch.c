@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 struct config_epoch_address config_epoch_address_of(struct span host, uint16_t port)
 {
     struct config_epoch_address address = {.port = port};
     if (host.len > 0) {
-        memcpy(address.host, host.data,
-               host.len < CONFIG_EPOCH_HOST_BYTES_MAX ? host.len : CONFIG_EPOCH_HOST_BYTES_MAX);
+        memcpy(address.host, host.data, min(host.len, CONFIG_EPOCH_HOST_BYTES_MAX));
     }
     return address;
 }

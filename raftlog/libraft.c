@@ -7,6 +7,7 @@
 #include "raftlog/disk/write_fallback.h"
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 enum { CONNECT_RETRY_MS = 100 };
 
@@ -123,7 +124,7 @@ uint64_t raftlog_libraft_last_index(const struct raftlog *log)
     if (index < log->raft.log.snapshot.last_index) {
         index = log->raft.log.snapshot.last_index;
     }
-    return index > log->raft.commit_index ? index : log->raft.commit_index;
+    return max(index, log->raft.commit_index);
 }
 
 uint64_t raftlog_libraft_term(const struct raftlog *log)

@@ -10,6 +10,7 @@
 #include "raftlog/raftlog_state.h"
 #include "raftlog/startup/start.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 /* On the leader: records the last committed index that each peer has acknowledged. It is sent back
  * to the peer, which can then detect data loss: R18 (lost disks). */
@@ -23,7 +24,7 @@ static void record_acked_indexes(struct raftlog *log)
         struct peer *peer = peers_find(&log->peers, raft->configuration.servers[i].id);
         raft_index index = raft->leader_state.progress[i].match_index;
         /* A later leader may truncate uncommitted entries, which must not look like data loss. */
-        index = index < raft->commit_index ? index : raft->commit_index;
+        index = min(index, raft->commit_index);
         if (peer != NULL && index > peer->acked_index) {
             peer->acked_index = index;
         }
@@ -78,8 +79,7 @@ static void update_peer(struct raftlog *log,
     peer->last_index = last_index;
     peer->last_seen_ms = uv_now(log->loop);
     /* Messages on different connections may be reordered. */
-    peer->epoch =
-        config_epoch_of_term(term) > peer->epoch ? config_epoch_of_term(term) : peer->epoch;
+    peer->epoch = max(peer->epoch, config_epoch_of_term(term));
     if (config_epoch_of_term(term) == log->epoch.number) { /* else it may refer to another disk */
         check_acked_index(log, peer->id, acked_index);
         peer->has_sent_acked_index = true;

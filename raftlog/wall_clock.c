@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 void wall_clock_filter_init(struct wall_clock_filter *filter,
                             int64_t system_ms,
@@ -100,6 +101,6 @@ int64_t wall_clock_stamp_ms(const struct wall_clock *clock,
     } else if (last_ms != 0) {
         limit_ms = last_ms + since_ms;
     }
-    int64_t stamp_ms = now_ms < limit_ms ? now_ms : limit_ms;
-    return stamp_ms > last_ms ? stamp_ms : last_ms;
+    int64_t stamp_ms = min(now_ms, limit_ms);
+    return max(stamp_ms, last_ms);
 }

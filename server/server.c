@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/core/coordinator.h"
 #include "server/core/state/node.h"
 #include "server/core/state/records/feature_level.h"
@@ -31,7 +32,7 @@ static rlim_t raise_descriptors(void)
     if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
         ensure(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     }
-    return limit.rlim_cur > INT32_MAX ? INT32_MAX : limit.rlim_cur;
+    return min(limit.rlim_cur, INT32_MAX);
 }
 
 static int64_t descriptors_beside_clients(const struct config *config)
@@ -41,10 +42,10 @@ static int64_t descriptors_beside_clients(const struct config *config)
 
 int64_t server_admin_descriptors(const struct config *config)
 {
-    int64_t max = descriptors_beside_clients(config) / 8;
-    max = max > config->admin_requests_max ? max : config->admin_requests_max;
-    max = max < config->admin_connections_max ? max : config->admin_connections_max;
-    return config->has_admin ? max : 0;
+    int64_t limit = descriptors_beside_clients(config) / 8;
+    limit = max(limit, config->admin_requests_max);
+    limit = min(limit, config->admin_connections_max);
+    return config->has_admin ? limit : 0;
 }
 
 int64_t server_spare_descriptors(const struct config *config)
@@ -58,7 +59,7 @@ int64_t server_gateway_descriptors(const struct config *config)
     int64_t share = config->has_workers ? spare / 2 : spare;
     int64_t wanted =
         config->connections_max + 2 * config->gateway_connections_max + DESCRIPTORS_OF_GATEWAY;
-    return !config->gateway.is_on ? 0 : wanted < share ? wanted : share;
+    return !config->gateway.is_on ? 0 : min(wanted, share);
 }
 
 /* If descriptors are scarce, a quarter is kept for listeners and pipes. The rest is divided in
@@ -67,7 +68,7 @@ int64_t server_upstream_descriptors(const struct config *config)
 {
     int64_t both = config->connections_max + 2 * config->gateway_connections_max;
     int64_t available = server_gateway_descriptors(config);
-    available -= available / 4 < DESCRIPTORS_OF_GATEWAY ? available / 4 : DESCRIPTORS_OF_GATEWAY;
+    available -= min(available / 4, DESCRIPTORS_OF_GATEWAY);
     return available < both ? available * config->connections_max / both : config->connections_max;
 }
 

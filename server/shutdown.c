@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/driver/driver_log.h"
 #include "server/server.h"
 #include "server/system/log/log.h"
@@ -46,7 +47,7 @@ static int64_t phase_timeout_ms(const struct server *server)
 static int64_t transfer_timeout_ms(const struct server *server)
 {
     int64_t enough_ms = 6 * server->config->election_timeout_ms;
-    return enough_ms < phase_timeout_ms(server) ? enough_ms : phase_timeout_ms(server);
+    return min(enough_ms, phase_timeout_ms(server));
 }
 
 static void on_transferred(void *ctx, bool transferred)
@@ -129,8 +130,7 @@ static void on_log_closed(void *ctx)
     alarm_close(&server->stop_alarm);
     if (server->exit_alarm != NULL) {
         int64_t due_ms = now_of(server) + phase_timeout_ms(server);
-        alarm_schedule(server->exit_alarm,
-                       due_ms < server->stop_limit_ms ? due_ms : server->stop_limit_ms);
+        alarm_schedule(server->exit_alarm, min(due_ms, server->stop_limit_ms));
     }
     if (server->service.close != NULL) {
         server->service.close(server->service.ctx);
@@ -160,8 +160,7 @@ static void after_responses(struct server *server)
 {
     int64_t linger_ms = server->config->shutdown_linger_ms;
     if (server->has_transferred) {
-        enter(server, STOP_LINGERING,
-              linger_ms < phase_timeout_ms(server) ? linger_ms : phase_timeout_ms(server));
+        enter(server, STOP_LINGERING, min(linger_ms, phase_timeout_ms(server)));
     } else {
         flush(server);
     }

@@ -11,6 +11,7 @@
 #include "raftlog/disk/disk_error.h"
 #include "raftlog/disk/raft_files.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 enum { LINE_MAX_LEN = 512, DIR_MODE = 0750, FILE_MODE = 0640 };
 
@@ -72,7 +73,7 @@ static int read_file(const char *dir, const char *name, char line[LINE_MAX_LEN])
     ssize_t n = read(fd, line, LINE_MAX_LEN - 1);
     int rv = n < 0 ? -errno : 0;
     close(fd);
-    line[n < 0 ? 0 : n] = '\0';
+    line[max(n, 0)] = '\0';
     line[strcspn(line, "\n")] = '\0';
     return rv;
 }

@@ -6,6 +6,7 @@
 #include "raftlog/crc32c.h"
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 enum { SUM_AT = 52, FRAME_SUM_AT = 8, LARGE_BYTES = 2 << 20 };
 static const uint32_t magic = 0x524c5331; /* "RLS1" */
@@ -59,7 +60,7 @@ void log_snapshot_encode(struct log_snapshot_header *header, struct span state, 
     ensure(out->len - start == LOG_SNAPSHOT_HEADER_LEN);
     for (size_t at = 0; at < state.len;) {
         size_t n = state.len - at;
-        n = n < LOG_SNAPSHOT_FRAME_RAW_MAX ? n : LOG_SNAPSHOT_FRAME_RAW_MAX;
+        n = min(n, LOG_SNAPSHOT_FRAME_RAW_MAX);
         put_frame(span_of(state.data + at, n), out);
         at += n;
     }
@@ -207,7 +208,7 @@ bool log_snapshot_check_add(struct log_snapshot_check *check, struct span piece)
             return false;
         }
         size_t n = len - check->pending.len;
-        n = n < piece.len ? n : piece.len;
+        n = min(n, piece.len);
         buf_append(&check->pending, piece.data, n);
         piece = span_of(piece.data + n, piece.len - n);
         check->seen += n;

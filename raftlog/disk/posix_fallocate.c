@@ -13,6 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "rpc/base/minmax.h"
+
 /* libraft's file is open with O_DSYNC: each piece is on the disk before the next one begins, and
  * entries that are written meanwhile wait for one piece at most. */
 enum { PIECE_BYTES = 256 << 10 };
@@ -26,7 +28,7 @@ static int write_zeros(int fd, off_t from, off_t to)
         if (written < 0 && errno != EINTR) {
             return errno;
         }
-        from += written > 0 ? written : 0;
+        from += max(written, 0);
     }
     return 0;
 }
@@ -65,6 +67,6 @@ int posix_fallocate(int fd, off_t offset, off_t len)
     if (!needs_zeros) {
         return fsync(fd) == 0 ? 0 : errno;
     }
-    off_t from = before.st_size > offset ? before.st_size : offset;
+    off_t from = max(before.st_size, offset);
     return write_zeros(fd, from, offset + len);
 }

@@ -4,6 +4,7 @@
 
 #include "raftlog/bytes.h"
 #include "raftlog/disk/raft_crc.h"
+#include "rpc/base/minmax.h"
 
 enum { SUMS_LEN = 8, ENTRIES_MAX = 1 << 18, SECTOR_LEN = 512 };
 
@@ -95,7 +96,7 @@ static size_t claimed_len(const uint8_t *at, size_t left)
     if (n > 0 && left >= heads_end(n)) {
         len = heads_end(n) + (are_headers_valid(at, n) ? data_len_of(at, n) : 0);
     }
-    return len < left ? len : left;
+    return min(len, left);
 }
 
 /* Whether a sector of the bad batch at [at] was never written. */
@@ -104,7 +105,7 @@ static bool is_torn_batch(const uint8_t *bytes, size_t len, size_t at)
     size_t end = at + claimed_len(bytes + at, len - at);
     for (size_t from = at; from < end; from = (from / SECTOR_LEN + 1) * SECTOR_LEN) {
         size_t to = (from / SECTOR_LEN + 1) * SECTOR_LEN;
-        if (is_zero(bytes + from, (to < end ? to : end) - from)) {
+        if (is_zero(bytes + from, min(to, end) - from)) {
             return true;
         }
     }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "raftlog/disk/raft_files.h"
+#include "rpc/base/minmax.h"
 
 int truncation_open(struct truncation *truncation, const char *dir)
 {
@@ -44,7 +45,7 @@ int truncation_is_done(const char *path, uint64_t index)
 {
     int held = raft_files_visit(path, may_hold, &index);
     if (held != 0) {
-        return held < 0 ? held : 0;
+        return min(held, 0);
     }
     int rv = raft_files_sync(path);
     return rv == 0 ? 1 : rv;
@@ -68,7 +69,7 @@ static int scan_file(void *ctx, int dir, const char *name)
     if (!raft_files_is_closed(name, &range)) {
         int in_use = raft_files_is_in_use(dir, name);
         finishing->has_open = finishing->has_open || in_use > 0;
-        return in_use < 0 ? in_use : 0;
+        return min(in_use, 0);
     }
     if (range.first < finishing->index && range.last >= finishing->index) {
         finishing->old_first = range.first;

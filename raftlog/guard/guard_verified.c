@@ -3,6 +3,7 @@
  * the present one has not compared with its own (S1, unverified acknowledgement), and the leader
  * counts them as copies. */
 #include "raftlog/guard/guard_rules.h"
+#include "rpc/base/minmax.h"
 
 static void advance_verified(struct guard *guard, raft_index upto)
 {
@@ -35,7 +36,7 @@ static raft_index limit_of(const struct guard *guard)
     if (guard->verified_term == guard->raft->current_term && guard->verified > limit) {
         limit = guard->verified;
     }
-    return limit < guard->raft->last_stored ? limit : guard->raft->last_stored;
+    return min(limit, guard->raft->last_stored);
 }
 
 /* (libraft's own function for this is not exported.) */

@@ -8,6 +8,7 @@
 #include "raftlog/bytes.h"
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 enum { READ_BYTES = 4096, LENGTH_LEN = 4, DETAIL_BYTES = 160 };
 
@@ -414,8 +415,7 @@ static struct handshake *start(struct peer_socket *socket,
     handshake->timer.data = handshake;
     socket->tcp.data = handshake;
     socket->params.role = role;
-    uint64_t timeout_ms =
-        self->timeout_ms > HANDSHAKE_TIMEOUT_MS_MIN ? self->timeout_ms : HANDSHAKE_TIMEOUT_MS_MIN;
+    uint64_t timeout_ms = max(self->timeout_ms, HANDSHAKE_TIMEOUT_MS_MIN);
     /* If reading cannot begin, the handshake fails at the next iteration. */
     uv_timer_start(&handshake->timer, on_timeout, start_reading(handshake) == 0 ? timeout_ms : 0,
                    0);

@@ -3,6 +3,8 @@
 #include <raft.h>
 #include <string.h>
 
+#include "rpc/base/minmax.h"
+
 void peer_frame_reader_init(struct peer_frame_reader *reader,
                             uint64_t peer_id,
                             struct span configuration)
@@ -46,7 +48,7 @@ static void hold(struct peer_frame_reader *reader, size_t len, struct span *in)
 static bool fill(struct peer_frame_reader *reader, size_t len, struct span *in)
 {
     size_t missing = len - reader->held.len;
-    hold(reader, missing < in->len ? missing : in->len, in);
+    hold(reader, min(missing, in->len), in);
     return reader->held.len == len;
 }
 

@@ -4,6 +4,7 @@
 
 #include "raftlog/batch.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 struct raft_entry *entry_cache_entry(const struct raft_log *log, raft_index index)
 {
@@ -23,7 +24,7 @@ uint64_t entry_cache_fingerprint(const struct entry_cache *entry_cache, raft_ind
 /* Forgets the entries that a snapshot has taken out of the log. */
 static void follow(struct entry_cache *entry_cache, const struct raft_log *log)
 {
-    entry_cache->last = entry_cache->last > log->offset ? entry_cache->last : log->offset;
+    entry_cache->last = max(entry_cache->last, log->offset);
     size_t len = (size_t)(entry_cache->last - log->offset) * sizeof(uint64_t);
     if (len < entry_cache->fingerprints.len) {
         memmove(entry_cache->fingerprints.data,
@@ -35,8 +36,7 @@ static void follow(struct entry_cache *entry_cache, const struct raft_log *log)
 /* The first entry to keep. It is in the log, unless there is nothing to evict. */
 static raft_index find_kept(const struct entry_cache *entry_cache, const struct raft *raft)
 {
-    raft_index kept =
-        raft->last_applied < raft->last_stored ? raft->last_applied : raft->last_stored;
+    raft_index kept = min(raft->last_applied, raft->last_stored);
     for (size_t bytes = 0; kept > entry_cache->last; kept--) {
         bytes += entry_cache_entry(&raft->log, kept)->buf.len;
         if (bytes >= ENTRY_CACHE_KEPT_BYTES) {

@@ -2,6 +2,7 @@
  * learn whether these entries are committed. After a restart that is every entry after the
  * snapshot. */
 #include "raftlog/raftlog_state.h"
+#include "rpc/base/minmax.h"
 
 static raft_index last_of(const struct raft_log *log)
 {
@@ -40,8 +41,7 @@ bool raftlog_tail_visit(const struct raftlog *log,
         }
         entry.index++;
         entry.term = batch.header.term;
-        entry.stamp_ms =
-            batch.header.stamp_ms > entry.stamp_ms ? batch.header.stamp_ms : entry.stamp_ms;
+        entry.stamp_ms = max(entry.stamp_ms, batch.header.stamp_ms);
         while (batch_next(&batch, &entry.number, &entry.data)) {
             visit(ctx, &entry);
         }

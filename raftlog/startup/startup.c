@@ -1,6 +1,7 @@
 #include "raftlog/startup/startup.h"
 
 #include "raftlog/membership/cluster_identity.h"
+#include "rpc/base/minmax.h"
 
 /* The peers' join states, aggregated. */
 struct peer_summary {
@@ -42,7 +43,7 @@ static enum startup_step take_term(const struct peer_summary *peer_summary,
         peer_summary->count) {
         return STARTUP_WAIT;
     }
-    *term = (peer_summary->term_max > own ? peer_summary->term_max : own) + 1;
+    *term = max(peer_summary->term_max, own) + 1;
     return STARTUP_TAKE_TERM;
 }
 

@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/base/sanitizer.h"
 
 /* AddressSanitizer then reports any use of memory that is not handed out. */
@@ -89,11 +90,11 @@ static struct arena_block *next_block(struct arena *arena, size_t size)
         return *link;
     }
     /* Blocks double in size within limits, so that one large block does not cause more. */
-    size_t whole = arena->held < BLOCK_MIN ? BLOCK_MIN : arena->held;
-    whole = whole > BLOCK_MAX ? BLOCK_MAX : whole;
+    size_t whole = max(arena->held, BLOCK_MIN);
+    whole = min(whole, BLOCK_MAX);
     whole = arena->held >= 4 * BLOCK_HUGE ? BLOCK_HUGE : whole;
     size_t usual = whole - sizeof(struct arena_block);
-    size_t bytes = size > usual ? size : usual;
+    size_t bytes = max(size, usual);
     struct arena_block *block = memory_alloc(sizeof *block + bytes);
     *block = (struct arena_block){.next = *link, .size = bytes};
     poison(block->bytes, block->size);

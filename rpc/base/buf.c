@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 enum { CAP_MIN = 64 };
 
@@ -14,7 +15,7 @@ void buf_close(struct buf *buf)
 void buf_grow(struct buf *buf, size_t more)
 {
     ensure(more < SIZE_MAX / 2 - buf->len);
-    size_t cap = buf->cap < CAP_MIN ? CAP_MIN : buf->cap;
+    size_t cap = max(buf->cap, CAP_MIN);
     while (cap <= buf->len + more) {
         cap *= 2;
     }

@@ -1,6 +1,7 @@
 /* Decodes untrusted messages. Every count and length is checked against the remaining bytes before
  * it is used for an allocation or a loop. */
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/limits.h"
 #include "rpc/kafka/value.h"
@@ -237,7 +238,7 @@ static void decode_i32s(struct decoder *d, uint8_t *out, size_t count)
     enum { PIECE = 256 };
     const uint8_t *in = reader_take(d->reader, count * sizeof(uint32_t));
     for (size_t i = 0; i < count;) {
-        size_t piece = count - i < PIECE ? count - i : PIECE;
+        size_t piece = min(count - i, PIECE);
         for (size_t end = i + piece; i < end; i++, in += sizeof(uint32_t)) {
             ((uint32_t *)(void *)out)[i] =
                 (uint32_t)in[0] << 24 | (uint32_t)in[1] << 16 | (uint32_t)in[2] << 8 | in[3];

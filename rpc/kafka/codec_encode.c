@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/limits.h"
 #include "rpc/kafka/value.h"
@@ -114,7 +115,7 @@ static int32_t encode_count(struct encoder *e, const struct kafka_field *f, cons
     int32_t n = value_get_count(f, in);
     ensure(n >= -1 && (n <= 0 || value_pointer(f, in) != NULL));
     put_length(e, f, false, n);
-    return n < 0 ? 0 : n;
+    return max(n, 0);
 }
 
 /* Copies the elements if they are the first ones of the array that was written last. All topics of
@@ -128,7 +129,7 @@ static bool copy_again(struct encoder *e, const struct written *array)
     }
     size_t bytes = (size_t)array->count * last->element_bytes;
     for (size_t at = 0; at < bytes; at += COPY_BYTES) {
-        size_t part = bytes - at < COPY_BYTES ? bytes - at : COPY_BYTES;
+        size_t part = min(bytes - at, COPY_BYTES);
         uint8_t *to = buf_reserve(e->buf, part);
         memcpy(to, e->buf->data + last->at + at, part);
         e->buf->len += part;

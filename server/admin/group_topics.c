@@ -1,5 +1,6 @@
 #include "server/admin/group_topics.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/base/reader.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/shard_names.h"
@@ -155,7 +156,7 @@ static const struct member *previous_member(const struct group_topics *topics, i
     struct yield *yield = topics->exchange->yield;
     yield_steps(yield, 1);
     const struct group *group = group_of(topics);
-    *at = *at < group->members_count ? *at : group->members_count;
+    *at = min(*at, group->members_count);
     if (*at == 0 || !span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
         return NULL;
     }

@@ -1,5 +1,6 @@
 #include "server/auth/jwks_fetcher.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/containers/deadline.h"
 #include "server/system/log/audit_log.h"
 
@@ -56,7 +57,7 @@ static void on_fetched(struct thread_pool_job *job)
         take(source);
     } else if (!atomic_load(&source->download.is_cancelled)) {
         log_failure(source);
-        pause_ms = pause_ms < RETRY_MS ? pause_ms : RETRY_MS;
+        pause_ms = min(pause_ms, RETRY_MS);
     }
     alarm_schedule(&source->alarm, now_of(source) + pause_ms);
 }

@@ -4,6 +4,7 @@
 #include <jansson.h>
 #include <openssl/err.h>
 
+#include "rpc/base/minmax.h"
 #include "server/config/endpoint.h"
 #include "server/core/state/security/user.h"
 
@@ -70,7 +71,7 @@ static bool is_for_us(const char *audiences, const json_t *claim)
 static int64_t time_ms_of(const json_t *claim)
 {
     double seconds = json_number_value(claim);
-    return (int64_t)((seconds < 0 ? 0 : seconds > SECONDS_MAX ? SECONDS_MAX : seconds) * 1000);
+    return (int64_t)((seconds < 0 ? 0 : min(seconds, SECONDS_MAX)) * 1000);
 }
 
 /* A time that is missing counts as past. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/backup/backup_dir.h"
 #include "server/backup/backup_job.h"
 #include "server/system/clock.h"
@@ -13,10 +14,9 @@ enum { NOT_READY_MS = 1000, RETRY_MS = 60000 };
 /* Caps the delay at the interval, in case the wall clock has jumped. */
 static void wait_for(struct backup_schedule *schedule, int64_t ms)
 {
-    ms = ms < schedule->config->backup_interval_ms ? ms : schedule->config->backup_interval_ms;
+    ms = min(ms, schedule->config->backup_interval_ms);
     if (*schedule->stop_phase == STOP_RUNNING) {
-        alarm_schedule(&schedule->alarm,
-                       (int64_t)uv_now(schedule->driver->loop) + (ms > 0 ? ms : 0));
+        alarm_schedule(&schedule->alarm, (int64_t)uv_now(schedule->driver->loop) + max(ms, 0));
     }
 }
 

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/core/state/restore_fence.h"
 
 #define MARK ".restore"
@@ -23,7 +24,7 @@ bool cluster_id_parse(const char *text, struct cluster_id *id)
     const char *mark = find_mark(text);
     size_t len = mark == NULL ? strlen(text) : (size_t)(mark - text);
     *id = (struct cluster_id){0};
-    memcpy(id->name, text, len < CLUSTER_ID_NAME_BYTES ? len : CLUSTER_ID_NAME_BYTES);
+    memcpy(id->name, text, min(len, CLUSTER_ID_NAME_BYTES));
     if (mark == NULL) {
         return true;
     }

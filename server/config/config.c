@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 const struct config_row config_rows[] = {
 #define SECTION(title) {.section = (title)},
@@ -103,7 +104,7 @@ void config_error(struct buf *errors, const char *format, ...)
 void config_item_error(struct buf *errors, const char *key, struct span item, const char *problem)
 {
     enum { BYTES_SHOWN = 100 };
-    size_t shown = item.len < BYTES_SHOWN ? item.len : BYTES_SHOWN;
+    size_t shown = min(item.len, BYTES_SHOWN);
     config_error(errors, "%s: \"%.*s\": %s", key, (int)shown, (const char *)item.data, problem);
 }
 
@@ -115,11 +116,6 @@ static const struct config_row *find_row(struct span key)
         }
     }
     return NULL;
-}
-
-static size_t min_size(size_t a, size_t b)
-{
-    return a < b ? a : b;
 }
 
 /* Case-insensitive Levenshtein distance. */
@@ -139,7 +135,7 @@ static size_t edit_distance(struct span a, struct span b)
         for (size_t j = 1; j <= b.len; j++) {
             size_t changed = diagonal + (tolower(a.data[i - 1]) != tolower(b.data[j - 1]));
             diagonal = row[j];
-            row[j] = min_size(changed, min_size(row[j], row[j - 1]) + 1);
+            row[j] = min(changed, min(row[j], row[j - 1]) + 1);
         }
     }
     return row[b.len];
@@ -148,7 +144,7 @@ static size_t edit_distance(struct span a, struct span b)
 const char *config_nearest(struct span key)
 {
     const char *nearest = NULL;
-    size_t best = min_size(key.len / 3 + 1, 6);
+    size_t best = min(key.len / 3 + 1, 6);
     for (size_t i = 0; i < config_rows_count; i++) {
         if (config_rows[i].key == NULL) {
             continue;
@@ -239,7 +235,7 @@ bool config_set(struct config *config,
     const struct config_row *row = set.row = find_row(key);
     if (row == NULL) {
         const char *nearest = config_nearest(key);
-        config_error(errors, "%s: unknown key \"%.*s\"%s%s%s", where, (int)min_size(key.len, 100),
+        config_error(errors, "%s: unknown key \"%.*s\"%s%s%s", where, (int)min(key.len, 100),
                      (const char *)key.data, nearest == NULL ? "" : "; did you mean ",
                      nearest == NULL ? "" : nearest, nearest == NULL ? "" : "?");
         return false;

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "rpc/base/minmax.h"
 #include "server/config/config_check.h"
 #include "server/core/limits.h"
 
@@ -133,7 +134,7 @@ static void check_ids(const struct config *config, struct buf *errors)
 {
     int64_t highest = config->node_id;
     for (size_t i = 0; i < config->peers_count; i++) {
-        highest = (int64_t)config->peers[i].id > highest ? (int64_t)config->peers[i].id : highest;
+        highest = max(highest, (int64_t)config->peers[i].id);
     }
     if (config->gateway_node_id_base + highest > INT32_MAX) {
         config_error(errors,

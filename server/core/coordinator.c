@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/gateway/import_waits.h"
@@ -310,30 +311,25 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
     runtime_process_dirty(c);
 }
 
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 int64_t coordinator_next_deadline(const struct coordinator *c)
 {
     if (c->ready.requests.count > 0) {
         return c->now_ms;
     }
-    int64_t next_ms = earlier(proposals_next_deadline(c), leadership_next_deadline(c));
+    int64_t next_ms = min(proposals_next_deadline(c), leadership_next_deadline(c));
     if (c->loading.first != NULL) {
-        next_ms = earlier(next_ms, c->loading.first->deadline_ms);
+        next_ms = min(next_ms, c->loading.first->deadline_ms);
     }
     if (state_has_garbage(c->state)) {
-        next_ms = earlier(next_ms, c->swept_ms + LIMIT_SWEEP_MS);
+        next_ms = min(next_ms, c->swept_ms + LIMIT_SWEEP_MS);
     }
     if (c->propagating.first != NULL) {
-        next_ms = earlier(next_ms, c->propagating.first->deadline_ms);
+        next_ms = min(next_ms, c->propagating.first->deadline_ms);
     }
     if (c->role != ROLE_LEADING) {
         return next_ms;
     }
-    return earlier(next_ms, c->group_loading_pending ? c->now_ms : deadlines_next(&c->deadlines));
+    return min(next_ms, c->group_loading_pending ? c->now_ms : deadlines_next(&c->deadlines));
 }
 
 /* ---- Accessors ---- */

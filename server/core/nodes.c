@@ -5,6 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/state/records/record.h"
 
@@ -187,7 +188,7 @@ int32_t nodes_first_level(const struct coordinator *c)
     }
     int32_t level = node->feature_level;
     while ((node = node->next) != NULL) {
-        level = node->feature_level < level ? node->feature_level : level;
+        level = min(level, node->feature_level);
     }
     return level > state_totals(c->state)->feature_level ? level : -1;
 }

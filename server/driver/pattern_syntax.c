@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "rpc/base/minmax.h"
 #include "server/driver/pattern.h"
 
 struct scanner {
@@ -53,7 +54,7 @@ static void scan_escape(struct scanner *s)
         return;
     }
     size_t left = s->text.len - s->at;
-    s->at += left < 2 ? left : 2;
+    s->at += min(left, 2);
     if (ch == 'Q') {
         skip_past(s, "\\E");
     } else if (ch != '\0' && strchr("xpP", ch) != NULL && peek(s, 0) == '{') {
@@ -153,7 +154,7 @@ static size_t counted_len(const struct scanner *s, unsigned *max)
         len++;
         len += digits_len(s, len, &high);
     }
-    *max = low > high ? low : high;
+    *max = max(low, high);
     return peek(s, len) == '}' ? len + 1 : 0;
 }
 

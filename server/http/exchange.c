@@ -1,6 +1,7 @@
 #include "server/http/exchange.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/admin/linearizable_read.h"
 #include "server/http/auth/authz.h"
@@ -19,7 +20,7 @@ enum { METHOD_BYTES = 64, AGENT_BYTES = 255 };
 
 static const char *copy_text(struct exchange *exchange, struct span text, size_t max)
 {
-    size_t len = text.len < max ? text.len : max;
+    size_t len = min(text.len, max);
     char *copy = arena_alloc_raw(&exchange->arena, len + 1);
     copy[len] = '\0';
     return len > 0 ? memcpy(copy, text.data, len) : copy;

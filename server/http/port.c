@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/http/auth/authn.h"
 #include "server/http/conn/http_conn.h"
 #include "server/http/conn/idle_timeout.h"
@@ -101,7 +102,7 @@ static void on_alarm(void *ctx)
     bool was_full = port_is_full(port);
     int64_t wait_ms = idle_timeout_expire(port);
     if (was_full) {
-        alarm_schedule(&port->alarm, now_of(port) + (wait_ms > REFILL_MS ? wait_ms : REFILL_MS));
+        alarm_schedule(&port->alarm, now_of(port) + max(wait_ms, REFILL_MS));
     }
     resume_unless_full(port);
     set_alarm(port);
@@ -116,7 +117,7 @@ static struct http_conn *next_conn(const struct port *port)
 static int64_t slice_us(const struct port *port, int64_t now_us)
 {
     int64_t us = port->paused_us == 0 ? 0 : 2 * (now_us - port->paused_us);
-    return us < SLICE_MIN_US ? SLICE_MIN_US : us > SLICE_MAX_US ? SLICE_MAX_US : us;
+    return us < SLICE_MIN_US ? SLICE_MIN_US : min(us, SLICE_MAX_US);
 }
 
 static void run_conns(uv_idle_t *idle)

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "rpc/base/minmax.h"
 #include "server/http/limits.h"
 #include "server/http/percent.h"
 #include "server/http/route.h"
@@ -135,7 +136,7 @@ static const char *set(struct query *query, struct span name, struct span value)
 bool query_finds(const struct query *query, struct span text, struct yield *yield)
 {
     struct span part = query->search;
-    size_t len = text.len < SEARCHED_BYTES ? text.len : SEARCHED_BYTES;
+    size_t len = min(text.len, SEARCHED_BYTES);
     size_t matched = 0;
     size_t compared = 0;
     for (size_t at = 0; matched < part.len && at + part.len <= len; compared++) {

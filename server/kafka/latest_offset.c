@@ -1,5 +1,6 @@
 #include "server/kafka/latest_offset.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/base/yield.h"
 #include "rpc/kafka/schema.h"
 #include "server/core/containers/hash.h"
@@ -79,7 +80,7 @@ int64_t latest_offset(const struct topic *topic,
     int64_t end = lineage_shard(topic, partition)->end;
     switch (purpose) {
         case LATEST_FOR_RESET:
-            return end < 0 ? 0 : end;
+            return max(end, 0);
         case LATEST_FOR_RANGE_CHECK:
             return lineage_latest(topic, partition);
         case LATEST_FOR_DISPLAY:

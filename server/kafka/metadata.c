@@ -15,6 +15,7 @@
  *
  * R20 (follower responses): the raft leader is the leader of every partition and the
  * controller. */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/repeated.h"
@@ -131,7 +132,7 @@ static void fill_topic(struct builder *builder,
     }
     if (count > partitions->count) {
         int32_t twice = 2 * partitions->count;
-        make_partitions(builder, partitions, count > twice ? count : twice);
+        make_partitions(builder, partitions, max(count, twice));
     }
     out->partitions = partitions->at;
     out->partitions_count = count;

@@ -1,5 +1,6 @@
 #include "server/net/conns_reaper.h"
 
+#include "rpc/base/minmax.h"
 #include "server/net/conn.h"
 #include "server/net/conn_unauth.h"
 
@@ -30,7 +31,7 @@ static bool close_idle(struct conns *conns)
     for (struct conn *conn = LIST_FIRST(&conns->all), *next; conn != NULL; conn = next) {
         next = LIST_NEXT(conn, link);
         if (!is_idle(conn, now_ms)) {
-            active_ms = conn->active_ms < active_ms ? conn->active_ms : active_ms;
+            active_ms = min(active_ms, conn->active_ms);
             continue;
         }
         if (!loop_budget_has_time(&conns->loop_budget, LOOP_WORK_CLOSE)) {
@@ -146,8 +147,8 @@ void conns_reaper_shed(struct conns *conns)
 static void schedule_sweep(struct conns *conns)
 {
     int64_t wait_ms = conns->limits.idle_ms / 8;
-    wait_ms = wait_ms > SWEEP_MS_MAX ? SWEEP_MS_MAX : wait_ms;
-    wait_ms = wait_ms < SWEEP_MS_MIN ? SWEEP_MS_MIN : wait_ms;
+    wait_ms = min(wait_ms, SWEEP_MS_MAX);
+    wait_ms = max(wait_ms, SWEEP_MS_MIN);
     alarm_schedule(&conns->sweep_alarm, now_of(conns) + wait_ms);
 }
 

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "rpc/base/minmax.h"
+
 void inbox_init(struct inbox *inbox)
 {
     *inbox = (struct inbox){BUF_EMPTY, 0};
@@ -101,7 +103,7 @@ enum frame_status inbox_next(struct inbox *inbox,
         if (status == FRAME_INVALID || chunk->len == 0) {
             return status;
         }
-        size_t more = found.missing < chunk->len ? found.missing : chunk->len;
+        size_t more = min(found.missing, chunk->len);
         inbox_keep(inbox, span_of(chunk->data, more));
         advance(chunk, more);
     }

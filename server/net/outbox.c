@@ -4,6 +4,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/system/tasks/lazy_free.h"
 
 void outbox_pool_init(struct outbox_pool *pool, uv_loop_t *loop)
@@ -115,8 +116,7 @@ void outbox_add(struct outbox *outbox, struct outbox_pool *pool, struct outbuf *
 static uv_buf_t next_chunk(const struct outbuf *buffer, size_t max)
 {
     size_t len = buffer->bytes.len - buffer->sent;
-    return (uv_buf_t){.base = (char *)buffer->bytes.data + buffer->sent,
-                      .len = len < max ? len : max};
+    return (uv_buf_t){.base = (char *)buffer->bytes.data + buffer->sent, .len = min(len, max)};
 }
 
 struct span outbox_peek(const struct outbox *outbox, size_t max)

@@ -1,5 +1,6 @@
 #include "server/workers/heartbeat_decode.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/http/exchange.h"
@@ -234,7 +235,7 @@ static bool read_load(struct exchange *exchange,
         double load = json_number_value(items.value);
         items.is_valid = json_is_number(items.value) || json_is_null(items.value);
         if (json_is_number(items.value) && load >= 0) {
-            load = load < load_max ? load : load_max;
+            load = min(load, load_max);
             req->load[req->load_count++] =
                 (struct worker_load){.shard = items.shard, .load = (int64_t)(load * LOAD_UNITS)};
         }

@@ -1,5 +1,6 @@
 /* DELETE /v1/groups/{group}/members/{member}: the worker has stopped and leaves the group.
  * POST /v1/expire/{member}: expires a member's session, for users' tests. */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"
@@ -12,7 +13,7 @@ void leave_begin(struct exchange *exchange)
 {
     struct worker_leave_request *request = arena_alloc(&exchange->arena, sizeof *request);
     request->group_id = exchange->parts[0];
-    request->back_ms = exchange->query.back_ms < 0 ? 0 : exchange->query.back_ms;
+    request->back_ms = max(exchange->query.back_ms, 0);
     struct span cause = exchange->query.cause;
     if (span_equal(cause, SPAN_LITERAL("crash"))) {
         request->cause = CAUSE_CRASH;

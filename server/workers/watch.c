@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/coordinator.h"
 #include "server/core/group/worker/shard_id.h"
@@ -91,7 +92,7 @@ static void respond_inline(const struct watcher *watcher)
 {
     struct exchange *exchange = watcher->exchange;
     const struct watch_cache *cache = watcher->cache;
-    begin_response(exchange, cache->version > watcher->known ? cache->version : watcher->known,
+    begin_response(exchange, max(cache->version, watcher->known),
                    asks_for_one(exchange) ? 0 : watcher->known,
                    raftlog_lag_ms(exchange->server->driver.log));
     json_writer_begin_object(&exchange->text);
@@ -267,10 +268,9 @@ void watch_respond(struct exchange *exchange, const void *response)
     watcher->cache = watch_cache_acquire(&watch->caches, exchange->parts[0]);
     watcher->known = query->version < 0 ? 0 : (uint64_t)query->version;
     if (query->version > 0 && query->wait_ms > 0) {
-        int64_t wait_ms = query->wait_ms < WORKERS_WAIT_MS ? query->wait_ms : WORKERS_WAIT_MS;
+        int64_t wait_ms = min(query->wait_ms, WORKERS_WAIT_MS);
         watcher->earliest_ms = exchange->began_ms + WORKERS_WATCH_PAUSE_MS;
-        watcher->latest_ms = exchange->began_ms +
-                             (wait_ms > WORKERS_WATCH_PAUSE_MS ? wait_ms : WORKERS_WATCH_PAUSE_MS);
+        watcher->latest_ms = exchange->began_ms + max(wait_ms, WORKERS_WATCH_PAUSE_MS);
     }
     exchange->context = watcher;
     exchange->on_disconnect = on_hung_up;

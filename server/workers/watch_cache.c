@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/base/reader.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/group/worker/shard_id.h"
@@ -75,7 +76,7 @@ static int32_t append_change(struct watch_cache *cache,
     struct buf *changes = &cache->changes;
     size_t before = changes->len;
     int32_t left = topic->labels != NULL ? 1 : WORKERS_CHANGES - cache->newer_count;
-    int32_t count = range.count < left ? range.count : left;
+    int32_t count = min(range.count, left);
     buf_put_uvarint(changes, cache->version);
     buf_put_span(changes, topic->name);
     if (topic->labels != NULL) {
@@ -124,7 +125,7 @@ static void reset(struct watch_cache *cache)
     uint64_t restored = state_totals(state)->epoch_base;
     uint64_t version = group == NULL ? 0 : group->consumer->owners_version;
     version = version == 0 ? owner_epoch_of_batch(state_totals(state)) : version;
-    cache->version = version > restored ? version : restored;
+    cache->version = max(version, restored);
     evict_all(cache);
 }
 
@@ -149,7 +150,7 @@ void watch_cache_update(struct watch_cache *cache)
 {
     uint64_t deletion = cache->all->deletion;
     if (cache->deletion != deletion && may_hold_deleted_topic(cache)) {
-        cache->version = cache->version > deletion ? cache->version : deletion;
+        cache->version = max(cache->version, deletion);
         evict_all(cache);
         cache->all->events.changed(cache);
     }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/http/exchange.h"
 #include "server/http/respond.h"
 #include "server/http/route_macros.h"
@@ -17,7 +18,7 @@ static const struct route routes[] = {
 static int64_t connections_max(const struct config *config)
 {
     int64_t max = server_spare_descriptors(config) - server_gateway_descriptors(config);
-    return max < config->workers_connections_max ? max : config->workers_connections_max;
+    return min(max, config->workers_connections_max);
 }
 
 bool workers_listen(struct workers *workers,

@@ -1,6 +1,6 @@
 /* Checks a group as a whole: its size, and the trend of its lag. */
-#include <sys/param.h>
 
+#include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
 #include "server/core/state/group/group_policy.h"
 
@@ -38,8 +38,8 @@ static void check_size(struct check *check)
 static void check_lag(struct check *check)
 {
     struct lag_trend *trend = &check->track->trend;
-    trend->low = MIN(trend->low, check->lag);
-    trend->high = MAX(trend->high, check->lag);
+    trend->low = min(trend->low, check->lag);
+    trend->high = max(trend->high, check->lag);
     if (check->track->now_ms - trend->window_ms >= check->threshold_ms) {
         trend->rises = trend->low > trend->previous_low ? trend->rises + 1 : 0;
         if (trend->rises == 0) {
@@ -50,7 +50,7 @@ static void check_lag(struct check *check)
         trend->low = trend->high = check->lag;
         trend->window_ms = check->track->now_ms;
     }
-    if (trend->rises >= LAG_RISES && MIN(trend->low, trend->previous_low) > trend->base_high) {
+    if (trend->rises >= LAG_RISES && min(trend->low, trend->previous_low) > trend->base_high) {
         double seconds = trend->rises * (double)check->threshold_ms / 1000;
         check->findings[FINDING_LAG_GROWING].count = 1;
         finding_set_detail(&check->findings[FINDING_LAG_GROWING],

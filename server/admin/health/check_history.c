@@ -1,7 +1,7 @@
 /* Finds members that keep dropping out, in a group's rebalance history. The joins and leaves of a
  * deploy do not count, however many they are. */
-#include <sys/param.h>
 
+#include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/runtime/rebalance_cause.h"
@@ -68,7 +68,7 @@ void check_history(struct check *check)
     int64_t counted_ms = INT64_MAX;
     int32_t count = 0;
     for (int32_t left = ENTRIES, at = INT32_MAX; left > 0; left--) {
-        at = MIN(at, rebalance_history_count(check->slot->committed));
+        at = min(at, rebalance_history_count(check->slot->committed));
         if (at == 0 || count + at < DROPOUTS) {
             break;
         }

@@ -1,7 +1,7 @@
 /* Checks a group's members, and finds the topics that they subscribe to. */
 #include <ctype.h>
-#include <sys/param.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/base/reader.h"
 #include "server/admin/health/check.h"
 #include "server/core/containers/hash.h"
@@ -42,7 +42,7 @@ static void report_variants(struct finding *finding, const struct variants *vari
 static struct span stem_of(struct span id)
 {
     size_t len = 0;
-    while (len < MIN(id.len, STEM_BYTES) && !isdigit(id.data[len])) {
+    while (len < min(id.len, STEM_BYTES) && !isdigit(id.data[len])) {
         len++;
     }
     while (len > 0 && len < id.len && isxdigit(id.data[len - 1])) {
@@ -171,7 +171,7 @@ void check_members(struct check *check)
     int64_t waited_ms = rebalancing_ms(check);
     uint64_t sum = 0;
     /* Backwards, because a removal during a yield only shifts members to lower indexes. */
-    for (int32_t at = INT32_MAX; (at = MIN(at, check->slot->committed->members_count) - 1) >= 0;) {
+    for (int32_t at = INT32_MAX; (at = min(at, check->slot->committed->members_count) - 1) >= 0;) {
         const struct group *group = check->slot->committed;
         const struct member *member = group->members[at];
         uint64_t id = member->id;

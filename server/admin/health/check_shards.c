@@ -4,8 +4,8 @@
  * shards of workers have none, so they are compared with the rest of their topic: a *round* ends
  * when nine tenths of the running shards have advanced, and a shard that misses many rounds is
  * taken to have work. This holds at any pace, and a topic with many idle shards has no rounds. */
-#include <sys/param.h>
 
+#include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
 #include "server/admin/lag.h"
 #include "server/core/containers/hash.h"
@@ -59,7 +59,7 @@ static void track_progress(struct check *check, const struct sample *s, bool may
         track->progress_ms = check->track->now_ms;
     } else if (checkpoint != track->checkpoint) {
         /* The decay keeps one hang from hiding the next. */
-        track->usual_rounds = (uint16_t)MIN(MAX(rounds, track->usual_rounds * 7U / 8), UINT16_MAX);
+        track->usual_rounds = (uint16_t)min(max(rounds, track->usual_rounds * 7U / 8), UINT16_MAX);
         track->round = s->topic->round;
         track->progress_ms = check->track->now_ms;
     }
@@ -67,7 +67,7 @@ static void track_progress(struct check *check, const struct sample *s, bool may
     bool has_work = s->lag > 0 || rounds > MISSED_ROUNDS + 2U * track->usual_rounds;
     int64_t stalled_ms = has_work ? check->track->now_ms - track->progress_ms : 0;
     track->is_stalled = stalled_ms >= check->threshold_ms;
-    check->result.stalled_ms = MAX(check->result.stalled_ms, stalled_ms);
+    check->result.stalled_ms = max(check->result.stalled_ms, stalled_ms);
 }
 
 static void report_stalled(struct check *check, const struct sample *s)
@@ -218,7 +218,7 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     s->track->classic_owner = 0;
     s->row = offsets_find(&group->offsets, topic->id, s->partition);
     struct lag lag = lag_of(check->health->server, topic, s->partition, s->row, check->wall_ms);
-    bool is_empty = lag.end == MAX(lag.start, 0); /* retention may have deleted all records */
+    bool is_empty = lag.end == max(lag.start, 0); /* retention may have deleted all records */
     /* Kafka's last offset may be a transaction marker, which consumers need not commit. */
     s->lag = is_empty || (topic->is_upstream && lag.offsets == 1) ? 0 : lag.offsets;
     track_progress(check, s, s->owner != NULL && is_running(s->track->status));
@@ -249,7 +249,7 @@ static void check_partitions(struct check *check, struct topic_track *track)
     size_t cursor = 0;
     const struct topic *topic;
     for (int32_t i = 0; (topic = state_topic_in_order(check->state, track->id, &cursor)) != NULL &&
-                        i < MIN(track->count, topic->partitions_count);
+                        i < min(track->count, topic->partitions_count);
          i++) {
         struct sample s = {.topic = track, .partition = i, .track = &track->shards[i]};
         check_shard(check, topic, &s);
@@ -261,7 +261,7 @@ static void check_partitions(struct check *check, struct topic_track *track)
         }
         check_step(check, SHARD_BYTES + (s.row == NULL ? 0 : offset_row_metadata(s.row).len));
     }
-    if (running >= ROUND_SHARDS_MIN && behind <= MAX(1, running / 10)) {
+    if (running >= ROUND_SHARDS_MIN && behind <= max(1, running / 10)) {
         track->round++;
     }
 }

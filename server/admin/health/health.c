@@ -1,8 +1,7 @@
 #include "server/admin/health/health.h"
 
-#include <sys/param.h>
-
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
 #include "server/core/state/group/group_cutover.h"
 #include "server/core/state/group_routes.h"
@@ -106,7 +105,7 @@ static void publish(struct check *check)
         if (check->findings[code].count > 0) {
             check->findings[code].code = code;
             check->findings[result->findings_count++] = check->findings[code];
-            result->severity = MAX(result->severity, finding_kinds[code].severity);
+            result->severity = max(result->severity, finding_kinds[code].severity);
         }
     }
     result->findings =
@@ -133,7 +132,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         sorted_array_put(&health->groups, check.id, check.track);
     }
     /* The cap keeps a pause of this process from counting against the group. */
-    check.track->now_ms += MIN(now_ms - check.track->checked_ms, check.threshold_ms / 4);
+    check.track->now_ms += min(now_ms - check.track->checked_ms, check.threshold_ms / 4);
     check.track->checked_ms = now_ms;
     check_members(&check);
     check_shards(&check);
@@ -193,7 +192,7 @@ static void schedule(struct health *health, int64_t rest_ms)
     const struct server *server = health->server;
     int64_t interval_ms = server->config->health_threshold_ms / PASSES_PER_THRESHOLD;
     alarm_schedule(&health->alarm, driver_now_ms(&server->driver) +
-                                       MAX(rest_ms, health->cursor == 0 ? interval_ms : 1));
+                                       max(rest_ms, health->cursor == 0 ? interval_ms : 1));
 }
 
 static void done(void *data, bool is_complete)

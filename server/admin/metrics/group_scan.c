@@ -1,5 +1,6 @@
 #include "server/admin/metrics/group_scan.h"
 
+#include "rpc/base/minmax.h"
 #include "server/admin/health/report.h"
 #include "server/admin/metrics/exposition.h"
 #include "server/admin/metrics/top_k.h"
@@ -34,11 +35,6 @@ struct scanner {
     lag_sum omitted_lag;
 };
 
-static int64_t max_i64(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static int64_t clamped(lag_sum sum)
 {
     return sum > INT64_MAX ? INT64_MAX : (int64_t)(sum < 0 ? 0 : sum);
@@ -46,7 +42,7 @@ static int64_t clamped(lag_sum sum)
 
 static void update_peak(int64_t *peak, int64_t used, int64_t quota)
 {
-    *peak = max_i64(*peak, quota == 0 ? 0 : used * 1000000 / quota);
+    *peak = max(*peak, quota == 0 ? 0 : used * 1000000 / quota);
 }
 
 static void update_quota_peaks(struct scanner *s, uint64_t creator)
@@ -70,9 +66,9 @@ static void update_quota_peaks(struct scanner *s, uint64_t creator)
 static void add_lag(struct group_scan_group *sum, const struct lag *lag)
 {
     if (lag->offsets >= 0) {
-        sum->lag = clamped((lag_sum)max_i64(sum->lag, 0) + lag->offsets);
+        sum->lag = clamped((lag_sum)max(sum->lag, 0) + lag->offsets);
     }
-    sum->time_lag_ms = max_i64(sum->time_lag_ms, lag->time_ms);
+    sum->time_lag_ms = max(sum->time_lag_ms, lag->time_ms);
     if (lag->commit_age_ms >= 0 &&
         (sum->commit_age_ms < 0 || lag->commit_age_ms < sum->commit_age_ms)) {
         sum->commit_age_ms = lag->commit_age_ms;
@@ -213,7 +209,7 @@ static int32_t choose(struct scanner *s, struct top_k *chosen)
         update_quota_peaks(s, slot->committed->creator);
         bool is_shown = authz_may_describe(s->exchange, ACL_GROUP, slot->committed->name);
         struct group_scan_group sum = sum_up(s, slot, NULL);
-        s->omitted_lag += max_i64(sum.lag, 0);
+        s->omitted_lag += max(sum.lag, 0);
         if (is_shown) {
             top_k_offer(chosen, ~rank_of(&sum) << ID_BITS | id);
         }
@@ -231,7 +227,7 @@ static void keep_group(struct scanner *s, const struct group_slot *slot)
     const char *name = exposition_escape(s->arena, slot->committed->name);
     struct group_scan_group sum = sum_up(s, slot, exposition_print(s->arena, "group=\"%s\"", name));
     s->scan->groups[s->scan->groups_count++] = sum;
-    s->omitted_lag -= max_i64(sum.lag, 0);
+    s->omitted_lag -= max(sum.lag, 0);
 }
 
 static void scan_groups(struct scanner *s, int32_t limit)
@@ -251,7 +247,7 @@ static void scan_groups(struct scanner *s, int32_t limit)
     }
     scan->omitted_groups -= count;
     scan->omitted_lag = scan->omitted_groups == 0 ? 0 : clamped(s->omitted_lag);
-    scan->omitted_partitions = max_i64(scan->omitted_partitions - scan->partitions_count, 0);
+    scan->omitted_partitions = max(scan->omitted_partitions - scan->partitions_count, 0);
 }
 
 const struct group_scan *group_scan_run(struct exchange *exchange)

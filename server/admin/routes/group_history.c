@@ -1,4 +1,5 @@
 /* GET /v1/groups/{group}/history: the group's last rebalances, the newest first. */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "server/admin/handlers.h"
 #include "server/admin/routes/group_summary.h"
@@ -16,7 +17,7 @@
 
 static void write_times(struct buf *out, const struct rebalance *r, int64_t now_ms)
 {
-    int64_t began_ms = r->began_ms > 0 ? r->began_ms : 0;
+    int64_t began_ms = max(r->began_ms, 0);
     int64_t end_ms = r->ended_ms >= 0 ? r->ended_ms : now_ms;
     bool has_plan = r->planned_ms >= 0;
     bool has_release = r->released_ms > began_ms && r->released_ms > r->planned_ms;

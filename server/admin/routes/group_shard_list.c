@@ -4,6 +4,7 @@
  * cursor is a sort key and a shard, so paging repeats or skips only shards whose key changes. */
 #include <string.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/admin/group_topics.h"
 #include "server/admin/handlers.h"
@@ -197,7 +198,7 @@ static void add_to_totals(struct listing *list, const struct row *row)
         list->committed += (uint64_t)row->lag.committed;
     }
     if (row->lag.offsets >= 0) {
-        int64_t sum = list->lag < 0 ? 0 : list->lag;
+        int64_t sum = max(list->lag, 0);
         list->lag = row->lag.offsets > INT64_MAX - sum ? INT64_MAX : sum + row->lag.offsets;
     }
 }

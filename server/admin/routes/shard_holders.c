@@ -1,6 +1,7 @@
 /* GET /v1/topics/{topic}/shards/{partition}/holders: which groups keep a sealed shard from being
  * retired. */
 #include "rpc/base/decimal.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/core/state/state.h"
@@ -36,8 +37,7 @@ void shard_holders_begin(struct exchange *exchange)
     }
     if (request->partition < 0) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "\"%.*s\" is not a partition number.",
-                      (int)(exchange->parts[1].len < 100 ? exchange->parts[1].len : 100),
-                      (const char *)exchange->parts[1].data);
+                      (int)min(exchange->parts[1].len, 100), (const char *)exchange->parts[1].data);
         return;
     }
     exchange_call(exchange, SHARD_REQUEST_ShardHolders, 0, request);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "rpc/base/minmax.h"
 #include "server/core/assignor/assign_sort.h"
 
 /* To avoid string comparisons, members are radix sorted by the four bytes that follow the common
@@ -36,7 +37,7 @@ static void add_to_kind(struct kind *kind, struct span id)
         kind->first = id;
         kind->prefix = id.len;
     }
-    size_t len = id.len < kind->prefix ? id.len : kind->prefix;
+    size_t len = min(id.len, kind->prefix);
     if (len > 0 && memcmp(kind->first.data, id.data, len) != 0) {
         size_t same = 0;
         while (kind->first.data[same] == id.data[same]) {

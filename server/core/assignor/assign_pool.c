@@ -1,6 +1,7 @@
 #include "server/core/assignor/assign_pool.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 enum { BITS = 64 };
 
@@ -83,7 +84,7 @@ static int32_t seek(const uint64_t *words, int32_t from, int32_t end, uint64_t u
         word = words[w] ^ unlike;
     }
     int32_t at = w * BITS + __builtin_ctzll(word);
-    return at < end ? at : end;
+    return min(at, end);
 }
 
 static int32_t seek_free(const uint64_t *words, int32_t from, int32_t end)
@@ -102,7 +103,7 @@ static void flip(uint64_t *words, int32_t first, int32_t count)
     int32_t end = first + count;
     for (int32_t at = first; at < end;) {
         int32_t bit = at % BITS;
-        int32_t n = end - at < BITS - bit ? end - at : BITS - bit;
+        int32_t n = min(end - at, BITS - bit);
         uint64_t mask = n == BITS ? ~(uint64_t)0 : (((uint64_t)1 << n) - 1) << bit;
         words[at / BITS] ^= mask;
         at += n;

@@ -1,6 +1,7 @@
 #include "server/core/assignor/assign_ranges.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 void assign_ranges_init(struct assign_ranges *ranges, struct arena *arena, int64_t expected)
 {
@@ -14,7 +15,7 @@ void assign_ranges_grow(struct assign_ranges *ranges, int32_t more)
 {
     ensure(ranges->capacity < INT32_MAX / 2 && more < INT32_MAX / 2);
     struct assignor_range *old = ranges->at;
-    ranges->capacity += ranges->capacity > more ? ranges->capacity : more;
+    ranges->capacity += max(ranges->capacity, more);
     ranges->at = arena_alloc_raw(ranges->arena, (size_t)ranges->capacity * sizeof *ranges->at);
     memcpy(ranges->at, old, (size_t)ranges->count * sizeof *old);
 }

@@ -1,5 +1,7 @@
 #include "server/core/assignor/range.h"
 
+#include "rpc/base/minmax.h"
+
 /* The progress of splitting one topic into a block per subscriber. */
 struct split {
     int32_t topic;
@@ -114,7 +116,7 @@ static int32_t take_whole_blocks(struct split_list *list, int32_t i, struct assi
     int32_t partitions = 0;
     for (int32_t l = 0; l < list->split_count; l++) {
         const struct split *split = &list->splits[l];
-        int32_t extra_before = i < split->extra ? i : split->extra;
+        int32_t extra_before = min(i, split->extra);
         int32_t count = split->quota + (i < split->extra);
         next->topic = split->topic;
         next->first = i * split->quota + extra_before;
@@ -274,7 +276,7 @@ static int64_t expected_ranges(const struct assign_plan *plan)
         int32_t group = plan->edge_group[e];
         for (int32_t i = plan->group_start[group]; i < plan->group_start[group + 1]; i++) {
             int32_t partitions = plan->pool.assignable[plan->group_topics[i]];
-            ranges += partitions < subscribers ? partitions : subscribers;
+            ranges += min(partitions, subscribers);
         }
     }
     return ranges;

@@ -1,3 +1,4 @@
+#include "rpc/base/minmax.h"
 #include "server/core/assignor/uniform_plan.h"
 
 /* Balances the classes by divide and conquer. While the loads in a set of classes differ by more
@@ -130,9 +131,9 @@ static void push(struct search *search, int32_t length, int32_t source, int32_t 
 {
     int64_t *wanted_of = search->uniform->wanted_of;
     int64_t max = excess(search, source);
-    max = -excess(search, target) < max ? -excess(search, target) : max;
+    max = min(max, -excess(search, target));
     for (int32_t i = 0; i < length; i += 2) {
-        max = wanted_of[search->path[i]] < max ? wanted_of[search->path[i]] : max;
+        max = min(max, wanted_of[search->path[i]]);
     }
     for (int32_t i = 0; i < length; i += 2) {
         wanted_of[search->path[i]] -= max;
@@ -203,8 +204,8 @@ static bool find_level(struct search *search, struct set set)
         int32_t class = search->classes[i];
         int64_t size = assign_plan_class_size(search->plan, class);
         int64_t total = search->totals[class];
-        low = total / size < low ? total / size : low;
-        high = (total + size - 1) / size > high ? (total + size - 1) / size : high;
+        low = min(low, total / size);
+        high = max(high, (total + size - 1) / size);
         members += size;
         partitions += total;
     }

@@ -1,4 +1,5 @@
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/core/assignor/uniform_plan.h"
 
 /* An upper bound on the number of ranges: each member splits at most one free range. */
@@ -45,7 +46,7 @@ static void distribute_all(struct uniform_plan *uniform, int32_t class, int32_t 
                 at = piece.first;
                 end = at + piece.count;
             }
-            int32_t count = end - at < left ? end - at : left;
+            int32_t count = min(end - at, left);
             *next = (struct assignor_range){topic, at, count};
             at += count;
             left -= count;

@@ -1,3 +1,4 @@
+#include "rpc/base/minmax.h"
 #include "server/core/assignor/uniform_plan.h"
 
 enum release {
@@ -20,8 +21,8 @@ static int64_t release(struct uniform_plan *uniform, int32_t rank, enum release 
         struct assignor_range *range = &uniform->kept.at[r];
         int32_t edge = uniform_edge_of(uniform, rank, range->topic);
         int64_t n = allowed(uniform, edge, which);
-        n = n < max - given ? n : max - given;
-        n = n < range->count ? n : range->count;
+        n = min(n, max - given);
+        n = min(n, range->count);
         if (n > 0) {
             range->count -= (int32_t)n;
             assign_pool_free(
@@ -43,7 +44,7 @@ static void release_of_edges(struct uniform_plan *uniform, int32_t class, int64_
     int64_t excess = 0;
     for (int32_t e = plan->class_edge_start[class]; e < plan->class_edge_start[class + 1]; e++) {
         int64_t more = uniform->kept_of[e] - uniform->wanted_of[e];
-        excess += more > 0 ? more : 0;
+        excess += max(more, 0);
     }
     int64_t quota = wanted / assign_plan_class_size(plan, class);
     const int64_t floors[] = {quota + 1, quota, 0};

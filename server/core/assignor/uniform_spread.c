@@ -1,3 +1,4 @@
+#include "rpc/base/minmax.h"
 #include "server/core/assignor/uniform_plan.h"
 
 /* How many partitions a class can take until each of its members has [level]. */
@@ -7,7 +8,7 @@ static int64_t space_below(const struct assign_plan *plan,
                            int64_t level)
 {
     int64_t space = level * assign_plan_class_size(plan, class) - totals[class];
-    return space > 0 ? space : 0;
+    return max(space, 0);
 }
 
 static int64_t space_of_group(const struct assign_plan *plan,
@@ -32,7 +33,7 @@ static int64_t find_level(const struct assign_plan *plan,
     for (int32_t i = plan->group_edge_start[group]; i < plan->group_edge_start[group + 1]; i++) {
         int32_t class = plan->edge_class[plan->group_edges[i]];
         int64_t level = totals[class] / assign_plan_class_size(plan, class);
-        low = level < low ? level : low;
+        low = min(low, level);
     }
     int64_t high = low + unassigned; /* upper bound */
     while (low < high) {
@@ -65,7 +66,7 @@ static void spread_group(struct uniform_plan *uniform, int64_t *totals, int32_t 
         for (int32_t i = 0; i < edge_count && unassigned > 0; i++) {
             int32_t class = plan->edge_class[edges[i]];
             int64_t n = edge_count == 1 ? unassigned : space_below(plan, totals, class, top);
-            n = n < unassigned ? n : unassigned;
+            n = min(n, unassigned);
             uniform->wanted_of[edges[i]] += n;
             totals[class] += n;
             unassigned -= n;

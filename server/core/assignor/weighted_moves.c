@@ -1,5 +1,6 @@
 #include "server/core/assignor/weighted_moves.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/assignor/weighted.h"
 
 /* The limits of assignor.h keep a level below 2^62. */
@@ -104,7 +105,7 @@ static struct move find_move(struct weighted_plan *w,
         int64_t left = level_with(donor, -(*link)->weight);
         int64_t taken =
             move.receiver < 0 ? 0 : level_with(&w->owners[move.receiver], (*link)->weight);
-        move.gain = level_with(donor, 0) - (left > taken ? left : taken);
+        move.gain = level_with(donor, 0) - max(left, taken);
         if (move.receiver < 0 || !is_worthwhile(w, round, donor, move)) {
             *link = (*link)->next;
             continue;

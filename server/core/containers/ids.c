@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 static int compare(const void *left, const void *right)
 {
@@ -26,24 +27,24 @@ static bool is_sorted(const uint64_t *ids, int32_t count)
  * ids, or 0 if they are too sparse. */
 static int32_t sort_dense(uint64_t *ids, int32_t count)
 {
-    uint64_t min = ids[0];
-    uint64_t max = ids[0];
+    uint64_t lowest = ids[0];
+    uint64_t highest = ids[0];
     for (int32_t i = 1; i < count; i++) {
-        min = ids[i] < min ? ids[i] : min;
-        max = ids[i] > max ? ids[i] : max;
+        lowest = min(lowest, ids[i]);
+        highest = max(highest, ids[i]);
     }
-    uint64_t words = (max - min) / 64 + 1;
+    uint64_t words = (highest - lowest) / 64 + 1;
     if (words > (uint64_t)count) {
         return 0;
     }
     uint64_t *bits = memory_new_array(words, sizeof *bits);
     for (int32_t i = 0; i < count; i++) {
-        bits[(ids[i] - min) / 64] |= UINT64_C(1) << (ids[i] - min) % 64;
+        bits[(ids[i] - lowest) / 64] |= UINT64_C(1) << (ids[i] - lowest) % 64;
     }
     int32_t kept = 0;
     for (uint64_t i = 0; i < words; i++) {
         for (uint64_t word = bits[i]; word != 0; word &= word - 1) {
-            ids[kept++] = min + i * 64 + (uint64_t)__builtin_ctzll(word);
+            ids[kept++] = lowest + i * 64 + (uint64_t)__builtin_ctzll(word);
         }
     }
     free(bits);
@@ -90,7 +91,7 @@ bool ids_search_from(const uint64_t *ids, int32_t count, int32_t *cursor, uint64
         low = high + 1;
         high += step;
     }
-    *cursor = lower_bound(ids, low, high < count ? high : count, id);
+    *cursor = lower_bound(ids, low, min(high, count), id);
     return *cursor < count && ids[*cursor] == id;
 }
 

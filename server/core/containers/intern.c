@@ -1,6 +1,7 @@
 #include "server/core/containers/intern.h"
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/containers/hash.h"
 
 enum { SLOTS = 2048, HASHED_BYTES = 128 };
@@ -12,7 +13,7 @@ static struct interned **slot_of(struct interned **table, uint64_t hash)
 
 uint64_t intern_hash(uint64_t hash, struct span bytes)
 {
-    bytes.len = bytes.len < HASHED_BYTES ? bytes.len : HASHED_BYTES;
+    bytes.len = min(bytes.len, HASHED_BYTES);
     return hash_span(hash, bytes);
 }
 

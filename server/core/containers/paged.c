@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 static struct paged_page **slot_of(struct paged *paged, uint32_t number, int32_t length)
 {
@@ -28,7 +29,7 @@ struct paged_page *paged_copy_page(struct cow *cow,
     struct paged_page **slot = slot_of(paged, (uint32_t)index / PAGED_ITEMS, length);
     struct paged_page *old = *slot;
     uint32_t count = (uint32_t)(length - index + index % PAGED_ITEMS);
-    count = count < PAGED_ITEMS ? count : PAGED_ITEMS;
+    count = min(count, PAGED_ITEMS);
     struct paged_page *page = memory_alloc(sizeof *page + count * kind.size);
     *page = (struct paged_page){.cow_epoch = cow->current, .count = count};
     size_t filled = old == NULL ? 0 : old->count * kind.size;
@@ -39,7 +40,7 @@ struct paged_page *paged_copy_page(struct cow *cow,
     uint8_t *blanks = page->items + filled;
     size_t bytes = count * kind.size - filled;
     for (size_t done = 0, more; done < bytes; done += more) { /* fill by doubling */
-        more = done == 0 ? kind.size : done < bytes - done ? done : bytes - done;
+        more = done == 0 ? kind.size : min(done, bytes - done);
         memcpy(blanks + done, done == 0 ? kind.blank : blanks, more);
     }
     return *slot = page;

@@ -1,5 +1,7 @@
 #include "server/core/containers/sort.h"
 
+#include "rpc/base/minmax.h"
+
 struct sorting {
     uint8_t *from, *to;
     size_t size;
@@ -41,8 +43,7 @@ void *sort_items(void *items,
     struct sorting s = {items, arena_alloc_raw(arena, all), size, is_before, yield};
     for (size_t width = size; width < all; width *= 2) {
         for (size_t at = 0; at < all; at += 2 * width) {
-            merge(&s, at, at + width < all ? at + width : all,
-                  at + 2 * width < all ? at + 2 * width : all);
+            merge(&s, at, min(at + width, all), min(at + 2 * width, all));
         }
         uint8_t *merged = s.to;
         s.to = s.from;

@@ -5,6 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 void sorted_array_close(struct sorted_array *array)
 {
@@ -93,7 +94,7 @@ void *sorted_array_search_from(const struct sorted_array *array, uint64_t id, si
 {
     enum { NEAR = 32 };
     size_t at = *cursor;
-    size_t end = at + NEAR < array->used ? at + NEAR : array->used;
+    size_t end = min(at + NEAR, array->used);
     while (at < end && array->entries[at].id < id) {
         at++;
     }

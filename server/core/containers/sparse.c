@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 struct sparse_page {
     char *items;
@@ -72,7 +73,7 @@ static void *grow_to(char **items, int32_t *count, size_t size, int32_t at)
     int32_t had = *count;
     if (at >= had) {
         int32_t wanted = at + 1 + had / 4;
-        *count = wanted < SPARSE_PAGE ? wanted : SPARSE_PAGE;
+        *count = min(wanted, SPARSE_PAGE);
         *items = memory_resize(*items, (size_t)*count * size);
         memset(*items + (size_t)had * size, 0, (size_t)(*count - had) * size);
     }

@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 enum {
     CAP_MIN = 8,
@@ -88,7 +89,7 @@ static void clear_some(struct table *table, size_t slots)
         table->other->table.entries = memory_alloc(cap * sizeof *table->entries);
     }
     struct table_rehash *next = table->other;
-    slots = slots < cap - next->at ? slots : cap - next->at;
+    slots = min(slots, cap - next->at);
     memset(next->table.entries + next->at, 0, slots * sizeof *table->entries);
     next->at += slots;
 }

@@ -2,6 +2,7 @@
 
 #include "rpc/base/buf.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/key_hash.h"
@@ -215,7 +216,7 @@ static void enqueue(struct coordinator *c, struct import_wait *wait)
 {
     struct import_waits *w = c->import_waits;
     uint64_t *cursors = &w->cursors[wait->queue];
-    *cursors = wait->spec.number < *cursors ? wait->spec.number : *cursors;
+    *cursors = min(*cursors, wait->spec.number);
     restart_timeout(c, wait, c->now_ms);
     w->observer.import_queued(w->observer.ctx);
 }

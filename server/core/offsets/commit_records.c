@@ -1,4 +1,5 @@
 /* Builds the log records of an OffsetCommit. */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
@@ -89,9 +90,7 @@ static int64_t put_topic(struct coordinator *c,
 static int64_t retention_of(const struct offset_commit_request *request)
 {
     int64_t requested_ms = request->retention_time_ms;
-    return requested_ms < 0                         ? -1
-           : requested_ms < OFFSET_RETENTION_MAX_MS ? requested_ms
-                                                    : OFFSET_RETENTION_MAX_MS;
+    return requested_ms < 0 ? -1 : min(requested_ms, OFFSET_RETENTION_MAX_MS);
 }
 
 /* Returns how many of the offsets are new to the group. */

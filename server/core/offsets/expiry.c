@@ -8,6 +8,7 @@
 #include "server/core/offsets/expiry.h"
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/offsets/expiry_batch.h"
@@ -37,7 +38,7 @@ struct expiry {
 static void set_due(struct coordinator *c, int64_t earliest_ms)
 {
     struct expiry *expiry = c->expiry;
-    int64_t next_ms = expiry->early_ms < expiry->regular_ms ? expiry->early_ms : expiry->regular_ms;
+    int64_t next_ms = min(expiry->early_ms, expiry->regular_ms);
     bool waits = expiry->pass == PASS_NONE && next_ms > earliest_ms;
     deadline_set(&c->deadlines, &expiry->due, waits ? next_ms : earliest_ms);
 }

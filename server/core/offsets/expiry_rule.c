@@ -2,13 +2,9 @@
 
 #include <string.h>
 
+#include "rpc/base/minmax.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/state/group/group_policy.h"
-
-static int64_t later(int64_t one_ms, int64_t other_ms)
-{
-    return one_ms > other_ms ? one_ms : other_ms;
-}
 
 /* A regular expression matches no topic until it is resolved. */
 static bool knows_subscriptions(const struct group *group)
@@ -35,7 +31,7 @@ void expiry_rule_init(struct expiry_rule *rule,
     rule->group_id = group->id;
     rule->version = group->version;
     rule->scope = EXPIRES_NONE;
-    rule->since_ms = later(group_ext(group)->empty_since_ms, group_ext(group)->retained_since_ms);
+    rule->since_ms = max(group_ext(group)->empty_since_ms, group_ext(group)->retained_since_ms);
     rule->work = 0;
     if (group->had_workers) {
         return;
@@ -69,7 +65,7 @@ enum expiry_reason expiry_rule_of(struct expiry_rule *rule, const struct offset_
     if (rule->scope == EXPIRES_NONE || now < 0 || now < rule->c->limits.offsets_kept_until_ms) {
         return EXPIRY_KEEP;
     }
-    int64_t base = later(rule->since_ms, offset_row_commit_ms(row));
+    int64_t base = max(rule->since_ms, offset_row_commit_ms(row));
     bool is_due = offset_row_expire_ms(row) >= 0
                       ? offset_row_expire_ms(row) <= now
                       : base <= now - rule->c->limits.offsets_retention_ms;

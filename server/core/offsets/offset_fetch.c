@@ -3,6 +3,7 @@
  * Version notes: v1 has an error per partition, v2-7 per request, v8 and later per group; v2 null
  * topics mean all; v5 leader epochs; v7 RequireStable, see R30 (transactions); v9 member id and
  * epoch; v10 topics by id. */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
@@ -336,7 +337,7 @@ static void fetch_partition_errors(struct request *req,
                                    struct offset_fetch_response *response,
                                    int16_t error)
 {
-    int32_t count = request->topics_count > 0 ? request->topics_count : 0;
+    int32_t count = max(request->topics_count, 0);
     response->topics_count = count;
     response->topics = response_elements(req, offset_fetch_response_topic_schema(), count);
     for (int32_t i = 0; i < count; i++) {

@@ -1,9 +1,11 @@
 #include "server/core/request/audit_event.h"
 
+#include "rpc/base/minmax.h"
+
 /* Truncates [text] and, unless [texts] is NULL, copies it there at offset [*used]. */
 static void copy_text(struct span *text, size_t max, uint8_t *texts, size_t *used)
 {
-    text->len = text->len < max ? text->len : max;
+    text->len = min(text->len, max);
     if (texts != NULL && text->len > 0) {
         text->data = memcpy(texts + *used, text->data, text->len);
     }

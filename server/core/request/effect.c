@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 enum {
     KEPT_BYTES = 1 << 20, /* retained by the arena between inputs */
@@ -143,7 +144,7 @@ static bool is_plain(struct span text)
 const char *effect_text(struct effects *effects, struct span text)
 {
     static const char digits[] = "0123456789abcdef";
-    size_t len = text.len < TEXT_BYTES_MAX ? text.len : TEXT_BYTES_MAX;
+    size_t len = min(text.len, TEXT_BYTES_MAX);
     size_t escapes = 0;
     bool is_quoted = len == 0;
     bool needs_nothing = len > 0 && is_plain(span_of(text.data, len));

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/hash.h"
 #include "server/core/request/coordinator_private.h"
@@ -29,7 +30,7 @@ static int64_t ceiling_of(int64_t limit, enum state_quota_use use)
 static int64_t taken_from(int64_t limit, enum state_quota_use use, int64_t stored, int64_t members)
 {
     int64_t max = use >= STATE_QUOTA_MEMBERS ? ceiling_of(limit, STATE_QUOTA_METADATA) : INT64_MAX;
-    return (stored < max ? stored : max) + members;
+    return min(stored, max) + members;
 }
 
 static struct request_error check_state(struct coordinator *c,

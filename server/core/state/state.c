@@ -4,6 +4,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/limits.h"
 #include "server/core/containers/hash.h"
@@ -407,7 +408,7 @@ void state_remove_topic(struct state *state, struct topic *topic)
 static uint64_t next_topics_version(struct state *state)
 {
     uint64_t min = state->topics_version_before + 1;
-    state->totals.topics_version = state->totals.index > min ? state->totals.index : min;
+    state->totals.topics_version = max(state->totals.index, min);
     return state->totals.topics_version;
 }
 

@@ -1,5 +1,6 @@
 #include "server/core/state/state_size.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/group_seek.h"
 
@@ -59,7 +60,7 @@ int64_t state_size_of_record(const struct record_consumer_member *record)
 int64_t state_size_of_assignments(const struct consumer_group *consumer)
 {
     const struct consumer_sizes *sizes = &consumer->sizes;
-    return sizes->held > sizes->target ? sizes->held : sizes->target;
+    return max(sizes->held, sizes->target);
 }
 
 int64_t state_size_of_members(const struct group *group)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/group/runtime/member_principal.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/group/group_policy.h"
@@ -50,8 +51,7 @@ static void complete_waiting(struct coordinator *c, bool is_over)
 void reclaim_await(struct coordinator *c, struct request *req)
 {
     const struct shard_names_request *request = req->body;
-    int32_t wait_ms =
-        request->wait_ms < LIMIT_SHARD_WAIT_MS ? request->wait_ms : LIMIT_SHARD_WAIT_MS;
+    int32_t wait_ms = min(request->wait_ms, LIMIT_SHARD_WAIT_MS);
     if (wait_ms <= 0 || c->is_stopping || c->reclaim->waiting.count >= LIMIT_SHARD_WAITS) {
         response_send(c, req, req->response);
         return;

@@ -1,4 +1,5 @@
 /* ShardDescribe and ShardHolders, which are linearizable reads. */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/runtime/member_principal.h"
 #include "server/core/handlers.h"
@@ -41,11 +42,11 @@ static void describe(struct coordinator *c, struct request *req)
     struct shard_describe_response *response = response_new(req, shard_describe_response_schema());
     response->topic_id = topic->uuid;
     response->partitions = topic->partitions_count;
-    int32_t first = request->first > 0 ? request->first : 0;
+    int32_t first = max(request->first, 0);
     int32_t left = first < topic->partitions_count ? topic->partitions_count - first : 0;
-    int32_t max_count = request->limit > 0 ? request->limit : 0;
-    max_count = max_count < LIMIT_DESCRIBED_SHARDS ? max_count : LIMIT_DESCRIBED_SHARDS;
-    response->shards_count = left < max_count ? left : max_count;
+    int32_t max_count = max(request->limit, 0);
+    max_count = min(max_count, LIMIT_DESCRIBED_SHARDS);
+    response->shards_count = min(left, max_count);
     response->shards =
         response_elements(req, shard_describe_response_shard_schema(), response->shards_count);
     for (int32_t i = 0; i < response->shards_count; i++) {
@@ -91,7 +92,7 @@ static const struct group *find_holder(struct coordinator *c,
             if (slot == NULL || topic == NULL) {
                 return NULL;
             }
-            left = left < slot->committed->members_count ? left : slot->committed->members_count;
+            left = min(left, slot->committed->members_count);
         }
     }
     return NULL;
@@ -103,8 +104,8 @@ static void fill_holders(struct coordinator *c,
                          struct shard_holders_response *response)
 {
     const struct shard_holders_request *request = req->body;
-    int32_t max_count = request->limit > 0 ? request->limit : 0;
-    max_count = max_count < LIMIT_DESCRIBED_HOLDERS ? max_count : LIMIT_DESCRIBED_HOLDERS;
+    int32_t max_count = max(request->limit, 0);
+    max_count = min(max_count, LIMIT_DESCRIBED_HOLDERS);
     response->groups = response_elements(req, shard_holders_response_group_schema(), max_count);
     uint64_t at = 0;
     const struct topic *topic;

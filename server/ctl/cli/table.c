@@ -6,6 +6,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 static void put(struct table *table, const char *text, size_t len)
 {
@@ -65,7 +66,7 @@ void table_print(const struct table *table)
     for (size_t i = 0; i < table->count; i++) {
         int width = width_of(table->cells[i]);
         size_t column = i % table->columns;
-        widths[column] = width > widths[column] ? width : widths[column];
+        widths[column] = max(widths[column], width);
     }
     for (size_t i = 0; i < table->count; i++) {
         size_t column = i % table->columns;

@@ -9,6 +9,7 @@
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/build.h"
 #include "server/ctl/client/addresses.h"
 #include "server/ctl/client/credentials.h"
@@ -145,8 +146,7 @@ static void set_up(struct client *client,
     curl_easy_setopt(curl, CURLOPT_PROXY, "");
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)max_ms);
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS,
-                     (long)(max_ms < CONNECT_TIMEOUT_MS ? max_ms : CONNECT_TIMEOUT_MS));
+    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)(min(max_ms, CONNECT_TIMEOUT_MS)));
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, client);
     if (request->is_change) {
@@ -300,7 +300,7 @@ static enum outcome attempt_change(struct client *client,
         return outcome == DONE ? TRY_NEXT : outcome;
     }
     memcpy(leader, client->asked, sizeof leader);
-    outcome = attempt(client, request, leader, left_ms > ATTEMPT_MS ? left_ms : ATTEMPT_MS);
+    outcome = attempt(client, request, leader, max(left_ms, ATTEMPT_MS));
     client->has_changed |= outcome == DONE;
     return outcome;
 }
@@ -326,7 +326,7 @@ static enum outcome retry(struct client *client, const struct request *request, 
         if (left_ms <= 0) {
             return TRY_NEXT;
         }
-        int64_t share_ms = left_ms < max_ms ? left_ms : max_ms;
+        int64_t share_ms = min(left_ms, max_ms);
         enum outcome outcome =
             request->is_change ? attempt_change(client, request, share_ms, until_ms)
                                : attempt(client, request, client->nodes.urls[client->at], share_ms);
@@ -550,7 +550,7 @@ json_t *client_probe_at(struct client *client, size_t node, const char *path)
 {
     const struct request request = {.method = "GET", .path = path};
     int64_t max_ms = 1000 * CLIENT_TIMEOUT_S; /* a hung node must not use up a long --timeout */
-    int64_t timeout_ms = client->timeout_ms < max_ms ? client->timeout_ms : max_ms;
+    int64_t timeout_ms = min(client->timeout_ms, max_ms);
     long status = 0;
     client->tls_failures = 0;
     enum outcome outcome = attempt(client, &request, client->nodes.urls[node], timeout_ms);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "rpc/base/minmax.h"
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/table.h"
 #include "server/ctl/client/client.h"
@@ -24,7 +25,7 @@ static void print_certificate(struct table *table, const json_t *own)
     for (size_t i = 0; i < json_array_size(all); i++) {
         json_int_t ms = json_integer_value(json_object_get(json_array_get(all, i), "expires_ms")) -
                         json_integer_value(json_object_get(own, "clock_ms"));
-        left_ms = ms < left_ms ? ms : left_ms;
+        left_ms = min(left_ms, ms);
     }
     char text[40];
     snprintf(text, sizeof text, "%lldd", left_ms / (24LL * 3600 * 1000));

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/core/limits.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/seek_report.h"
@@ -207,8 +208,7 @@ static json_t *request_of(const struct ctl *ctl, json_t *part, bool is_dry_run)
                   ctl->allows_out_of_range, "force", ctl->is_forced);
     int64_t timeout_ms = ctl->timeout_s * 1000;
     if (timeout_ms > 0) {
-        json_object_set_new(body, "timeout_ms",
-                            json_integer(timeout_ms < LIMIT_SEEK_MS ? timeout_ms : LIMIT_SEEK_MS));
+        json_object_set_new(body, "timeout_ms", json_integer(min(timeout_ms, LIMIT_SEEK_MS)));
     }
     return body;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "rpc/base/minmax.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/backup.h"
 #include "server/system/clock.h"
@@ -32,7 +33,7 @@ void restore_suggest(struct client *client,
         struct cluster_id other;
         json_t *log = client_probe_at(client, i, "/node/log");
         cluster_id_parse(ctl_text(log, "cluster_id"), &other);
-        id.restores = other.restores > id.restores ? other.restores : id.restores;
+        id.restores = max(id.restores, other.restores);
         json_decref(log);
     }
     id.restores++;

@@ -1,4 +1,5 @@
 /* rosterctl upgrade status, rosterctl upgrade finish */
+#include "rpc/base/minmax.h"
 #include "server/ctl/cli/table.h"
 #include "server/ctl/client/client.h"
 
@@ -16,8 +17,8 @@ static struct levels levels_of(const json_t *cluster)
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         json_int_t level =
             json_integer_value(json_object_get(json_array_get(nodes, i), "highest_feature_level"));
-        levels.common = level < levels.common ? level : levels.common;
-        levels.highest = level > levels.highest ? level : levels.highest;
+        levels.common = min(levels.common, level);
+        levels.highest = max(levels.highest, level);
     }
     return levels;
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "rpc/base/buf.h"
+#include "rpc/base/minmax.h"
 
 /* The parent in /proc/<pid>/stat: "pid (name) state parent ...", where a name may hold anything. */
 static pid_t parent_of(const char *pid_text)
@@ -24,7 +25,7 @@ static pid_t parent_of(const char *pid_text)
     }
     ssize_t n = read(fd, line, sizeof line - 1);
     close(fd);
-    line[n > 0 ? n : 0] = '\0';
+    line[max(n, 0)] = '\0';
     const char *name_end = strrchr(line, ')');
     if (name_end == NULL || strlen(name_end) < 5) {
         return -1;

@@ -1,7 +1,8 @@
 #include "server/ctl/work/cron.h"
 
-#include <sys/param.h>
 #include <time.h>
+
+#include "rpc/base/minmax.h"
 
 enum { MINUTE_S = 60, HOUR_S = 3600, DAY_S = 86400, WEEK = 7 };
 
@@ -48,7 +49,7 @@ static int64_t mismatch_s(const struct cron *cron, time_t at_s)
 /* The first matching local time from [from_s] on, or CRON_NEVER. */
 static int64_t find_local(const struct cron *cron, int64_t from_s)
 {
-    for (int64_t at_s = MAX(from_s, 0); at_s < from_s + horizon_s;) {
+    for (int64_t at_s = max(from_s, 0); at_s < from_s + horizon_s;) {
         int64_t unit_s = mismatch_s(cron, (time_t)at_s);
         if (unit_s == 0) {
             return at_s;
@@ -71,7 +72,7 @@ static int64_t find_change(int64_t from_s, int64_t to_s)
 {
     int64_t offset_s = utc_offset_s(from_s);
     for (int64_t step_s = WEEK * DAY_S; from_s < to_s;) {
-        int64_t at_s = MIN(from_s + step_s, to_s);
+        int64_t at_s = min(from_s + step_s, to_s);
         if (utc_offset_s(at_s) == offset_s) {
             from_s = at_s;
         } else if ((step_s /= 2) == 0) {
@@ -95,11 +96,11 @@ static int64_t find_in_zone(const struct cron *cron, int64_t from_s)
         int64_t offset_s = utc_offset_s(from_s);
         /* If the clocks have just been set forward, a fixed time may lie in the gap. */
         int64_t before_s = cron->is_fixed_time ? utc_offset_s(from_s - 1) : offset_s;
-        int64_t local_s = find_local(cron, from_s + MIN(before_s, offset_s));
+        int64_t local_s = find_local(cron, from_s + min(before_s, offset_s));
         if (local_s == CRON_NEVER) {
             break;
         }
-        int64_t at_s = MAX(local_s - offset_s, from_s);
+        int64_t at_s = max(local_s - offset_s, from_s);
         int64_t change_s = find_change(from_s, at_s);
         if (change_s < 0 && !(cron->is_fixed_time && is_repeated(at_s))) {
             return at_s;

@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 #include <time.h>
 
+#include "rpc/base/minmax.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/log/log.h"
 
@@ -28,7 +28,7 @@ static void copy_text(const struct task *task, char text[TEXT_BYTES])
 {
     memset(text, 0, TEXT_BYTES);
     if (task->metadata.len > 0) {
-        memcpy(text, task->metadata.data, MIN(task->metadata.len, TEXT_BYTES - 1));
+        memcpy(text, task->metadata.data, min(task->metadata.len, TEXT_BYTES - 1));
     }
 }
 
@@ -84,7 +84,7 @@ int64_t cron_job_check_run(struct task *task, int64_t now_ms, int64_t wall_ms)
                   date_of(cron_job_time_s(task)).text,
                   "the next run waits for its end, or for --run-timeout");
     }
-    return now_ms + MIN(SECOND_MS, limit_ms - running_ms);
+    return now_ms + min(SECOND_MS, limit_ms - running_ms);
 }
 
 /* Continues from the previous owner's state, which may have had another schedule. */
@@ -100,7 +100,7 @@ static void load_state(struct task *task, int64_t now_s)
                     strptime(next, "%FT%TZ", &at) != NULL;
     int64_t stored_s = has_next ? timegm(&at) : 0;
     task->job.next_s =
-        cron_after(&task->worker->options.cron, MAX(last_s, MIN(stored_s - 1, now_s)));
+        cron_after(&task->worker->options.cron, max(last_s, min(stored_s - 1, now_s)));
     if (has_next && strncmp(result, "status=", strlen("status=")) == 0 &&
         strcmp(result, "status=0") != 0) {
         failures_add(&task->failures, result); /* the job is failing until a run succeeds */

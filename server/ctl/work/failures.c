@@ -2,11 +2,12 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
+
+#include "rpc/base/minmax.h"
 
 void failures_note_line(struct failures *failures, struct span line)
 {
-    size_t len = MIN(line.len, FAILURES_LINE_BYTES);
+    size_t len = min(line.len, FAILURES_LINE_BYTES);
     while (len > 0 && len < line.len && (line.data[len] & 0xc0) == 0x80) {
         len--; /* do not split a UTF-8 sequence */
     }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/decimal.h"
+#include "rpc/base/minmax.h"
 
 static void emit_buffered(struct lines *lines,
                           bool is_complete,
@@ -85,6 +86,6 @@ bool lines_parse_load(struct span line, double *load)
     if (strspn(number, "0123456789.") != len || *end != '\0') {
         return false;
     }
-    *load = value < LINES_LOAD_MAX ? value : LINES_LOAD_MAX;
+    *load = min(value, LINES_LOAD_MAX);
     return true;
 }

@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/ctl/work/children.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
@@ -27,18 +27,13 @@ static const int signal_numbers[WORKER_SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
 /* The request timeout is a tenth of the session timeout, within these bounds. */
 enum { TIMEOUT_MIN_MS = 250, TIMEOUT_MAX_MS = 2000 };
 
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* ---- Tasks ---- */
 
 static int64_t tick_tasks(struct worker *worker, int64_t now_ms)
 {
     int64_t due_ms = INT64_MAX;
     for (struct task *task = worker->tasks; task != NULL; task = task->next) {
-        due_ms = earlier(due_ms, task_tick(task, now_ms));
+        due_ms = min(due_ms, task_tick(task, now_ms));
     }
     return due_ms;
 }
@@ -190,13 +185,13 @@ static void tick(uv_prepare_t *prepare)
     int64_t now_ms = clock_boottime_ms();
     check_lease(worker, now_ms);
     int64_t due_ms = end_orphans(worker, now_ms);
-    due_ms = earlier(due_ms, tick_drain(worker, now_ms));
-    due_ms = earlier(due_ms, tick_tasks(worker, now_ms));
-    due_ms = earlier(due_ms, watchdog_tick(&worker->watchdog, &worker->loop, &worker->options,
-                                           worker->member.path, now_ms));
-    due_ms = earlier(due_ms, member_tick(worker, now_ms));
-    due_ms = earlier(due_ms, tick_output(worker, now_ms));
-    due_ms = earlier(due_ms, tick_shutdown(worker, now_ms));
+    due_ms = min(due_ms, tick_drain(worker, now_ms));
+    due_ms = min(due_ms, tick_tasks(worker, now_ms));
+    due_ms = min(due_ms, watchdog_tick(&worker->watchdog, &worker->loop, &worker->options,
+                                       worker->member.path, now_ms));
+    due_ms = min(due_ms, member_tick(worker, now_ms));
+    due_ms = min(due_ms, tick_output(worker, now_ms));
+    due_ms = min(due_ms, tick_shutdown(worker, now_ms));
     if (due_ms == INT64_MAX) {
         uv_timer_stop(&worker->timer);
     } else {
@@ -221,7 +216,7 @@ static void open_worker(struct worker *worker)
     }
     worker->transport =
         transport_new(&worker->loop, &worker->options.nodes,
-                      MAX(TIMEOUT_MIN_MS, MIN(worker->options.session_ms / 10, TIMEOUT_MAX_MS)));
+                      max(TIMEOUT_MIN_MS, min(worker->options.session_ms / 10, TIMEOUT_MAX_MS)));
     watchdog_init(&worker->watchdog);
     member_init(worker);
     output_init(&worker->outputs[0], STDOUT_FILENO);

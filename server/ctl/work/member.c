@@ -3,10 +3,10 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/ctl/client/kafka_port.h"
 #include "server/ctl/work/log_dedup.h"
 #include "server/ctl/work/worker.h"
@@ -257,7 +257,7 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
         wait_ms = 0;
     }
     if (urgency != ASSIGNMENT_UNCHANGED) {
-        wait_ms = MIN(wait_ms, options->commit_interval_ms);
+        wait_ms = min(wait_ms, options->commit_interval_ms);
         member->commit_at_ms = now_ms + options->commit_interval_ms;
     }
     if (now_ms >= worker->lease.kill_at_ms) {

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "rpc/base/minmax.h"
+
 /* A pipe that poll() calls writable takes this much without blocking (pipe(7), PIPE_BUF). */
 enum { PIECE_BYTES = 4096 };
 
@@ -49,7 +51,7 @@ static size_t write_piece(struct output *output, const uint8_t *bytes, size_t le
     if (poll(&ready, 1, 0) != 1) {
         return 0;
     }
-    ssize_t written = write(output->fd, bytes, len < PIECE_BYTES ? len : PIECE_BYTES);
+    ssize_t written = write(output->fd, bytes, min(len, PIECE_BYTES));
     if (written < 0 && errno != EINTR && errno != EAGAIN) {
         output->is_broken = true;
     }

@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -16,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "rpc/base/minmax.h"
 #include "server/ctl/work/children.h"
 #include "server/system/clock.h"
 
@@ -137,7 +137,7 @@ static bool reap(struct shim *g)
 static void kill_descendants(struct shim *g)
 {
     signal_all(g, SIGKILL);
-    for (int pause_ms = PAUSE_MIN_MS; reap(g); pause_ms = MIN(2 * pause_ms, PAUSE_MAX_MS)) {
+    for (int pause_ms = PAUSE_MIN_MS; reap(g); pause_ms = min(2 * pause_ms, PAUSE_MAX_MS)) {
         if (pause_ms > PAUSE_MIN_MS) {
             children_kill(NULL, NULL);
         }
@@ -150,8 +150,8 @@ static void kill_descendants(struct shim *g)
 static void arm(struct shim *g)
 {
     int64_t due_ms =
-        MIN(g->deadlines.kill_at_ms, g->sent_sigterm ? g->stop_at_ms : g->deadlines.term_at_ms);
-    due_ms = due_ms < 1 ? 1 : due_ms;
+        min(g->deadlines.kill_at_ms, g->sent_sigterm ? g->stop_at_ms : g->deadlines.term_at_ms);
+    due_ms = max(due_ms, 1);
     struct itimerspec due = {.it_value = {.tv_sec = (time_t)(due_ms / 1000),
                                           .tv_nsec = (long)(due_ms % 1000) * 1000000}};
     if (timerfd_settime(g->timer, TFD_TIMER_ABSTIME, &due, NULL) != 0) {
@@ -207,7 +207,7 @@ static void wait_for_event(struct shim *g)
 static bool enforce_deadlines(struct shim *g)
 {
     int64_t now_ms = clock_boottime_ms();
-    if (g->is_orphan || now_ms >= MIN(g->deadlines.kill_at_ms, g->stop_at_ms)) {
+    if (g->is_orphan || now_ms >= min(g->deadlines.kill_at_ms, g->stop_at_ms)) {
         return true;
     }
     if (now_ms >= g->deadlines.term_at_ms) {

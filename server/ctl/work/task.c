@@ -2,11 +2,11 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/wait.h>
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/ctl/work/cron_job.h"
 #include "server/ctl/work/environment.h"
 #include "server/ctl/work/lines.h"
@@ -282,7 +282,7 @@ static int64_t tick_running(struct task *task, int64_t now_ms)
     if (task->state == TASK_RUNNING) {
         if (is_wanted(task) && lease_is_valid(lease, now_ms)) {
             int64_t due_ms = task->is_warmup ? INT64_MAX : check_health(task, now_ms);
-            return MIN(due_ms, lease->term_at_ms);
+            return min(due_ms, lease->term_at_ms);
         }
         task_stop(task, now_ms);
     }

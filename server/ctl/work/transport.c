@@ -7,6 +7,7 @@
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/build.h"
 #include "server/ctl/client/addresses.h"
 #include "server/ctl/client/credentials.h"
@@ -69,7 +70,7 @@ static void adapt_timeout(struct transport *transport, bool is_late)
 {
     int64_t min_ms = transport->timeout_min_ms;
     int64_t ms = is_late ? transport->timeout_ms * 3 / 2 : transport->timeout_ms * 7 / 8;
-    transport->timeout_ms = ms < min_ms ? min_ms : ms > 4 * min_ms ? 4 * min_ms : ms;
+    transport->timeout_ms = ms < min_ms ? min_ms : min(ms, 4 * min_ms);
 }
 
 /* Formats the error and a hint. */

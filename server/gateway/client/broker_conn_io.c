@@ -1,6 +1,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/frame.h"
 #include "server/gateway/client/broker_conn_state.h"
 #include "server/net/tls/tls_record.h"
@@ -24,8 +25,7 @@ static struct span next_chunk(const struct broker_conn *conn)
         return SPAN_EMPTY;
     }
     size_t left = request->frame.len - request->sent;
-    return span_of(request->frame.data + request->sent,
-                   left < BROKER_CONN_CHUNK_BYTES ? left : BROKER_CONN_CHUNK_BYTES);
+    return span_of(request->frame.data + request->sent, min(left, BROKER_CONN_CHUNK_BYTES));
 }
 
 static void count_sent(struct broker_conn *conn, size_t len)
@@ -96,7 +96,7 @@ static void on_plaintext(struct broker_conn *conn, struct span bytes)
         }
         struct frame frame;
         frame_parse(buf_span(&conn->response), first->response.bytes_max, &frame);
-        size_t len = frame.missing < bytes.len ? frame.missing : bytes.len;
+        size_t len = min(frame.missing, bytes.len);
         buf_append(&conn->response, bytes.data, len);
         bytes = span_of(bytes.data + len, bytes.len - len);
         enum frame_status status =

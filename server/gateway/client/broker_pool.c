@@ -1,6 +1,7 @@
 #include "server/gateway/client/broker_pool.h"
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 static const struct broker_session_callbacks session_callbacks;
 
@@ -164,7 +165,7 @@ static void on_responded(struct broker_session *session, struct buf *frame)
 static void back_off(struct broker_pool *pool)
 {
     int64_t ms = pool->backoff_ms == 0 ? KAFKA_CLIENT_BACKOFF_MS_MIN : 2 * pool->backoff_ms;
-    pool->backoff_ms = ms < KAFKA_CLIENT_BACKOFF_MS_MAX ? ms : KAFKA_CLIENT_BACKOFF_MS_MAX;
+    pool->backoff_ms = min(ms, KAFKA_CLIENT_BACKOFF_MS_MAX);
     pool->next_try_ms = clock_ms(pool) + pool->backoff_ms;
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/gateway/client/sasl_client.h"
 #include "server/kafka/api_versions.h"
@@ -21,7 +22,7 @@ static void fail(struct broker_session *session,
                  struct span more)
 {
     char detail[512];
-    snprintf(detail, sizeof detail, "%s%.*s", what, (int)(more.len < 400 ? more.len : 400),
+    snprintf(detail, sizeof detail, "%s%.*s", what, (int)min(more.len, 400),
              more.len == 0 ? "" : (const char *)more.data);
     upstream_error_log(&session->conns->hints, clock_ms(session), error,
                        broker_conn_broker(session->conn), detail);

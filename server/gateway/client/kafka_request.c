@@ -9,6 +9,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/key_hash.h"
 #include "server/gateway/client/kafka_client_state.h"
@@ -118,8 +119,7 @@ static void retry(struct pending_request *r, enum upstream_error error)
     bool has_time = clock_ms(r) + r->backoff_ms < r->due_ms && r->req.backoff_budget_ms >= 0;
     call_after(r, has_time ? r->backoff_ms : 0, has_time ? begin_attempt : complete);
     r->backoff_ms = r->backoff_ms == 0 ? KAFKA_CLIENT_BACKOFF_MS_MIN : 2 * r->backoff_ms;
-    r->backoff_ms =
-        r->backoff_ms < KAFKA_CLIENT_BACKOFF_MS_MAX ? r->backoff_ms : KAFKA_CLIENT_BACKOFF_MS_MAX;
+    r->backoff_ms = min(r->backoff_ms, KAFKA_CLIENT_BACKOFF_MS_MAX);
 }
 
 static void check_response(struct pending_request *r)
@@ -179,7 +179,7 @@ static void on_encoded(void *data, bool is_complete)
     struct pending_request *r = data;
     if (end_task(r, is_complete)) {
         int64_t ms = r->session->conns->config->gateway_request_ms;
-        broker_session_send(r->session, &r->frame, r->req.timeout_ms > ms ? r->req.timeout_ms : ms);
+        broker_session_send(r->session, &r->frame, max(r->req.timeout_ms, ms));
     }
 }
 
@@ -210,7 +210,7 @@ static bool on_granted(struct pool_waiter *waiter, struct broker_session *sessio
     struct kafka_request *req = &r->req;
     int row = r->codec.api->row;
     int16_t max = session->versions.of[row].max;
-    req->version = max < req->max_version ? max : req->max_version;
+    req->version = (int16_t)min(max, req->max_version);
     if (!session->versions.of[row].is_supported || req->version < req->min_version ||
         req->version < session->versions.of[row].min) {
         log_error(r, UPSTREAM_ERROR_VERSION, "the broker supports no compatible API version");

@@ -1,6 +1,7 @@
 #include "server/gateway/listener/upstream_conn.h"
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/frame.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conns_reaper.h"
@@ -49,7 +50,7 @@ static void set_deadline(struct upstream_conn *upstream, int64_t at_ms)
 static void watch_request(struct upstream_conn *upstream)
 {
     int64_t at_ms = clock_ms(upstream) + UPSTREAM_CONN_WATCH_MS;
-    set_deadline(upstream, at_ms < upstream->due_ms ? at_ms : upstream->due_ms);
+    set_deadline(upstream, min(at_ms, upstream->due_ms));
 }
 
 static void charge(struct upstream_conn *upstream, size_t bytes)
@@ -234,7 +235,7 @@ void upstream_conn_send(struct upstream_conn *upstream,
         upstream->next = (struct queued_request){done, ctx, *frame, timeout_ms};
         *frame = BUF_EMPTY;
         int64_t due_ms = clock_ms(upstream) + timeout_ms;
-        upstream->due_ms = due_ms < upstream->due_ms ? due_ms : upstream->due_ms;
+        upstream->due_ms = min(upstream->due_ms, due_ms);
         return;
     }
     upstream->done = done;

@@ -1,5 +1,6 @@
 #include "server/gateway/metadata/hidden_topics.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"
 #include "server/gateway/metadata/limits.h"
@@ -50,7 +51,7 @@ void hidden_topics_add(struct hidden_topics *hidden, struct span name, enum hidd
             arena_alloc(&hidden->arena, METADATA_SYNC_HIDDEN_MAX * sizeof *hidden->named);
     }
     if (hidden->named_count < METADATA_SYNC_HIDDEN_MAX) {
-        name.len = name.len < LIMIT_TOPIC_NAME_BYTES ? name.len : LIMIT_TOPIC_NAME_BYTES;
+        name.len = min(name.len, LIMIT_TOPIC_NAME_BYTES);
         uint64_t hash = hash_of_span(name) + reason;
         hidden->named[hidden->named_count++] =
             (struct hidden_topic){arena_copy(&hidden->arena, name), reason, hash};

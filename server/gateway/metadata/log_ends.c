@@ -2,6 +2,7 @@
 #include "server/gateway/metadata/log_ends.h"
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/containers/table.h"
@@ -132,8 +133,7 @@ static void on_batch(void *ctx)
 {
     struct log_ends *ends = ctx;
     const struct config *config = ends->server->config;
-    int64_t period_ms =
-        config->gateway_ends_ms > ends->took_ms ? config->gateway_ends_ms : ends->took_ms;
+    int64_t period_ms = max(config->gateway_ends_ms, ends->took_ms);
     int64_t until_ms =
         clock_ms(ends) + METADATA_SYNC_FRESH_ROUNDS * period_ms + config->gateway_metadata_ms;
     for (int32_t i = 0; i < ends->query->ranges_count; i++) {

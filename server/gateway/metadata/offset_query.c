@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
 #include "server/core/containers/key_hash.h"
@@ -75,7 +76,7 @@ int32_t offset_query_add(struct offset_query *query,
                          int32_t end)
 {
     struct query_state *q = (struct query_state *)query;
-    int32_t count = end - first < query->capacity ? end - first : query->capacity;
+    int32_t count = min(end - first, query->capacity);
     if (query->ranges_count == 0 || query->ranges[query->ranges_count - 1].topic != topic->id) {
         struct offset_query_range *range = &query->ranges[query->ranges_count++];
         *range = (struct offset_query_range){.topic = topic->id,

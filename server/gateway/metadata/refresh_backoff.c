@@ -1,5 +1,6 @@
 #include "server/gateway/metadata/refresh_backoff.h"
 
+#include "rpc/base/minmax.h"
 #include "server/gateway/metadata/limits.h"
 
 void refresh_backoff_trigger(struct refresh_backoff *backoff)
@@ -27,9 +28,8 @@ void refresh_backoff_end_refresh(struct refresh_backoff *backoff,
 {
     int64_t longer_ms = 4 * backoff->delay_ms;
     bool resets = has_changes || backoff->refreshes == 0 || longer_ms == 0;
-    backoff->delay_ms = resets                                   ? METADATA_SYNC_DELAY_MIN_MS
-                        : longer_ms < METADATA_SYNC_DELAY_MAX_MS ? longer_ms
-                                                                 : METADATA_SYNC_DELAY_MAX_MS;
+    backoff->delay_ms =
+        resets ? METADATA_SYNC_DELAY_MIN_MS : min(longer_ms, METADATA_SYNC_DELAY_MAX_MS);
     if (!backoff->is_triggered && backoff->refreshes > 0) {
         backoff->refreshes = has_changes ? 0 : backoff->refreshes - 1;
     }

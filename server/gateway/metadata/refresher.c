@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
 #include "server/kafka/api_versions.h"
@@ -30,8 +31,8 @@ static void wake(const struct refresher *r)
 static int64_t request_timeout_ms(const struct refresher *r)
 {
     const struct config *config = r->env.server->config;
-    int64_t ms = config->gateway_metadata_ms << (r->failures < 10 ? r->failures : 10);
-    return ms < config->gateway_request_ms ? ms : config->gateway_request_ms;
+    int64_t ms = config->gateway_metadata_ms << min(r->failures, 10);
+    return min(ms, config->gateway_request_ms);
 }
 
 /* ---- Metadata ---- */

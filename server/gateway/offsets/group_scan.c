@@ -1,4 +1,5 @@
 /* Periodic scans that find work which no commit triggers. */
+#include "rpc/base/minmax.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/gateway/offsets/offset_sync_state.h"
 
@@ -127,7 +128,7 @@ void group_scan_lag(struct sync_task *task)
              (group_sync = sorted_array_next(&task->sync->groups.by_number, &at)) != NULL; n++) {
             int64_t lag_ms =
                 group_sync->dirty_ms < 0 ? 0 : sync_tasks_now_ms(task->sync) - group_sync->dirty_ms;
-            longest_ms = lag_ms > longest_ms ? lag_ms : longest_ms;
+            longest_ms = max(longest_ms, lag_ms);
             if (n % OFFSET_SYNC_SCAN_ROWS == 0 && !sync_task_sleep(task, 1)) {
                 return;
             }

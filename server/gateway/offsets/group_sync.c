@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/containers/key_hash.h"
 #include "server/gateway/offsets/offset_sync_state.h"
 
@@ -122,7 +123,7 @@ void group_sync_set_dirty(struct offset_sync *sync, struct group_sync *group_syn
 
 static void set_text(struct group_sync_text *text, struct span from)
 {
-    text->len = from.len < sizeof text->bytes ? from.len : sizeof text->bytes;
+    text->len = min(from.len, sizeof text->bytes);
     if (text->len > 0) {
         memcpy(text->bytes, from.data, text->len);
     }

@@ -1,6 +1,7 @@
 #include "server/gateway/offsets/offset_sync.h"
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/coordinator.h"
 #include "server/gateway/offsets/ledger.h"
@@ -195,7 +196,7 @@ static void tick(void *ctx, struct deadline *deadline)
     if (sync->term != 0) {
         for (enum import_queue queue = 0; queue < IMPORT_QUEUES; queue++) {
             int64_t ms = begin_imports(sync, queue, now_ms);
-            delay_ms = ms < delay_ms ? ms : delay_ms;
+            delay_ms = min(delay_ms, ms);
         }
         begin_rounds(sync, now_ms);
     }

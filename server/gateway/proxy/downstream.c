@@ -5,6 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/base/network.h"
 #include "server/core/limits.h"
 #include "server/gateway/proxy/downstream_intercept.h"
@@ -309,7 +310,7 @@ static const char *exceeded_limit(const struct proxy *proxy, int fd, const struc
 {
     const struct config *config = proxy->server->config;
     int64_t limit = config->gateway_connections_max;
-    limit = limit < (int64_t)proxy->downstreams_max ? limit : (int64_t)proxy->downstreams_max;
+    limit = min(limit, (int64_t)proxy->downstreams_max);
     int64_t per_ip = config->gateway_connections_per_ip_max;
     per_ip = per_ip != 0 ? per_ip : limits_percent(limit, config->percent_per_ip_max);
     if ((int64_t)proxy->downstreams >= limit) {

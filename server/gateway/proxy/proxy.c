@@ -3,6 +3,7 @@
 #include <sched.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/gateway/proxy/downstream.h"
 #include "server/system/tasks/lazy_free.h"
 
@@ -83,7 +84,7 @@ static size_t thread_count(const struct config *config)
     }
     cpu_set_t set;
     size_t half = sched_getaffinity(0, sizeof set, &set) == 0 ? (size_t)CPU_COUNT(&set) / 2 : 1;
-    return half < 1 ? 1 : half > PROXY_THREADS_DEFAULT_MAX ? PROXY_THREADS_DEFAULT_MAX : half;
+    return half < 1 ? 1 : min(half, PROXY_THREADS_DEFAULT_MAX);
 }
 
 static void copy_addresses(struct proxy *proxy)

@@ -7,6 +7,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/gateway/proxy/proxy_thread.h"
 #include "server/gateway/proxy/request_path.h"
 #include "server/gateway/proxy/response_path.h"
@@ -261,8 +262,7 @@ static bool forward(struct proxy_session *session, bool may_continue)
 static void coalesce(struct proxy_session *session)
 {
     int64_t most_ms = session->config.idle_ms / 4;
-    int64_t due_ms =
-        session->active_ms + (most_ms < PROXY_COALESCE_MS ? most_ms : PROXY_COALESCE_MS);
+    int64_t due_ms = session->active_ms + min(most_ms, PROXY_COALESCE_MS);
     bool has_time = clock_ms(session) < due_ms;
     proxy_socket_coalesce(&session->client, has_time ? session->request_left : 0);
     proxy_socket_coalesce(&session->broker, has_time ? session->respond_left : 0);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/net/tls/tls_record.h"
 
 static bool would_block(void)
@@ -188,7 +189,7 @@ bool proxy_socket_splice(struct proxy_socket *from, struct proxy_socket *to, siz
         !pipe_pool_acquire(&to->context->pipes, &to->pipe)) {
         return false;
     }
-    size_t limit = *len < to->pipe.size ? *len : to->pipe.size;
+    size_t limit = min(*len, to->pipe.size);
     *len = to->pipe.held = after_read(
         from, splice(from->fd, NULL, to->pipe.write_end, NULL, limit, SPLICE_F_NONBLOCK));
     if (*len == 0) {
@@ -214,8 +215,7 @@ bool proxy_socket_has_more(struct proxy_socket *sock)
 void proxy_socket_expect(struct proxy_socket *sock, size_t len, bool is_alone)
 {
     size_t coalesce_bytes = is_alone ? len / PROXY_COALESCE_PARTS : len;
-    sock->coalesce_bytes =
-        coalesce_bytes < PROXY_COALESCE_BYTES_MAX ? coalesce_bytes : PROXY_COALESCE_BYTES_MAX;
+    sock->coalesce_bytes = min(coalesce_bytes, PROXY_COALESCE_BYTES_MAX);
 }
 
 /* Must not exceed the bytes still to arrive. TLS may have buffered part of a record. */
@@ -223,7 +223,7 @@ static int bytes_to_coalesce(const struct proxy_socket *sock, size_t left)
 {
     size_t here = sock->in.len + (sock->tls == NULL ? 0 : TLS_READ_BYTES);
     size_t coming = left > here ? left - here : 0;
-    size_t len = coming < sock->coalesce_bytes ? coming : sock->coalesce_bytes;
+    size_t len = min(coming, sock->coalesce_bytes);
     if (len < PROXY_COALESCE_BYTES_MIN) {
         return 0;
     }

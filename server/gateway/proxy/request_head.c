@@ -1,5 +1,6 @@
 #include "server/gateway/proxy/request_head.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/base/reader.h"
 #include "rpc/kafka/api.h"
 #include "server/gateway/proxy/limits.h"
@@ -35,8 +36,8 @@ static bool read_acks(struct reader *reader, struct request_head *head)
 
 enum request_head_status request_head_read(struct span bytes, size_t len, struct request_head *head)
 {
-    size_t limit = len < PROXY_HEAD_BYTES_MAX ? len : PROXY_HEAD_BYTES_MAX;
-    struct reader reader = reader_of(span_of(bytes.data, bytes.len < limit ? bytes.len : limit));
+    size_t limit = min(len, PROXY_HEAD_BYTES_MAX);
+    struct reader reader = reader_of(span_of(bytes.data, min(bytes.len, limit)));
     head->key = (int16_t)reader_be16(&reader);
     head->version = (int16_t)reader_be16(&reader);
     head->correlation_id = (int32_t)reader_be32(&reader);

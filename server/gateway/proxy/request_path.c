@@ -1,5 +1,6 @@
 #include "server/gateway/proxy/request_path.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/frame.h"
 #include "server/gateway/proxy/response_path.h"
@@ -85,7 +86,7 @@ static void parse(struct proxy_session *session)
             return;
         }
         if (session->request_left > 0) {
-            taken = rest.len < session->request_left ? rest.len : session->request_left;
+            taken = min(rest.len, session->request_left);
             proxy_socket_write(&session->broker, span_of(rest.data, taken));
             session->request_left -= taken;
         }

@@ -1,5 +1,6 @@
 #include "server/gateway/proxy/response_path.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/frame.h"
 #include "server/gateway/proxy/proxy_thread.h"
@@ -96,7 +97,7 @@ static size_t resume(struct proxy_session *session, struct span bytes)
     if (session->is_scanning && session->tail.state == RESPONSE_TAIL_FOUND) {
         return blank(session, bytes);
     }
-    size_t len = bytes.len < session->respond_left ? bytes.len : session->respond_left;
+    size_t len = min(bytes.len, session->respond_left);
     if (session->is_scanning) {
         len = response_tail_scan(&session->tail, bytes);
         if (session->tail.state == RESPONSE_TAIL_INVALID) {

@@ -1,6 +1,7 @@
 #include "server/gateway/proxy/response_tail.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/base/reader.h"
 #include "rpc/kafka/api.h"
 #include "server/gateway/rewrite/routes.h"
@@ -175,7 +176,7 @@ size_t response_tail_scan(struct response_tail *tail, struct span bytes)
 {
     size_t at = 0;
     while (tail->state == RESPONSE_TAIL_SCANNING && at < bytes.len) {
-        size_t len = bytes.len - at < tail->skippable ? bytes.len - at : tail->skippable;
+        size_t len = min(bytes.len - at, tail->skippable);
         if (len > 0) {
             response_tail_skip(tail, len);
             at += len;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "rpc/base/decimal.h"
+#include "rpc/base/minmax.h"
 #include "server/core/request/access.h"
 #include "server/core/state/group_routes.h"
 #include "server/gateway/rewrite/routes.h"
@@ -13,7 +14,7 @@ static void copy_out(struct rewrite *a, struct span bytes)
 {
     buf_reserve(&a->out, bytes.len);
     for (size_t at = 0; at < bytes.len; at += PIECE_BYTES) {
-        size_t len = bytes.len - at < PIECE_BYTES ? bytes.len - at : PIECE_BYTES;
+        size_t len = min(bytes.len - at, PIECE_BYTES);
         buf_append(&a->out, bytes.data + at, len);
         yield_step(a->req.yield, len);
     }
@@ -178,7 +179,7 @@ struct rewrite_items rewrite_message_split(struct rewrite *a,
     enum { LOOKUP_STEPS = 4 };
     struct rewrite_items own = {.size = items.size};
     uint8_t *all = items.at;
-    *left = items.count < 0 ? items.count : 0;
+    *left = min(items.count, 0);
     for (int32_t i = 0; i < items.count; i++) {
         const uint8_t *item = all + (size_t)i * items.size;
         yield_steps(a->req.yield, LOOKUP_STEPS);

@@ -1,5 +1,6 @@
 #include "server/http/auth/authz.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/request/access.h"
 #include "server/http/exchange.h"
@@ -57,10 +58,10 @@ bool authz_deny(struct exchange *exchange,
     access_check(access, exchange->principal, operation, resource, name); /* for the audit log */
     respond_error(exchange, HTTP_STATUS_FORBIDDEN, access_error(resource),
                   "Permission denied: user \"%.*s\" needs \"%s\" on the %s \"%.*s\".",
-                  (int)(user.len < 200 ? user.len : 200), (const char *)user.data,
+                  (int)min(user.len, 200), (const char *)user.data,
                   acl_value_name(ACL_FIELD_OPERATION, (int)operation),
-                  acl_value_name(ACL_FIELD_RESOURCE, (int)resource),
-                  (int)(name.len < 250 ? name.len : 250), (const char *)name.data);
+                  acl_value_name(ACL_FIELD_RESOURCE, (int)resource), (int)min(name.len, 250),
+                  (const char *)name.data);
     return true;
 }
 

@@ -1,5 +1,6 @@
 #include "server/http/conn/idle_timeout.h"
 
+#include "rpc/base/minmax.h"
 #include "server/http/conn/http_conn.h"
 #include "server/http/exchange.h"
 #include "server/http/inflight.h"
@@ -33,7 +34,7 @@ static size_t protected_count(const struct port *port, size_t waiting)
 {
     size_t each =
         waiting > 0 ? port->options.connections_max / 2 / port->sources.networks.count : SIZE_MAX;
-    return each < HTTP_FEW_CONNECTIONS ? each : HTTP_FEW_CONNECTIONS;
+    return min(each, HTTP_FEW_CONNECTIONS);
 }
 
 static int64_t age_of(const struct http_conn *conn)

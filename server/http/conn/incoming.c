@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/admin/linearizable_read.h"
 #include "server/http/auth/authn.h"
@@ -66,7 +67,7 @@ static void read_query(struct exchange *exchange, struct span text)
     struct span name;
     if (!query_parse(&exchange->query, exchange->route, &exchange->arena, text, &error, &name)) {
         respond_error(exchange, HTTP_STATUS_BAD_REQUEST, KAFKA_INVALID_REQUEST,
-                      "The parameter \"%.*s\" %s.", (int)(name.len < 100 ? name.len : 100),
+                      "The parameter \"%.*s\" %s.", (int)min(name.len, 100),
                       (const char *)name.data, error);
     }
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/http/access_log.h"
 #include "server/http/conn/http_conn.h"
@@ -168,7 +169,7 @@ static void put_body(struct buf *out, struct exchange *exchange, struct span tex
                                                                    : HTTP_CHUNK_BYTES;
     if (exchange->sent_bytes >= offset && at < text.len && out->len < max) {
         size_t room = max - out->len;
-        size_t len = text.len - at < room ? text.len - at : room;
+        size_t len = min(text.len - at, room);
         buf_append(out, text.data + at, len);
         exchange->sent_bytes += len;
     }

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "rpc/base/minmax.h"
 #include "server/http/limits.h"
 
 static const char *const header_names[HEADERS_COUNT] = {
@@ -236,14 +237,13 @@ enum parser_event parser_next(struct parser *parser, struct span *bytes, struct 
     *part = (struct parser_part){0};
     while (!parser->is_complete && bytes->len > 0) {
         if (parser->data_left > 0) {
-            part->body =
-                take(bytes, bytes->len < parser->data_left ? bytes->len : parser->data_left);
+            part->body = take(bytes, min(bytes->len, parser->data_left));
             parser->data_left -= part->body.len;
             return feed(parser, part->body, part) ? PARSER_BODY : PARSER_ERROR;
         }
         const uint8_t *begin = bytes->data + parser->checked;
         size_t limit = length_limit(parser);
-        size_t max = bytes->len < limit ? bytes->len : limit;
+        size_t max = min(bytes->len, limit);
         const uint8_t *end = memchr(begin, '\n', max - parser->checked);
         if (end == NULL) {
             return max < limit ? PARSER_MORE : reject_length(parser, part);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/http/conn/http_conn.h"
 #include "server/http/limits.h"
 #include "server/net/tls/tls_record.h"
@@ -114,7 +115,7 @@ struct span transport_read(struct http_conn *conn, size_t max)
     struct transport *transport = &conn->transport;
     struct span bytes = SPAN_EMPTY;
     if (may_receive(transport)) {
-        max = max < TLS_READ_BYTES ? max : TLS_READ_BYTES;
+        max = min(max, TLS_READ_BYTES);
         bytes = receive(conn, &conn->port->received, max);
     }
     if (!transport->has_begun && tls_record_begins(bytes, TLS_RECORD_HANDSHAKE)) {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "rpc/base/minmax.h"
 #include "server/http/exchange.h"
 #include "server/http/limits.h"
 
@@ -80,7 +81,7 @@ struct input {
 static size_t read_more(void *to, size_t max, void *ctx)
 {
     struct input *input = ctx;
-    size_t len = input->rest.len < max ? input->rest.len : max;
+    size_t len = min(input->rest.len, max);
     current = NULL;
     yield_steps(input->exchange->yield, (int64_t)len / STEP_BYTES);
     current = &input->exchange->json_arena;

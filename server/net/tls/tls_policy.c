@@ -6,6 +6,7 @@
 
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/system/clock.h"
 
 /* For TLS 1.2. All suites of TLS 1.3 are as good. */
@@ -159,7 +160,7 @@ bool tls_policy_set(SSL_CTX *context,
         snprintf(message, message_len,
                  "ssl.cipher.suites: \"%.*s\" is unknown or weak; openssl ciphers -stdname HIGH "
                  "lists the names",
-                 (int)(invalid.len < 100 ? invalid.len : 100), (const char *)invalid.data);
+                 (int)min(invalid.len, 100), (const char *)invalid.data);
         return false;
     }
     if (!versions.has_12 && !versions.has_13) {

@@ -9,6 +9,7 @@
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/net/tls/tls_context.h"
 #include "server/net/tls/tls_record.h"
 
@@ -23,7 +24,7 @@ static int read_bytes(BIO *bio, char *to, size_t room, size_t *got)
 {
     struct tls_bio *buffers = BIO_get_data(bio);
     BIO_clear_retry_flags(bio);
-    *got = room < buffers->in.len ? room : buffers->in.len;
+    *got = min(room, buffers->in.len);
     if (*got == 0) {
         BIO_set_retry_read(bio);
         return 0;

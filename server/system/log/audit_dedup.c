@@ -1,6 +1,7 @@
 #include "server/system/log/audit_dedup.h"
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/base/network.h"
 #include "server/core/containers/key_hash.h"
 
@@ -21,7 +22,7 @@ enum { OVERFLOW_SOURCE = 0 };
 
 static uint64_t add_name(uint64_t hash, struct span name)
 {
-    name.len = name.len < AUDIT_NAME_BYTES ? name.len : AUDIT_NAME_BYTES;
+    name.len = min(name.len, AUDIT_NAME_BYTES);
     return key_hash_pair(hash, key_hash(name.len == 0 ? SPAN_EMPTY : name));
 }
 
@@ -72,9 +73,9 @@ static struct audit_dedup_entry *add(struct audit_dedup *dedup,
 {
     struct audit_event brief = *whole, *event = &brief; /* details are in the first line */
     brief.detail = SPAN_NULL;
-    brief.why.len = brief.why.len < AUDIT_NAME_BYTES ? brief.why.len : AUDIT_NAME_BYTES;
+    brief.why.len = min(brief.why.len, AUDIT_NAME_BYTES);
     struct span name = event->who == NULL ? SPAN_EMPTY : event->who->name;
-    name.len = name.len < AUDIT_NAME_BYTES ? name.len : AUDIT_NAME_BYTES;
+    name.len = min(name.len, AUDIT_NAME_BYTES);
     struct audit_dedup_entry *entry =
         memory_alloc(sizeof *entry + name.len + audit_event_bytes(event));
     *entry = (struct audit_dedup_entry){.hash = hash, .began_ms = now_ms};

@@ -9,6 +9,7 @@
 #include <syslog.h>
 #include <unistd.h>
 
+#include "rpc/base/minmax.h"
 #include "server/system/clock.h"
 
 enum { LINE_BYTES = 8192 };
@@ -85,7 +86,7 @@ static bool put_bytes(const char *bytes, size_t len)
 {
     size_t at = 0;
     while (at < len && is_writable()) {
-        size_t piece = len - at < LOG_PIECE_BYTES ? len - at : LOG_PIECE_BYTES;
+        size_t piece = min(len - at, LOG_PIECE_BYTES);
         ssize_t written = write(STDERR_FILENO, bytes + at, piece);
         if (written <= 0) {
             break;
@@ -225,7 +226,7 @@ void log_limited(struct log_rate *rate, enum log_level level, const char *format
 static const char *escape(char *to, size_t size, size_t max_bytes, struct span from, uint8_t first)
 {
     size_t at = 0;
-    size_t len = from.len > max_bytes ? max_bytes : from.len;
+    size_t len = min(from.len, max_bytes);
     for (size_t i = 0; i < len; i++) {
         uint8_t c = from.data[i];
         if (c >= first && c < 127 && c != '"' && c != '\\') {

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/build.h"
 #include "rpc/kafka/errors.h"
 #include "server/system/ip_text.h"
@@ -91,7 +92,7 @@ static void put_text(struct buf *line, const char *before, struct span text, siz
 {
     put_plain(line, before);
     buf_put_u8(line, '"');
-    text.len = text.len < max_bytes ? text.len : max_bytes;
+    text.len = min(text.len, max_bytes);
     while (text.len > 0) {
         size_t plain = count_plain(text);
         buf_append(line, text.data, plain);

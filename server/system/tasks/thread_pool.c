@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/system/clock.h"
 
 enum {
@@ -153,7 +154,7 @@ static int spare_processors(void)
 {
     cpu_set_t set;
     int count = sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) - 1 : THREADS_MAX;
-    return count < 1 ? 1 : count > THREADS_MAX ? THREADS_MAX : count;
+    return count < 1 ? 1 : min(count, THREADS_MAX);
 }
 
 static void start(struct thread_pool *pool)

@@ -8,6 +8,7 @@ add_executable(test_rpc
     test_ensure.c
     test_frame.c
     test_golden.c
+    test_numbers.c
     test_uuid.c)
 target_include_directories(test_rpc PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(test_rpc PRIVATE GOLDEN_DIR="${PROJECT_SOURCE_DIR}/tests/compatibility/golden")

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
 #include "server/core/group/classic/join.h"
@@ -42,7 +43,7 @@ static int16_t check_request(struct coordinator *c, const struct request *req)
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
     int64_t max = c->limits.member_metadata_bytes_max;
-    max = max < LIMIT_MEMBER_BYTES ? max : LIMIT_MEMBER_BYTES;
+    max = min(max, LIMIT_MEMBER_BYTES);
     if (join_request_bytes(request) > max) {
         c->counters.limit_member_metadata++;
         effects_log(

@@ -3,6 +3,7 @@
  * Up to v2 a request names one member. From v3 on it names several, each with its own error code;
  * v5 adds reasons. An operator removes a static member by its instance id alone. The response is
  * sent when all removals have been applied. */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/classic/classic_requests.h"
 #include "server/core/group/runtime/pending_leaves.h"
@@ -43,7 +44,7 @@ static int32_t departures_count(const struct request *req)
 static struct span truncate_id(struct span id)
 {
     enum { MAX_BYTES = LIMIT_CLIENT_ID_BYTES + 64 };
-    id.len = id.len < MAX_BYTES ? id.len : MAX_BYTES;
+    id.len = min(id.len, MAX_BYTES);
     return id;
 }
 

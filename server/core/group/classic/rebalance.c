@@ -2,6 +2,7 @@
 #include "server/core/group/classic/rebalance.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/pending_write.h"
@@ -12,8 +13,8 @@
 static int32_t step_ms(const struct group_runtime *runtime)
 {
     int32_t ms = runtime->timeout_ms / 4;
-    ms = ms < LIMIT_LATE_STEP_MIN_MS ? LIMIT_LATE_STEP_MIN_MS : ms;
-    return ms > LIMIT_LATE_STEP_MAX_MS ? LIMIT_LATE_STEP_MAX_MS : ms;
+    ms = max(ms, LIMIT_LATE_STEP_MIN_MS);
+    return min(ms, LIMIT_LATE_STEP_MAX_MS);
 }
 
 /* Lists the missing members that have time left. Apply copies each, so their bytes are limited. */
@@ -102,7 +103,7 @@ static int32_t rebalance_timeout_ms(const struct group_runtime *runtime)
     for (const struct member_session *session = TAILQ_FIRST(&runtime->sessions); joins > 0;
          session = TAILQ_NEXT(session, link)) {
         int32_t timeout_ms = session->join == NULL ? 0 : join_request_timeout_ms(session->join);
-        longest_ms = timeout_ms > longest_ms ? timeout_ms : longest_ms;
+        longest_ms = max(longest_ms, timeout_ms);
         if (session->join != NULL) {
             joins--;
         }
@@ -235,7 +236,7 @@ void rebalance_arm_sync(struct coordinator *c, struct group_runtime *runtime)
     int32_t longest_ms = 0;
     for (int32_t i = 0; i < group->members_count; i++) {
         int32_t timeout_ms = group->members[i]->rebalance_timeout_ms;
-        longest_ms = timeout_ms > longest_ms ? timeout_ms : longest_ms;
+        longest_ms = max(longest_ms, timeout_ms);
     }
     runtime->sync_due.fire = sync_due;
     deadline_set(&c->deadlines, &runtime->sync_due, c->now_ms + longest_ms);

@@ -4,6 +4,7 @@
  * expire. JoinGroup responses are sent after apply, so a generation number identifies the same
  * members on every node. */
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/classic/join.h"
 #include "server/core/group/classic/rebalance.h"
@@ -280,7 +281,7 @@ static bool wait_for_static(struct coordinator *c, struct group_runtime *runtime
         const struct member *member = group->members[i];
         if (!span_is_null(member->instance_id)) {
             int32_t timeout_ms = member->rebalance_timeout_ms;
-            longest_ms = timeout_ms > longest_ms ? timeout_ms : longest_ms;
+            longest_ms = max(longest_ms, timeout_ms);
             has_static = true;
         }
     }

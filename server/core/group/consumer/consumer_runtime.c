@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/member/consumer_session.h"
@@ -217,8 +218,8 @@ static bool decide_some(struct coordinator *c,
                         size_t max,
                         int32_t *left)
 {
-    for (size_t n = max < list->count ? max : list->count;
-         n > 0 && list->count > 0 && batch_is_open(runtime); n--) {
+    for (size_t n = min(max, list->count); n > 0 && list->count > 0 && batch_is_open(runtime);
+         n--) {
         if (*left == 0 || !ready_has_budget(c)) {
             return false;
         }

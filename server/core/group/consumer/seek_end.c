@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/seek_end.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/runtime/pending_write.h"
@@ -59,11 +60,11 @@ static void start_timer(struct coordinator *c, struct seek_timer *timer, const s
 {
     const struct seek_state *seek = group_seek_of(group);
     int64_t stamp_ms = state_totals(c->state)->stamp_ms;
-    int64_t elapsed_ms = (c->wall_ms > stamp_ms ? c->wall_ms : stamp_ms) - seek->began_ms;
-    int64_t left_ms = seek->timeout_ms - (elapsed_ms > 0 ? elapsed_ms : 0);
+    int64_t elapsed_ms = max(c->wall_ms, stamp_ms) - seek->began_ms;
+    int64_t left_ms = seek->timeout_ms - max(elapsed_ms, 0);
     timer->seek = group_ext(group)->seek->hash;
     timer->due.fire = on_due;
-    deadline_set(&c->deadlines, &timer->due, c->now_ms + (left_ms > 0 ? left_ms : 0));
+    deadline_set(&c->deadlines, &timer->due, c->now_ms + max(left_ms, 0));
 }
 
 void seek_end_if_due(struct coordinator *c, struct group_runtime *runtime)

@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/wait.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_runtime.h"
@@ -61,7 +62,7 @@ static int32_t first_target_ms(const struct coordinator *c, const struct group *
     int32_t interval_ms = group_policy_setting(group, GROUP_SETTING_HEARTBEAT_INTERVAL_MS,
                                                c->limits.consumer_heartbeat_interval_ms);
     int32_t client_timeout_ms = interval_ms / 4 * 3;
-    return client_timeout_ms < LIMIT_FIRST_TARGET_MS ? client_timeout_ms : LIMIT_FIRST_TARGET_MS;
+    return min(client_timeout_ms, LIMIT_FIRST_TARGET_MS);
 }
 
 void wait_for_target(struct coordinator *c, struct group_runtime *runtime, struct request *req)
@@ -142,7 +143,7 @@ static void delayed_due(void *ctx, struct deadline *deadline)
     int64_t next_ms = INT64_MAX;
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         int64_t at_ms = expire(c, lists[i]);
-        next_ms = at_ms < next_ms ? at_ms : next_ms;
+        next_ms = min(next_ms, at_ms);
     }
     if (next_ms != INT64_MAX) {
         deadline_set(&c->deadlines, deadline, next_ms);

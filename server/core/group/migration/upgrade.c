@@ -1,3 +1,4 @@
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/consumer_join.h"
@@ -189,7 +190,7 @@ static void upgraded(struct coordinator *c,
 /* Classic members already know this epoch as their generation. */
 static int32_t epoch_of(const struct group *group)
 {
-    return group->generation < 1 ? 1 : group->generation;
+    return max(group->generation, 1);
 }
 
 static void propose(struct coordinator *c,

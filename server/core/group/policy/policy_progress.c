@@ -1,4 +1,5 @@
 /* Reports which members a pause or a drain still waits for. */
+#include "rpc/base/minmax.h"
 #include "server/core/group/consumer/placement/placement.h"
 #include "server/core/group/policy/policy_request.h"
 #include "server/core/group/worker/shard_id.h"
@@ -29,7 +30,7 @@ static void add_holders(struct progress *p, uint64_t id, int32_t partition)
     const struct topic *topic = state_topic_by_id(p->c->state, id);
     struct consumer_owners_cursor cursor = {0};
     int32_t end = topic == NULL ? 0 : partition < 0 ? topic->partitions_count : partition + 1;
-    for (int32_t at = partition < 0 ? 0 : partition;
+    for (int32_t at = max(partition, 0);
          at < end && p->response->members_count < LISTED_SHARDS_MAX;) {
         struct consumer_owners_interval held =
             consumer_owners_from(p->group->consumer->owners, id, at, &cursor);

@@ -1,6 +1,7 @@
 /* Resolves the names in a GroupPolicy request to rules. */
 #include <stdlib.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/policy/policy_request.h"
 #include "server/core/group/runtime/member_principal.h"
@@ -113,7 +114,7 @@ static struct request_error select_settings(struct selection *s)
             return failure;
         }
         s->common.is_removed = setting->value < 0;
-        s->common.value = setting->value < 0 ? 0 : setting->value;
+        s->common.value = max(setting->value, 0);
         add(s, (uint64_t)setting->key, -1);
     }
     return REQUEST_ERROR_NONE;
@@ -205,7 +206,7 @@ static struct request_error extend_resume(struct selection *s)
 struct span policy_user(const struct request *req)
 {
     struct span user = principal_is_user(req->principal) ? req->principal->name : SPAN_NULL;
-    user.len = user.len < LIMIT_USER_NAME_BYTES ? user.len : LIMIT_USER_NAME_BYTES;
+    user.len = min(user.len, LIMIT_USER_NAME_BYTES);
     return user;
 }
 

@@ -1,5 +1,6 @@
 #include "server/core/group/policy/seek_request.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/consumer_session.h"
@@ -107,7 +108,7 @@ static int32_t timeout_of(const struct coordinator *c,
             int64_t session_ms = consumer_session_timeout_ms(c, session_of(runtime, owner), owner);
             int64_t ms = 2 * session_ms + LIMIT_SEEK_MARGIN_MS +
                          (removes_owner ? 0 : owner->rebalance_timeout_ms);
-            longest_ms = ms > longest_ms ? ms : longest_ms;
+            longest_ms = max(longest_ms, ms);
         }
     }
     return longest_ms < LIMIT_SEEK_MS ? (int32_t)longest_ms : LIMIT_SEEK_MS;

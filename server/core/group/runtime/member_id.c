@@ -1,5 +1,6 @@
 #include "server/core/group/runtime/member_id.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/limits.h"
 
 enum { UUID_BYTES = 16, UUID_CHARS = 36 };
@@ -25,7 +26,7 @@ static void format_uuid(const uint8_t entropy[UUID_BYTES], uint8_t *out)
 
 struct span member_id_make(struct request *req, struct span prefix)
 {
-    size_t len = prefix.len < LIMIT_CLIENT_ID_BYTES ? prefix.len : LIMIT_CLIENT_ID_BYTES;
+    size_t len = min(prefix.len, LIMIT_CLIENT_ID_BYTES);
     uint8_t *id = arena_alloc(req->arena, len + 1 + UUID_CHARS);
     if (len > 0) {
         memcpy(id, prefix.data, len);

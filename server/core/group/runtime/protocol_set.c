@@ -1,5 +1,7 @@
 #include "server/core/group/runtime/protocol_set.h"
 
+#include "rpc/base/minmax.h"
+
 _Static_assert(LIMIT_PROTOCOLS <= 32, "a word has a bit for each");
 
 /* The slot of the key, or the free one where it belongs. */
@@ -29,8 +31,7 @@ void protocol_set_init(struct protocol_set *set, const uint64_t *keys, int32_t c
 void protocol_set_init_from(struct protocol_set *set, const struct session_view *view)
 {
     int32_t count = session_view_protocols(view);
-    protocol_set_init(set, session_view_keys(view),
-                      count < LIMIT_PROTOCOLS ? count : LIMIT_PROTOCOLS);
+    protocol_set_init(set, session_view_keys(view), min(count, LIMIT_PROTOCOLS));
 }
 
 int32_t protocol_set_find(const struct protocol_set *set, uint64_t key)

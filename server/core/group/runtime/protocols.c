@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/protocol_set.h"
 
@@ -95,7 +96,7 @@ static void find_blockers(struct coordinator *c,
     struct protocol_set set;
     struct session_view own = session_view_of_join(req);
     protocol_set_init_from(&set, &own);
-    protocol_set_init(&set, set.keys, set.count < BLOCKED_SHOWN ? set.count : BLOCKED_SHOWN);
+    protocol_set_init(&set, set.keys, min(set.count, BLOCKED_SHOWN));
     for (int32_t i = 0; i < count && !protocol_set_block(&set, &views[i], i, &first); i++) {
     }
     for (int32_t k = 0; k < set.count; k++) {

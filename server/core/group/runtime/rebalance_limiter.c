@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/runtime/pending_write.h"
@@ -138,7 +139,7 @@ static void start_backoff(const struct coordinator *c,
                           struct limited_client *client,
                           int32_t backoff_ms)
 {
-    client->backoff_ms = backoff_ms < LIMIT_BACKOFF_MAX_MS ? backoff_ms : LIMIT_BACKOFF_MAX_MS;
+    client->backoff_ms = min(backoff_ms, LIMIT_BACKOFF_MAX_MS);
     client->backoff_end_ms = c->now_ms + client->backoff_ms;
     client->backoff_start_s = now_s(c);
     client->is_logged = false;
@@ -164,7 +165,7 @@ static void count(struct coordinator *c,
     level_ms += leak_ms(c);
     client->key = key;
     runtime->limiter->generation = generation;
-    client->drained_ms = c->now_ms + (level_ms < MINUTE_MS ? level_ms : MINUTE_MS);
+    client->drained_ms = c->now_ms + min(level_ms, MINUTE_MS);
     if (client->backoff_ms > 0 && event_s <= client->backoff_start_s) {
         /* The last backoff covers this event, but the client still counts as recently limited. */
         client->backoff_end_ms =
@@ -251,7 +252,7 @@ static void delay_request(struct coordinator *c,
         response_send_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
-    int64_t due_ms = backoff_end_ms < last_ms ? backoff_end_ms : last_ms;
+    int64_t due_ms = min(backoff_end_ms, last_ms);
     if (limiter->delayed.count == 0 ||
         due_ms < deadline_at_ms(&c->deadlines, &limiter->delayed_due)) {
         deadline_set(&c->deadlines, &limiter->delayed_due, due_ms);

@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/runtime/pending_leaves.h"
 #include "server/core/group/runtime/pending_write.h"
@@ -200,7 +201,7 @@ int32_t runtime_next_generation(const struct group_runtime *runtime)
     int32_t last = runtime->slot->committed->generation;
     /* The group may have existed before a restore even though the backup lacks it. */
     int32_t fence = fence_restores(runtime->slot->committed->version) * FENCE_GENERATIONS;
-    last = fence > last ? fence : last;
+    last = max(last, fence);
     ensure(last < INT32_MAX);
     return last + 1;
 }

@@ -1,6 +1,7 @@
 /* The handler of worker heartbeats. worker_heartbeat.h lists its stages. */
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/consumer_session.h"
@@ -66,7 +67,7 @@ static void update_release_timeout(struct coordinator *c,
         deadline_clear(&c->deadlines, &session->consumer->revoke_due);
     } else if (left.count == 0) {
         left = asked;
-        left.count = left.count < LIMIT_HEARTBEAT_SHARDS ? left.count : LIMIT_HEARTBEAT_SHARDS;
+        left.count = min(left.count, LIMIT_HEARTBEAT_SHARDS);
         consumer_session_set_revoke_deadline(c, session, c->now_ms + member->rebalance_timeout_ms);
     }
     free(worker->awaited.ranges);

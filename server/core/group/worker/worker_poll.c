@@ -1,5 +1,6 @@
 /* Decides when a worker heartbeat gets a response. The server controls the rate by long polling, so
  * a client never sleeps and cannot spin. */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/member/consumer_session.h"
 #include "server/core/group/consumer/placement/placement.h"
@@ -11,16 +12,6 @@ enum { SECOND_MS = 1000, IDLE_HEARTBEAT_MS = SECOND_MS / LIMIT_IDLE_HEARTBEATS }
  * completed together at multiples of COALESCE_MS. It is short, because such a burst delays other
  * requests. */
 enum { COALESCE_REQUESTS = 500, COALESCE_MS = 8 };
-
-static int64_t min(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t max(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* A lease counts from the sending of one heartbeat, and the response to the next renews it. If each
  * waits a quarter of the lease, half of it remains at the renewal. */

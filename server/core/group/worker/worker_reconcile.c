@@ -1,5 +1,6 @@
 /* Reconciles a worker with its target assignment. Unlike a Kafka consumer, it gains free shards
  * while it still has others to release, and each released shard is free immediately. */
+#include "rpc/base/minmax.h"
 #include "server/core/group/consumer/placement/placement.h"
 #include "server/core/group/consumer/subscription/deleted_topic.h"
 #include "server/core/group/worker/shard_id.h"
@@ -70,7 +71,7 @@ static int64_t room_of(const struct worker_heartbeat *hb, const struct range_set
     const struct current_assignment *held = hb->member->consumer->current;
     int64_t max = placement_max_shards(hb->group);
     int64_t wanted = range_set_partitions(target);
-    return (wanted > max ? wanted : max) - (held == NULL ? 0 : held->partitions);
+    return max(wanted, max) - (held == NULL ? 0 : held->partitions);
 }
 
 static void take_step(const struct worker_heartbeat *hb,
@@ -90,7 +91,7 @@ static void take_step(const struct worker_heartbeat *hb,
     /* The shards gained in one step share a version, and so must fit into one response. */
     int64_t fits = LIMIT_HEARTBEAT_SHARDS - (hb->request->delta ? 0 : kept);
     int64_t room = room_of(hb, &target) + range_set_partitions(&released);
-    struct range_set gained = take_free(hb, &lacking, room < fits ? room : fits);
+    struct range_set gained = take_free(hb, &lacking, min(room, fits));
     warn_if_cut(hb, range_set_partitions(&target));
 
     record->lacks_some = range_set_partitions(&gained) < range_set_partitions(&lacking);

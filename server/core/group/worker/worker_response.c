@@ -1,5 +1,6 @@
 /* Builds the response to a worker heartbeat. A shard's owner epoch is the assignment version at
  * which the worker gained it, so any leader can compute a delta from the state alone. */
+#include "rpc/base/minmax.h"
 #include "rpc/base/yield.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/member/consumer_session.h"
@@ -154,7 +155,7 @@ static const void *make_lists(struct coordinator *c, struct request *req)
     for (int32_t i = 0; is_valid && response->release_count < hb->release_count; i++) {
         struct assigned_range range = consumer_revoking(hb->member).at[i];
         int32_t left = hb->release_count - response->release_count;
-        range.count = range.count < left ? range.count : left;
+        range.count = min(range.count, left);
         is_valid = add_range(hb, range, add_release);
     }
     return is_valid ? response : req->handler->error(req, KAFKA_COORDINATOR_NOT_AVAILABLE);

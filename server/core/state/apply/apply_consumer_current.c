@@ -2,6 +2,7 @@
  * file enforces guarantee 3: a member gets a partition only if no other member holds it. */
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/rebalance_tracker.h"
@@ -57,11 +58,6 @@ static bool exists(struct grant *grant, uint64_t topic, int32_t at, int32_t end)
            shard_names_live_end(state_topic_in_order(state, topic, &grant->place), at, end) == end;
 }
 
-static int32_t min_i32(int32_t a, int32_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Appends the part of [range] from [at] up to the next change of ownership, and returns its end.
  * Sets the error and returns -1 if another member holds it or it does not exist. */
 static int32_t grant_part(struct grant *grant,
@@ -71,7 +67,7 @@ static int32_t grant_part(struct grant *grant,
 {
     struct consumer_owners_interval owner = consumer_owners_from(
         grant->group->consumer->owners, range->topic, at, &grant->owners_place);
-    int32_t end = min_i32(range->first + range->count, owner.end);
+    int32_t end = min(range->first + range->count, owner.end);
     const struct assigned_range *kept = NULL;
     if (owner.member == grant->member->id) {
         /* A partition keeps its epochs while it stays owned or becomes revoking, so the member's

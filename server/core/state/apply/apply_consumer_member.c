@@ -1,5 +1,6 @@
 /* Records consumer_member, consumer_removed and consumer_fenced: membership changes in a consumer
  * group. */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/names.h"
 #include "server/core/state/apply/apply_consumer.h"
@@ -78,7 +79,7 @@ static void put(struct apply *apply,
                                      .prepare_ms = record->prepare_ms,
                                      .user = record->user,
                                      .process = record->process,
-                                     .capacity = record->capacity < 0 ? 0 : record->capacity,
+                                     .capacity = max(record->capacity, 0),
                                      .starts_latest = record->starts_latest};
     struct consumer_member consumer = {.subscription = &subscription,
                                        .worker = record->capacity != 0 ? &worker : NULL,

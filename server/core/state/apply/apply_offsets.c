@@ -1,5 +1,6 @@
 /* Records that commit and delete offsets. A commit is validated against the group as of its log
  * index, R4 (checked commits), so a removed member cannot commit. */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply.h"
 #include "server/core/state/group/group_pause.h"
@@ -158,7 +159,7 @@ static void put_topic(struct state *state,
     uint64_t partitions = (uint64_t)topic->partitions_count;
     struct group *group = state_edit_group(state, slot);
     uint32_t count = (uint32_t)offsets->offsets_count;
-    offsets_reserve(&group->offsets, count < RESERVED_MAX ? count : RESERVED_MAX);
+    offsets_reserve(&group->offsets, min(count, RESERVED_MAX));
     for (int32_t i = 0; i < offsets->offsets_count; i++) {
         const struct record_offset *from = &offsets->offsets[i];
         if (from->partition >= partitions ||

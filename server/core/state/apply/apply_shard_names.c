@@ -1,4 +1,5 @@
 /* Records about named shards (state/topic/shard_names.h). */
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
 #include "server/core/state/apply/apply.h"
@@ -9,7 +10,7 @@
 static int64_t now_of(const struct state *state)
 {
     int64_t stamp_ms = state->totals.stamp_ms;
-    return stamp_ms < 0 ? 0 : stamp_ms > INT64_MAX / 2 ? INT64_MAX / 2 : stamp_ms;
+    return stamp_ms < 0 ? 0 : min(stamp_ms, INT64_MAX / 2);
 }
 
 static void set_label(struct state *state,

@@ -1,5 +1,6 @@
 #include "server/core/state/apply/member_upgrade.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/containers/names.h"
 #include "server/core/state/consumer/consumer_assignment.h"
 #include "server/core/state/consumer/consumer_edit.h"
@@ -24,7 +25,7 @@ static struct assigned_ranges find_free(const struct state *state,
         for (int32_t end = at.first + at.count; at.first < end; at.first += at.count) {
             struct consumer_owners_interval owner =
                 consumer_owners_from(consumer->owners, at.topic, at.first, &place);
-            at.count = (owner.end < end ? owner.end : end) - at.first;
+            at.count = min(owner.end, end) - at.first;
             if (owner.member == 0) {
                 range_set_push(&kept, arena, at);
             }

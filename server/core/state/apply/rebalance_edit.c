@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/state/topic/shard_names.h"
 
@@ -256,8 +257,8 @@ static void assign_range(struct rebalance_edit *edit, struct range range, struct
     for (struct rebalance_move *at; range.count > 0 && (at = find_open(edit, range)) != NULL;) {
         struct rebalance_move open = *at;
         struct rebalance_move done = open;
-        int32_t low = open.first > range.first ? open.first : range.first;
-        int32_t high = open.first + open.count < end ? open.first + open.count : end;
+        int32_t low = max(open.first, range.first);
+        int32_t high = min(open.first + open.count, end);
         memmove(at, at + 1, (size_t)(&edit->moves[--rebalance->moves_count] - at) * sizeof *at);
         done.to = to;
         if (span_equal(open.from, to)) {

@@ -1,5 +1,6 @@
 #include "server/core/state/apply/worker_step.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/state/apply/rebalance_tracker.h"
 #include "server/core/state/consumer/consumer_edit.h"
 #include "server/core/state/consumer/owner_epoch.h"
@@ -39,7 +40,7 @@ static struct assigned_ranges cut(struct arena *arena,
             bool is_near = next != last && next->topic == part.topic;
             bool is_in = is_near && next->first <= part.first;
             int32_t edge = is_in ? next->first + next->count : is_near ? next->first : end;
-            part.count = (edge < end ? edge : end) - part.first;
+            part.count = min(edge, end) - part.first;
             lists[is_in][counts[is_in]++] = part;
         }
     }

@@ -6,6 +6,7 @@
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 enum { LEAF_RANGES = 32 };
 
@@ -191,7 +192,7 @@ uint64_t consumer_owners_next_topic(const struct consumer_owners *owners, uint64
 static void move_gap(struct consumer_owners *owners, int32_t to)
 {
     int32_t from = owners->gap;
-    struct leaf *low = owners->leaves + (to < from ? to : from);
+    struct leaf *low = owners->leaves + min(to, from);
     struct leaf *high = low + owners->gap_count;
     memmove(to < from ? high : low, to < from ? low : high, (size_t)abs(to - from) * sizeof *low);
     owners->gap = to;

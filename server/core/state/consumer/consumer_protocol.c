@@ -1,5 +1,6 @@
 #include "server/core/state/consumer/consumer_protocol.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/base/reader.h"
 #include "rpc/kafka/codec.h"
 
@@ -13,7 +14,7 @@ static bool decode(const struct kafka_schema *schema,
                    void *out,
                    struct yield *yield)
 {
-    int known = version > LAST_VERSION ? LAST_VERSION : version;
+    int known = min(version, LAST_VERSION);
     return known >= 0 &&
            codec_decode_yielding(schema, known, &reader, arena, out, yield) == CODEC_OK;
 }
@@ -64,7 +65,7 @@ void consumer_protocol_write_assignment(struct buf *out,
                                         int16_t version,
                                         const struct consumer_protocol_assignment *assignment)
 {
-    int known = version > LAST_VERSION ? LAST_VERSION : version;
+    int known = min(version, LAST_VERSION);
     buf_put_be16(out, (uint16_t)known);
     codec_encode(consumer_protocol_assignment_schema(), known, assignment, out);
 }

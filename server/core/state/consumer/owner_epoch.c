@@ -1,5 +1,6 @@
 #include "server/core/state/consumer/owner_epoch.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/state/restore_fence.h"
 #include "server/core/state/state.h"
 
@@ -11,7 +12,7 @@ uint64_t owner_epoch_base(int64_t stamp_ms, uint64_t restored)
 {
     const uint64_t ms_max = (UINT64_C(1) << TIME_BITS) - 1;
     uint64_t ms = stamp_ms > origin_ms ? (uint64_t)(stamp_ms - origin_ms) : 0;
-    uint64_t base = (ms < ms_max ? ms : ms_max) << COUNT_BITS;
+    uint64_t base = min(ms, ms_max) << COUNT_BITS;
     /* If the backup is ahead of the clock, one of the clusters had the wrong time. Jump past the
      * epochs that the old cluster issued after the backup. */
     return restored == 0 || base > restored ? base : restored + (UINT64_C(1) << JUMP_BITS);

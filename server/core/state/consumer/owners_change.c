@@ -1,5 +1,6 @@
 #include "server/core/state/consumer/owners_change.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/consumer/owner_epoch.h"
 #include "server/core/state/state_edit.h"
@@ -34,7 +35,7 @@ static void mark_missing(struct group *group,
             const struct assigned_range *other = seek(&others, range->topic, at);
             bool is_there = other != NULL && other->first <= at;
             int32_t upto = other == NULL ? end : other->first + (is_there ? other->count : 0);
-            upto = upto < end ? upto : end;
+            upto = min(upto, end);
             if (!is_there || other->owner_epoch != range->owner_epoch) {
                 consumer_owners_mark_changed(group->consumer->owners,
                                              (struct range){range->topic, at, upto - at});

@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/containers/hash.h"
 #include "server/core/limits.h"
 #include "server/core/state/consumer/consumer_edit.h"
@@ -105,7 +106,7 @@ int32_t group_remove_members(struct cow *cow,
         if (*place != NULL) {
             unlink_member(cow, group, *place);
             *place = NULL;
-            first_gap = positions[i] < first_gap ? positions[i] : first_gap;
+            first_gap = min(first_gap, positions[i]);
         }
     }
     close_gaps(group, first_gap);

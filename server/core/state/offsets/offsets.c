@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/arena.h"
+#include "rpc/base/minmax.h"
 #include "server/core/state/offsets/offsets_table.h"
 
 const struct offset_row *offsets_at(const struct offsets *offsets, uint32_t row)
@@ -29,7 +30,7 @@ const struct offset_row *offsets_next(const struct offsets *offsets, uint32_t *a
 
 const struct offset_row *offsets_previous(const struct offsets *offsets, uint32_t *at)
 {
-    *at = *at < offsets->count ? *at : offsets->count;
+    *at = min(*at, offsets->count);
     return *at > 0 ? offsets_at(offsets, --*at) : NULL;
 }
 

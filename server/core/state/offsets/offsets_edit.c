@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/limits.h"
 #include "server/core/state/offsets/offsets_table.h"
 #include "server/core/state/state_edit.h"
@@ -18,7 +19,7 @@ static int32_t count_pages(uint32_t rows)
 
 static uint32_t count_first(uint32_t rows)
 {
-    return rows < OFFSETS_FIRST_ROWS ? rows : OFFSETS_FIRST_ROWS;
+    return min(rows, OFFSETS_FIRST_ROWS);
 }
 
 static bool begins_page(uint32_t row)
@@ -51,7 +52,7 @@ void offsets_reserve(struct offsets *offsets, uint32_t count)
         return;
     }
     uint32_t min = offsets->cap + offsets->cap / 8;
-    offsets->cap = count_first(count < min ? min : count);
+    offsets->cap = count_first(max(count, min));
     offsets->rows = memory_resize(offsets->rows, offsets->cap * sizeof *offsets->rows);
 }
 
@@ -148,7 +149,7 @@ struct offsets offsets_copy(struct cow *cow, const struct offsets *old, uint32_t
 
 uint32_t offsets_drop(struct cow *cow, struct offsets *offsets, uint32_t cow_epoch, uint32_t max)
 {
-    uint32_t count = offsets->count < max ? offsets->count : max;
+    uint32_t count = min(offsets->count, max);
     if (offsets->count == 0) {
         drop_version(cow, offsets, cow_epoch); /* capacity may have been reserved */
     }

@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/state/offsets/offsets_table.h"
 
@@ -73,7 +74,7 @@ static struct offsets_index *clear(struct offsets_index *index, uint32_t cap, ui
         index = memory_alloc(sizeof *index + cap * sizeof *index->slots);
         *index = (struct offsets_index){.cap = cap};
     }
-    max = max < index->cap - index->cleared ? max : index->cap - index->cleared;
+    max = min(max, index->cap - index->cleared);
     memset(index->slots + index->cleared, 0, max * sizeof *index->slots);
     index->cleared += max;
     return index;
@@ -139,7 +140,7 @@ void offsets_index_remove(struct offsets *offsets, uint32_t row)
         if (row != last) {
             put(index, offsets, last, row);
         }
-        index->count = index->count < last ? index->count : last;
+        index->count = min(index->count, last);
     }
 }
 

@@ -1,5 +1,7 @@
 #include "server/core/state/ranges/assigned_ranges.h"
 
+#include "rpc/base/minmax.h"
+
 _Static_assert(offsetof(struct assigned_range, topic) == offsetof(struct range, topic) &&
                    offsetof(struct assigned_range, first) == offsetof(struct range, first) &&
                    offsetof(struct assigned_range, count) == offsetof(struct range, count),
@@ -83,7 +85,7 @@ int32_t assigned_ranges_epoch(struct assigned_ranges ranges)
 {
     int32_t highest = 0;
     for (int32_t i = 0; i < ranges.count; i++) {
-        highest = ranges.at[i].epoch > highest ? ranges.at[i].epoch : highest;
+        highest = max(highest, ranges.at[i].epoch);
     }
     return highest;
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "rpc/base/minmax.h"
 #include "server/core/containers/sort.h"
 
 static int32_t end_of(const struct range *range)
@@ -108,8 +109,8 @@ static struct range overlap(const struct range_set *set, int32_t at, const struc
         return (struct range){0};
     }
     const struct range *other = &set->ranges[at];
-    int32_t first = range->first > other->first ? range->first : other->first;
-    int32_t end = end_of(range) < end_of(other) ? end_of(range) : end_of(other);
+    int32_t first = max(range->first, other->first);
+    int32_t end = min(end_of(range), end_of(other));
     return (struct range){range->topic, first, end - first};
 }
 
@@ -117,7 +118,7 @@ struct range_set range_set_and(struct arena *arena,
                                const struct range_set *a,
                                const struct range_set *b)
 {
-    struct range_set set = range_set_new(arena, a->count < b->count ? a->count : b->count);
+    struct range_set set = range_set_new(arena, min(a->count, b->count));
     for (int32_t i = 0, at = 0; i < a->count && at < b->count; i++) {
         at = seek(b, at, &a->ranges[i]);
         struct range common;

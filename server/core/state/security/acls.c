@@ -2,6 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
@@ -100,7 +101,7 @@ static int32_t first_from(const struct acls *acls, const struct acl_row *key)
         int32_t at = part.first + half;
         if (step < NEAR_STEPS) {
             at = acls->gap < part.end ? acls->gap : part.end - 1;
-            at = at < part.first ? part.first : at;
+            at = max(at, part.first);
         }
         if (compare(acls_row(acls, at), key, BY_ALL) < 0) {
             part.first = at + 1;

@@ -1,5 +1,6 @@
 /* Restores the rows of consumer groups, rejecting any that would fail consumer_check(). */
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/core/limits.h"
 #include "server/core/state/consumer/consumer_edit.h"
 #include "server/core/state/consumer/consumer_owners.h"
@@ -166,7 +167,7 @@ bool consumer_restore_member(struct state *state,
                                      .prepare_ms = row->prepare_ms,
                                      .process = row->process,
                                      .is_replaced = row->is_replaced,
-                                     .capacity = row->capacity < 0 ? 0 : row->capacity,
+                                     .capacity = max(row->capacity, 0),
                                      .starts_latest = row->starts_latest,
                                      .first_version = row->first_version};
     struct consumer_member consumer = {.subscription = &subscription,

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/group/group_seek.h"
@@ -160,7 +161,7 @@ static uint32_t put_offsets_of_topic(struct encoding *e,
                                      uint32_t count)
 {
     struct snapshot_offsets chunk = {.topic = sorted[0]->topic};
-    uint32_t max_count = count < SNAPSHOT_OFFSETS_MAX ? count : SNAPSHOT_OFFSETS_MAX;
+    uint32_t max_count = min(count, SNAPSHOT_OFFSETS_MAX);
     uint32_t n = 0;
     chunk.offsets = arena_alloc(&e->arena, max_count * sizeof *chunk.offsets);
     for (; n < max_count && sorted[n]->topic == chunk.topic; n++) {

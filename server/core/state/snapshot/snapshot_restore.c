@@ -1,6 +1,7 @@
 /* Decodes a snapshot as untrusted input: validates every row, the state hash and the checksum. */
 #include <stdlib.h>
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/limits.h"
 #include "server/core/containers/hash.h"
@@ -367,7 +368,7 @@ int32_t snapshot_feature_level(struct span snapshot)
 {
     enum { HEADER_BYTES_MAX = 256 };
     struct state *state = state_new();
-    snapshot.len = snapshot.len < HEADER_BYTES_MAX ? snapshot.len : HEADER_BYTES_MAX;
+    snapshot.len = min(snapshot.len, HEADER_BYTES_MAX);
     snapshot_read(state, snapshot);
     int32_t level = state->totals.feature_level;
     state_free(state);

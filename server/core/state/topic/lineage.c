@@ -1,6 +1,7 @@
 #include "server/core/state/topic/lineage.h"
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/core/state/group/group.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/state/topic/topic.h"
@@ -27,8 +28,8 @@ int64_t lineage_latest(const struct topic *topic, int32_t partition)
 {
     int64_t high = topic_high_offset(topic, partition);
     int64_t end = lineage_shard(topic, partition)->end;
-    int64_t latest = end > high ? end : high;
-    return latest > 0 ? latest : 0;
+    int64_t latest = max(end, high);
+    return max(latest, 0);
 }
 
 bool lineage_is_consumed(const struct group *group, const struct topic *topic, int32_t partition)

@@ -1,6 +1,7 @@
 #include "server/core/state/topic/shard_names.h"
 
 #include "rpc/base/decimal.h"
+#include "rpc/base/minmax.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/limits.h"
 #include "server/core/state/topic/shard_labels.h"
@@ -30,7 +31,7 @@ int32_t shard_names_live_end(const struct topic *topic, int32_t first, int32_t e
         uint64_t others = ~topic->labels->pages[at / PAGE_LABELS].live >> at % PAGE_LABELS;
         if (others != 0) {
             at += __builtin_ctzll(others);
-            return at < end ? at : end;
+            return min(at, end);
         }
     }
     return end;

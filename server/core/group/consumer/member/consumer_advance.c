@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/member/consumer_advance.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/schema.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_runtime.h"
@@ -36,7 +37,7 @@ static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
     }
     struct consumer_owners_interval owner =
         consumer_owners_from(search->group->consumer->owners, id, partition, &search->owners_place);
-    *end = owner.end < *end ? owner.end : *end;
+    *end = min(*end, owner.end);
     /* An unowned partition of a newer topic may be a recreation of one on which a worker still has
      * a lease; see deleted_topic.h. */
     if (owner.member != 0 ? owner.member != search->member->id : id > search->deleted_topic) {

@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/member/consumer_report.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/schema.h"
 #include "server/core/group/runtime/session.h"
 #include "server/core/request/read_barrier.h"
@@ -72,7 +73,7 @@ static uint64_t newest_reported(const struct member *member,
         for (int32_t i = 0; i < reported.count && held->count > 0; i++) {
             const struct assigned_range *range;
             while ((range = assigned_ranges_take(held, reported.at[i])) != NULL) {
-                newest = range->owner_epoch > newest ? range->owner_epoch : newest;
+                newest = max(newest, range->owner_epoch);
             }
         }
     }

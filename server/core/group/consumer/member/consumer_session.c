@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/member/consumer_session.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
 #include "server/core/group/consumer/batch.h"
@@ -46,8 +47,8 @@ int32_t consumer_session_lease_ms(const struct coordinator *c, const struct memb
 {
     int32_t session = member->session_timeout_ms;
     int32_t margin = consumer_session_stale_leader_ms(c);
-    margin = margin > session / 10 ? margin : session / 10;
-    return session - (margin < session / 2 ? margin : session / 2);
+    margin = max(margin, session / 10);
+    return session - min(margin, session / 2);
 }
 
 /* A session timeout that is too short for the full safety margin is extended. */
@@ -57,7 +58,7 @@ static int32_t worker_session_ms(const struct coordinator *c, const struct membe
         return member->consumer->worker->back_ms;
     }
     int32_t min = consumer_session_lease_ms(c, member) + consumer_session_stale_leader_ms(c);
-    return min > member->session_timeout_ms ? min : member->session_timeout_ms;
+    return max(min, member->session_timeout_ms);
 }
 
 int32_t consumer_session_timeout_ms(const struct coordinator *c,

@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/placement/failure_move.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/target/target.h"
 #include "server/core/group/consumer/wait.h"
@@ -17,11 +18,6 @@ struct move {
     const struct member *from, *to;
     int64_t shards_max;
 };
-
-static int64_t min(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
 
 static int64_t target_size(const struct member *member)
 {

@@ -1,6 +1,7 @@
 #include "server/core/group/consumer/placement/failures.h"
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/target/target.h"
@@ -127,7 +128,7 @@ static struct shard_failure *add(struct coordinator *c, struct failures *failure
 /* Cuts at a UTF-8 character boundary. */
 static struct span truncated(struct span error)
 {
-    size_t len = error.len < LIMIT_FAILURE_ERROR_BYTES ? error.len : LIMIT_FAILURE_ERROR_BYTES;
+    size_t len = min(error.len, LIMIT_FAILURE_ERROR_BYTES);
     while (len > 0 && len < error.len && (error.data[len] & 0xc0) == 0x80) {
         len--;
     }

@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/placement/placement.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/long_poll.h"
@@ -92,7 +93,7 @@ static int64_t drain_ms_of(const struct coordinator *c,
     }
     int64_t wall_ms = state_totals(c->state)->stamp_ms;
     int64_t left_ms = drain->value < wall_ms ? 0 : drain->value - wall_ms;
-    return c->now_ms + (left_ms < delay_of(group) ? left_ms : delay_of(group));
+    return c->now_ms + min(left_ms, delay_of(group));
 }
 
 static struct range_set copy_ranges(struct plan *plan, struct ranges ranges)

@@ -1,6 +1,7 @@
 /* Step 1 of placement_steps.h. The rules are listed in docs/guides/deploys.md. */
 #include <stdlib.h>
 
+#include "rpc/base/minmax.h"
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 
@@ -41,8 +42,7 @@ static void carry_over(struct plan_member *member, const struct plan_member *bef
         member->role = before->role == PLAN_SPARE ? PLAN_SPARE : PLAN_ACTIVE;
     } else {
         member->role = before->role == PLAN_ACTIVE ? PLAN_ACTIVE : PLAN_EXCLUDED;
-        member->drain_ms =
-            before->drain_ms < member->drain_ms ? before->drain_ms : member->drain_ms;
+        member->drain_ms = min(member->drain_ms, before->drain_ms);
     }
 }
 

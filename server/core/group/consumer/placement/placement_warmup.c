@@ -1,5 +1,6 @@
 /* The warm-up step of placement_steps.h: a move between running members stays out of the target
  * until the new owner is ready, or its prepare_ms has passed. */
+#include "rpc/base/minmax.h"
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 
@@ -71,8 +72,7 @@ void placement_defer_moves(const struct placement_run *run)
         to->incoming_due_ms[deferred[shard->planned]++] = shard->due_ms;
         range_set_push(&to->incoming, &plan->arena,
                        (struct range){run->job->topics[shard->topic], shard->partition, 1});
-        plan->warmup_due_ms =
-            shard->due_ms < plan->warmup_due_ms ? shard->due_ms : plan->warmup_due_ms;
+        plan->warmup_due_ms = min(plan->warmup_due_ms, shard->due_ms);
         shard->planned = shard->target;
     }
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/state/group/member.h"
 
@@ -100,7 +101,7 @@ int64_t plan_due_ms(const struct plan *plan, int32_t delay_ms)
         int64_t due_ms = member->role == PLAN_SPARE    ? member->joined_ms + delay_ms
                          : member->role == PLAN_ACTIVE ? member->drain_ms
                                                        : PLAN_NEVER;
-        first_ms = due_ms < first_ms ? due_ms : first_ms;
+        first_ms = min(first_ms, due_ms);
     }
     return first_ms;
 }

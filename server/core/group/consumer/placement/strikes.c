@@ -1,6 +1,7 @@
 #include "server/core/group/consumer/placement/strikes.h"
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
@@ -23,11 +24,6 @@ struct topic_strikes {
     int32_t count;
     struct shard_strikes *shards; /* by partition */
 };
-
-static int64_t min(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
 
 static void drop(struct coordinator *c, struct strikes *strikes, struct topic_strikes *topic)
 {
@@ -182,8 +178,7 @@ static void sweep(void *ctx, struct deadline *deadline)
     if (strikes->topics.count == 0) {
         runtime_mark_dirty(c, cg->runtime); /* it may be idle now */
     } else {
-        deadline_set(&c->deadlines, deadline,
-                     c->now_ms + (wait_ms > SWEEP_MIN_MS ? wait_ms : SWEEP_MIN_MS));
+        deadline_set(&c->deadlines, deadline, c->now_ms + max(wait_ms, SWEEP_MIN_MS));
     }
 }
 
@@ -215,7 +210,7 @@ void strikes_reset(struct coordinator *c,
     for (struct topic_strikes *found;
          (found = sorted_array_next(topics, &at)) != NULL && (topic == 0 || found->id == topic);) {
         int64_t end = partition < 0 ? found->count : min(partition + 1, found->count);
-        for (int32_t p = partition < 0 ? 0 : partition; p < end; p++) {
+        for (int32_t p = max(partition, 0); p < end; p++) {
             clear(c, runtime, &found->shards[p]);
         }
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/state.h"
@@ -132,8 +133,7 @@ static void withhold_paused(struct pass *pass,
 /* Returns how many of a topic's partitions fit into the group's limit. */
 static int32_t admit(struct assignable_shards *assignable, int32_t partitions)
 {
-    int32_t admitted =
-        partitions < assignable->partitions_left ? partitions : assignable->partitions_left;
+    int32_t admitted = min(partitions, assignable->partitions_left);
     assignable->partitions_left -= admitted;
     assignable->partitions_cut += partitions - admitted;
     return admitted;
@@ -210,7 +210,7 @@ void assignable_shards_close(struct assignable_shards *assignable)
 
 int32_t assignable_shards_withheld(const struct assignor_topic *topic, int32_t first, int32_t count)
 {
-    int32_t end = first + count < topic->partition_count ? first + count : topic->partition_count;
+    int32_t end = min(first + count, topic->partition_count);
     int32_t found = 0;
     for (int32_t at = first; topic->withheld != NULL && at < end; at += 64 - at % 64) {
         uint64_t word = topic->withheld[at / 64] >> at % 64;

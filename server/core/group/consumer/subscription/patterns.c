@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/subscription/patterns.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
@@ -157,8 +158,7 @@ static bool compare(const struct consumer_pattern *pattern,
                     const struct job_pattern *found,
                     struct record_pattern *out)
 {
-    int32_t both =
-        pattern->topics_count < found->topics_count ? pattern->topics_count : found->topics_count;
+    int32_t both = min(pattern->topics_count, found->topics_count);
     int32_t at = 0;
     while (at < both && pattern->topics[at] == found->topics[at]) {
         at++;

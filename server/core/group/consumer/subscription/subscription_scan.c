@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/subscription/subscription_scan.h"
 
+#include "rpc/base/minmax.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/wait.h"
 
@@ -14,13 +15,13 @@ static bool needs_much_memory(const struct group *group)
 {
     const struct consumer_group *consumer = group->consumer;
     int64_t all = 0;
-    int64_t max = 0;
+    int64_t highest = 0;
     for (int32_t i = 0; i < consumer->patterns_count; i++) {
         int32_t matches = consumer->patterns[i].topics_count;
         all += matches;
-        max = matches > max ? matches : max;
+        highest = max(highest, matches);
     }
-    return consumer->mixed_subscriptions.count * max >
+    return consumer->mixed_subscriptions.count * highest >
            all + (int64_t)group->members_count * LIMIT_COMBINED_MATCHES;
 }
 
@@ -74,8 +75,8 @@ struct job_subscriptions *subscription_scan_continue(struct coordinator *c,
     }
     if (is_current && !scan->is_awaited && scan->subscriptions->cursor != NULL) {
         int64_t left = LIMIT_SCAN_BATCH - c->runtime.named;
-        c->runtime.named += job_subscriptions_continue(scan->subscriptions, c->state, group,
-                                                       left > NAMES_MIN ? left : NAMES_MIN);
+        c->runtime.named +=
+            job_subscriptions_continue(scan->subscriptions, c->state, group, max(left, NAMES_MIN));
         /* With very many topics, the caller processes the result in the next iteration. */
         scan->is_awaited = scan->subscriptions->cursor != NULL ||
                            scan->subscriptions->topics_count > LIMIT_SCAN_BATCH;

@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/target/group_plan.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/runtime/runtime.h"
@@ -26,7 +27,7 @@ static void copy_moves(const struct state *state,
                        struct arena *arena,
                        struct group_plan_response *response)
 {
-    int32_t count = job->moves_count < LIMIT_PLANNED_MOVES ? job->moves_count : LIMIT_PLANNED_MOVES;
+    int32_t count = min(job->moves_count, LIMIT_PLANNED_MOVES);
     response->moves_total = job->moves_count;
     response->moves = arena_alloc(arena, (size_t)count * sizeof *response->moves);
     for (int32_t i = 0; i < count; i++) {

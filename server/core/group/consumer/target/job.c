@@ -4,6 +4,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/placement/plan.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
@@ -86,7 +87,7 @@ static void add_current(struct job *job, struct ranges target, struct assignor_m
     for (int32_t i = 0; i < target.count; i++) {
         if (target.at[i].topic != topic) {
             topic = target.at[i].topic;
-            at = ids_find_next(subscriptions->topics, subscriptions->topics_count, at < 0 ? 0 : at,
+            at = ids_find_next(subscriptions->topics, subscriptions->topics_count, max(at, 0),
                                topic);
         }
         if (at >= 0) {

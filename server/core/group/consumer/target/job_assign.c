@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/core/group/consumer/placement/placement_steps.h"
 #include "server/core/group/consumer/target/job.h"
 #include "server/core/limits.h"
@@ -30,8 +31,8 @@ static int64_t moved_to(const struct assignor_member *member,
         while (at < member->current_count) {
             const struct assignor_range *had = &member->current[at];
             int32_t had_end = had->first + had->count;
-            int32_t from = had->first > range->first ? had->first : range->first;
-            int32_t to = had_end < end ? had_end : end;
+            int32_t from = max(had->first, range->first);
+            int32_t to = min(had_end, end);
             if (had->topic > range->topic || (had->topic == range->topic && had->first >= end)) {
                 break;
             }
@@ -162,7 +163,7 @@ static int64_t cut_partitions(struct assignor_assignment *assignment,
     int32_t count = 0;
     for (int32_t left = max; left > 0; left -= ranges[count++].count) {
         ranges[count] = assignment->ranges[count];
-        ranges[count].count = ranges[count].count < left ? ranges[count].count : left;
+        ranges[count].count = min(ranges[count].count, left);
     }
     *assignment = (struct assignor_assignment){ranges, count, max};
     return unowned;
