@@ -154,7 +154,7 @@ static bool is_whole(struct span body, uint32_t count)
     return at == body.len;
 }
 
-enum batch_error batch_open(struct batch *batch, struct span entry, struct buf *scratch)
+enum batch_error batch_open(struct raftlog_batch *batch, struct span entry, struct buf *scratch)
 {
     enum batch_error error = batch_check(entry);
     if (error != BATCH_OK) {
@@ -178,7 +178,7 @@ enum batch_error batch_open(struct batch *batch, struct span entry, struct buf *
     return is_whole(batch->body, batch->header.count) ? BATCH_OK : BATCH_BAD_BODY;
 }
 
-bool batch_next(struct batch *batch, uint64_t *number, struct span *data)
+bool batch_next(struct raftlog_batch *batch, uint64_t *number, struct span *data)
 {
     if (batch->at == batch->body.len) {
         return false;

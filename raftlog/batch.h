@@ -59,14 +59,14 @@ enum batch_error {
 };
 const char *batch_error_text(enum batch_error error);
 
-struct batch {
+struct raftlog_batch {
     struct batch_header header;
     struct span body; /* borrows from the entry or from the scratch buffer */
     size_t at;
 };
 
 /* Checks all of [entry]. A compressed body is unpacked into [scratch], which is reused. */
-enum batch_error batch_open(struct batch *batch, struct span entry, struct buf *scratch);
+enum batch_error batch_open(struct raftlog_batch *batch, struct span entry, struct buf *scratch);
 
 /* The checks of batch_open() that need no allocation. Used for entries received from peers. */
 enum batch_error batch_check(struct span entry);
@@ -78,6 +78,6 @@ bool batch_ends_epoch(struct span entry);
 uint64_t batch_fingerprint(struct span entry);
 
 /* The next proposal; false after the last one. */
-bool batch_next(struct batch *batch, uint64_t *number, struct span *data);
+bool batch_next(struct raftlog_batch *batch, uint64_t *number, struct span *data);
 
 #endif

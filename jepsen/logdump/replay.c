@@ -122,7 +122,7 @@ static bool run_proposal(struct proposal *p, uint64_t raft_index, bool is_replay
 /* ---- An entry ---- */
 
 static bool run_proposals(struct replay *replay,
-                          struct batch *batch,
+                          struct raftlog_batch *batch,
                           uint64_t raft_index,
                           uint64_t index,
                           bool is_replayed,
@@ -158,7 +158,7 @@ static bool run_command(struct replay *replay,
                         char *message,
                         size_t message_len)
 {
-    struct batch batch;
+    struct raftlog_batch batch;
     enum batch_error error = batch_open(&batch, entry->bytes, &replay->scratch);
     if (error != BATCH_OK) {
         snprintf(message, message_len, "entry %" PRIu64 " is no batch: %s", entry->index,

@@ -36,7 +36,7 @@ static struct entry_position entry_position_of(const uint8_t *head,
 {
     struct entry_position position = {.term = bytes_le64(head)};
     if (head[8] == COMMAND) {
-        struct batch batch;
+        struct raftlog_batch batch;
         struct span first;
         if (batch_open(&batch, span_of(data, bytes_le32(head + 12)), scratch) != BATCH_OK ||
             !batch_next(&batch, &position.number, &first)) {

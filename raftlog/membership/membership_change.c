@@ -7,7 +7,7 @@
 #include "raftlog/membership/members.h"
 #include "raftlog/raftlog_state.h"
 
-struct plan {
+struct membership_plan {
     struct raftlog *log;
     const struct raftlog_change *change;
     struct config_epoch next; /* only its ids */
@@ -17,7 +17,7 @@ struct plan {
 };
 
 /* Always returns false, which ends the chain of checks. */
-__attribute__((format(printf, 3, 4))) static bool set_outcome(struct plan *plan,
+__attribute__((format(printf, 3, 4))) static bool set_outcome(struct membership_plan *plan,
                                                               enum raftlog_outcome outcome,
                                                               const char *format,
                                                               ...)
@@ -39,7 +39,7 @@ static bool is_removed(const struct raftlog_change *change, uint64_t id)
     return is;
 }
 
-static bool make_list(struct plan *plan)
+static bool make_list(struct membership_plan *plan)
 {
     const struct raftlog_change *change = plan->change;
     const struct config_epoch *epoch = &plan->log->epoch;
@@ -70,7 +70,7 @@ static bool make_list(struct plan *plan)
                                           "No node would be left. Keep one, or add others first.");
 }
 
-static bool has_new_node(const struct plan *plan)
+static bool has_new_node(const struct membership_plan *plan)
 {
     bool has = false;
     for (size_t i = 0; i < plan->change->add_count; i++) {
@@ -80,7 +80,7 @@ static bool has_new_node(const struct plan *plan)
 }
 
 /* Returns a member that was named and is expected to vote, but does not; 0: there is none. */
-static uint64_t find_late(const struct plan *plan)
+static uint64_t find_late(const struct membership_plan *plan)
 {
     for (size_t i = 0; i < plan->change->add_count; i++) {
         const struct peer *peer = peers_find(&plan->log->peers, plan->change->add[i]);
@@ -94,7 +94,7 @@ static uint64_t find_late(const struct plan *plan)
 }
 
 /* With a mistyped id, a replacement would only add a node. */
-static bool check_replaced(struct plan *plan)
+static bool check_replaced(struct membership_plan *plan)
 {
     const struct raftlog_change *change = plan->change;
     bool replaces = change->add_count == 1 && change->remove_count == 1 && has_new_node(plan);
@@ -106,7 +106,7 @@ static bool check_replaced(struct plan *plan)
                        change->remove[0]);
 }
 
-static bool check_majority(struct plan *plan)
+static bool check_majority(struct membership_plan *plan)
 {
     struct config_epoch down = {.count = 0};
     char ids[CONFIG_EPOCH_IDS_TEXT_BYTES];
@@ -126,7 +126,7 @@ static bool check_majority(struct plan *plan)
 
 /* Epoch 1 cannot list a disk id that the leader does not know. That node could not vote until it
  * reached a leader, so one more failure could stop the cluster permanently. */
-static bool check_disks(struct plan *plan)
+static bool check_disks(struct membership_plan *plan)
 {
     const struct raftlog *log = plan->log;
     for (size_t i = 0; log->epoch.number == 0 && i < log->peers.count; i++) {
@@ -143,7 +143,7 @@ static bool check_disks(struct plan *plan)
     return true;
 }
 
-static bool check_new_node(struct plan *plan, uint64_t id)
+static bool check_new_node(struct membership_plan *plan, uint64_t id)
 {
     const struct raftlog *log = plan->log;
     const struct peer *learner = peers_find(&log->learners, id);
@@ -172,7 +172,7 @@ static bool check_new_node(struct plan *plan, uint64_t id)
            set_outcome(plan, RAFTLOG_PENDING, "Node %" PRIu64 " is copying the state.", id);
 }
 
-static bool check_new_nodes(struct plan *plan)
+static bool check_new_nodes(struct membership_plan *plan)
 {
     for (size_t i = 0; i < plan->change->add_count; i++) {
         uint64_t id = plan->change->add[i];
@@ -185,7 +185,7 @@ static bool check_new_nodes(struct plan *plan)
 
 /* Epoch 0 lists no disks and has no learners. So an epoch with the same nodes comes before the
  * first new node, and before the first node that moves with an empty disk. */
-static void decide(struct plan *plan)
+static void decide(struct membership_plan *plan)
 {
     struct raftlog *log = plan->log;
     char ids[CONFIG_EPOCH_IDS_TEXT_BYTES];
@@ -216,7 +216,7 @@ enum raftlog_outcome raftlog_change(struct raftlog *log,
                                     char *message,
                                     size_t message_len)
 {
-    struct plan plan = {
+    struct membership_plan plan = {
         .log = log, .change = change, .message = message, .message_len = message_len};
     if (!raftlog_epoch_close_may_begin(log)) {
         set_outcome(&plan, RAFTLOG_PENDING,

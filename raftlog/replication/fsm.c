@@ -51,7 +51,7 @@ static void trail_add(struct fsm_trail *trail, size_t size, size_t bytes_max)
 
 /* ---- Applying entries ---- */
 
-static void apply_batch(struct fsm *fsm, struct batch *batch)
+static void apply_batch(struct fsm *fsm, struct raftlog_batch *batch)
 {
     const struct raftlog_events *events = fsm->report->events;
     void *ctx = fsm->report->ctx;
@@ -96,7 +96,7 @@ static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void *
     /* libraft may have stepped down earlier in the very call that applies this. The owner must
      * learn that first, or it would handle another leader's entry as a leader. */
     guard_poll_step_down(fsm->guard);
-    struct batch batch;
+    struct raftlog_batch batch;
     enum batch_error error = batch_open(&batch, span_of(buf->base, buf->len), &fsm->scratch);
     /* Skipping a committed entry would make this replica diverge. */
     if (error != BATCH_OK) {

@@ -29,7 +29,7 @@ bool raftlog_tail_visit(const struct raftlog *log,
     raft_index at = log->raft.last_applied;
     for (; at < last_of(entries); at++) {
         const struct raft_entry *next = entry_cache_entry(entries, at + 1);
-        struct batch batch;
+        struct raftlog_batch batch;
         if (next->type != RAFT_COMMAND) {
             continue;
         }

@@ -288,8 +288,9 @@ static void begin_task(const struct dispatch_op *op, const struct task_kind *kin
     struct scheduler *scheduler = &op->dispatch->scheduler;
     struct conn_request *request = op->request;
     const uint8_t *address = client_address(op);
-    struct task *task = address == NULL ? scheduler_add(scheduler, kind, kept)
-                                        : scheduler_add_for(scheduler, address, kind, kept);
+    struct scheduler_task *task = address == NULL
+                                      ? scheduler_add(scheduler, kind, kept)
+                                      : scheduler_add_for(scheduler, address, kind, kept);
     if (request != NULL) {
         request->task = task;
     }

@@ -21,7 +21,7 @@
 #include "server/core/request/request.h"
 #include "server/system/tasks/request_quotas.h"
 
-struct task;
+struct scheduler_task;
 struct conn;
 struct conns;
 struct outbuf;
@@ -36,9 +36,9 @@ enum conn_request_state {
 struct conn_request {
     struct request req; /* must be the first field: conn_request_of_request() */
     struct arena arena;
-    struct buf frame;   /* with the length prefix */
-    struct buf encoded; /* the response, if conn_response_encode() has made it */
-    struct task *task;  /* the handler works on the request in slices; NULL: it does not */
+    struct buf frame;            /* with the length prefix */
+    struct buf encoded;          /* the response, if conn_response_encode() has made it */
+    struct scheduler_task *task; /* the handler works on the request in slices; NULL: it does not */
     struct conns *conns;
     struct conn *conn;         /* NULL: the connection is gone */
     struct conn_request *next; /* of the connection, in the order of arrival, or of the pool */

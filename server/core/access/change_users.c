@@ -9,7 +9,7 @@
 #include "server/core/state/security/user.h"
 
 /* The combined changes for one user. */
-struct plan {
+struct change_users_plan {
     struct record_user record;
     struct record_credential credentials[USER_MECHANISMS];
     unsigned named; /* bitmask of the mechanisms that the request changes */
@@ -76,7 +76,8 @@ static bool is_same_name(struct span a, struct span b)
     return a.len > LIMIT_USER_NAME_BYTES ? a.data == b.data : span_equal(a, b);
 }
 
-static struct request_error add_change(struct plan *plan, const struct user_change *change)
+static struct request_error add_change(struct change_users_plan *plan,
+                                       const struct user_change *change)
 {
     unsigned bit = 1U << change->credential.mechanism;
     if ((plan->named & bit) != 0) {
@@ -95,7 +96,7 @@ static struct request_error add_change(struct plan *plan, const struct user_chan
 /* Collects the changes of one user. */
 static struct request_error make_plan(const struct coordinator *c,
                                       struct request *req,
-                                      struct plan *plan)
+                                      struct change_users_plan *plan)
 {
     const struct change_users_request *request = req->body;
     struct request_error failure = REQUEST_ERROR_NONE;
@@ -130,7 +131,9 @@ static void reject_item(struct request *req, void *response, int32_t item, int16
 /* Warns if a deleted user still has ACLs. As in Kafka, they would apply to the next user of that
  * name. A request scans at most LIMIT_ACLS rows, which is enough for one user; once that budget is
  * spent it warns without checking. */
-static void warn_of_acls(struct coordinator *c, const struct plan *plan, int32_t *scan_budget)
+static void warn_of_acls(struct coordinator *c,
+                         const struct change_users_plan *plan,
+                         int32_t *scan_budget)
 {
     const struct acls *acls = acls_of(c->state);
     bool is_deleted = plan->record.credentials_count == 0;
@@ -162,10 +165,10 @@ void change_users_handle(struct coordinator *c, struct request *req)
     int32_t scan_budget = LIMIT_ACLS;
     for (int32_t i = 0; i < response->results_count; i++) {
         struct alter_users_response_result *result = &response->results[i];
-        struct plan plan = {.record = {.name = result->user,
-                                       .must_be_new = request->must_be_new,
-                                       .must_exist = request->must_exist,
-                                       .credentials = plan.credentials}};
+        struct change_users_plan plan = {.record = {.name = result->user,
+                                                    .must_be_new = request->must_be_new,
+                                                    .must_exist = request->must_exist,
+                                                    .credentials = plan.credentials}};
         set_error(result, make_plan(c, req, &plan));
         if (result->error_code == KAFKA_NONE) {
             warn_of_acls(c, &plan, &scan_budget);

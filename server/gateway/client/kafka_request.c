@@ -36,10 +36,10 @@ struct pending_request {
     struct endpoint at;
     struct broker_session *session;
     struct request_codec codec;
-    struct task *task;    /* NULL: none */
-    bool is_cancelled;    /* the task was cancelled */
-    struct buf frame;     /* of the request, and then of the response */
-    struct arena structs; /* of the response */
+    struct scheduler_task *task; /* NULL: none */
+    bool is_cancelled;           /* the task was cancelled */
+    struct buf frame;            /* of the request, and then of the response */
+    struct arena structs;        /* of the response */
     enum codec_error error;
     struct response_errors errors;
 };

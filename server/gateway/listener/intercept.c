@@ -23,7 +23,7 @@ struct intercept {
     enum stage stage;
     TAILQ_ENTRY(intercept) link; /* in a wait queue */
     int64_t due_ms;              /* timeout of the AWAITING stages */
-    struct task *task;           /* BEGINNING and ENDING */
+    struct scheduler_task *task; /* BEGINNING and ENDING */
 
     struct rewrite rewrite;
     enum rewrite_step step;

@@ -35,7 +35,7 @@ struct log_ends {
     uint64_t round;
     int64_t due_ms; /* start of the next round */
     int64_t began_ms, took_ms;
-    struct task *task;
+    struct scheduler_task *task;
     struct watched **at; /* start of the next batch; NULL: not querying */
     int32_t at_partition;
     struct offset_query *query;

@@ -36,7 +36,7 @@ struct refresher {
     /* The current refresh. */
     enum { REFRESH_IDLE, REFRESH_FETCHING, REFRESH_COMPARING, REFRESH_WRITING } phase;
     struct kafka_request *req;
-    struct task *task;
+    struct scheduler_task *task;
     struct topic_diff diff;
     size_t written;      /* entries of diff.added already proposed */
     bool has_changes;    /* some of them were applied */

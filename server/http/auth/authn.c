@@ -224,7 +224,7 @@ static bool log_in(struct exchange *exchange)
 void authn_authenticate(struct exchange *exchange)
 {
     const struct config_listener *listener = exchange->port->options.listener;
-    const struct transport *transport = &exchange->conn->transport;
+    const struct http_transport *transport = &exchange->conn->transport;
     /* The configuration would not do: it also has the values of a reload that TLS has rejected. */
     bool is_required = exchange->env->tls->listener[listener->index].info.requires_certificate;
     struct span certified = buf_span(&transport->user);

@@ -15,7 +15,7 @@ struct principal;
 
 struct http_conn {
     struct port *port;
-    struct transport transport;
+    struct http_transport transport;
     struct remote remote;
     struct keepalive keepalive;
     struct principal *anonymous; /* for requests without a login */

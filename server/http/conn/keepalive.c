@@ -195,7 +195,7 @@ static void send_response(struct http_conn *conn)
 
 static bool has_work(const struct http_conn *conn)
 {
-    const struct transport *transport = &conn->transport;
+    const struct http_transport *transport = &conn->transport;
     if (conn->keepalive.phase == KEEPALIVE_LINGER) {
         return transport->may_read && !transport->is_at_end;
     } else if (conn->keepalive.phase == KEEPALIVE_RESPONSE) {

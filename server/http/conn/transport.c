@@ -16,7 +16,7 @@
 
 void transport_open(struct http_conn *conn, int fd)
 {
-    conn->transport = (struct transport){.fd = fd, .may_read = true};
+    conn->transport = (struct http_transport){.fd = fd, .may_read = true};
     struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
                                 .data.ptr = conn};
     ensure(epoll_ctl(conn->port->poll_set, EPOLL_CTL_ADD, fd, &event) == 0);
@@ -24,7 +24,7 @@ void transport_open(struct http_conn *conn, int fd)
 
 void transport_close(struct http_conn *conn)
 {
-    struct transport *transport = &conn->transport;
+    struct http_transport *transport = &conn->transport;
     if (transport->session != NULL) {
         tls_handshake_close(&transport->handshake, transport->session);
         buf_close(&transport->user);
@@ -46,7 +46,7 @@ static void on_stepped(void *ctx)
 
 static void on_established(void *ctx)
 {
-    struct transport *transport = &((struct http_conn *)ctx)->transport;
+    struct http_transport *transport = &((struct http_conn *)ctx)->transport;
     struct span user = tls_session_user(transport->session);
     if (!span_is_null(user)) {
         buf_append(&transport->user, user.data, user.len);
@@ -85,7 +85,7 @@ static struct tls_session *begin_tls(struct http_conn *conn)
  * EOF that arrived with these. */
 static struct span receive(struct http_conn *conn, struct buf *room, size_t max)
 {
-    struct transport *transport = &conn->transport;
+    struct http_transport *transport = &conn->transport;
     room->len = 0;
     ssize_t count = recv(transport->fd, buf_reserve(room, max), max, 0);
     transport->may_read = count > 0 && ((size_t)count == max || conn->has_hung_up);
@@ -94,7 +94,7 @@ static struct span receive(struct http_conn *conn, struct buf *room, size_t max)
 }
 
 /* TLS responds to some records itself, so a client that never reads must not go on sending. */
-static bool may_receive(const struct transport *transport)
+static bool may_receive(const struct http_transport *transport)
 {
     return transport->may_read && !transport->is_at_end && transport->unsent.len == 0 &&
            (transport->session == NULL || !tls_session_is_full(transport->session));
@@ -102,7 +102,7 @@ static bool may_receive(const struct transport *transport)
 
 static struct span decrypt(struct http_conn *conn, struct span cipher)
 {
-    struct transport *transport = &conn->transport;
+    struct http_transport *transport = &conn->transport;
     transport->has_stepped = false;
     struct span plain = tls_handshake_read(&transport->handshake, transport->session, cipher,
                                            &conn->port->decrypted);
@@ -112,7 +112,7 @@ static struct span decrypt(struct http_conn *conn, struct span cipher)
 
 struct span transport_read(struct http_conn *conn, size_t max)
 {
-    struct transport *transport = &conn->transport;
+    struct http_transport *transport = &conn->transport;
     struct span bytes = SPAN_EMPTY;
     if (may_receive(transport)) {
         max = min(max, TLS_READ_BYTES);
@@ -129,12 +129,12 @@ struct span transport_read(struct http_conn *conn, size_t max)
     return transport->is_at_end ? SPAN_EMPTY : bytes;
 }
 
-bool transport_has_input(const struct transport *transport)
+bool transport_has_input(const struct http_transport *transport)
 {
     return may_receive(transport) || transport->has_stepped;
 }
 
-bool transport_has_ended(const struct transport *transport)
+bool transport_has_ended(const struct http_transport *transport)
 {
     const struct tls_session *session = transport->session;
     if (session == NULL) {
@@ -145,14 +145,14 @@ bool transport_has_ended(const struct transport *transport)
             !tls_handshake_may_complete(session));
 }
 
-bool transport_has_hung_up(const struct transport *transport)
+bool transport_has_hung_up(const struct http_transport *transport)
 {
     return poll(&(struct pollfd){.fd = transport->fd, .events = POLLRDHUP}, 1, 0) > 0;
 }
 
 /* ---- Out ---- */
 
-static void transmit(struct transport *transport, struct span bytes)
+static void transmit(struct http_transport *transport, struct span bytes)
 {
     struct buf before = transport->unsent;
     if (before.len > 0) {
@@ -171,7 +171,7 @@ static void transmit(struct transport *transport, struct span bytes)
 
 void transport_write(struct http_conn *conn, struct span bytes)
 {
-    struct transport *transport = &conn->transport;
+    struct http_transport *transport = &conn->transport;
     struct buf *cipher = &conn->port->encrypted;
     if (transport->is_shut) {
         return;
@@ -188,7 +188,7 @@ void transport_write(struct http_conn *conn, struct span bytes)
 
 bool transport_linger(struct http_conn *conn)
 {
-    struct transport *transport = &conn->transport;
+    struct http_transport *transport = &conn->transport;
     transport->has_stepped = false;
     if (transport->session != NULL && !transport->is_shut && !transport->has_sent_close) {
         transport->has_sent_close = true;

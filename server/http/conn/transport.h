@@ -15,7 +15,7 @@
 
 struct http_conn;
 
-struct transport {
+struct http_transport {
     int fd;
     struct tls_session *session; /* NULL: no byte has come, or the client speaks no TLS */
     struct tls_handshake handshake;
@@ -47,10 +47,10 @@ void transport_write(struct http_conn *conn, struct span bytes);
 bool transport_linger(struct http_conn *conn);
 
 /* Whether transport_read() has something to do. */
-bool transport_has_input(const struct transport *transport);
+bool transport_has_input(const struct http_transport *transport);
 /* Whether it will never return bytes again. */
-bool transport_has_ended(const struct transport *transport);
+bool transport_has_ended(const struct http_transport *transport);
 /* Asks the kernel whether the client has closed its side; epoll may not have reported it yet. */
-bool transport_has_hung_up(const struct transport *transport);
+bool transport_has_hung_up(const struct http_transport *transport);
 
 #endif

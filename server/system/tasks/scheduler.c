@@ -15,7 +15,7 @@ static const uint8_t own_address[NETWORK_BYTES];
 /* Tasks recurse only as deep as message schemas nest. Logging has the largest frame. */
 enum { STACK_BYTES = 96 << 10 };
 
-struct task {
+struct scheduler_task {
     struct yield yield; /* must be the first field: pause_task() */
     struct fair_queue_entry entry;
     uint8_t address[NETWORK_BYTES];
@@ -32,17 +32,17 @@ struct task {
 
 static void pause_task(struct yield *yield)
 {
-    coroutine_pause(&((struct task *)(void *)yield)->coroutine);
+    coroutine_pause(&((struct scheduler_task *)(void *)yield)->coroutine);
 }
 
 static void work(void *arg)
 {
-    struct task *task = arg;
+    struct scheduler_task *task = arg;
     task->kind->work(task->data, &task->yield);
 }
 
 /* Returns whether there is more to do. */
-static bool run_slice(struct scheduler *scheduler, struct task *task)
+static bool run_slice(struct scheduler *scheduler, struct scheduler_task *task)
 {
     if (task->stack == NULL) {
         task->stack =
@@ -54,13 +54,13 @@ static bool run_slice(struct scheduler *scheduler, struct task *task)
     return coroutine_resume(&task->coroutine);
 }
 
-static void enqueue(struct scheduler *scheduler, struct task *task, int queue)
+static void enqueue(struct scheduler *scheduler, struct scheduler_task *task, int queue)
 {
     task->queue = queue;
     fair_queue_push(&scheduler->queues[queue].waiting, task->address, &task->entry);
 }
 
-static void end(struct scheduler *scheduler, struct task *task)
+static void end(struct scheduler *scheduler, struct scheduler_task *task)
 {
     scheduler->queues[task->queue].running = NULL;
     scheduler->count--;
@@ -74,7 +74,7 @@ static void end(struct scheduler *scheduler, struct task *task)
 }
 
 /* Returns whether the task still exists. */
-static bool advance(struct scheduler *scheduler, struct task *task)
+static bool advance(struct scheduler *scheduler, struct scheduler_task *task)
 {
     if (task->is_cancelled || !run_slice(scheduler, task)) {
         end(scheduler, task);
@@ -93,7 +93,7 @@ static bool advance(struct scheduler *scheduler, struct task *task)
 /* ---- All tasks ---- */
 
 /* Returns the task that gets the next slice. There must be one. */
-static struct task *next_task(struct scheduler *scheduler)
+static struct scheduler_task *next_task(struct scheduler *scheduler)
 {
     struct scheduler_queue *queue;
     do {
@@ -102,7 +102,7 @@ static struct task *next_task(struct scheduler *scheduler)
         struct fair_queue_entry *next =
             queue->running == NULL ? fair_queue_pop(&queue->waiting) : NULL;
         if (next != NULL) {
-            queue->running = container_of(next, struct task, entry);
+            queue->running = container_of(next, struct scheduler_task, entry);
         }
     } while (queue->running == NULL);
     return queue->running;
@@ -132,18 +132,20 @@ static void on_idle(uv_idle_t *idle)
     (void)idle;
 }
 
-struct task *scheduler_add(struct scheduler *scheduler, const struct task_kind *kind, void *data)
+struct scheduler_task *scheduler_add(struct scheduler *scheduler,
+                                     const struct task_kind *kind,
+                                     void *data)
 {
     return scheduler_add_for(scheduler, own_address, kind, data);
 }
 
-struct task *scheduler_add_for(struct scheduler *scheduler,
-                               const uint8_t address[NETWORK_BYTES],
-                               const struct task_kind *kind,
-                               void *data)
+struct scheduler_task *scheduler_add_for(struct scheduler *scheduler,
+                                         const uint8_t address[NETWORK_BYTES],
+                                         const struct task_kind *kind,
+                                         void *data)
 {
-    struct task *task = memory_alloc(sizeof *task);
-    *task = (struct task){.yield = {.pause = pause_task}, .kind = kind, .data = data};
+    struct scheduler_task *task = memory_alloc(sizeof *task);
+    *task = (struct scheduler_task){.yield = {.pause = pause_task}, .kind = kind, .data = data};
     memcpy(task->address, address, sizeof task->address);
     enqueue(scheduler, task, QUEUE_SHORT);
     if (scheduler->count++ == 0) {
@@ -152,7 +154,7 @@ struct task *scheduler_add_for(struct scheduler *scheduler,
     return task;
 }
 
-void scheduler_cancel(struct scheduler *scheduler, struct task *task)
+void scheduler_cancel(struct scheduler *scheduler, struct scheduler_task *task)
 {
     task->is_cancelled = true;
     if (task->entry.flow != NULL) {
@@ -178,7 +180,7 @@ void scheduler_run(struct scheduler *scheduler)
     int64_t now_us = scheduler->monotonic_us();
     int64_t end_us = now_us + SCHEDULER_BUDGET_US;
     while (scheduler->count > 0 && now_us < end_us) {
-        struct task *task = next_task(scheduler);
+        struct scheduler_task *task = next_task(scheduler);
         scheduler->began_us = now_us - task->used_us;
         bool is_pending = advance(scheduler, task);
         now_us = scheduler->count > 0 ? scheduler->monotonic_us() : now_us;

@@ -28,11 +28,11 @@ struct task_kind {
     void (*done)(void *data, bool is_complete);
 };
 
-struct task;
+struct scheduler_task;
 
 struct scheduler_queue {
     struct fair_queue waiting;
-    struct task *running; /* NULL: none */
+    struct scheduler_task *running; /* NULL: none */
 };
 
 struct scheduler {
@@ -51,13 +51,15 @@ void scheduler_init(struct scheduler *scheduler, uv_loop_t *loop, int64_t (*mono
 void scheduler_close(struct scheduler *scheduler);
 
 /* Neither function invokes callbacks. The task is valid until its done() is called. */
-struct task *scheduler_add(struct scheduler *scheduler, const struct task_kind *kind, void *data);
-void scheduler_cancel(struct scheduler *scheduler, struct task *task);
+struct scheduler_task *scheduler_add(struct scheduler *scheduler,
+                                     const struct task_kind *kind,
+                                     void *data);
+void scheduler_cancel(struct scheduler *scheduler, struct scheduler_task *task);
 /* Like scheduler_add(), for the client at [address]. */
-struct task *scheduler_add_for(struct scheduler *scheduler,
-                               const uint8_t address[NETWORK_BYTES],
-                               const struct task_kind *kind,
-                               void *data);
+struct scheduler_task *scheduler_add_for(struct scheduler *scheduler,
+                                         const uint8_t address[NETWORK_BYTES],
+                                         const struct task_kind *kind,
+                                         void *data);
 
 /* The total run time of a task. Valid only inside its done(). */
 int64_t scheduler_used_us(const struct scheduler *scheduler);

@@ -12,27 +12,27 @@
 #include "tests/benchmarks/loadgen/population.h"
 #include "tests/benchmarks/loadgen/requests.h"
 
-static void proceed(struct member *member);
-static void find(struct member *member);
+static void proceed(struct load_member *member);
+static void find(struct load_member *member);
 static void on_heartbeat_due(uv_timer_t *timer);
-static void send_commit(struct member *member);
+static void send_commit(struct load_member *member);
 
-static struct population *population_of(const struct member *member)
+static struct population *population_of(const struct load_member *member)
 {
     return member->group->population;
 }
 
-static struct run_metrics *run_metrics_of(const struct member *member)
+static struct run_metrics *run_metrics_of(const struct load_member *member)
 {
     return &member->group->population->watch;
 }
 
-static bool is_settled(const struct member *member)
+static bool is_settled(const struct load_member *member)
 {
     return member->group->settled_at >= 0;
 }
 
-static void set_phase(struct member *member, enum member_phase phase)
+static void set_phase(struct load_member *member, enum member_phase phase)
 {
     bool was_stable = member->phase == MEMBER_STABLE;
     member->phase = phase;
@@ -41,7 +41,7 @@ static void set_phase(struct member *member, enum member_phase phase)
     }
 }
 
-static void uncaused(struct member *member, int error, const char *request)
+static void uncaused(struct load_member *member, int error, const char *request)
 {
     fprintf(stderr, "uncaused error=%s request=%s group=%s generation=%d member=%.*s\n",
             kafka_error_name(error), request, member->group->name, (int)member->generation,
@@ -50,7 +50,7 @@ static void uncaused(struct member *member, int error, const char *request)
 }
 
 /* The only timer of a member. What it waits for depends on the phase. */
-static void after(struct member *member, unsigned ms, uv_timer_cb then)
+static void after(struct load_member *member, unsigned ms, uv_timer_cb then)
 {
     uv_timer_start(&member->timer, then, ms, 0);
 }
@@ -62,7 +62,7 @@ static void on_backoff(uv_timer_t *timer)
     find(timer->data);
 }
 
-static void back_off(struct member *member)
+static void back_off(struct load_member *member)
 {
     const struct population_options *options = &population_of(member)->options;
     unsigned ms = member->backoff_ms;
@@ -71,7 +71,7 @@ static void back_off(struct member *member)
     after(member, ms + population_chance(population_of(member), ms / 2 + 1), on_backoff);
 }
 
-static void drop_link(struct member *member, enum link_end end)
+static void drop_link(struct load_member *member, enum link_end end)
 {
     if (member->link != NULL && end == LINK_TIMEOUT) {
         link_linger(member->link);
@@ -84,7 +84,7 @@ static void drop_link(struct member *member, enum link_end end)
 }
 
 /* The coordinator is gone, or another node leads. */
-static void lose(struct member *member, enum link_end end)
+static void lose(struct load_member *member, enum link_end end)
 {
     drop_link(member, end);
     uv_timer_stop(&member->timer);
@@ -96,7 +96,7 @@ static void lose(struct member *member, enum link_end end)
 
 static void on_found(void *ctx, int error, const struct sockaddr_in *address)
 {
-    struct member *member = ctx;
+    struct load_member *member = ctx;
     member->is_asking = false;
     if (error != 0) {
         back_off(member);
@@ -106,7 +106,7 @@ static void on_found(void *ctx, int error, const struct sockaddr_in *address)
     proceed(member);
 }
 
-static void find(struct member *member)
+static void find(struct load_member *member)
 {
     ensure(member->link == NULL && !member->is_asking);
     member->is_asking = true;
@@ -118,7 +118,7 @@ static void find(struct member *member)
 
 /* Returns true if a working coordinator has responded. Otherwise the member already looks for the
  * coordinator. */
-static bool has_response(struct member *member, const struct link_outcome *outcome)
+static bool has_response(struct load_member *member, const struct link_outcome *outcome)
 {
     if (outcome->end != LINK_RESPONSE) {
         lose(member, outcome->end);
@@ -127,7 +127,7 @@ static bool has_response(struct member *member, const struct link_outcome *outco
     return true;
 }
 
-static bool is_served(struct member *member, int error)
+static bool is_served(struct load_member *member, int error)
 {
     if (error == KAFKA_NOT_COORDINATOR || error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
         error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
@@ -140,7 +140,7 @@ static bool is_served(struct member *member, int error)
 
 /* ---- Joining ---- */
 
-static void rejoin(struct member *member)
+static void rejoin(struct load_member *member)
 {
     uv_timer_stop(&member->timer);
     set_phase(member, MEMBER_JOINING);
@@ -151,7 +151,7 @@ static void rejoin(struct member *member)
 
 /* Handles an error that ends the membership or the generation. A consumer cannot handle any other
  * error, so it behaves as if the coordinator were gone. */
-static void on_evicted(struct member *member, int error)
+static void on_evicted(struct load_member *member, int error)
 {
     if (error == KAFKA_UNKNOWN_MEMBER_ID) {
         member->id_len = 0;
@@ -164,7 +164,7 @@ static void on_evicted(struct member *member, int error)
     }
 }
 
-static void keep_others(struct member *member, const struct join_group_response *response)
+static void keep_others(struct load_member *member, const struct join_group_response *response)
 {
     size_t bytes = 0;
     for (int32_t i = 0; i < response->members_count; i++) {
@@ -185,7 +185,7 @@ static void keep_others(struct member *member, const struct join_group_response 
 }
 
 /* A generation has one leader and one set of members forever (guarantee 2). */
-static void check_generation(struct member *member, int32_t generation, struct span leader)
+static void check_generation(struct load_member *member, int32_t generation, struct span leader)
 {
     struct population_group *group = member->group;
     uint64_t hash = UINT64_C(14695981039346656037);
@@ -205,7 +205,7 @@ static void check_generation(struct member *member, int32_t generation, struct s
     }
 }
 
-static void take_id(struct member *member, struct span id)
+static void take_id(struct load_member *member, struct span id)
 {
     ensure(id.len <= sizeof member->id);
     memcpy(member->id, id.data, id.len);
@@ -214,14 +214,14 @@ static void take_id(struct member *member, struct span id)
 
 static void on_delay(uv_timer_t *timer)
 {
-    struct member *member = timer->data;
+    struct load_member *member = timer->data;
     set_phase(member, MEMBER_SYNCING);
     if (member->link != NULL) {
         proceed(member);
     }
 }
 
-static void joined(struct member *member, const struct join_group_response *response)
+static void joined(struct load_member *member, const struct join_group_response *response)
 {
     check_generation(member, response->generation_id, response->leader);
     take_id(member, response->member_id);
@@ -246,7 +246,7 @@ static void joined(struct member *member, const struct join_group_response *resp
 
 static void on_join(void *ctx, const struct link_outcome *outcome)
 {
-    struct member *member = ctx;
+    struct load_member *member = ctx;
     const struct join_group_response *response = outcome->response;
     if (!has_response(member, outcome) || !is_served(member, response->error_code)) {
         return;
@@ -271,7 +271,7 @@ static void on_join(void *ctx, const struct link_outcome *outcome)
     }
 }
 
-static void synced(struct member *member, struct span assignment)
+static void synced(struct load_member *member, struct span assignment)
 {
     member->partitions_count = requests_parse_assignment(assignment, member->partitions);
     set_phase(member, MEMBER_STABLE);
@@ -287,7 +287,7 @@ static void synced(struct member *member, struct span assignment)
 
 static void on_sync(void *ctx, const struct link_outcome *outcome)
 {
-    struct member *member = ctx;
+    struct load_member *member = ctx;
     const struct sync_group_response *response = outcome->response;
     if (!has_response(member, outcome) || !is_served(member, response->error_code)) {
         return;
@@ -307,7 +307,7 @@ static void on_sync(void *ctx, const struct link_outcome *outcome)
 
 static void on_heartbeat(void *ctx, const struct link_outcome *outcome)
 {
-    struct member *member = ctx;
+    struct load_member *member = ctx;
     const struct heartbeat_response *response = outcome->response;
     member->heartbeat_in_flight = false;
     if (!has_response(member, outcome) || !is_served(member, response->error_code)) {
@@ -331,7 +331,7 @@ static void on_heartbeat(void *ctx, const struct link_outcome *outcome)
     on_evicted(member, error);
 }
 
-static void send_heartbeat(struct member *member)
+static void send_heartbeat(struct load_member *member)
 {
     member->heartbeat_in_flight = true;
     requests_heartbeat(member, on_heartbeat);
@@ -339,7 +339,7 @@ static void send_heartbeat(struct member *member)
 
 static void on_heartbeat_due(uv_timer_t *timer)
 {
-    struct member *member = timer->data;
+    struct load_member *member = timer->data;
     after(member, population_of(member)->options.heartbeat_ms, on_heartbeat_due);
     if (!member->heartbeat_in_flight) {
         send_heartbeat(member);
@@ -348,7 +348,7 @@ static void on_heartbeat_due(uv_timer_t *timer)
 
 /* ---- Committing ---- */
 
-static void rejected_commit(struct member *member, int error)
+static void rejected_commit(struct load_member *member, int error)
 {
     bool is_over = error == KAFKA_ILLEGAL_GENERATION || error == KAFKA_REBALANCE_IN_PROGRESS;
     if (is_over && !is_settled(member)) {
@@ -361,7 +361,7 @@ static void rejected_commit(struct member *member, int error)
 
 static void on_commit(void *ctx, const struct link_outcome *outcome)
 {
-    struct member *member = ctx;
+    struct load_member *member = ctx;
     const struct offset_commit_response *response = outcome->response;
     member->commit.is_sent = false;
     if (!has_response(member, outcome)) {
@@ -390,13 +390,13 @@ static void on_commit(void *ctx, const struct link_outcome *outcome)
     run_metrics_commit(run_metrics_of(member), commit->begun_ns, link_opened_ns(member->link));
 }
 
-static void send_commit(struct member *member)
+static void send_commit(struct load_member *member)
 {
     member->commit.is_sent = true;
     requests_commit(member, on_commit);
 }
 
-bool member_commit(struct member *member)
+bool member_commit(struct load_member *member)
 {
     struct member_commit *commit = &member->commit;
     if (member->phase != MEMBER_STABLE || commit->is_open || member->partitions_count == 0) {
@@ -418,7 +418,7 @@ bool member_commit(struct member *member)
 
 static void on_leave(void *ctx, const struct link_outcome *outcome)
 {
-    struct member *member = ctx;
+    struct load_member *member = ctx;
     const struct leave_group_response *response = outcome->response;
     if (!has_response(member, outcome) || !is_served(member, response->error_code)) {
         return;
@@ -432,7 +432,7 @@ static void on_leave(void *ctx, const struct link_outcome *outcome)
 
 /* ---- The way on ---- */
 
-static void resume(struct member *member)
+static void resume(struct load_member *member)
 {
     send_heartbeat(member);
     after(member, population_of(member)->options.heartbeat_ms, on_heartbeat_due);
@@ -442,7 +442,7 @@ static void resume(struct member *member)
 }
 
 /* Sends the request of the present phase. The member must have a link. */
-static void proceed(struct member *member)
+static void proceed(struct load_member *member)
 {
     switch (member->phase) {
         case MEMBER_JOINING:
@@ -464,9 +464,9 @@ static void proceed(struct member *member)
     }
 }
 
-void member_init(struct member *member, struct population_group *group, int number)
+void member_init(struct load_member *member, struct population_group *group, int number)
 {
-    *member = (struct member){
+    *member = (struct load_member){
         .group = group,
         .number = number,
         .generation = -1,
@@ -476,7 +476,7 @@ void member_init(struct member *member, struct population_group *group, int numb
     member->timer.data = member;
 }
 
-void member_start(struct member *member)
+void member_start(struct load_member *member)
 {
     ensure(member->phase == MEMBER_AWAY && member->link == NULL);
     member->id_len = 0;
@@ -484,7 +484,7 @@ void member_start(struct member *member)
     find(member);
 }
 
-void member_leave(struct member *member)
+void member_leave(struct load_member *member)
 {
     ensure(member->phase == MEMBER_STABLE);
     set_phase(member, MEMBER_LEAVING);
@@ -494,7 +494,7 @@ void member_leave(struct member *member)
     }
 }
 
-void member_park(struct member *member)
+void member_park(struct load_member *member)
 {
     ensure(member->phase == MEMBER_STABLE);
     uv_timer_stop(&member->timer);

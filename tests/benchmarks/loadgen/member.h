@@ -38,7 +38,7 @@ struct member_commit {
     uint64_t begun_ns;
 };
 
-struct member {
+struct load_member {
     struct population_group *group;
     int number; /* in the group */
     enum member_phase phase;
@@ -62,18 +62,18 @@ struct member {
     struct member_commit commit;
 };
 
-void member_init(struct member *member, struct population_group *group, int number);
+void member_init(struct load_member *member, struct population_group *group, int number);
 /* In AWAY: begins to join, without a member id. */
-void member_start(struct member *member);
+void member_start(struct load_member *member);
 /* In STABLE: leaves, and is in AWAY afterwards. */
-void member_leave(struct member *member);
+void member_leave(struct load_member *member);
 /* In STABLE, with nothing on its link: gives the link back and sends nothing any more. */
-void member_park(struct member *member);
+void member_park(struct load_member *member);
 /* In STABLE, without an open commit: commits the next offset of one of its partitions. Returns
  * false if it has no partition. */
-bool member_commit(struct member *member);
+bool member_commit(struct load_member *member);
 
-static inline struct span member_id(const struct member *member)
+static inline struct span member_id(const struct load_member *member)
 {
     return span_of(member->id, member->id_len);
 }

@@ -55,7 +55,7 @@ bool population_init(struct population *population,
     return true;
 }
 
-struct member *population_any_member(struct population *population)
+struct load_member *population_any_member(struct population *population)
 {
     unsigned n = population_chance(population, (unsigned)population->options.groups);
     struct population_group *group = &population->groups[n];
@@ -100,7 +100,7 @@ void population_form(struct population *population,
     begin_more(population);
 }
 
-void population_member_stable(struct member *member, bool is_stable)
+void population_member_stable(struct load_member *member, bool is_stable)
 {
     struct population_group *group = member->group;
     group->stable += is_stable ? 1 : -1;
@@ -128,7 +128,7 @@ static void churn_later(struct population_group *group)
                    0);
 }
 
-static struct member *member_away(struct population_group *group)
+static struct load_member *member_away(struct population_group *group)
 {
     for (int i = 0; i < group->members_count; i++) {
         if (group->members[i].phase == MEMBER_AWAY) {
@@ -141,7 +141,7 @@ static struct member *member_away(struct population_group *group)
 static void on_churn(uv_timer_t *timer)
 {
     struct population_group *group = timer->data;
-    struct member *away = member_away(group);
+    struct load_member *away = member_away(group);
     unsigned pick = population_chance(group->population, (unsigned)group->members_count);
     if (group->population->is_held) {
         /* later */

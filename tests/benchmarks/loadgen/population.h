@@ -44,7 +44,7 @@ struct population_group {
     struct population *population;
     char name[GROUP_NAME_BYTES + 1];
     int number;
-    struct member *members;
+    struct load_member *members;
     int members_count;
     bool churns;
     bool is_formed;       /* all its members have been stable at the same time */
@@ -97,9 +97,9 @@ bool population_is_stable(const struct population *population);
 
 /* 0 .. n - 1. */
 unsigned population_chance(struct population *population, unsigned n);
-struct member *population_any_member(struct population *population);
+struct load_member *population_any_member(struct population *population);
 
 /* A member calls this when it becomes stable, or is not stable any more. */
-void population_member_stable(struct member *member, bool is_stable);
+void population_member_stable(struct load_member *member, bool is_stable);
 
 #endif

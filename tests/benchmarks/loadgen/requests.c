@@ -19,12 +19,12 @@ static struct span topic(void)
     return span_of(population_topic, TOPIC_NAME_BYTES);
 }
 
-static struct span group_id(const struct member *member)
+static struct span group_id(const struct load_member *member)
 {
     return span_of(member->group->name, GROUP_NAME_BYTES);
 }
 
-static void send_request(struct member *member,
+static void send_request(struct load_member *member,
                          int16_t api_key,
                          int16_t version,
                          const void *body,
@@ -50,7 +50,7 @@ static struct span subscription(void)
     return buf_span(&embedded);
 }
 
-void requests_join(struct member *member, link_done *done)
+void requests_join(struct load_member *member, link_done *done)
 {
     const struct population_options *options = &member->group->population->options;
     struct join_group_request_protocol protocol = {.name = SPAN_LITERAL("range"),
@@ -71,7 +71,10 @@ void requests_join(struct member *member, link_done *done)
 /* ---- Assignments ---- */
 
 /* Appends the assignment of member [index] of [count] to [out]. Returns where it begins. */
-static size_t append_assignment(const struct member *member, int index, int count, struct buf *out)
+static size_t append_assignment(const struct load_member *member,
+                                int index,
+                                int count,
+                                struct buf *out)
 {
     int32_t partitions[MEMBER_PARTITIONS_MAX];
     int32_t partitions_count = 0;
@@ -91,7 +94,7 @@ static size_t append_assignment(const struct member *member, int index, int coun
 }
 
 /* Makes one allocation, which the caller frees. */
-static struct sync_group_request_assignment *make_assignments(const struct member *member)
+static struct sync_group_request_assignment *make_assignments(const struct load_member *member)
 {
     int count = member->others_count;
     struct sync_group_request_assignment *all = calloc((size_t)count + 1, sizeof *all);
@@ -110,7 +113,7 @@ static struct sync_group_request_assignment *make_assignments(const struct membe
     return all;
 }
 
-void requests_sync(struct member *member, link_done *done)
+void requests_sync(struct load_member *member, link_done *done)
 {
     const struct population_options *options = &member->group->population->options;
     struct sync_group_request request = {
@@ -155,7 +158,7 @@ int requests_parse_assignment(struct span bytes, int *partitions)
 /* ---- Heartbeats, commits and leaving ---- */
 
 static void heartbeat(struct link *link,
-                      const struct member *member,
+                      const struct load_member *member,
                       unsigned timeout_ms,
                       link_done *done,
                       void *ctx)
@@ -171,13 +174,13 @@ static void heartbeat(struct link *link,
                                            .ctx = ctx});
 }
 
-void requests_heartbeat(struct member *member, link_done *done)
+void requests_heartbeat(struct load_member *member, link_done *done)
 {
     heartbeat(member->link, member, member->group->population->options.request_ms, done, member);
 }
 
 void requests_heartbeat_on(struct link *link,
-                           const struct member *member,
+                           const struct load_member *member,
                            link_done *done,
                            void *ctx)
 {
@@ -185,7 +188,7 @@ void requests_heartbeat_on(struct link *link,
 }
 
 static void commit(struct link *link,
-                   const struct member *member,
+                   const struct load_member *member,
                    const struct offset_commit_request_partition *partition,
                    unsigned timeout_ms,
                    link_done *done,
@@ -207,7 +210,7 @@ static void commit(struct link *link,
                                            .ctx = ctx});
 }
 
-void requests_commit(struct member *member, link_done *done)
+void requests_commit(struct load_member *member, link_done *done)
 {
     char metadata[METADATA_BYTES];
     int len = snprintf(metadata, sizeof metadata, "op=%lld", (long long)member->commit.offset);
@@ -221,7 +224,10 @@ void requests_commit(struct member *member, link_done *done)
            member);
 }
 
-void requests_commit_on(struct link *link, const struct member *member, link_done *done, void *ctx)
+void requests_commit_on(struct link *link,
+                        const struct load_member *member,
+                        link_done *done,
+                        void *ctx)
 {
     struct offset_commit_request_partition partition = {
         .partition_index = member->commit.partition,
@@ -232,7 +238,7 @@ void requests_commit_on(struct link *link, const struct member *member, link_don
     commit(link, member, &partition, 0, done, ctx);
 }
 
-void requests_leave(struct member *member, link_done *done)
+void requests_leave(struct load_member *member, link_done *done)
 {
     struct leave_group_request_member members[] = {{.member_id = member_id(member)}};
     struct leave_group_request request = {

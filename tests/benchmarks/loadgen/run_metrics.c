@@ -32,7 +32,7 @@ static void look_at_group(const struct population_group *group, struct watch_fau
     bool joining = false;
     bool syncing = false;
     for (int i = 0; i < group->members_count; i++) {
-        const struct member *member = &group->members[i];
+        const struct load_member *member = &group->members[i];
         joining |= member->phase == MEMBER_JOINING;
         syncing |= member->phase == MEMBER_SYNCING || member->phase == MEMBER_DELAYING;
         fault->commits_in_flight += member->commit.is_open;

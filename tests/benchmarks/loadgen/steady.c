@@ -22,7 +22,7 @@ struct steady {
     struct population *population;
     const struct steady_options *options;
     struct lane *lanes;
-    struct member **members;
+    struct load_member **members;
     struct histogram latency;
     uint64_t begun_ns;
     uint64_t ends_ns;
@@ -75,7 +75,7 @@ static void on_commit(void *ctx, const struct link_outcome *outcome)
 static void send_next(struct lane *lane)
 {
     struct steady *steady = lane->steady;
-    struct member *member = steady->members[lane->next];
+    struct load_member *member = steady->members[lane->next];
     lane->next += steady->options->connections;
     if (lane->next >= steady->population->options.members) {
         lane->next %= steady->options->connections;
@@ -98,7 +98,7 @@ static void list_members(struct steady *steady)
     ensure(steady->members != NULL);
     for (int g = 0; g < population->options.groups; g++) {
         for (int m = 0; m < population->groups[g].members_count; m++) {
-            struct member *member = &population->groups[g].members[m];
+            struct load_member *member = &population->groups[g].members[m];
             steady->members[count++] = member;
             if (steady->options->raw) {
                 /* As long as the ids that a coordinator hands out. */

@@ -26,7 +26,7 @@ enum stage { STAGE_NEW, STAGE_MEMBER, STAGE_LEAVING, STAGE_LEFT };
 
 struct range;
 
-struct member {
+struct load_subscriber {
     struct range *range;
     struct link *link;
     uv_timer_t timer; /* the next heartbeat */
@@ -44,7 +44,7 @@ struct range {
     struct directory_question question;
     struct sockaddr_in address;
     struct uuid topic;
-    struct member *members;
+    struct load_subscriber *members;
     int begun; /* of them all, the first */
     int left;
     uv_timer_t look; /* whether all are settled */
@@ -57,7 +57,7 @@ struct range {
 
 /* ---- Heartbeats ---- */
 
-static void heartbeat(struct member *member);
+static void heartbeat(struct load_subscriber *member);
 
 static void on_time(uv_timer_t *timer)
 {
@@ -71,7 +71,7 @@ static void fail(struct range *range, const char *what, int code)
     uv_stop(range->directory->loop);
 }
 
-static void take(struct member *member,
+static void take(struct load_subscriber *member,
                  const struct consumer_group_heartbeat_response_assignment *assignment)
 {
     member->count = 0;
@@ -90,7 +90,7 @@ static void take(struct member *member,
     member->is_reported = false;
 }
 
-static void on_left(struct member *member)
+static void on_left(struct load_subscriber *member)
 {
     member->stage = STAGE_LEFT;
     member->count = 0;
@@ -100,7 +100,7 @@ static void on_left(struct member *member)
 
 static void on_heartbeat(void *ctx, const struct link_outcome *outcome)
 {
-    struct member *member = ctx;
+    struct load_subscriber *member = ctx;
     const struct consumer_group_heartbeat_response *response = outcome->response;
     if (outcome->end != LINK_RESPONSE) {
         fail(member->range, "a connection ended", (int)outcome->end);
@@ -129,7 +129,8 @@ static void on_heartbeat(void *ctx, const struct link_outcome *outcome)
     }
 }
 
-static void send_heartbeat(struct member *member, struct consumer_group_heartbeat_request *request)
+static void send_heartbeat(struct load_subscriber *member,
+                           struct consumer_group_heartbeat_request *request)
 {
     request->group_id = GROUP;
     request->member_id = span_of(member->id, ID_BYTES);
@@ -141,7 +142,7 @@ static void send_heartbeat(struct member *member, struct consumer_group_heartbea
 }
 
 /* Sends all fields to join, and otherwise those that have changed. */
-static void heartbeat(struct member *member)
+static void heartbeat(struct load_subscriber *member)
 {
     struct consumer_group_heartbeat_request request;
     struct consumer_group_heartbeat_request_topic owned = {.topic_id = member->range->topic,
@@ -178,7 +179,7 @@ static bool is_settled(const struct range *range)
     int32_t epoch = 0;
     int64_t held = 0;
     for (int i = 0; i < range->begun; i++) {
-        const struct member *member = &range->members[i];
+        const struct load_subscriber *member = &range->members[i];
         if (member->stage == STAGE_LEFT) {
             continue;
         }
@@ -205,7 +206,7 @@ static void on_look(uv_timer_t *timer)
 static void join(struct range *range, int count)
 {
     for (int i = 0; i < count && range->begun < range->options->members; i++) {
-        struct member *member = &range->members[range->begun++];
+        struct load_subscriber *member = &range->members[range->begun++];
         member->range = range;
         snprintf(member->id, sizeof member->id, "%08x-0000-4000-8000-%012d",
                  (unsigned)range->begun * 2654435761u, range->begun);
@@ -220,7 +221,7 @@ static void join(struct range *range, int count)
 static void leave(struct range *range, int count)
 {
     for (int i = 0; i < range->begun && count > 0; i++) {
-        struct member *member = &range->members[i];
+        struct load_subscriber *member = &range->members[i];
         if (member->stage == STAGE_MEMBER) {
             struct consumer_group_heartbeat_request request;
             codec_set_defaults(consumer_group_heartbeat_request_schema(), &request);

@@ -111,7 +111,7 @@ static void compare_members(struct verify *verify,
                             const struct describe_groups_response_group *entry)
 {
     for (int i = 0; i < group->members_count; i++) {
-        const struct member *member = &group->members[i];
+        const struct load_member *member = &group->members[i];
         if (member->phase != MEMBER_STABLE) {
             continue;
         }

@@ -15,7 +15,7 @@ static void submit(struct sim *sim, struct machine *machine);
 
 /* ---- Batches ---- */
 
-static void batch_free(struct batch *batch)
+static void batch_free(struct cluster_batch *batch)
 {
     if (batch == NULL) {
         return;
@@ -48,7 +48,7 @@ static void propose(struct sim *sim, struct machine *machine, const struct effec
         return;
     }
     oracle_proposed(sim, machine, effect->records);
-    struct batch *batch = machine->own->queue;
+    struct cluster_batch *batch = machine->own->queue;
     if (batch == NULL) {
         batch = machine->own->queue = calloc(1, sizeof *batch);
         ensure(batch != NULL);
@@ -119,7 +119,7 @@ void cluster_end_input(struct sim *sim, struct machine *machine)
 
 /* ---- Commit and apply ---- */
 
-static void apply_batch(struct sim *sim, struct machine *machine, const struct batch *batch)
+static void apply_batch(struct sim *sim, struct machine *machine, const struct cluster_batch *batch)
 {
     for (size_t i = 0; i < batch->count; i++) {
         const struct item *item = &batch->items[i];
@@ -183,7 +183,7 @@ static void trace_records(struct sim *sim, struct span records)
     arena_close(&arena);
 }
 
-static void apply_to_reference(struct sim *sim, struct batch *batch)
+static void apply_to_reference(struct sim *sim, struct cluster_batch *batch)
 {
     for (size_t i = 0; i < batch->count; i++) {
         const struct buf *records = &batch->items[i].records;
@@ -206,7 +206,7 @@ static void apply_to_reference(struct sim *sim, struct batch *batch)
     }
 }
 
-static void append(struct sim *sim, struct batch *batch)
+static void append(struct sim *sim, struct cluster_batch *batch)
 {
     struct cluster *cluster = sim->cluster;
     if (cluster->log_count == cluster->log_cap) {
@@ -241,7 +241,7 @@ static void commit_event(struct sim *sim, void *who, uint64_t term)
         events_add(sim, machine->own->resume_ms, commit_event, machine, term);
         return;
     }
-    struct batch *batch = machine->own->flight;
+    struct cluster_batch *batch = machine->own->flight;
     machine->own->flight = NULL;
     append(sim, batch);
     catch_up(sim, machine, batch->index);
@@ -345,7 +345,7 @@ static void depose_event(struct sim *sim, void *who, uint64_t term)
 /* Decides what becomes of the proposals that a leader had in flight when it lost leadership. */
 static void decide(struct sim *sim, struct machine *old, bool is_committed)
 {
-    struct batch *batch = old->own->flight;
+    struct cluster_batch *batch = old->own->flight;
     old->own->flight = NULL;
     batch_free(old->own->queue);
     old->own->queue = NULL;

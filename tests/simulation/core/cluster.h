@@ -29,7 +29,7 @@ struct item {
     struct buf records;
 };
 
-struct batch {
+struct cluster_batch {
     uint64_t index;
     uint64_t term;
     int64_t stamp_ms;
@@ -43,9 +43,10 @@ struct machine_private {
     uint64_t applied; /* batches */
     bool is_elected;
     bool is_stopping;
-    int64_t resume_ms;    /* the machine is paused until this time */
-    struct batch *queue;  /* what the machine has proposed and not submitted yet; NULL: nothing */
-    struct batch *flight; /* submitted */
+    int64_t resume_ms; /* the machine is paused until this time */
+    struct cluster_batch
+        *queue; /* what the machine has proposed and not submitted yet; NULL: nothing */
+    struct cluster_batch *flight; /* submitted */
     void *frozen;
     uint64_t frozen_index, frozen_position;
     struct buf snapshot;
@@ -56,7 +57,7 @@ struct machine_private {
 struct cluster {
     struct machine machines[MACHINES];
     struct machine_private own[MACHINES];
-    struct batch **log;
+    struct cluster_batch **log;
     uint64_t *hashes; /* the hash of the state after each batch */
     size_t log_count, log_cap;
     int leader;    /* the machine that can commit; -1: none */

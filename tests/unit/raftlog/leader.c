@@ -61,7 +61,7 @@ int __wrap_raft_apply(struct raft *raft,
                       unsigned n,
                       raft_apply_cb done)
 {
-    struct batch batch;
+    struct raftlog_batch batch;
     struct buf scratch = BUF_EMPTY;
     (void)raft;
     cr_assert_eq(n, 1);

@@ -70,7 +70,7 @@ Test(batch, round_trip)
     struct buf entry = sealed();
     struct buf scratch = BUF_EMPTY;
     cr_assert_eq(entry.len % 8, 0, "the library loses entries of other lengths");
-    struct batch batch;
+    struct raftlog_batch batch;
     cr_assert_eq(batch_open(&batch, buf_span(&entry), &scratch), BATCH_OK);
     cr_assert_eq(batch.header.origin, header.origin);
     cr_assert_eq(batch.header.session, header.session);
@@ -96,7 +96,7 @@ Test(batch, every_flipped_bit_is_rejected)
 {
     struct buf entry = sealed();
     struct buf scratch = BUF_EMPTY;
-    struct batch batch;
+    struct raftlog_batch batch;
     for (size_t bit = 0; bit < entry.len * 8; bit++) {
         entry.data[bit / 8] ^= (uint8_t)(1 << bit % 8);
         cr_assert_neq(batch_open(&batch, buf_span(&entry), &scratch), BATCH_OK, "bit %zu", bit);
@@ -111,7 +111,7 @@ Test(batch, every_other_length_is_rejected)
 {
     struct buf entry = sealed();
     struct buf scratch = BUF_EMPTY;
-    struct batch batch;
+    struct raftlog_batch batch;
     buf_append(&entry, "\0\0\0\0\0\0\0\0", 8);
     for (size_t len = 0; len <= entry.len; len++) {
         bool is_whole = len == entry.len - 8;
@@ -144,7 +144,7 @@ static size_t stored_len(size_t len, bool compresses)
     struct batch_header one = header;
     one.count = 1;
     batch_seal(&one, buf_span(&body), &entry);
-    struct batch batch;
+    struct raftlog_batch batch;
     cr_assert_eq(batch_open(&batch, buf_span(&entry), &scratch), BATCH_OK);
     cr_assert(span_equal(batch.body, buf_span(&body)));
     size_t stored = entry.len;
@@ -216,7 +216,7 @@ Test(batch, count_must_match)
 {
     struct buf body = three_proposals();
     struct buf scratch = BUF_EMPTY;
-    struct batch batch;
+    struct raftlog_batch batch;
     for (uint32_t count = 0; count < 6; count++) {
         struct buf entry = BUF_EMPTY;
         struct batch_header wrong = header;
@@ -290,7 +290,7 @@ Test(queue, keeps_order_over_many_rounds)
         }
         uint32_t count = 0;
         struct span taken = proposal_queue_take(&queue, 5000, &count);
-        struct batch batch = {.body = taken};
+        struct raftlog_batch batch = {.body = taken};
         uint64_t number = 0;
         struct span data;
         while (batch_next(&batch, &number, &data)) {

@@ -30,7 +30,7 @@ static const char *loaded(void)
     snprintf(text, sizeof text, "%d-%d", (int)reader.first, (int)(reader.first + reader.count) - 1);
     for (size_t i = 0; i < reader.count; i++) {
         struct log_reader_entry entry = log_reader_entry(&reader, i);
-        struct batch batch;
+        struct raftlog_batch batch;
         uint64_t number;
         struct span data;
         if (entry.kind != LOG_READER_COMMAND) {

@@ -173,7 +173,7 @@ static bool admit(struct coordinator *c,
                   const struct record_consumer_member *record)
 {
     const struct group *group = runtime->slot->committed;
-    struct batch *batch = &runtime->consumer->batch;
+    struct consumer_batch *batch = &runtime->consumer->batch;
     int32_t count = group->consumer->mixed_subscriptions.count;
     bool is_new = has_new_combination(group, record);
     if (is_new && count >= LIMIT_COMBINATIONS) {
@@ -289,7 +289,7 @@ bool batch_add_join(struct coordinator *c,
                     struct record_consumer_member *record,
                     bool bumps_epoch)
 {
-    struct batch *batch = &runtime->consumer->batch;
+    struct consumer_batch *batch = &runtime->consumer->batch;
     bool has_new_id = old == NULL || !span_equal(session_id(old), record->member_id);
     const struct member *member = old == NULL ? NULL : session_member(old);
     if (record->is_rejoin && group_policy_drain(runtime->slot->committed, member) != NULL) {
@@ -332,7 +332,7 @@ bool batch_add_join(struct coordinator *c,
 
 /* ---- After apply ---- */
 
-void batch_close(struct batch *batch)
+void batch_close(struct consumer_batch *batch)
 {
     for (struct batch_claim *claim = batch->claims, *next; claim != NULL; claim = next) {
         next = claim->next;

@@ -11,7 +11,7 @@
 struct audit;
 struct batch_claim;
 
-struct batch {
+struct consumer_batch {
     uint64_t number; /* also stored in each session that has a record in this batch */
     struct buf records;
     int32_t requests;
@@ -58,6 +58,6 @@ bool batch_has_session(const struct group_runtime *runtime, const struct member_
  * one. */
 void batch_propose(struct coordinator *c, struct group_runtime *runtime, struct audit *audit);
 /* Frees the batch's bookkeeping and starts the next batch. */
-void batch_close(struct batch *batch);
+void batch_close(struct consumer_batch *batch);
 
 #endif

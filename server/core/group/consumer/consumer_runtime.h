@@ -63,7 +63,7 @@ struct consumer_runtime {
     uint32_t common_changes;
 
     int32_t counted_epoch;
-    struct batch batch;
+    struct consumer_batch batch;
     struct balance balance;
     struct failures failures;
     struct strikes strikes;

@@ -14,7 +14,7 @@ struct args {
     char **words;
 };
 
-struct member {
+struct client_member {
     rd_kafka_t *kafka;
     long polls, records;
 };
@@ -166,7 +166,7 @@ static rd_kafka_resp_err_t first_error(rd_kafka_resp_err_t code,
     return code;
 }
 
-static void obey(struct member *member, char *line)
+static void obey(struct client_member *member, char *line)
 {
     char *rest = NULL;
     const char *command = strtok_r(line, " \n", &rest);
@@ -200,7 +200,7 @@ static void obey(struct member *member, char *line)
     rd_kafka_topic_partition_list_destroy(list);
 }
 
-static void leave(struct member *member)
+static void leave(struct client_member *member)
 {
     rd_kafka_consumer_close(member->kafka);
     rd_kafka_destroy(member->kafka);
@@ -209,7 +209,7 @@ static void leave(struct member *member)
 }
 
 /* Carries out the commands that have arrived on standard input, and ends when that ends. */
-static void read_commands(struct member *member)
+static void read_commands(struct client_member *member)
 {
     static char buffer[LINE_MAX_BYTES];
     static size_t used;
@@ -300,7 +300,7 @@ static void subscribe(rd_kafka_t *kafka, const struct args *args)
 }
 
 /* The tests write no value that needs an escape. */
-static void report_record(struct member *member, const rd_kafka_message_t *message)
+static void report_record(struct client_member *member, const rd_kafka_message_t *message)
 {
     member->records++;
     printf("{\"event\":\"read\",\"partition\":\"%s:%d\",\"offset\":%lld,\"value\":\"%.*s\"}\n",
@@ -308,7 +308,7 @@ static void report_record(struct member *member, const rd_kafka_message_t *messa
            (int)message->len, (const char *)message->payload);
 }
 
-static void poll_once(struct member *member)
+static void poll_once(struct client_member *member)
 {
     rd_kafka_message_t *message = rd_kafka_consumer_poll(member->kafka, POLL_MS);
     member->polls++;
@@ -325,7 +325,7 @@ int main(int count, char **words)
 {
     struct args args = {count, words};
     setvbuf(stdout, NULL, _IOLBF, 0);
-    struct member member = {.kafka = create(&args)};
+    struct client_member member = {.kafka = create(&args)};
     subscribe(member.kafka, &args);
     printf("{\"event\":\"ready\",\"library\":\"librdkafka %s\"}\n", rd_kafka_version_str());
     for (;;) {

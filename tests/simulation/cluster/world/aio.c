@@ -42,7 +42,7 @@ struct aio_context {
     uint64_t number;
     struct process *process;
     struct aio *first; /* in the order in which they were submitted */
-    struct task *waiting;
+    struct kernel_task *waiting;
 };
 
 static struct aio_context *find(aio_context_t number)

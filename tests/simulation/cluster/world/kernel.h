@@ -64,7 +64,7 @@ struct descriptor {
 };
 
 /* Code that runs in a fiber of a process. */
-struct task {
+struct kernel_task {
     struct process *process;
     struct fiber *fiber;
     void (*fn)(void *arg);
@@ -72,12 +72,12 @@ struct task {
     uint64_t event;  /* of the event that continues it; 0: none */
     bool is_waiting; /* waits for task_wake() or for its event */
     bool is_held;    /* it could continue, but the process is stopped */
-    struct task *next;
+    struct kernel_task *next;
 };
 
 struct loop {
     uv_loop_t *uv;
-    struct task *task; /* the fiber that runs it */
+    struct kernel_task *task; /* the fiber that runs it */
     uv_timer_t **timers;
     size_t timers_count, timers_cap;
     struct socket *ready_first, **ready_last; /* sockets to which something has happened */
@@ -99,7 +99,7 @@ struct process {
     uint64_t incarnation;
     struct heap heap;
     struct loop loop;
-    struct task *tasks;
+    struct kernel_task *tasks;
     struct descriptor *descriptors;
     int descriptors_count;
     uint64_t descriptor_uses;
@@ -122,10 +122,10 @@ struct process {
 struct process *process_current(void);
 struct process *process_new(int node, uint64_t incarnation);
 /* Runs [fn] in a fiber from [at_us] on. */
-struct task *process_start_task(struct process *process,
-                                void (*fn)(void *arg),
-                                void *arg,
-                                int64_t at_us);
+struct kernel_task *process_start_task(struct process *process,
+                                       void (*fn)(void *arg),
+                                       void *arg,
+                                       int64_t at_us);
 /* Ends the process from outside. With [has_power] the kernel continues, and closes the process's
  * connections. */
 void process_end(struct process *process, bool has_power);
@@ -140,8 +140,8 @@ void process_step(void);
 void task_wait(int64_t until_us);
 /* The running task waits for this time, whatever happens. */
 void task_sleep(int64_t wait_us);
-struct task *task_running(void);
-void task_wake(struct task *task, int64_t at_us);
+struct kernel_task *task_running(void);
+void task_wake(struct kernel_task *task, int64_t at_us);
 
 /* The lowest free one. */
 int descriptor_new(struct process *process, enum descriptor_kind kind);

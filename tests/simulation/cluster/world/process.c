@@ -14,15 +14,15 @@ struct process *process_current(void)
 
 /* ---- Tasks ---- */
 
-struct task *task_running(void)
+struct kernel_task *task_running(void)
 {
     struct fiber *fiber = fiber_running();
     return fiber == NULL ? NULL : fiber_owner(fiber);
 }
 
-static void free_task(struct task *task)
+static void free_task(struct kernel_task *task)
 {
-    struct task **at = &task->process->tasks;
+    struct kernel_task **at = &task->process->tasks;
     while (*at != task) {
         at = &(*at)->next;
     }
@@ -32,7 +32,7 @@ static void free_task(struct task *task)
     heap_world_free(task);
 }
 
-static void run_task(struct task *task)
+static void run_task(struct kernel_task *task)
 {
     struct process *process = task->process;
     task->is_waiting = false;
@@ -50,7 +50,7 @@ static void run_task(struct task *task)
 
 static void on_due(void *ctx, uint64_t what)
 {
-    struct task *task = ctx;
+    struct kernel_task *task = ctx;
     (void)what;
     task->event = 0;
     if (node_is_halted(task->process->node)) {
@@ -62,7 +62,7 @@ static void on_due(void *ctx, uint64_t what)
 
 void task_wait(int64_t until_us)
 {
-    struct task *task = task_running();
+    struct kernel_task *task = task_running();
     ensure(task != NULL && !task->is_waiting);
     task->is_waiting = true;
     if (until_us != WORLD_NEVER) {
@@ -79,7 +79,7 @@ void task_sleep(int64_t wait_us)
     }
 }
 
-void task_wake(struct task *task, int64_t at_us)
+void task_wake(struct kernel_task *task, int64_t at_us)
 {
     if (task->is_waiting && !task->is_held) {
         world_cancel(task->event);
@@ -87,12 +87,12 @@ void task_wake(struct task *task, int64_t at_us)
     }
 }
 
-struct task *process_start_task(struct process *process,
-                                void (*fn)(void *arg),
-                                void *arg,
-                                int64_t at_us)
+struct kernel_task *process_start_task(struct process *process,
+                                       void (*fn)(void *arg),
+                                       void *arg,
+                                       int64_t at_us)
 {
-    struct task *task = heap_world_calloc(sizeof *task);
+    struct kernel_task *task = heap_world_calloc(sizeof *task);
     task->process = process;
     task->fiber = fiber_new(fn, arg, task);
     task->next = process->tasks;
@@ -104,7 +104,7 @@ struct task *process_start_task(struct process *process,
 
 void process_continue(struct process *process)
 {
-    for (struct task *task = process->tasks; task != NULL; task = task->next) {
+    for (struct kernel_task *task = process->tasks; task != NULL; task = task->next) {
         if (task->is_held) {
             task->is_held = false;
             task->event = world_after(0, on_due, task, 0);

@@ -41,7 +41,7 @@ static void done(void *data, bool is_whole)
     work->is_whole = is_whole;
 }
 
-static struct task *add(struct work *work, int64_t steps)
+static struct scheduler_task *add(struct work *work, int64_t steps)
 {
     static const struct task_kind kind = {run, waits, done};
     *work = (struct work){.steps = steps};
@@ -99,7 +99,7 @@ Test(scheduler, a_task_becomes_long_at_the_limit)
     finish();
 }
 
-static struct task *add_for(uint8_t host, struct work *work, int64_t steps)
+static struct scheduler_task *add_for(uint8_t host, struct work *work, int64_t steps)
 {
     static const struct task_kind kind = {run, waits, done};
     const uint8_t address[NETWORK_BYTES] = {[10] = 0xff, 0xff, 10, 0, 0, host};
@@ -154,8 +154,8 @@ Test(scheduler, a_cancelled_task_ends_soon_and_takes_no_further_step)
 {
     struct work first, waiting, running, next, fresh;
     add_for(1, &first, 10 * YIELD_LONG_STEPS);
-    struct task *waiting_task = add_for(1, &waiting, 10 * YIELD_LONG_STEPS);
-    struct task *running_task = add_for(1, &running, YIELD_LONG_STEPS);
+    struct scheduler_task *waiting_task = add_for(1, &waiting, 10 * YIELD_LONG_STEPS);
+    struct scheduler_task *running_task = add_for(1, &running, YIELD_LONG_STEPS);
     add_for(1, &next, 1);
     while (running.taken == 0) {
         scheduler_run(&scheduler);

@@ -149,7 +149,7 @@ static struct range_set take_shards(struct coordinator *c,
     return range_set_of_unsorted(&c->effects.arena, ranges, count);
 }
 
-void failure_move_mark_ejected(const struct group_runtime *runtime, struct plan *plan)
+void failure_move_mark_ejected(const struct group_runtime *runtime, struct placement_plan *plan)
 {
     const struct group *group = runtime->slot->committed;
     uint64_t at = 0;

@@ -11,10 +11,10 @@
 
 #include "server/core/group/runtime/runtime.h"
 
-struct plan;
+struct placement_plan;
 
 /* Sets is_ejected in a plan of the group's current members. O(failing shards). */
-void failure_move_mark_ejected(const struct group_runtime *runtime, struct plan *plan);
+void failure_move_mark_ejected(const struct group_runtime *runtime, struct placement_plan *plan);
 /* Proposes at most one move. The group must have no pending write or batched record.
  * O(members + failing shards). */
 void failure_move_check(struct coordinator *c, struct group_runtime *runtime);

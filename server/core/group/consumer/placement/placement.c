@@ -61,7 +61,7 @@ int32_t placement_room(const struct group_slot *slot, const struct member *membe
 struct range_set placement_incoming(const struct group_runtime *runtime,
                                     const struct member *member)
 {
-    const struct plan *plan = runtime->consumer->placement.plan;
+    const struct placement_plan *plan = runtime->consumer->placement.plan;
     if (plan == NULL || plan->warmup_due_ms == PLAN_NEVER) {
         return (struct range_set){0};
     }
@@ -96,7 +96,7 @@ static int64_t drain_ms_of(const struct coordinator *c,
     return c->now_ms + min(left_ms, delay_of(group));
 }
 
-static struct range_set copy_ranges(struct plan *plan, struct ranges ranges)
+static struct range_set copy_ranges(struct placement_plan *plan, struct ranges ranges)
 {
     struct range_set set = {0};
     for (int32_t i = 0; i < ranges.count; i++) {
@@ -106,9 +106,9 @@ static struct range_set copy_ranges(struct plan *plan, struct ranges ranges)
 }
 
 /* A plan in which all members have just joined. */
-static struct plan *list_members(const struct coordinator *c, const struct group *group)
+static struct placement_plan *list_members(const struct coordinator *c, const struct group *group)
 {
-    struct plan *plan = plan_new(group->members_count);
+    struct placement_plan *plan = plan_new(group->members_count);
     for (int32_t i = 0; i < group->members_count; i++) {
         struct plan_member *entry = &plan->members[i];
         *entry = plan_identify(group->members[i]);
@@ -123,9 +123,9 @@ static struct plan *list_members(const struct coordinator *c, const struct group
 
 /* Members with an empty target count as spares, unless there are too few shards for all, or the
  * target is final. Nothing waits then, so that a failover starts no rebalance. */
-static struct plan *plan_of_target(const struct coordinator *c, const struct group *group)
+static struct placement_plan *plan_of_target(const struct coordinator *c, const struct group *group)
 {
-    struct plan *plan = list_members(c, group);
+    struct placement_plan *plan = list_members(c, group);
     int8_t pending = group->consumer->pending_cause;
     bool is_final = (pending == CAUSE_NONE || pending == CAUSE_JOIN) &&
                     group->consumer->assignment_epoch == group->generation;
@@ -158,7 +158,9 @@ void placement_reset(struct coordinator *c, struct placement *placement)
 }
 
 /* Takes ownership of the reference to [plan], which may be NULL. */
-static void install(struct coordinator *c, struct group_runtime *runtime, struct plan *plan)
+static void install(struct coordinator *c,
+                    struct group_runtime *runtime,
+                    struct placement_plan *plan)
 {
     struct placement *placement = &runtime->consumer->placement;
     placement_reset(c, placement);
@@ -205,7 +207,7 @@ static bool is_needed(const struct group *group)
     return has_any;
 }
 
-static int32_t index_of(const struct plan *plan, const struct member *member)
+static int32_t index_of(const struct placement_plan *plan, const struct member *member)
 {
     struct plan_member key = plan_identify(member);
     return (int32_t)(plan_find(plan, &key) - plan->members);
@@ -239,7 +241,7 @@ static void copy_sought(const struct group *group, struct job *job)
     job->placement->sought = range_set_of_unsorted(&job->arena, shards, seek->shards_count);
 }
 
-static void copy_readiness(const struct group_runtime *runtime, struct plan *plan)
+static void copy_readiness(const struct group_runtime *runtime, struct placement_plan *plan)
 {
     for (int32_t i = 0; i < plan->members_count; i++) {
         const struct member *member = runtime->slot->committed->members[i];
@@ -291,7 +293,7 @@ void placement_on_target_proposed(struct placement *placement, struct job *job)
 
 void placement_on_target_applied(struct coordinator *c, struct group_runtime *runtime)
 {
-    struct plan *plan = runtime->consumer->placement.proposed;
+    struct placement_plan *plan = runtime->consumer->placement.proposed;
     runtime->consumer->placement.proposed = NULL;
     install(c, runtime, plan);
     const struct group *group = runtime->slot->committed;

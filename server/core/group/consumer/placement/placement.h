@@ -13,9 +13,9 @@
 struct job;
 
 struct placement {
-    struct plan *plan;     /* of the current target; may be NULL */
-    struct plan *proposed; /* of the target in flight; may be NULL */
-    struct deadline due;   /* a spare, a draining member or a move stops waiting */
+    struct placement_plan *plan;     /* of the current target; may be NULL */
+    struct placement_plan *proposed; /* of the target in flight; may be NULL */
+    struct deadline due;             /* a spare, a draining member or a move stops waiting */
 };
 
 void placement_init(struct coordinator *c, struct group_runtime *runtime);

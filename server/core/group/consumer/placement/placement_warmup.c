@@ -56,7 +56,7 @@ static bool should_wait(const struct placement_run *run, struct placed_shard *sh
 
 void placement_defer_moves(const struct placement_run *run)
 {
-    struct plan *plan = run->job->plan;
+    struct placement_plan *plan = run->job->plan;
     int32_t *room = placement_rooms(run);
     int32_t *deferred = placement_ints(run, run->members_count, 0);
     for (int32_t i = 0; i < run->shards_count; i++) {

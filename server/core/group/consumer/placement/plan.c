@@ -8,9 +8,9 @@
 #include "server/core/containers/key_hash.h"
 #include "server/core/state/group/member.h"
 
-struct plan *plan_new(int32_t members_count)
+struct placement_plan *plan_new(int32_t members_count)
 {
-    struct plan *plan = memory_new(sizeof *plan);
+    struct placement_plan *plan = memory_new(sizeof *plan);
     arena_init(&plan->arena, SIZE_MAX);
     plan->references = 1;
     plan->warmup_due_ms = PLAN_NEVER;
@@ -19,7 +19,7 @@ struct plan *plan_new(int32_t members_count)
     return plan;
 }
 
-void plan_release(struct plan *plan)
+void plan_release(struct placement_plan *plan)
 {
     if (plan != NULL && --plan->references == 0) {
         arena_close(&plan->arena);
@@ -45,7 +45,7 @@ static size_t due_bytes(const struct plan_member *member)
     return (size_t)range_set_partitions(&member->incoming) * sizeof *member->incoming_due_ms;
 }
 
-struct plan *plan_compact(struct plan *plan)
+struct placement_plan *plan_compact(struct placement_plan *plan)
 {
     size_t members_bytes = (size_t)plan->members_count * sizeof *plan->members;
     size_t bytes = sizeof *plan + members_bytes;
@@ -55,7 +55,7 @@ struct plan *plan_compact(struct plan *plan)
                  due_bytes(member);
     }
     uint8_t *at = memory_new(bytes);
-    struct plan *copy = put(&at, plan, sizeof *plan);
+    struct placement_plan *copy = put(&at, plan, sizeof *plan);
     copy->references = 1;
     arena_init(&copy->arena, SIZE_MAX);
     copy->members = put(&at, plan->members, members_bytes);
@@ -83,7 +83,8 @@ static int by_place(const void *left, const void *right)
     return (a->place > b->place) - (a->place < b->place);
 }
 
-const struct plan_member *plan_find(const struct plan *plan, const struct plan_member *key)
+const struct plan_member *plan_find(const struct placement_plan *plan,
+                                    const struct plan_member *key)
 {
     if (plan == NULL || plan->members_count == 0) {
         return NULL;
@@ -93,7 +94,7 @@ const struct plan_member *plan_find(const struct plan *plan, const struct plan_m
     return found != NULL && found->name_hash == key->name_hash ? found : NULL;
 }
 
-int64_t plan_due_ms(const struct plan *plan, int32_t delay_ms)
+int64_t plan_due_ms(const struct placement_plan *plan, int32_t delay_ms)
 {
     int64_t first_ms = plan->warmup_due_ms;
     for (int32_t i = 0; i < plan->members_count; i++) {

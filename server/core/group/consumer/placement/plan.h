@@ -37,7 +37,7 @@ struct plan_member {
     int64_t *incoming_due_ms;  /* for each of these shards: when it moves at the latest */
 };
 
-struct plan {
+struct placement_plan {
     int32_t references;          /* counted in the event loop */
     struct plan_member *members; /* in the order of the group */
     int32_t members_count;
@@ -46,17 +46,18 @@ struct plan {
 };
 
 /* A plan with one reference and zeroed members. */
-struct plan *plan_new(int32_t members_count);
-void plan_release(struct plan *plan); /* accepts NULL */
+struct placement_plan *plan_new(int32_t members_count);
+void plan_release(struct placement_plan *plan); /* accepts NULL */
 /* Releases a finished plan, and returns a copy in one allocation, since an arena would be the
  * largest part of a small group. Of the range sets, it keeps only [shards] and [incoming]. */
-struct plan *plan_compact(struct plan *plan);
+struct placement_plan *plan_compact(struct placement_plan *plan);
 
 /* An entry in which only the member's identity is set. */
 struct plan_member plan_identify(const struct member *member);
 /* The entry of the same member, or NULL. [plan] may be NULL. O(log members). */
-const struct plan_member *plan_find(const struct plan *plan, const struct plan_member *key);
+const struct plan_member *plan_find(const struct placement_plan *plan,
+                                    const struct plan_member *key);
 /* When the first spare, draining member or move stops waiting, or PLAN_NEVER. */
-int64_t plan_due_ms(const struct plan *plan, int32_t delay_ms);
+int64_t plan_due_ms(const struct placement_plan *plan, int32_t delay_ms);
 
 #endif

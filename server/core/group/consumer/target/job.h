@@ -23,7 +23,7 @@ struct group;
 struct job_subscriptions;
 struct member;
 struct placement_input;
-struct plan;
+struct placement_plan;
 struct principal;
 struct state;
 
@@ -94,7 +94,7 @@ struct job {
 
     /* JOB_TARGET, for placement.h. All are NULL if the group needs none. */
     struct placement_input *placement;
-    struct plan *previous_plan, *plan; /* counted references */
+    struct placement_plan *previous_plan, *plan; /* counted references */
 
     /* JOB_TARGET, for load-based balancing (balance.h). */
     bool has_weights; /* an operator has set a shard weight */
