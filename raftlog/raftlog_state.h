@@ -1,11 +1,10 @@
 /* struct raftlog, private to this folder. The files that work on it:
  *
- * - lifecycle: open.c, recover.c, preload.c, start.c, libraft.c
- * - writes: submission.c, leadership.c, leader_transfer.c, clocks.c, disk_space.c
- * - reads: read_index.c, tail.c
- * - lagging followers: entry_read.c, snapshot_install.c
- * - membership: voters.c, members.c, membership_change.c, epoch_close.c, epoch_switch.c
- * - peers: network.c, peer_exchange.c */
+ * - startup/: opening, recovery and joining a cluster
+ * - replication/: proposals, reads, snapshots and leadership
+ * - membership/: voters and configuration epochs
+ * - network.c, peer_exchange.c, channel.c: communication with peers
+ * - libraft.c, clocks.c, disk_space.c: libraft's setup, and the clock and disk monitors */
 #ifndef RAFTLOG_RAFTLOG_STATE_H
 #define RAFTLOG_RAFTLOG_STATE_H
 
