@@ -34,11 +34,11 @@ const failure = error => ({
   text: `${error.name}: ${error.message}`,
 })
 
-const answers = { commit: 'committed', fetch: 'fetched', status: 'status' }
+const responses = { commit: 'committed', fetch: 'fetched', status: 'status' }
 
 // member: { commit([{topic, partition, offset}]), fetch([{topic, partition}]) -> [{topic, partition,
 // offset}], identity(), status(), leave(), failure? }
-async function obey(member, line) {
+async function execute(member, line) {
   const [command, id, ...words] = line.trim().split(' ')
   if (command === 'leave') {
     await member.leave()
@@ -60,7 +60,7 @@ async function obey(member, line) {
   } catch (error) {
     result.error = (member.failure || failure)(error)
   }
-  emit(answers[command], result)
+  emit(responses[command], result)
 }
 
 // Reports the library's name and release, and carries out commands until the program is told to
@@ -68,7 +68,7 @@ async function obey(member, line) {
 function run(member, library) {
   emit('ready', { library })
   readline.createInterface({ input: process.stdin })
-    .on('line', line => obey(member, line))
+    .on('line', line => execute(member, line))
     .on('close', () => process.exit(0))
 }
 

@@ -16,9 +16,9 @@ func hasWaited(q *sequence, c *call) bool   { return c.step < q.step }
 
 // lastAccepted returns Roster's newest answer without an error to such a call; nil: there is none.
 func (q *sequence) lastAccepted(key kmsg.Key, but *call) fields {
-	for _, c := range slices.Backward(q.answered) {
-		if c != but && c.key == key && c.answers[roster]["ErrorCode"] == "0" {
-			return c.answers[roster]
+	for _, c := range slices.Backward(q.completed) {
+		if c != but && c.key == key && c.results[roster]["ErrorCode"] == "0" {
+			return c.results[roster]
 		}
 	}
 	return nil
@@ -26,20 +26,20 @@ func (q *sequence) lastAccepted(key kmsg.Key, but *call) fields {
 
 func hasNewLeader(q *sequence, c *call) bool {
 	last := q.lastAccepted(kmsg.JoinGroup, c)
-	return q.wasAssigned || last != nil && last["LeaderID"] != c.answers[kafka]["LeaderID"]
+	return q.wasAssigned || last != nil && last["LeaderID"] != c.results[kafka]["LeaderID"]
 }
 
 // lacksAssignment says that no SyncGroup has been accepted in the newest generation.
 func lacksAssignment(q *sequence, _ *call) bool {
 	generation, lacks := "", false
-	for _, c := range q.answered {
-		answer := c.answers[roster]
+	for _, c := range q.completed {
+		response := c.results[roster]
 		switch {
-		case c.key == kmsg.DeleteGroups && answer["Groups[g].ErrorCode"] == "0":
+		case c.key == kmsg.DeleteGroups && response["Groups[g].ErrorCode"] == "0":
 			generation = ""
-		case answer["ErrorCode"] != "0":
-		case c.key == kmsg.JoinGroup && answer["Generation"] != generation:
-			generation, lacks = answer["Generation"], true
+		case response["ErrorCode"] != "0":
+		case c.key == kmsg.JoinGroup && response["Generation"] != generation:
+			generation, lacks = response["Generation"], true
 		case c.key == kmsg.SyncGroup:
 			lacks = false
 		}
@@ -63,7 +63,7 @@ func commitsOthers(q *sequence, c *call) bool {
 		for _, topic := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {
 			for _, partition := range topic.Partitions {
 				path := fmt.Sprintf("Topics[%s].Partitions[%d].ErrorCode", topic.Topic, partition)
-				if m.MemberID != c.commit.MemberID && c.answers[roster][path] != "" {
+				if m.MemberID != c.commit.MemberID && c.results[roster][path] != "" {
 					return true
 				}
 			}
@@ -123,12 +123,12 @@ func isPreparing(q *sequence, _ *call) bool {
 }
 
 func isRejectedOutOfLine(q *sequence, c *call) bool {
-	return c.answers[kafka]["Generation"] == "-1" && c.answers[kafka]["ErrorCode"] != "79" &&
+	return c.results[kafka]["Generation"] == "-1" && c.results[kafka]["ErrorCode"] != "79" &&
 		(hasWaited(q, c) || q.wasAssigned)
 }
 
 func hasSentJoinsBack(q *sequence, c *call) bool {
-	last := q.answered[len(q.answered)-1]
+	last := q.completed[len(q.completed)-1]
 	return last != c && last.key == kmsg.JoinGroup
 }
 
@@ -157,7 +157,7 @@ func namesTwo(q *sequence, c *call) bool {
 
 // A static member that restarts can change its topics without a rebalance.
 func haveMembersChanged(q *sequence, c *call) bool {
-	return isPreparing(q, c) || slices.ContainsFunc(q.answered, func(earlier *call) bool {
+	return isPreparing(q, c) || slices.ContainsFunc(q.completed, func(earlier *call) bool {
 		r, isJoin := earlier.request.(*kmsg.JoinGroupRequest)
 		return isJoin && r.InstanceID != nil && r.MemberID == "" && earlier.wasMember
 	})

@@ -53,7 +53,7 @@ var deviations = []*deviation{
 		when:    func(q *sequence, c *call) bool { return isAssigned(q, c) && hasOnlyClassicMembers(q, c) },
 		pattern: line(`DescribeGroups .*`)},
 	{name: "SyncGroup of a member that leaves", when: hasWaited,
-		pattern: line(`SyncGroup ErrorCode: no answer / 25`)},
+		pattern: line(`SyncGroup ErrorCode: no response / 25`)},
 	{name: "heartbeat without a group", pattern: line(`ConsumerGroupHeartbeat ErrorCode: 69 / 25`)},
 	{name: "upgrade without an assignment", when: lacksAssignment, ends: true,
 		pattern: line(`ConsumerGroupHeartbeat ErrorCode: \d+ / 15`)},

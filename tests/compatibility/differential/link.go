@@ -13,7 +13,7 @@ import (
 )
 
 // An answer that is due and has not come after this time never will.
-const patience = 10 * time.Second
+const responseTimeout = 10 * time.Second
 
 // A link is a connection with at most one call under way.
 type link struct {
@@ -32,7 +32,7 @@ func must[T any](value T, err error) T {
 // dial returns when the server reads from the new connection.
 func dial(address string) *link {
 	l := &link{conn: must(net.Dial("tcp", address)).(*net.TCPConn)}
-	l.ask(kmsg.NewPtrApiVersionsRequest())
+	l.roundTrip(kmsg.NewPtrApiVersionsRequest())
 	return l
 }
 
@@ -43,7 +43,7 @@ func (l *link) send(clientID string, request kmsg.Request) {
 }
 
 // hasAnswer does not wait.
-func (l *link) hasAnswer() (has bool) {
+func (l *link) hasResponse() (has bool) {
 	must(l.conn.SyscallConn()).Control(func(fd uintptr) {
 		_, _, err := syscall.Recvfrom(int(fd), []byte{0}, syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
 		has = err != syscall.EAGAIN
@@ -56,7 +56,7 @@ func (l *link) hasAnswer() (has bool) {
 func (l *link) receive() kmsg.Response {
 	for request, began := l.request, time.Now(); ; l.request = request {
 		response := l.receiveOne()
-		if !*isGateway || time.Since(began) > 3*patience ||
+		if !*isGateway || time.Since(began) > 3*responseTimeout ||
 			!strings.Contains(fmt.Sprintf("%+v", response), "ErrorCode:14 ") {
 			return response
 		}
@@ -68,7 +68,7 @@ func (l *link) receive() kmsg.Response {
 
 func (l *link) receiveOne() kmsg.Response {
 	var size uint32
-	l.conn.SetReadDeadline(time.Now().Add(patience))
+	l.conn.SetReadDeadline(time.Now().Add(responseTimeout))
 	if binary.Read(l.conn, binary.BigEndian, &size) != nil {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (l *link) receiveOne() kmsg.Response {
 	return must(response, response.ReadFrom(frame[header:]))
 }
 
-func (l *link) ask(request kmsg.Request) kmsg.Response {
+func (l *link) roundTrip(request kmsg.Request) kmsg.Response {
 	l.send("differ", request)
 	response := l.receive()
 	if response == nil {

@@ -30,9 +30,9 @@ type finding struct {
 
 type report struct {
 	sync.Mutex
-	answers, cut int
-	known        map[string]int
-	findings     map[string]finding
+	responses, cut int
+	known          map[string]int
+	findings       map[string]finding
 }
 
 var elementName = regexp.MustCompile(`\[[^] ]*]\.|\b[abc]\d+\b`)
@@ -40,7 +40,7 @@ var elementName = regexp.MustCompile(`\[[^] ]*]\.|\b[abc]\d+\b`)
 func (r *report) add(q *sequence) {
 	r.Lock()
 	defer r.Unlock()
-	r.answers += len(q.answered)
+	r.responses += len(q.completed)
 	if q.isOver {
 		r.cut++
 	}
@@ -70,7 +70,7 @@ func (r *report) print(sequences uint64) {
 		fmt.Printf("%6d calls were sent again after COORDINATOR_LOAD_IN_PROGRESS\n", repeated.Load())
 	}
 	fmt.Printf("%d sequences (%d ended early), %d answers, %d kinds of unknown differences\n",
-		sequences, r.cut, r.answers, len(r.findings))
+		sequences, r.cut, r.responses, len(r.findings))
 }
 
 func areExplained(document string) bool {

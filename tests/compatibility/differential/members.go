@@ -12,12 +12,12 @@ const settlingRounds = 4
 
 func (s *side) describeClassic() kmsg.DescribeGroupsResponseGroup {
 	request := &kmsg.DescribeGroupsRequest{Groups: []string{s.group}}
-	return s.ask(request).(*kmsg.DescribeGroupsResponse).Groups[0]
+	return s.roundTrip(request).(*kmsg.DescribeGroupsResponse).Groups[0]
 }
 
 func (s *side) describeAssigned() kmsg.ConsumerGroupDescribeResponseGroup {
 	request := &kmsg.ConsumerGroupDescribeRequest{Version: 1, Groups: []string{s.group}}
-	return s.ask(request).(*kmsg.ConsumerGroupDescribeResponse).Groups[0]
+	return s.roundTrip(request).(*kmsg.ConsumerGroupDescribeResponse).Groups[0]
 }
 
 func (s *side) outline() fields {
@@ -33,8 +33,8 @@ func (q *sequence) compareOutlines(c *call) {
 		q.sides[roster].letGo()
 	}
 	if c.key == kmsg.LeaveGroup || c.key == kmsg.OffsetCommit ||
-		c.key == kmsg.JoinGroup && c.answers[kafka]["ErrorCode"] != "0" ||
-		c.key == kmsg.ConsumerGroupHeartbeat && (q.isMixed || c.answers[kafka]["ErrorCode"] != "0") {
+		c.key == kmsg.JoinGroup && c.results[kafka]["ErrorCode"] != "0" ||
+		c.key == kmsg.ConsumerGroupHeartbeat && (q.isMixed || c.results[kafka]["ErrorCode"] != "0") {
 		q.evaluate(c, [2]fields{q.sides[kafka].outline(), q.sides[roster].outline()})
 	}
 }
@@ -44,7 +44,7 @@ func (q *sequence) compareOutlines(c *call) {
 func (s *side) letGo() {
 	for _, member := range s.describeAssigned().Members {
 		if member.MemberEpoch == -1 {
-			s.ask(s.plainHeartbeat(&client{memberID: member.MemberID, epoch: -1}))
+			s.roundTrip(s.plainHeartbeat(&client{memberID: member.MemberID, epoch: -1}))
 		}
 	}
 }
@@ -75,7 +75,7 @@ func (q *sequence) compareOwners() {
 	for i, s := range q.sides {
 		found[i] = fields{"partitions at rest": fmt.Sprint(s.partitionsOf(present))}
 	}
-	q.evaluate(q.answered[len(q.answered)-1], found)
+	q.evaluate(q.completed[len(q.completed)-1], found)
 }
 
 func (s *side) partitionsOf(clients []int) (all []string) {
@@ -100,11 +100,11 @@ func (q *sequence) clear() {
 		for _, m := range s.describeAssigned().Members {
 			leave.Members = append(leave.Members, kmsg.LeaveGroupRequestMember{MemberID: m.MemberID})
 		}
-		s.ask(leave)
+		s.roundTrip(leave)
 		if i == roster {
 			s.letGo()
 		}
-		s.ask(&kmsg.DeleteGroupsRequest{Groups: []string{s.group}})
+		s.roundTrip(&kmsg.DeleteGroupsRequest{Groups: []string{s.group}})
 		for _, c := range q.waiting {
 			s.giveLink(c.links[i])
 		}

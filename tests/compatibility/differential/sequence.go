@@ -25,24 +25,24 @@ type call struct {
 	request   kmsg.Request // Kafka's
 	links     [2]*link
 	responses [2]kmsg.Response
-	answers   [2]fields
+	results   [2]fields
 	commit    *kmsg.OffsetCommitRequest // as sent to Roster; nil: another call
 }
 
 // A sequence is the life of one group on both servers.
 type sequence struct {
-	seed              uint64
-	sides             [2]*side
-	due               [clientsCount]kmsg.Key // what each client would send next
-	hasJoined         [clientsCount]bool
-	step              int
-	waiting, answered []*call
-	wasAssigned       bool            // a member of the new protocol has been in the group
-	isMixed           bool            // its clients speak both protocols
-	met               map[string]bool // the known differences so far
-	isOver            bool            // the servers' groups differ from here on
-	unknown           string          // the difference that has no reason
-	hasIgnored        bool            // Roster may have ignored an entry of a commit
+	seed               uint64
+	sides              [2]*side
+	due                [clientsCount]kmsg.Key // what each client would send next
+	hasJoined          [clientsCount]bool
+	step               int
+	waiting, completed []*call
+	wasAssigned        bool            // a member of the new protocol has been in the group
+	isMixed            bool            // its clients speak both protocols
+	met                map[string]bool // the known differences so far
+	isOver             bool            // the servers' groups differ from here on
+	unknown            string          // the difference that has no reason
+	hasIgnored         bool            // Roster may have ignored an entry of a commit
 }
 
 // The seed decides whether none, all or some of the clients speak the new protocol.
@@ -116,16 +116,16 @@ func (q *sequence) call(who int, write func(*side, *client) kmsg.Request) {
 	c.commit, _ = c.links[roster].request.(*kmsg.OffsetCommitRequest)
 	c.key = kmsg.Key(c.request.Key())
 	q.waiting = append(q.waiting, c)
-	first := len(q.answered)
+	first := len(q.completed)
 	q.collect()
 	wakes := mayWait(c.key) || c.key == kmsg.LeaveGroup || c.key == kmsg.ConsumerGroupHeartbeat
 	for n := 0; wakes && n < probesCount && len(q.waiting) > 0; n++ {
 		for _, s := range q.sides {
-			s.ask(probe)
+			s.roundTrip(probe)
 		}
 		q.collect()
 	}
-	fresh := q.answered[first:]
+	fresh := q.completed[first:]
 	slices.SortFunc(fresh, func(a, b *call) int { return b.step - a.step }) // the cause first
 	if len(fresh) > 0 && fresh[0] == c {
 		q.compare(c)
@@ -140,7 +140,7 @@ func (q *sequence) call(who int, write func(*side, *client) kmsg.Request) {
 // collect takes the answers that are due: if one server has answered, the other must.
 func (q *sequence) collect() {
 	q.waiting = slices.DeleteFunc(q.waiting, func(c *call) bool {
-		if mayWait(c.key) && !c.links[kafka].hasAnswer() && !c.links[roster].hasAnswer() {
+		if mayWait(c.key) && !c.links[kafka].hasResponse() && !c.links[roster].hasResponse() {
 			return false
 		}
 		for i, s := range q.sides {
@@ -148,25 +148,25 @@ func (q *sequence) collect() {
 			s.giveLink(c.links[i])
 			s.learn(s.clients[c.who], c.responses[i], c.step)
 		}
-		q.answered = append(q.answered, c)
+		q.completed = append(q.completed, c)
 		return true
 	})
 }
 
 func (q *sequence) compare(c *call) {
 	for i, s := range q.sides {
-		c.answers[i] = s.fieldsOf(c.responses[i])
+		c.results[i] = s.fieldsOf(c.responses[i])
 	}
 	if c.commit != nil && hasPresentEpoch(q, c) && commitsOthers(q, c) {
 		q.hasIgnored = true
 	}
 	q.plan(c)
-	q.evaluate(c, c.answers)
+	q.evaluate(c, c.results)
 }
 
 // plan notes what a real client would send after this answer.
 func (q *sequence) plan(c *call) {
-	isFine := c.answers[kafka]["ErrorCode"] == "0"
+	isFine := c.results[kafka]["ErrorCode"] == "0"
 	switch {
 	case q.sides[kafka].clients[c.who].isNew:
 		q.wasAssigned = q.wasAssigned || isFine && c.key == kmsg.ConsumerGroupHeartbeat
@@ -181,11 +181,11 @@ func (q *sequence) plan(c *call) {
 
 // trace tells all calls in the order of their answers.
 func (q *sequence) trace() (text string) {
-	for _, c := range slices.Concat(q.answered, q.waiting) {
+	for _, c := range slices.Concat(q.completed, q.waiting) {
 		text += fmt.Sprintf("%3d %c %s %v\n      Kafka:  %v\n", c.step, 'a'+c.who, c.key.Name(),
-			q.sides[kafka].fieldsOf(c.request), c.answers[kafka])
-		if differences(c.answers[kafka], c.answers[roster]) != nil {
-			text += fmt.Sprintf("      Roster: %v\n", c.answers[roster])
+			q.sides[kafka].fieldsOf(c.request), c.results[kafka])
+		if differences(c.results[kafka], c.results[roster]) != nil {
+			text += fmt.Sprintf("      Roster: %v\n", c.results[roster])
 		}
 	}
 	return text

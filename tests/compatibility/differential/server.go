@@ -23,7 +23,7 @@ func prepare(address string) *server {
 		map[int16]kmsg.ApiVersionsResponseApiKey{}}
 	l := dial(address)
 	defer l.conn.Close()
-	for _, api := range l.ask(&kmsg.ApiVersionsRequest{}).(*kmsg.ApiVersionsResponse).ApiKeys {
+	for _, api := range l.roundTrip(&kmsg.ApiVersionsRequest{}).(*kmsg.ApiVersionsResponse).ApiKeys {
 		s.versions[api.ApiKey] = api
 	}
 	create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60000}
@@ -31,13 +31,13 @@ func prepare(address string) *server {
 		create.Topics = append(create.Topics,
 			kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: count, ReplicationFactor: 1})
 	}
-	l.ask(create)
+	l.roundTrip(create)
 	for began := time.Now(); !coordinates(l) || !takesCommits(l); time.Sleep(200 * time.Millisecond) {
-		if time.Since(began) > 30*patience {
+		if time.Since(began) > 30*responseTimeout {
 			panic(address + " coordinates no groups")
 		}
 	}
-	metadata := l.ask(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse)
+	metadata := l.roundTrip(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse)
 	for _, topic := range metadata.Topics {
 		s.topicIDs[*topic.Topic] = topic.TopicID
 	}
@@ -46,8 +46,8 @@ func prepare(address string) *server {
 
 // Kafka makes its log of offsets when the first client looks for a coordinator.
 func coordinates(l *link) bool {
-	l.ask(&kmsg.FindCoordinatorRequest{CoordinatorKey: "probe"})
-	return l.ask(probe).(*kmsg.HeartbeatResponse).ErrorCode == unknownMemberID
+	l.roundTrip(&kmsg.FindCoordinatorRequest{CoordinatorKey: "probe"})
+	return l.roundTrip(probe).(*kmsg.HeartbeatResponse).ErrorCode == unknownMemberID
 }
 
 // A gateway learns of a new topic a moment after Kafka has made it.
@@ -57,7 +57,7 @@ func takesCommits(l *link) bool {
 		commit.Topics = append(commit.Topics, kmsg.OffsetCommitRequestTopic{Topic: name,
 			Partitions: []kmsg.OffsetCommitRequestTopicPartition{{LeaderEpoch: -1}}})
 	}
-	return !slices.ContainsFunc(l.ask(commit).(*kmsg.OffsetCommitResponse).Topics,
+	return !slices.ContainsFunc(l.roundTrip(commit).(*kmsg.OffsetCommitResponse).Topics,
 		func(t kmsg.OffsetCommitResponseTopic) bool { return t.Partitions[0].ErrorCode != 0 })
 }
 

@@ -50,10 +50,10 @@ func (s *side) giveLink(l *link) {
 	}
 }
 
-func (s *side) ask(request kmsg.Request) kmsg.Response {
+func (s *side) roundTrip(request kmsg.Request) kmsg.Response {
 	l := s.takeLink()
 	defer s.giveLink(l)
-	return l.ask(request)
+	return l.roundTrip(request)
 }
 
 func (s *side) learnID(c *client, id string, step int) {

@@ -8,7 +8,7 @@
 #include "server/kafka/local.h"
 #include "tests/unit/server/core/harness.h"
 
-static int answers;
+static int responses;
 
 static void encode(struct request *req, const void *response)
 {
@@ -17,7 +17,7 @@ static void encode(struct request *req, const void *response)
         codec_encode(api_find(req->api_key)->response(), req->api_version, response, &out);
     }
     buf_close(&out);
-    answers++;
+    responses++;
 }
 
 static void begin(struct harness *harness)
@@ -28,9 +28,9 @@ static void begin(struct harness *harness)
     coordinator_set_limits(harness->core, &limits);
 }
 
-static void ask(struct harness *harness, struct request *req)
+static void send_request(struct harness *harness, struct request *req)
 {
-    answers = 0;
+    responses = 0;
     if (local_serves(req->api_key)) {
         struct local_context context = {.state = coordinator_state(harness->core),
                                         .access = coordinator_access(harness->core),
@@ -44,7 +44,7 @@ static void ask(struct harness *harness, struct request *req)
         harness_commit(harness);
         harness_tick(harness, harness->now_ms + 1);
     }
-    ensure(answers == 1);
+    ensure(responses == 1);
 }
 
 static void check_snapshot(struct harness *harness)
@@ -81,7 +81,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             CODEC_OK) {
             break;
         }
-        ask(&harness, &req);
+        send_request(&harness, &req);
     }
     check_snapshot(&harness);
     harness_close(&harness);

@@ -62,8 +62,8 @@ static int64_t wall_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static void say(const char *format, ...) __attribute__((format(printf, 1, 2)));
-static void say(const char *format, ...)
+static void print_line(const char *format, ...) __attribute__((format(printf, 1, 2)));
+static void print_line(const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -121,7 +121,7 @@ static void on_apply(void *ctx, const struct raftlog_entry *entry)
         node->own_applied++;
         node->outstanding--;
         if (node->settings.prints_acks) {
-            say("ack %" PRIu64, entry->number);
+            print_line("ack %" PRIu64, entry->number);
         }
     }
     fill(node);
@@ -131,7 +131,7 @@ static void on_winning(void *ctx, uint64_t term)
 {
     struct node *node = ctx;
     node->is_elected = false;
-    say("winning term=%" PRIu64, term);
+    print_line("winning term=%" PRIu64, term);
 }
 
 static void on_elected(void *ctx, uint64_t term)
@@ -139,7 +139,7 @@ static void on_elected(void *ctx, uint64_t term)
     struct node *node = ctx;
     node->is_elected = true;
     node->outstanding = 0;
-    say("elected term=%" PRIu64, term);
+    print_line("elected term=%" PRIu64, term);
     fill(node);
 }
 
@@ -147,19 +147,19 @@ static void on_deposed(void *ctx)
 {
     struct node *node = ctx;
     node->is_elected = false;
-    say("deposed");
+    print_line("deposed");
 }
 
 static void on_leader(void *ctx, uint64_t node_id)
 {
     (void)ctx;
-    say("leader node=%" PRIu64, node_id);
+    print_line("leader node=%" PRIu64, node_id);
 }
 
 static void on_peer_registration(void *ctx, uint64_t node_id, struct span registration)
 {
     (void)ctx;
-    say("registration node=%" PRIu64 " '%.*s'", node_id, (int)registration.len,
+    print_line("registration node=%" PRIu64 " '%.*s'", node_id, (int)registration.len,
         (const char *)registration.data);
 }
 
@@ -238,7 +238,7 @@ static const struct raftlog_events events = {
 static void on_transferred(void *ctx, bool transferred)
 {
     (void)ctx;
-    say("transferred %d", transferred);
+    print_line("transferred %d", transferred);
 }
 
 static void on_closed(void *ctx)
@@ -252,7 +252,7 @@ static void status(struct node *node)
 {
     struct raftlog_stats stats;
     raftlog_stats(node->log, &stats);
-    say("status term=%" PRIu64 " leader=%" PRIu64 " index=%" PRIu64 " count=%zu hash=%" PRIx64
+    print_line("status term=%" PRIu64 " leader=%" PRIu64 " index=%" PRIu64 " count=%zu hash=%" PRIx64
         " own=%" PRIu64 " batches=%" PRIu64 " taken=%" PRIu64 " installed=%" PRIu64
         " rejoining=%d log_bytes=%" PRIu64 " rejected=%" PRIu64
         " elected=%d applying_iterations=%" PRIu64 " reading_iterations=%" PRIu64,
@@ -272,7 +272,7 @@ static void command(struct node *node, const char *line)
         status(node);
     } else if (sscanf(line, "dump %511s", path) == 1) {
         id_list_dump(&node->state, path);
-        say("dumped %zu", node->state.count);
+        print_line("dumped %zu", node->state.count);
     } else if (sscanf(line, "load %" SCNu64 " %zu", &number, &size) == 2 &&
                size <= NODE_SETTINGS_PROPOSAL_BYTES_MAX) {
         node->settings.load = number;
@@ -281,11 +281,11 @@ static void command(struct node *node, const char *line)
     } else if (sscanf(line, "transfer %u", &timeout_ms) == 1) {
         raftlog_transfer(node->log, timeout_ms, on_transferred, node);
     } else if (sscanf(line, "propose %" SCNu64, &number) == 1) {
-        say("proposed %d", (int)propose(node, number));
+        print_line("proposed %d", (int)propose(node, number));
     } else if (strcmp(line, "quit") == 0) {
         raftlog_close(node->log, on_closed);
     } else {
-        say("unknown command");
+        print_line("unknown command");
     }
 }
 

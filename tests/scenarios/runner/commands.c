@@ -189,7 +189,7 @@ static void run_topic(struct command *cmd)
     struct world_request *req = world_new_request(cmd->w, "", cmd->node); /* for its entropy */
     record.partitions = (int32_t)number(cmd);
     memcpy(record.uuid.bytes, req->req.entropy, sizeof record.uuid.bytes);
-    req->is_answered = true;
+    req->has_response = true;
     record_append(&records, RECORD_TOPIC_CREATED, &record);
     world_append(cmd->w, buf_span(&records));
     buf_close(&records);
@@ -228,7 +228,7 @@ static void run_kafka(struct command *cmd)
     struct world_request *req = world_new_request(cmd->w, "", cmd->node); /* for its entropy */
     topic.partitions = (int32_t)number(cmd);
     memcpy(topic.uuid.bytes, req->req.entropy, sizeof topic.uuid.bytes);
-    req->is_answered = true;
+    req->has_response = true;
     record_append(&records, RECORD_KAFKA_CLUSTER,
                   &(struct record_kafka_cluster){.cluster_id = SPAN_LITERAL("kafka")});
     record_append(&records, RECORD_KAFKA_TOPIC, &topic);
@@ -404,7 +404,7 @@ static void notify_request(struct command *cmd,
                            void (*input)(struct coordinator *, struct request *, int64_t))
 {
     struct world_request *req = world_find_request(cmd->w, parse_word(&cmd->p));
-    if (req == NULL || req->is_answered) {
+    if (req == NULL || req->has_response) {
         parse_fail(&cmd->p, "no pending request has this label");
         return;
     }

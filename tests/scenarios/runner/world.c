@@ -107,10 +107,10 @@ static void handle_response(struct world *w, const struct effect *effect)
         if (&req->req != effect->req) {
             continue;
         }
-        if (req->is_answered) {
+        if (req->has_response) {
             world_fail(w, "%s was answered twice", req->label);
         }
-        req->is_answered = true;
+        req->has_response = true;
         print_response(w, req, effect->response);
         return;
     }
@@ -626,7 +626,7 @@ void world_finish(struct world *w)
     }
     for (size_t i = 0; i < w->requests_count; i++) {
         const struct world_request *req = w->requests[i];
-        if (!req->is_answered && req->incarnation == w->nodes[req->node].incarnation) {
+        if (!req->has_response && req->incarnation == w->nodes[req->node].incarnation) {
             world_fail(w, "%s was never answered", req->label);
         }
     }

@@ -43,7 +43,7 @@ struct world_request {
     char label[64];
     int node;
     uint64_t incarnation;
-    bool is_answered;
+    bool has_response;
 };
 
 enum { WORLD_PRINCIPALS = 16 };

@@ -77,7 +77,7 @@ static void drain(struct sim *sim, struct machine *machine)
     for (struct effect *effect; (effect = effects_next(effects)) != NULL;) {
         switch (effect->kind) {
             case EFFECT_RESPONSE:
-                wire_answered(sim, machine->at, effect->req, effect->response);
+                wire_on_response(sim, machine->at, effect->req, effect->response);
                 break;
             case EFFECT_PROPOSE:
                 propose(sim, machine, effect);

@@ -91,7 +91,7 @@ void channel_break(struct sim *sim, struct channel *channel)
             int64_t later = rng_per_mille(&sim->rng, 500) ? rng_below(&sim->rng, 1000) : 0;
             message->refs++;
             events_add(sim, sim->now_ms + later, notify_gone, message, 0);
-        } else if (message->state != MESSAGE_ANSWERED && message->machine >= 0) {
+        } else if (message->state != MESSAGE_RESPONDED && message->machine >= 0) {
             reorder(sim, message);
         }
         message->done(sim, message, NULL);
@@ -141,7 +141,7 @@ static bool can_start(const struct message *message)
     for (const struct message *at = message->channel->first; at != message; at = at->next) {
         bool is_pair =
             at->req.api_key == API_OffsetCommit && message->req.api_key == API_OffsetCommit;
-        if (at->state != MESSAGE_ANSWERED && !is_pair) {
+        if (at->state != MESSAGE_RESPONDED && !is_pair) {
             return false;
         }
         in_flight += at->state == MESSAGE_STARTED;
@@ -316,7 +316,7 @@ static void deliver(struct sim *sim, void *who, uint64_t what)
 /* Responses leave in order. */
 static void flush(struct sim *sim, struct channel *channel)
 {
-    for (struct message *at = channel->first; at != NULL && at->state == MESSAGE_ANSWERED;
+    for (struct message *at = channel->first; at != NULL && at->state == MESSAGE_RESPONDED;
          at = at->next) {
         if (at->is_leaving) {
             continue;
@@ -329,16 +329,16 @@ static void flush(struct sim *sim, struct channel *channel)
     }
 }
 
-void wire_answered(struct sim *sim, int machine, struct request *req, const void *response)
+void wire_on_response(struct sim *sim, int machine, struct request *req, const void *response)
 {
     struct message *message = (struct message *)(void *)req; /* its first member */
     if (message->state != MESSAGE_STARTED || message->machine != machine) {
         sim_fail(sim, "a request of API %d was answered twice", req->api_key);
     }
-    message->state = MESSAGE_ANSWERED;
+    message->state = MESSAGE_RESPONDED;
     message_unlink(message);
     message->response = message_round_trip(sim, message, response, &message->encoded_response);
-    oracle_answered(sim, &sim->machines[machine], message, message->response);
+    oracle_on_response(sim, &sim->machines[machine], message, message->response);
     if (message->channel != NULL) {
         flush(sim, message->channel);
         events_add(sim, sim->now_ms, pump, message->channel, message->epoch);
@@ -411,14 +411,14 @@ void leader_lookup_close(struct leader_lookup *leader_lookup)
 
 int leader_lookup_get(struct sim *sim, struct leader_lookup *leader_lookup)
 {
-    const struct machine *asked = &sim->machines[rng_below(&sim->rng, MACHINES)];
+    const struct machine *queried = &sim->machines[rng_below(&sim->rng, MACHINES)];
     if (leader_lookup->machine >= 0) {
         return leader_lookup->machine;
     }
-    if (asked->core == NULL || cluster_is_paused(sim, asked)) {
+    if (queried->core == NULL || cluster_is_paused(sim, queried)) {
         return -1;
     }
-    int leader = (int)coordinator_leader_id(asked->core) - 1;
+    int leader = (int)coordinator_leader_id(queried->core) - 1;
     leader_lookup->machine = leader < 0 ? (int)rng_below(&sim->rng, MACHINES) : leader;
     return leader_lookup->machine;
 }

@@ -13,7 +13,7 @@ struct wire {
 
 /* ---- For cluster.c ---- */
 
-void wire_answered(struct sim *sim, int machine, struct request *req, const void *response);
+void wire_on_response(struct sim *sim, int machine, struct request *req, const void *response);
 /* The machine's process has ended, so its connections break. */
 void wire_crashed(struct sim *sim, int machine);
 /* The machine is cut off from the others. Half of its clients stay connected to the others. */

@@ -186,7 +186,7 @@ static bool is_diverged(void)
     return false;
 }
 
-static bool tell(unsigned rules)
+static bool run_schedule(unsigned rules)
 {
     set_up(rules);
     elect(0);
@@ -243,7 +243,7 @@ static bool tell(unsigned rules)
 int main(int argc, char **argv)
 {
     if (argc == 2) { /* runs the scenario once, in a process of its own */
-        return tell((unsigned)strtoul(argv[1], NULL, 16)) ? 1 : 0;
+        return run_schedule((unsigned)strtoul(argv[1], NULL, 16)) ? 1 : 0;
     }
     char command[512];
     snprintf(command, sizeof command, "%s %x", argv[0], (unsigned)(GUARD_ALL & ~GUARD_OWN_TERM));

@@ -56,7 +56,7 @@ struct sim_setting {
     unsigned prevote;
     unsigned one;          /* one submission in flight */
     unsigned hostile;      /* 1: often; 2: also slow disks and small logs */
-    bool ask;              /* G8 (rejoin) asks the other nodes for their terms */
+    bool queries_terms;              /* G8 (rejoin) asks the other nodes for their terms */
     unsigned chunk;        /* entries per message, G10 (cut messages); 0: no limit */
     unsigned apply_budget; /* entries per iteration, G13 (apply budget); 0: no limit */
     bool trace;

@@ -11,7 +11,7 @@
                           .prevote = 2,         \
                           .one = 2,             \
                           .hostile = 1,         \
-                          .ask = true})
+                          .queries_terms = true})
 
 struct sim_case {
     const char *name;

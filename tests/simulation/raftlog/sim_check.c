@@ -116,7 +116,7 @@ static void check_leader(struct sim_node *node)
 
 void sim_check_node(struct sim_node *node)
 {
-    if (node == NULL || !node->is_up || node->is_asking) {
+    if (node == NULL || !node->is_up || node->is_querying) {
         return;
     }
     bool is_leader = node->raft.state == RAFT_LEADER;
@@ -140,7 +140,7 @@ bool sim_has_converged(void)
 {
     for (unsigned i = 0; i < sim.n; i++) {
         const struct sim_node *node = sim.nodes[i];
-        if (!node->is_up || node->is_asking || node->applied != applied_count || !node->may_vote) {
+        if (!node->is_up || node->is_querying || node->applied != applied_count || !node->may_vote) {
             return false;
         }
     }

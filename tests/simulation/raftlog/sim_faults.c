@@ -10,7 +10,7 @@ struct sim_node *sim_leader(void)
 {
     for (unsigned i = 0; i < sim.n; i++) {
         struct sim_node *node = sim.nodes[i];
-        if (node->is_up && !node->is_asking && node->raft.state == RAFT_LEADER) {
+        if (node->is_up && !node->is_querying && node->raft.state == RAFT_LEADER) {
             return node;
         }
     }
@@ -44,7 +44,7 @@ static void deliver(struct sim_event *event)
         hold_back(event, (unsigned)event->number, node->i);
         return;
     }
-    if (!node->is_up || node->is_asking || (sim.is_fifo && message->to_epoch != node->epoch)) {
+    if (!node->is_up || node->is_querying || (sim.is_fifo && message->to_epoch != node->epoch)) {
         return;
     }
     struct raft_message raft = message->raft;
@@ -79,7 +79,7 @@ static void crash_some(void)
 static void cut_links(void)
 {
     unsigned how = (unsigned)sim_below(4);
-    unsigned lonely = (unsigned)sim_below(sim.n);
+    unsigned isolated = (unsigned)sim_below(sim.n);
     bool side[SIM_NODES_MAX];
     memset(sim.is_cut, 0, sizeof sim.is_cut);
     for (unsigned i = 0; i < sim.n; i++) {
@@ -89,8 +89,8 @@ static void cut_links(void)
         for (unsigned k = 0; k < sim.n; k++) {
             bool is_cut = false;
             if (i != k) {
-                is_cut = how == 0   ? i == lonely || k == lonely
-                         : how == 1 ? i == lonely
+                is_cut = how == 0   ? i == isolated || k == isolated
+                         : how == 1 ? i == isolated
                          : how == 2 ? side[i] != side[k]
                                     : sim_chance(300000);
             }
@@ -155,7 +155,7 @@ static void report_leader_death(void)
     }
     for (unsigned i = 0; i < sim.n && sim.setting.rules != 0; i++) {
         struct sim_node *node = sim.nodes[i];
-        if (node->is_up && !node->is_asking && sim_chance(700000) &&
+        if (node->is_up && !node->is_querying && sim_chance(700000) &&
             node->raft.state == RAFT_FOLLOWER) {
             sim.running = node;
             guard_leader_died(&node->guard, node->raft.follower_state.current_leader.id);
@@ -203,13 +203,13 @@ static void step_node(struct sim_event *event)
             break;
         }
         case SIM_EVENT_HELLO:
-            if (node->is_asking) {
-                sim_wipe_ask_terms(node);
+            if (node->is_querying) {
+                sim_wipe_request_terms(node);
             }
             break;
-        case SIM_EVENT_ANSWER:
-            if (node->is_asking) {
-                sim_wipe_take_answer(node, event);
+        case SIM_EVENT_RESPONSE:
+            if (node->is_querying) {
+                sim_wipe_take_response(node, event);
             }
             break;
         default:

@@ -2,7 +2,7 @@
  *
  *   sim FIRST LAST SECONDS NODES [name=value ...]   a child per seed, and the totals
  *       rules=HEX (guard.h; 0: libraft alone)  faults=HEX (sim.h)  prevote=0|1|2  one=0|1|2
- *       hostile=0|1|2  ask=0|1  chunk=N  pace=N  trace=0|1
+ *       hostile=0|1|2  query=0|1  chunk=N  pace=N  trace=0|1
  *   sim case NAME         a named fault (sim_cases.c): it must show without its rule, and not with
  *   sim cases             the names */
 #include <inttypes.h>
@@ -94,7 +94,7 @@ static void print_totals(const struct sim_setting *setting, uint64_t lives, uint
 
 static void parse(struct sim_setting *setting, const char *argument)
 {
-    unsigned ask = setting->ask;
+    unsigned queries_terms = setting->queries_terms;
     unsigned trace = setting->trace;
     int n = sscanf(argument, "rules=%x", &setting->rules) == 1 ||
             sscanf(argument, "faults=%x", &setting->faults) == 1 ||
@@ -103,12 +103,12 @@ static void parse(struct sim_setting *setting, const char *argument)
             sscanf(argument, "hostile=%u", &setting->hostile) == 1 ||
             sscanf(argument, "chunk=%u", &setting->chunk) == 1 ||
             sscanf(argument, "pace=%u", &setting->apply_budget) == 1 ||
-            sscanf(argument, "ask=%u", &ask) == 1 || sscanf(argument, "trace=%u", &trace) == 1;
+            sscanf(argument, "query=%u", &queries_terms) == 1 || sscanf(argument, "trace=%u", &trace) == 1;
     if (n != 1) {
         fprintf(stderr, "unknown argument %s\n", argument);
         exit(2);
     }
-    setting->ask = ask != 0;
+    setting->queries_terms = queries_terms != 0;
     setting->trace = trace != 0;
 }
 

@@ -121,7 +121,7 @@ void sim_launch(struct sim_node *node)
     node->disk_errors = 0;
     node->was_leader = false;
     node->has_failed_write = false;
-    node->is_asking = false;
+    node->is_querying = false;
     ensure(raft_init(&node->raft, &node->io, &node->fsm, node->id, node->address) == 0);
     raft_set_election_timeout(&node->raft, 1000);
     raft_set_heartbeat_timeout(&node->raft, 100);
@@ -144,10 +144,10 @@ void sim_start(struct sim_node *node)
         sim_violation(SIM_START, node, "truncate was lost behind a snapshot: does not load", 0, 0);
         return;
     }
-    if ((sim.setting.rules & GUARD_REJOIN) != 0 && sim.setting.ask && !node->may_vote &&
+    if ((sim.setting.rules & GUARD_REJOIN) != 0 && sim.setting.queries_terms && !node->may_vote &&
         node->term == 0) { /* the node first asks every other node for its term */
-        node->is_asking = true;
-        node->answered = 0;
+        node->is_querying = true;
+        node->responded = 0;
         node->term_max = 0;
         sim_at(sim_now, SIM_EVENT_HELLO, node, NULL, 0);
         return;
@@ -165,7 +165,7 @@ void sim_crash(struct sim_node *node)
         return;
     }
     node->is_up = false;
-    node->is_asking = false;
+    node->is_querying = false;
     node->epoch++;
     sim.stats->crashes++;
     for (int i = 0; i < GUARD_COUNTS; i++) {
@@ -198,7 +198,7 @@ static void on_applied(struct raft_apply *raft, int status, void *result)
 
 static bool is_serving(const struct sim_node *node)
 {
-    return node->is_up && !node->is_asking && node->raft.state == RAFT_LEADER &&
+    return node->is_up && !node->is_querying && node->raft.state == RAFT_LEADER &&
            (sim.setting.rules == 0 || guard_is_serving(&node->guard));
 }
 

@@ -156,7 +156,7 @@ static void run_event(struct sim_event *event)
     if (setjmp(sim_stop) == 0) {
         sim_step(event);
         const struct sim_node *node = sim.running;
-        if (node != NULL && node->is_up && !node->is_asking && sim.setting.rules != 0) {
+        if (node != NULL && node->is_up && !node->is_querying && sim.setting.rules != 0) {
             guard_flush_writes(&sim.running->guard);
             guard_apply_budget_poll(&sim.running->guard);
         }

@@ -31,7 +31,7 @@ enum sim_kind {
     SIM_EVENT_PAUSE,
     SIM_EVENT_WIPE,
     SIM_EVENT_HELLO,
-    SIM_EVENT_ANSWER,
+    SIM_EVENT_RESPONSE,
     SIM_EVENT_HASTE
 };
 
@@ -123,8 +123,8 @@ struct sim_node {
     unsigned disk_errors;
     bool was_leader;
     bool has_failed_write;
-    bool is_asking; /* asks for terms before it starts (G8) */
-    unsigned answered;
+    bool is_querying; /* asks for terms before it starts (G8) */
+    unsigned responded;
     raft_term term_max;
 };
 
@@ -212,8 +212,8 @@ struct sim_node *sim_leader(void);
 struct sim_node *sim_rejoiner(void);
 /* Empties the disk of a node, if the others can do without it. */
 void sim_wipe_one(void);
-void sim_wipe_ask_terms(struct sim_node *node);
+void sim_wipe_request_terms(struct sim_node *node);
 /* Starts the node when it knows the terms of all others. */
-void sim_wipe_take_answer(struct sim_node *node, const struct sim_event *event);
+void sim_wipe_take_response(struct sim_node *node, const struct sim_event *event);
 
 #endif

@@ -61,7 +61,7 @@ void sim_wipe_one(void)
 
 /* Asks every other node for its term. The request and its response take one round trip, and the
  * term is read in the middle of it. */
-void sim_wipe_ask_terms(struct sim_node *node)
+void sim_wipe_request_terms(struct sim_node *node)
 {
     sim_at(sim_now + 200 * SIM_MS, SIM_EVENT_HELLO, node, NULL, 0);
     for (unsigned i = 0; i < sim.n; i++) {
@@ -70,19 +70,19 @@ void sim_wipe_ask_terms(struct sim_node *node)
             sim.is_cut[node->i][i] || sim.is_cut[i][node->i] || sim_chance(sim.loss)) {
             continue;
         }
-        sim_at(sim_now + sim_below(sim.latency), SIM_EVENT_ANSWER, node,
+        sim_at(sim_now + sim_below(sim.latency), SIM_EVENT_RESPONSE, node,
                (void *)(uintptr_t)peer->term, i);
     }
 }
 
-void sim_wipe_take_answer(struct sim_node *node, const struct sim_event *event)
+void sim_wipe_take_response(struct sim_node *node, const struct sim_event *event)
 {
     raft_term term = (raft_term)(uintptr_t)event->what;
-    node->answered |= 1U << event->number;
+    node->responded |= 1U << event->number;
     if (term > node->term_max) {
         node->term_max = term;
     }
-    if (node->answered == ((1U << sim.n) - 1) - (1U << node->i)) {
+    if (node->responded == ((1U << sim.n) - 1) - (1U << node->i)) {
         node->term = node->term_max + 1; /* no leader of an older term can use this node */
         sim_start(node);
     }

@@ -55,7 +55,7 @@ Test(acked_index, is_of_committed_entries_alone)
     cr_assert_eq(status.acked_index, 8, "also when another node leads");
 }
 
-static void hear(uint64_t acked_index)
+static void deliver(uint64_t acked_index)
 {
     directory_new();
     snprintf(log_.data.dir, sizeof log_.data.dir, "%s", directory);
@@ -66,14 +66,14 @@ static void hear(uint64_t acked_index)
 
 Test(acked_index, of_what_is_there)
 {
-    hear(10);
+    deliver(10);
     cr_assert_eq(peer.join_state, HELLO_VOTER);
     directory_remove();
 }
 
 Test(acked_index, of_one_entry_more_ends_the_process, .signal = SIGABRT)
 {
-    hear(11);
+    deliver(11);
 }
 
 int __wrap_raft_start(struct raft *raft);

@@ -18,7 +18,7 @@ static raft_io_tick_cb tick;
 static raft_time now_ms;
 static struct raft_io_append *writing;
 static raft_io_append_cb written;
-static int applied, answers;
+static int applied, responses;
 
 static int init(struct raft_io *unused, raft_id id, const char *address)
 {
@@ -87,7 +87,7 @@ static int send_message(struct raft_io *unused,
                         raft_io_send_cb done)
 {
     (void)unused;
-    answers += message->type == RAFT_IO_APPEND_ENTRIES_RESULT;
+    responses += message->type == RAFT_IO_APPEND_ENTRIES_RESULT;
     done(request, 0);
     return 0;
 }
@@ -174,16 +174,16 @@ static void tear_down(void)
 
 TestSuite(apply_budget, .init = set_up, .fini = tear_down);
 
-static void hear(struct raft_message message)
+static void deliver(struct raft_message message)
 {
     message.server_id = 2;
     message.server_address = "2";
     receive(&io, &message);
 }
 
-static void hear_commit(raft_index commit)
+static void receive_commit(raft_index commit)
 {
-    hear((struct raft_message){.type = RAFT_IO_APPEND_ENTRIES,
+    deliver((struct raft_message){.type = RAFT_IO_APPEND_ENTRIES,
                                .append_entries = {2, LAST, 1, commit, NULL, 0}});
 }
 
@@ -192,10 +192,10 @@ static void win(void)
 {
     now_ms = 10000;
     tick(&io);
-    hear((struct raft_message){.type = RAFT_IO_REQUEST_VOTE_RESULT,
+    deliver((struct raft_message){.type = RAFT_IO_REQUEST_VOTE_RESULT,
                                .request_vote_result = {.term = 2, .vote_granted = true}});
     written(writing, 0);
-    hear((struct raft_message){.type = RAFT_IO_APPEND_ENTRIES_RESULT,
+    deliver((struct raft_message){.type = RAFT_IO_APPEND_ENTRIES_RESULT,
                                .append_entries_result = {2, 0, LAST + 1}});
 }
 
@@ -207,27 +207,27 @@ static void end_iteration(int applied_by_then, bool has_more)
 
 Test(apply_budget, a_follower_applies_a_part_in_each_iteration_and_no_more_than_is_committed)
 {
-    hear_commit(LAST - 1);
+    receive_commit(LAST - 1);
     end_iteration(PER_ITERATION, true);
     end_iteration(2 * PER_ITERATION, true);
     end_iteration(COMMANDS - 1, false);
     end_iteration(COMMANDS - 1, false);
-    cr_assert_eq(answers, 1);
+    cr_assert_eq(responses, 1);
     cr_assert_eq(guard.leader_id, 2);
-    hear_commit(LAST);
+    receive_commit(LAST);
     end_iteration(COMMANDS, false);
 }
 
 Test(apply_budget, an_entry_more_fits_into_an_iteration_that_has_a_byte_left)
 {
     guard.apply_budget.cost_max++;
-    hear_commit(LAST);
+    receive_commit(LAST);
     end_iteration(PER_ITERATION + 1, true);
 }
 
 Test(apply_budget, a_backlog_does_not_hide_that_the_leader_is_silent)
 {
-    hear_commit(LAST);
+    receive_commit(LAST);
     end_iteration(PER_ITERATION, true);
     now_ms += 2 * raft.election_timeout;
     end_iteration(2 * PER_ITERATION, true);
@@ -238,7 +238,7 @@ Test(apply_budget, a_backlog_does_not_hide_that_the_leader_is_silent)
 
 Test(apply_budget, a_backlog_goes_on_after_the_leader_has_died)
 {
-    hear_commit(LAST);
+    receive_commit(LAST);
     guard_leader_died(&guard, 2);
     end_iteration(PER_ITERATION, true);
     end_iteration(2 * PER_ITERATION, true);
@@ -248,14 +248,14 @@ Test(apply_budget, a_backlog_goes_on_after_the_leader_has_died)
 Test(apply_budget, what_is_beyond_the_largest_backlog_is_applied_at_once)
 {
     guard.apply_budget.backlog_bytes_max = 3 * entry_cache_entry(&raft.log, LAST)->buf.len;
-    hear_commit(LAST);
+    receive_commit(LAST);
     end_iteration(COMMANDS - 3, true);
 }
 
 Test(apply_budget, a_backlog_that_is_a_byte_too_large_loses_an_entry_more)
 {
     guard.apply_budget.backlog_bytes_max = 3 * entry_cache_entry(&raft.log, LAST)->buf.len - 1;
-    hear_commit(LAST);
+    receive_commit(LAST);
     end_iteration(COMMANDS - 2, true);
 }
 
@@ -264,7 +264,7 @@ Test(apply_budget, a_backlog_ends_with_its_epoch)
 {
     static const struct config_epoch epoch = {
         .number = 1, .count = 2, .nodes = {{.id = 2}, {.id = 3}}};
-    hear_commit(LAST);
+    receive_commit(LAST);
     guard.is_ending = true;
     end_iteration(PER_ITERATION, false);
     end_iteration(PER_ITERATION, false);

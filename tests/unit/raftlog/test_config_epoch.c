@@ -157,7 +157,7 @@ static void set_up(void)
 
 TestSuite(one_epoch, .init = set_up);
 
-static bool is_asked(uint64_t in_epoch, raft_term last_term, raft_index last_index)
+static bool is_requested(uint64_t in_epoch, raft_term last_term, raft_index last_index)
 {
     struct raft_message message = {.type = RAFT_IO_REQUEST_VOTE,
                                    .server_id = 3,
@@ -169,27 +169,27 @@ static bool is_asked(uint64_t in_epoch, raft_term last_term, raft_index last_ind
 
 Test(one_epoch, hears_no_other_one_and_none_that_has_ended)
 {
-    cr_assert(is_asked(1, BASE_TERM, BASE) && guard_epoch_tick(&guard));
-    cr_assert_not(is_asked(0, BASE_TERM, BASE) || is_asked(2, BASE_TERM, BASE));
+    cr_assert(is_requested(1, BASE_TERM, BASE) && guard_epoch_tick(&guard));
+    cr_assert_not(is_requested(0, BASE_TERM, BASE) || is_requested(2, BASE_TERM, BASE));
     guard.is_ending = true;
-    cr_assert_not(is_asked(1, BASE_TERM, BASE) || guard_epoch_tick(&guard));
+    cr_assert_not(is_requested(1, BASE_TERM, BASE) || guard_epoch_tick(&guard));
 }
 
 Test(one_epoch, votes_only_for_a_log_with_the_base)
 {
-    cr_assert_not(is_asked(1, BASE_TERM, BASE - 1) || is_asked(1, BASE_TERM - 1, BASE + 1));
+    cr_assert_not(is_requested(1, BASE_TERM, BASE - 1) || is_requested(1, BASE_TERM - 1, BASE + 1));
 }
 
 Test(one_epoch, obeys_no_learner)
 {
     epoch = config_epoch_of(1, 2);
-    cr_assert_not(is_asked(1, BASE_TERM, BASE));
+    cr_assert_not(is_requested(1, BASE_TERM, BASE));
 }
 
 Test(one_epoch, has_no_part_for_another_disk)
 {
     guard.disk++;
-    cr_assert_not(is_asked(1, BASE_TERM, BASE));
+    cr_assert_not(is_requested(1, BASE_TERM, BASE));
     guard_epoch_start(&guard);
     cr_assert_eq(raft.configuration.servers[0].role, RAFT_STANDBY);
 }

@@ -53,9 +53,9 @@ static enum hello_status decode(enum hello_role sender,
                                 const struct buf *message)
 {
     struct hello hello;
-    enum hello_status said = HELLO_OK;
+    enum hello_status reported = HELLO_OK;
     return hello_decode(sender, secret, passed, span_of(message->data + 4, message->len - 4),
-                        &hello, &said);
+                        &hello, &reported);
 }
 
 Test(hello, opening_round_trip)
@@ -83,11 +83,11 @@ Test(hello, message_round_trip)
     struct hello_transcript passed = transcript();
     struct buf message = message_of(HELLO_DIALER, &passed);
     struct hello hello;
-    enum hello_status said = HELLO_MALFORMED;
+    enum hello_status reported = HELLO_MALFORMED;
     cr_assert_eq(hello_decode(HELLO_DIALER, SECRET, &passed,
-                              span_of(message.data + 4, message.len - 4), &hello, &said),
+                              span_of(message.data + 4, message.len - 4), &hello, &reported),
                  HELLO_OK);
-    cr_assert_eq(said, HELLO_OK);
+    cr_assert_eq(reported, HELLO_OK);
     struct hello ours = sample();
     cr_assert_eq(hello.node_id, ours.node_id);
     cr_assert_eq(hello.acked_index, ours.acked_index);
@@ -129,12 +129,12 @@ Test(hello, answer_binds_the_dialers_message)
 {
     struct hello_transcript passed = transcript();
     buf_append(&passed.message, "what the dialer said", 20);
-    struct buf answer = message_of(HELLO_ACCEPTOR, &passed);
-    cr_assert_eq(decode(HELLO_ACCEPTOR, SECRET, &passed, &answer), HELLO_OK);
+    struct buf response = message_of(HELLO_ACCEPTOR, &passed);
+    cr_assert_eq(decode(HELLO_ACCEPTOR, SECRET, &passed, &response), HELLO_OK);
     passed.message.data[3] ^= 1;
-    cr_assert_eq(decode(HELLO_ACCEPTOR, SECRET, &passed, &answer), HELLO_BAD_PROOF);
+    cr_assert_eq(decode(HELLO_ACCEPTOR, SECRET, &passed, &response), HELLO_BAD_PROOF);
     buf_close(&passed.message);
-    buf_close(&answer);
+    buf_close(&response);
 }
 
 Test(hello, rejection_is_told_and_proven)
@@ -143,11 +143,11 @@ Test(hello, rejection_is_told_and_proven)
     struct buf out = BUF_EMPTY;
     hello_encode(HELLO_ACCEPTOR, SECRET, &passed, HELLO_WRONG_CLUSTER, NULL, &out);
     struct hello hello;
-    enum hello_status said = HELLO_OK;
+    enum hello_status reported = HELLO_OK;
     cr_assert_eq(hello_decode(HELLO_ACCEPTOR, SECRET, &passed, span_of(out.data + 4, out.len - 4),
-                              &hello, &said),
+                              &hello, &reported),
                  HELLO_OK);
-    cr_assert_eq(said, HELLO_WRONG_CLUSTER);
+    cr_assert_eq(reported, HELLO_WRONG_CLUSTER);
     buf_close(&out);
 }
 

@@ -41,10 +41,10 @@ static bool may_send_after(raft_index rejected, unsigned short state, raft_term 
                                 .leading_term = 5,
                                 .barrier_term = 5,
                                 .serving_term = serving_term};
-    struct raft_message answer = {.type = RAFT_IO_APPEND_ENTRIES_RESULT,
+    struct raft_message response = {.type = RAFT_IO_APPEND_ENTRIES_RESULT,
                                   .server_id = 2,
                                   .append_entries_result = {.term = 5, .rejected = rejected}};
-    guard_network_receive(&node.io, &answer);
+    guard_network_receive(&node.io, &response);
     node.io.data = NULL;
     node.guard.raft = NULL;
     cr_assert_eq(progress[0].last_send, 99);

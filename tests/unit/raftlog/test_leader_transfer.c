@@ -20,7 +20,7 @@ Test(leader_transfer, is_possible_to_a_voter_with_room_on_its_disk)
 
 /* ---- Who is asked ---- */
 
-static raft_id asked;
+static raft_id requested;
 
 int __wrap_raft_transfer(struct raft *raft,
                          struct raft_transfer *request,
@@ -35,7 +35,7 @@ int __wrap_raft_transfer(struct raft *raft,
     (void)raft;
     (void)request;
     (void)done;
-    asked = id;
+    requested = id;
     return 0;
 }
 
@@ -55,15 +55,15 @@ Test(leader_transfer, goes_to_the_most_complete_log_when_all_is_applied)
     log_.leader_transfer.deadline_ms = UINT64_MAX;
     log_.submission.is_in_flight = true;
     raftlog_leader_transfer_poll(&log_);
-    cr_assert_eq(asked, 0);
+    cr_assert_eq(requested, 0);
     log_.submission.is_in_flight = false;
     raftlog_leader_transfer_poll(&log_);
-    cr_assert_eq(asked, 3);
+    cr_assert_eq(requested, 3);
     raftlog_leader_transfer_close(&log_);
 }
 
 /* The operator asks for node 2. Returns whether a leadership transfer is in progress then. */
-static bool ask_for_peer(void)
+static bool request_peer(void)
 {
     static struct raft_server servers[] = {{.id = 1}, {.id = 2}};
     static struct raft_progress progress[] = {{.match_index = 9}, {.match_index = 9}};
@@ -80,18 +80,18 @@ static bool ask_for_peer(void)
 
 Test(leader_transfer, that_failed_is_not_tried_again_at_once)
 {
-    cr_assert(ask_for_peer());
+    cr_assert(request_peer());
     log_.loop->time += 200;
     raftlog_leader_transfer_poll(&log_);
     log_.loop->time += 999;
-    cr_assert_not(ask_for_peer());
+    cr_assert_not(request_peer());
     log_.loop->time += 1;
-    cr_assert(ask_for_peer());
+    cr_assert(request_peer());
 }
 
 Test(leader_transfer, of_a_node_that_stops_replaces_that_of_an_operator)
 {
-    cr_assert(ask_for_peer());
+    cr_assert(request_peer());
     raftlog_transfer(&log_, 5000, NULL, NULL);
     cr_assert_eq(log_.leader_transfer.transferee_id, 0);
     cr_assert_eq(log_.leader_transfer.deadline_ms, uv_now(log_.loop) + 5000);

@@ -156,7 +156,7 @@ static int restore(struct raft_fsm *unused, struct raft_buffer *snapshot)
     return 0;
 }
 
-static void hear(raft_id from, struct raft_message message)
+static void deliver(raft_id from, struct raft_message message)
 {
     message.server_id = from;
     message.server_address = from == 2 ? "2" : "3";
@@ -168,9 +168,9 @@ static void lead_until_a_message_is_stuck(void)
 {
     now_ms = 10000;
     tick(&io);
-    hear(2, (struct raft_message){.type = RAFT_IO_REQUEST_VOTE_RESULT,
+    deliver(2, (struct raft_message){.type = RAFT_IO_REQUEST_VOTE_RESULT,
                                   .request_vote_result = {.term = 2, .vote_granted = true}});
-    hear(2, (struct raft_message){.type = RAFT_IO_APPEND_ENTRIES_RESULT,
+    deliver(2, (struct raft_message){.type = RAFT_IO_APPEND_ENTRIES_RESULT,
                                   .append_entries_result = {2, LOADED, HELD - 1}});
     now_ms += raft.heartbeat_timeout;
     tick(&io);
@@ -186,7 +186,7 @@ static void be_overruled(raft_index first)
         struct raft_buffer buf = {bytes + i * ENTRY_CACHE_KEPT_BYTES, ENTRY_CACHE_KEPT_BYTES};
         entries[i] = (struct raft_entry){3, RAFT_COMMAND, buf, bytes};
     }
-    hear(3, (struct raft_message){.type = RAFT_IO_APPEND_ENTRIES,
+    deliver(3, (struct raft_message){.type = RAFT_IO_APPEND_ENTRIES,
                                   .append_entries = {3, first - 1, 1, first + 1, entries, 2}});
     written(writing, 0);
     cr_assert_eq(raft.last_applied, first + 1);
@@ -240,7 +240,7 @@ Test(loaded, entries_of_a_message_outlive_an_installed_snapshot)
         .type = RAFT_IO_INSTALL_SNAPSHOT,
         .install_snapshot = {.term = 3, .last_index = 9, .last_term = 3, .conf_index = 1}};
     fill_voters(&message.install_snapshot.conf);
-    hear(3, message);
+    deliver(3, message);
     put(putting, 0);
     cr_assert_eq(raft.last_applied, 9);
     send_the_message();

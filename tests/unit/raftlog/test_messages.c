@@ -219,7 +219,7 @@ Test(messages, one_candidate_gets_the_vote_of_a_term)
 }
 
 /* The term in the response, in which libraft has repeated that of the request. */
-static raft_term told(raft_term term, bool is_pre_vote, bool is_granted)
+static raft_term reported_term(raft_term term, bool is_pre_vote, bool is_granted)
 {
     struct raft_message request = {.type = RAFT_IO_REQUEST_VOTE,
                                    .request_vote = {.term = term, .pre_vote = is_pre_vote}};
@@ -233,11 +233,11 @@ static raft_term told(raft_term term, bool is_pre_vote, bool is_granted)
 /* G4 (real term). */
 Test(messages, a_candidate_whose_pre_vote_is_too_old_hears_our_term)
 {
-    cr_assert_eq(told(TERM - 1, true, false), TERM);
-    cr_assert_eq(told(TERM, true, false), TERM);
-    cr_assert_eq(told(TERM + 1, true, false), TERM + 1);
-    cr_assert_eq(told(TERM - 1, true, true), TERM - 1);
-    cr_assert_eq(told(TERM - 1, false, false), TERM - 1);
+    cr_assert_eq(reported_term(TERM - 1, true, false), TERM);
+    cr_assert_eq(reported_term(TERM, true, false), TERM);
+    cr_assert_eq(reported_term(TERM + 1, true, false), TERM + 1);
+    cr_assert_eq(reported_term(TERM - 1, true, true), TERM - 1);
+    cr_assert_eq(reported_term(TERM - 1, false, false), TERM - 1);
     cr_assert_eq(guard.counts[GUARD_SENT_REAL_TERM], 1);
 }
 

@@ -18,7 +18,7 @@ struct fixture {
     bool is_truncated;
     raft_index noted; /* L8 (torn truncation) */
     raft_index cut;   /* by the disk */
-    int told;         /* how often libraft was told that its write is done */
+    int callbacks;         /* how often libraft was told that its write is done */
     struct raft_io_snapshot_put put;
     struct raft_io_snapshot_put *begun_put;
     raft_term hard_state_term;
@@ -84,17 +84,17 @@ static int hard_state(void *ctx, raft_term term, raft_id vote)
     return 0;
 }
 
-static void told_of_put(struct raft_io_snapshot_put *request, int status)
+static void on_put_done(struct raft_io_snapshot_put *request, int status)
 {
     (void)request;
     (void)status;
 }
 
-static void told(struct raft_io_append *request, int status)
+static void callbacks(struct raft_io_append *request, int status)
 {
     cr_assert_eq(request, &fixture.request);
     cr_assert_eq(status, 0);
-    fixture.told++;
+    fixture.callbacks++;
 }
 
 static void fatal(void *ctx, const char *what)
@@ -158,7 +158,7 @@ static void lead_in(raft_term term)
 static void write_one(void)
 {
     struct raft_entry entry = {.term = 2, .type = RAFT_COMMAND};
-    cr_assert_eq(fixture.io.append(&fixture.io, &fixture.request, &entry, 1, told), 0);
+    cr_assert_eq(fixture.io.append(&fixture.io, &fixture.request, &entry, 1, callbacks), 0);
 }
 
 static void let_it_through(void)
@@ -167,7 +167,7 @@ static void let_it_through(void)
     guard_flush_writes(&fixture.guard);
     cr_assert_not_null(fixture.begun);
     fixture.begun->cb(fixture.begun, 0);
-    cr_assert_eq(fixture.told, 1);
+    cr_assert_eq(fixture.callbacks, 1);
 }
 
 Test(order, nothing_is_written_while_the_log_is_truncated)
@@ -198,14 +198,14 @@ Test(order, what_was_begun_before_a_truncation_may_not_have_reached_a_file_yet)
     guard_flush_writes(&fixture.guard);
     cr_assert_not_null(fixture.begun);
     fixture.begun->cb(fixture.begun, 0);
-    cr_assert_eq(fixture.told, 2);
+    cr_assert_eq(fixture.callbacks, 2);
 }
 
 /* Begins to write a snapshot, or waits. */
 static void put(unsigned trailing)
 {
     fixture.begun_put = NULL;
-    cr_assert_eq(fixture.io.snapshot_put(&fixture.io, trailing, &fixture.put, NULL, told_of_put),
+    cr_assert_eq(fixture.io.snapshot_put(&fixture.io, trailing, &fixture.put, NULL, on_put_done),
                  0);
 }
 

@@ -39,17 +39,17 @@ static int unwritten_extents(int fd)
     union {
         struct fiemap map;
         uint8_t room[sizeof(struct fiemap) + EXTENTS_MAX * sizeof(struct fiemap_extent)];
-    } asked;
-    memset(&asked, 0, sizeof asked);
-    asked.map.fm_length = FIEMAP_MAX_OFFSET;
-    asked.map.fm_flags = FIEMAP_FLAG_SYNC;
-    asked.map.fm_extent_count = EXTENTS_MAX;
-    if (ioctl(fd, FS_IOC_FIEMAP, &asked) != 0) {
+    } requested;
+    memset(&requested, 0, sizeof requested);
+    requested.map.fm_length = FIEMAP_MAX_OFFSET;
+    requested.map.fm_flags = FIEMAP_FLAG_SYNC;
+    requested.map.fm_extent_count = EXTENTS_MAX;
+    if (ioctl(fd, FS_IOC_FIEMAP, &requested) != 0) {
         return -1;
     }
     int unwritten = 0;
-    for (uint32_t i = 0; i < asked.map.fm_mapped_extents; i++) {
-        unwritten += (asked.map.fm_extents[i].fe_flags & FIEMAP_EXTENT_UNWRITTEN) != 0;
+    for (uint32_t i = 0; i < requested.map.fm_mapped_extents; i++) {
+        unwritten += (requested.map.fm_extents[i].fe_flags & FIEMAP_EXTENT_UNWRITTEN) != 0;
     }
     return unwritten;
 }

@@ -15,7 +15,7 @@ static struct node {
     raft_io_recv_cb receive;
     size_t entries;
     raft_term last_term;
-    bool is_deaf;
+    bool drops_input;
 } nodes[4]; /* by id */
 
 static struct letter {
@@ -157,7 +157,7 @@ static raft_id elect(void)
         nodes[3].tick(&nodes[3].io);
         for (size_t i = 0; i < mail_count; i++) {
             struct node *to = &nodes[mail[i].to];
-            if (to->receive != NULL && !to->is_deaf) {
+            if (to->receive != NULL && !to->drops_input) {
                 to->receive(&to->io, &mail[i].message);
             }
             if (to->raft.state == RAFT_LEADER) {
@@ -216,10 +216,10 @@ Test(split_vote, a_deaf_competitor_costs_no_more_than_the_rounds_that_it_meets)
 {
     begin(2, GUARD_SPLIT_VOTE, true, 2, 4);
     begin(3, GUARD_SPLIT_VOTE, true, 2, 4);
-    nodes[2].is_deaf = true;
+    nodes[2].drops_input = true;
     cr_assert_eq(elect(), 0);
     cr_assert_eq(nodes[3].guard.counts[GUARD_YIELDED], 10);
-    nodes[2].is_deaf = false;
+    nodes[2].drops_input = false;
     nodes[2].raft.candidate_state.randomized_election_timeout += TICK_MS;
     cr_assert_eq(elect(), 3);
     cr_assert_eq(now_ms, START_MS + 11 * DRAWN_MS);

@@ -5,12 +5,12 @@
 
 static struct raft raft;
 static struct guard guard;
-static const char *complaint;
+static const char *warning;
 
 static void fatal(void *ctx, const char *what)
 {
     (void)ctx;
-    complaint = what;
+    warning = what;
 }
 
 static void set_up(void)
@@ -26,9 +26,9 @@ static void passes_and_ends(unsigned ticks, const char *what)
     for (unsigned i = 0; i < ticks; i++) {
         guard_disk_tick(&guard);
     }
-    cr_assert_null(complaint);
+    cr_assert_null(warning);
     guard_disk_tick(&guard);
-    cr_assert_str_eq(complaint, what);
+    cr_assert_str_eq(warning, what);
 }
 
 Test(ticks, of_a_write)
@@ -60,5 +60,5 @@ Test(ticks, begin_anew_with_each_write)
         guard_disk_tick(&guard);
         guard.appends = 1;
     }
-    cr_assert_null(complaint);
+    cr_assert_null(warning);
 }

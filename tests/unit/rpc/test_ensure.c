@@ -5,10 +5,10 @@
 
 static void hook(const char *condition, const char *file, int line, const char *func)
 {
-    bool is_told = strcmp(condition, "1 + 1 == 3") == 0 && strstr(file, "test_ensure") != NULL &&
+    bool is_reported = strcmp(condition, "1 + 1 == 3") == 0 && strstr(file, "test_ensure") != NULL &&
                    line > 0 && func != NULL;
     /* Ends the process by another signal than the abort that follows the hook. */
-    raise(is_told ? SIGUSR1 : SIGUSR2);
+    raise(is_reported ? SIGUSR1 : SIGUSR2);
 }
 
 Test(ensure, what_holds_costs_nothing)

@@ -157,12 +157,12 @@ func Version(module string) string {
 }
 
 func commit(member Member, words []string) (Fields, error) {
-	asked, offsets := map[string]int64{}, Offsets{}
+	requested, offsets := map[string]int64{}, Offsets{}
 	for _, word := range words {
 		where, value, _ := strings.Cut(word, "=")
 		topic, partition := place(where)
 		offset, _ := strconv.ParseInt(value, 10, 64)
-		asked[where] = offset
+		requested[where] = offset
 		if offsets[topic] == nil {
 			offsets[topic] = map[int32]int64{}
 		}
@@ -170,7 +170,7 @@ func commit(member Member, words []string) (Fields, error) {
 	}
 	err := member.Commit(offsets)
 	result := member.Identity()
-	result["offsets"] = asked
+	result["offsets"] = requested
 	return result, err
 }
 
@@ -206,7 +206,7 @@ func status(member Member) Fields {
 	return result
 }
 
-func obey(member Member, line string) {
+func execute(member Member, line string) {
 	words := strings.Fields(line)
 	if words[0] == "leave" {
 		member.Leave()
@@ -236,6 +236,6 @@ func Run(member Member, library string) {
 	Emit("ready", Fields{"library": library})
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
-		obey(member, lines.Text())
+		execute(member, lines.Text())
 	}
 }

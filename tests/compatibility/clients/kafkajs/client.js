@@ -58,8 +58,8 @@ const member = {
     const topics = [...new Set(wanted.map(({ topic }) => topic))]
     const found = await admin.fetchOffsets({ groupId: args.group, topics })
     const all = found.flatMap(({ topic, partitions }) => partitions.map(one => ({ topic, ...one })))
-    const asked = new Set(wanted.map(name))
-    return all.filter(one => asked.has(name(one)))
+    const requested = new Set(wanted.map(name))
+    return all.filter(one => requested.has(name(one)))
   },
   status: () => ({ polls, records, owned }),
   identity: () => ({ member_id: memberId }),

@@ -166,7 +166,7 @@ static rd_kafka_resp_err_t first_error(rd_kafka_resp_err_t code,
     return code;
 }
 
-static void obey(struct client_member *member, char *line)
+static void execute(struct client_member *member, char *line)
 {
     char *rest = NULL;
     const char *command = strtok_r(line, " \n", &rest);
@@ -224,7 +224,7 @@ static void read_commands(struct client_member *member)
             *end = '\0';
             if (strcmp(buffer, "leave") == 0)
                 leave(member);
-            obey(member, buffer);
+            execute(member, buffer);
             used -= (size_t)(end + 1 - buffer);
             memmove(buffer, end + 1, used + 1);
         }

@@ -31,7 +31,7 @@ struct channel {
     struct channel *next;
 };
 
-enum message_state { MESSAGE_IN_TRANSIT, MESSAGE_WAITS, MESSAGE_STARTED, MESSAGE_ANSWERED };
+enum message_state { MESSAGE_IN_TRANSIT, MESSAGE_WAITS, MESSAGE_STARTED, MESSAGE_RESPONDED };
 
 struct message {
     struct request req;
@@ -115,7 +115,7 @@ void message_unref(struct message *message);
  * invalidates it. */
 struct leader_lookup {
     int machine; /* -1: not known */
-    bool is_asking;
+    bool is_querying;
     int avoided;      /* the node did not answer the last time */
     int64_t again_ms; /* earliest retry */
     struct channel channel;

@@ -95,7 +95,7 @@ static bool set_target(struct subscriber *subscriber, struct span bytes)
         int t = given->topic.data[1] - '0';
         const struct topic *topic = classic_leader_topic(subscriber->sim, t);
         is_known =
-            is_known && topic != NULL && uuid_equal(topic->uuid, subscriber->classic.asked[t]);
+            is_known && topic != NULL && uuid_equal(topic->uuid, subscriber->classic.requested[t]);
         for (int32_t k = 0; is_known && k < given->partitions_count; k++) {
             partition_set_add(&subscriber->target, topic->uuid, given->partitions[k]);
         }
@@ -151,18 +151,18 @@ static bool is_over(struct subscriber *subscriber,
         }
         subscriber_lost(subscriber);
     } else {
-        subscriber->answered = message->tag;
+        subscriber->responded = message->tag;
     }
     return response == NULL;
 }
 
 /* ---- Join ---- */
 
-static void joined(struct sim *sim, struct message *message, const void *answer)
+static void joined(struct sim *sim, struct message *message, const void *body)
 {
     struct subscriber *subscriber = message->owner;
-    const struct join_group_response *response = answer;
-    if (is_over(subscriber, message, answer)) {
+    const struct join_group_response *response = body;
+    if (is_over(subscriber, message, body)) {
         return;
     }
     if (response->error_code == KAFKA_MEMBER_ID_REQUIRED) {
@@ -233,11 +233,11 @@ bool classic_may_arrive(const struct message *join, const struct machine *machin
 
 /* ---- Sync ---- */
 
-static void synced(struct sim *sim, struct message *message, const void *answer)
+static void synced(struct sim *sim, struct message *message, const void *body)
 {
     struct subscriber *subscriber = message->owner;
-    const struct sync_group_response *response = answer;
-    if (is_over(subscriber, message, answer)) {
+    const struct sync_group_response *response = body;
+    if (is_over(subscriber, message, body)) {
         return;
     }
     if (response->error_code != KAFKA_NONE) {
@@ -265,7 +265,7 @@ static void sync(struct subscriber *subscriber)
     subscriber_group_name(subscriber, group);
     for (int t = 0; t < TOPICS; t++) {
         const struct topic *topic = classic_leader_topic(sim, t);
-        classic->asked[t] = topic == NULL ? (struct uuid){0} : topic->uuid;
+        classic->requested[t] = topic == NULL ? (struct uuid){0} : topic->uuid;
     }
     struct sync_group_request request = {
         .group_id = span_from_cstr(group),
@@ -282,11 +282,11 @@ static void sync(struct subscriber *subscriber)
 
 /* ---- Heartbeat and leave ---- */
 
-static void on_heartbeat(struct sim *sim, struct message *message, const void *answer)
+static void on_heartbeat(struct sim *sim, struct message *message, const void *body)
 {
     struct subscriber *subscriber = message->owner;
-    const struct heartbeat_response *response = answer;
-    if (is_over(subscriber, message, answer)) {
+    const struct heartbeat_response *response = body;
+    if (is_over(subscriber, message, body)) {
         return;
     }
     bool is_alive =
@@ -319,11 +319,11 @@ static void heartbeat(struct subscriber *subscriber)
     message_send(sim, message, &request, on_heartbeat, subscriber, ++subscriber->sent);
 }
 
-static void left(struct sim *sim, struct message *message, const void *answer)
+static void left(struct sim *sim, struct message *message, const void *response)
 {
     struct subscriber *subscriber = message->owner;
     (void)sim;
-    (void)answer;
+    (void)response;
     if (subscriber->state == SUBSCRIBER_LEAVING && message->tag == subscriber->sent) {
         subscriber_die(subscriber);
     }

@@ -208,10 +208,10 @@ static void rejected(struct classic_client *self, const char *api, int16_t error
 
 /* ---- Join, sync ---- */
 
-static void joined(struct sim *sim, struct message *message, const void *answer)
+static void joined(struct sim *sim, struct message *message, const void *body)
 {
     struct classic_client *self = message->owner;
-    const struct join_group_response *response = answer;
+    const struct join_group_response *response = body;
     (void)sim;
     if (self->state != CLASSIC_CLIENT_JOINING) {
         return;
@@ -265,10 +265,10 @@ static void send_join(struct classic_client *self)
     message_send(sim, message, &request, joined, self, 0);
 }
 
-static void synced(struct sim *sim, struct message *message, const void *answer)
+static void synced(struct sim *sim, struct message *message, const void *body)
 {
     struct classic_client *self = message->owner;
-    const struct sync_group_response *response = answer;
+    const struct sync_group_response *response = body;
     if (self->state != CLASSIC_CLIENT_SYNCING) {
         return;
     }
@@ -317,10 +317,10 @@ static void send_sync(struct classic_client *self)
 
 /* ---- Heartbeat and leave ---- */
 
-static void on_heartbeat(struct sim *sim, struct message *message, const void *answer)
+static void on_heartbeat(struct sim *sim, struct message *message, const void *body)
 {
     struct classic_client *self = message->owner;
-    const struct heartbeat_response *response = answer;
+    const struct heartbeat_response *response = body;
     (void)sim;
     if (self->state != CLASSIC_CLIENT_STABLE) {
         return;
@@ -349,11 +349,11 @@ static void send_heartbeat(struct classic_client *self, message_fn *done)
     message_send(self->sim, message, &request, done, self, 0);
 }
 
-static void left(struct sim *sim, struct message *message, const void *answer)
+static void left(struct sim *sim, struct message *message, const void *response)
 {
     struct classic_client *self = message->owner;
     (void)sim;
-    (void)answer;
+    (void)response;
     if (self->state == CLASSIC_CLIENT_LEAVING) {
         classic_client_die(self, false);
     }
@@ -420,10 +420,10 @@ void classic_client_commit(struct sim *sim,
     commit_send(sim, channel, &commit, done, owner);
 }
 
-static void committed(struct sim *sim, struct message *message, const void *answer)
+static void committed(struct sim *sim, struct message *message, const void *body)
 {
     struct classic_client *self = message->owner;
-    const struct offset_commit_response *response = answer;
+    const struct offset_commit_response *response = body;
     (void)sim;
     if (response == NULL || self->state != CLASSIC_CLIENT_STABLE) {
         return;
@@ -485,26 +485,26 @@ void classic_client_fetch(struct sim *sim,
         topics[i].partition_indexes = partitions;
         topics[i].partition_indexes_count = 7;
     }
-    struct offset_fetch_request_group asked;
+    struct offset_fetch_request_group requested;
     struct offset_fetch_request request;
-    codec_set_defaults(offset_fetch_request_group_schema(), &asked);
+    codec_set_defaults(offset_fetch_request_group_schema(), &requested);
     codec_set_defaults(offset_fetch_request_schema(), &request);
-    asked.group_id = span_from_cstr(group);
-    asked.topics = is_all ? NULL : topics;
-    asked.topics_count = is_all ? -1 : TOPICS;
-    request.group_id = asked.group_id;
-    request.topics = version < 8 ? asked.topics : NULL;
-    request.topics_count = version < 8 ? asked.topics_count : 0;
-    request.groups = version < 8 ? NULL : &asked;
+    requested.group_id = span_from_cstr(group);
+    requested.topics = is_all ? NULL : topics;
+    requested.topics_count = is_all ? -1 : TOPICS;
+    request.group_id = requested.group_id;
+    request.topics = version < 8 ? requested.topics : NULL;
+    request.topics_count = version < 8 ? requested.topics_count : 0;
+    request.groups = version < 8 ? NULL : &requested;
     request.groups_count = version < 8 ? 0 : 1;
     message_send(sim, message, &request, done, owner, 0);
 }
 
-static void fetched(struct sim *sim, struct message *message, const void *answer)
+static void fetched(struct sim *sim, struct message *message, const void *response)
 {
     (void)sim;
     (void)message;
-    (void)answer; /* the oracle checks it */
+    (void)response; /* the oracle checks it */
 }
 
 static void use_offsets(struct classic_client *self)

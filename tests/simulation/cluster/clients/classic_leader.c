@@ -45,17 +45,17 @@ static void read_member(const struct classic_plan *plan,
                         struct planned_member *planned)
 {
     struct arena arena;
-    struct consumer_protocol_subscription said;
+    struct consumer_protocol_subscription reported;
     arena_init(&arena, SIZE_MAX);
-    ensure(consumer_protocol_read_subscription(member->metadata, &arena, &said));
+    ensure(consumer_protocol_read_subscription(member->metadata, &arena, &reported));
     oracle_text(planned->member_id, member->member_id);
     planned->version = consumer_protocol_version(member->metadata);
-    planned->generation = said.generation_id;
-    for (int32_t i = 0; i < said.topics_count; i++) {
-        planned->names |= 1 << number_of(said.topics[i]);
+    planned->generation = reported.generation_id;
+    for (int32_t i = 0; i < reported.topics_count; i++) {
+        planned->names |= 1 << number_of(reported.topics[i]);
     }
-    for (int32_t i = 0; i < said.owned_partitions_count; i++) {
-        const struct consumer_protocol_topic_partition *owned = &said.owned_partitions[i];
+    for (int32_t i = 0; i < reported.owned_partitions_count; i++) {
+        const struct consumer_protocol_topic_partition *owned = &reported.owned_partitions[i];
         int t = number_of(owned->topic);
         for (int32_t k = 0; k < owned->partitions_count; k++) {
             if (owned->partitions[k] < plan->partitions[t]) {

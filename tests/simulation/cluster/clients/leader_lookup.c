@@ -34,11 +34,11 @@ static int machine_of(struct sim *sim, int32_t node_id, struct span host, int32_
     return node_id - 1;
 }
 
-static void answered(struct sim *sim, struct message *message, const void *answer)
+static void on_response(struct sim *sim, struct message *message, const void *body)
 {
     struct leader_lookup *leader_lookup = message->owner;
-    const struct find_coordinator_response *response = answer;
-    leader_lookup->is_asking = false;
+    const struct find_coordinator_response *response = body;
+    leader_lookup->is_querying = false;
     leader_lookup->again_ms = sim->now_ms + AGAIN_MS;
     leader_lookup->avoided = response == NULL ? message->machine : -1;
     if (response == NULL) {
@@ -84,13 +84,13 @@ static void send_request(struct sim *sim, struct leader_lookup *leader_lookup)
     request.key = keys[0];
     request.coordinator_keys = keys;
     request.coordinator_keys_count = version >= 4 ? 1 : 0;
-    leader_lookup->is_asking = true;
-    message_send(sim, message, &request, answered, leader_lookup, 0);
+    leader_lookup->is_querying = true;
+    message_send(sim, message, &request, on_response, leader_lookup, 0);
 }
 
 int leader_lookup_get(struct sim *sim, struct leader_lookup *leader_lookup)
 {
-    if (leader_lookup->machine < 0 && !leader_lookup->is_asking &&
+    if (leader_lookup->machine < 0 && !leader_lookup->is_querying &&
         leader_lookup->again_ms <= sim->now_ms) {
         send_request(sim, leader_lookup);
     }

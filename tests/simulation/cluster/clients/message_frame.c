@@ -34,7 +34,7 @@ void *message_read_response(struct sim *sim, struct message *message, struct rea
         sim_fail(sim, "a response's header has tagged fields");
     }
     struct span body = span_of(reader->at, reader_left(reader));
-    bool is_made = message->state == MESSAGE_ANSWERED;
+    bool is_made = message->state == MESSAGE_RESPONDED;
     if (is_made &&
         (body.len != message->encoded_response.len ||
          (body.len > 0 && memcmp(body.data, message->encoded_response.data, body.len) != 0))) {

@@ -14,7 +14,7 @@
 #include "tests/simulation/cluster/clients/shard_admin.h"
 #include "tests/simulation/cluster/oracle/machine.h"
 
-static void answered(struct sim *sim, struct message *message, const void *response)
+static void on_response(struct sim *sim, struct message *message, const void *response)
 {
     struct standalone *standalone = message->owner;
     (void)sim;
@@ -70,11 +70,11 @@ static void run_simple_consumer(struct standalone *standalone)
     if (rng_per_mille(&sim->rng, 600) && may_commit) {
         for (int64_t n = rng_between(&sim->rng, 1, 4); n > 0; n--) {
             classic_client_commit(sim, &standalone->channel, (int16_t)rng_between(&sim->rng, 1, 10),
-                                  "simple", group, -1, "", NULL, answered, standalone);
+                                  "simple", group, -1, "", NULL, on_response, standalone);
         }
     } else {
         classic_client_fetch(sim, &standalone->channel, (int16_t)rng_between(&sim->rng, 1, 10),
-                             "simple", group, answered, standalone);
+                             "simple", group, on_response, standalone);
     }
 }
 
@@ -92,7 +92,7 @@ static void create_topic(struct standalone *standalone, const char *name)
     topic.replication_factor = -1;
     request.topics = &topic;
     request.topics_count = 1;
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void delete_topic(struct standalone *standalone, const char *name)
@@ -108,7 +108,7 @@ static void delete_topic(struct standalone *standalone, const char *name)
     request.topic_names_count = 1;
     request.topics = &topic;
     request.topics_count = 1;
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void grow_topic(struct standalone *standalone, const char *name)
@@ -122,7 +122,7 @@ static void grow_topic(struct standalone *standalone, const char *name)
     topic.count = (int32_t)rng_between(&standalone->sim->rng, 3, 9);
     request.topics = &topic;
     request.topics_count = 1;
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void delete_offsets(struct standalone *standalone, const char *group, const char *topic_name)
@@ -133,7 +133,7 @@ static void delete_offsets(struct standalone *standalone, const char *group, con
         .name = span_from_cstr(topic_name), .partitions = partitions, .partitions_count = 2};
     struct offset_delete_request request = {
         .group_id = span_from_cstr(group), .topics = &topic, .topics_count = 1};
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void delete_groups(struct standalone *standalone, const char *group)
@@ -141,7 +141,7 @@ static void delete_groups(struct standalone *standalone, const char *group)
     struct message *message = new_message(standalone, API_DeleteGroups);
     struct span names[] = {span_from_cstr(group), SPAN_LITERAL("none")};
     struct delete_groups_request request = {.groups_names = names, .groups_names_count = 2};
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void describe_subscribers(struct standalone *standalone, const char *group)
@@ -150,7 +150,7 @@ static void describe_subscribers(struct standalone *standalone, const char *grou
     struct span names[] = {span_from_cstr(group), SPAN_LITERAL("none")};
     struct consumer_group_describe_request request = {
         .group_ids = names, .group_ids_count = 2, .include_authorized_operations = true};
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void describe(struct standalone *standalone, const char *group)
@@ -159,7 +159,7 @@ static void describe(struct standalone *standalone, const char *group)
     struct span names[] = {span_from_cstr(group), SPAN_LITERAL("none")};
     struct describe_groups_request request = {
         .groups = names, .groups_count = 2, .include_authorized_operations = true};
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void list(struct standalone *standalone)
@@ -169,7 +169,7 @@ static void list(struct standalone *standalone)
     struct list_groups_request request = {
         .states_filter = states,
         .states_filter_count = (int32_t)rng_below(&standalone->sim->rng, 3)};
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void administer(struct standalone *standalone)
@@ -180,15 +180,15 @@ static void administer(struct standalone *standalone)
     random_group(standalone, group);
     random_topic(standalone, topic);
     if (sim->options.has_policies && rng_per_mille(&sim->rng, 700)) {
-        policy_admin_act(sim, &standalone->channel, answered, standalone);
+        policy_admin_act(sim, &standalone->channel, on_response, standalone);
         return;
     }
     if (sim->options.has_shards && rng_per_mille(&sim->rng, 400)) {
-        shard_admin_act(sim, &standalone->channel, answered, standalone);
+        shard_admin_act(sim, &standalone->channel, on_response, standalone);
         return;
     }
     if (rng_per_mille(&sim->rng, 150)) {
-        invalid_request_admin(sim, &standalone->channel, answered, standalone);
+        invalid_request_admin(sim, &standalone->channel, on_response, standalone);
         return;
     }
     switch (rng_below(&sim->rng, 10)) {
@@ -220,7 +220,7 @@ static void administer(struct standalone *standalone)
             break;
         default:
             classic_client_fetch(sim, &standalone->channel, (int16_t)rng_between(&sim->rng, 1, 10),
-                                 "admin", group, answered, standalone);
+                                 "admin", group, on_response, standalone);
     }
 }
 
@@ -264,7 +264,7 @@ static void rogue_sync(struct standalone *standalone,
         .protocol_name =
             rng_per_mille(&standalone->sim->rng, 500) ? SPAN_LITERAL("range") : SPAN_NULL,
     };
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void rogue_heartbeat(struct standalone *standalone,
@@ -279,7 +279,7 @@ static void rogue_heartbeat(struct standalone *standalone,
         .member_id = span_from_cstr(member),
         .group_instance_id = own,
     };
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void rogue_leave(struct standalone *standalone,
@@ -296,7 +296,7 @@ static void rogue_leave(struct standalone *standalone,
         .members = members,
         .members_count = 1,
     };
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void rogue_join(struct standalone *standalone,
@@ -319,7 +319,7 @@ static void rogue_join(struct standalone *standalone,
         .protocols = protocols,
         .protocols_count = (int32_t)rng_below(&standalone->sim->rng, 2),
     };
-    message_send(standalone->sim, message, &request, answered, standalone, 0);
+    message_send(standalone->sim, message, &request, on_response, standalone, 0);
 }
 
 static void rogue_commit(struct standalone *standalone,
@@ -331,7 +331,7 @@ static void rogue_commit(struct standalone *standalone,
     int16_t version = (int16_t)rng_between(&sim->rng, 1, 10);
     int32_t generation = (int32_t)rng_below(&sim->rng, 40) - 2;
     classic_client_commit(sim, &standalone->channel, version, "liar", group, generation, member,
-                          own, answered, standalone);
+                          own, on_response, standalone);
 }
 
 static void run_rogue(struct standalone *standalone)
@@ -345,14 +345,14 @@ static void run_rogue(struct standalone *standalone)
     struct span instance = random_instance(standalone, own);
     if (sim->options.subscribers > 0 && rng_per_mille(&sim->rng, 200)) {
         if (rng_per_mille(&sim->rng, 500)) {
-            invalid_request_removal(sim, &standalone->channel, answered, standalone);
+            invalid_request_removal(sim, &standalone->channel, on_response, standalone);
         } else {
-            invalid_request_heartbeat(sim, &standalone->channel, answered, standalone);
+            invalid_request_heartbeat(sim, &standalone->channel, on_response, standalone);
         }
         return;
     }
     if (rng_per_mille(&sim->rng, 50)) {
-        invalid_request_join(sim, &standalone->channel, answered, standalone);
+        invalid_request_join(sim, &standalone->channel, on_response, standalone);
         return;
     }
     switch (rng_below(&sim->rng, 16)) {
@@ -391,7 +391,7 @@ static void probe_committed(struct sim *sim, struct message *message, const void
         channel_break(sim, &standalone->other);
     }
     channel_open(sim, &standalone->other, standalone->old_leader);
-    classic_client_fetch(sim, &standalone->other, 8, "probe", "s0", answered, standalone);
+    classic_client_fetch(sim, &standalone->other, 8, "probe", "s0", on_response, standalone);
 }
 
 void standalone_probe(struct standalone *standalone, int old_leader, int leader)
@@ -462,11 +462,11 @@ static void wake(struct sim *sim, void *who, uint64_t what)
 
 /* ---- Canary commits, which fail only if the cluster is unavailable ---- */
 /* Does not retry a node that has returned NOT_COORDINATOR. */
-static void on_canary_commit(struct sim *sim, struct message *message, const void *answer)
+static void on_canary_commit(struct sim *sim, struct message *message, const void *body)
 {
     struct standalone *standalone = message->owner;
-    const struct offset_commit_response *response = answer;
-    answered(sim, message, answer);
+    const struct offset_commit_response *response = body;
+    on_response(sim, message, body);
     if (response != NULL && response->topics[0].partitions[0].error_code == KAFKA_NOT_COORDINATOR) {
         leader_lookup_reset(&standalone->leader_lookup);
         channel_break(sim, &standalone->channel);

@@ -99,7 +99,7 @@ static void fill_wants(const struct subscriber *subscriber,
 bool subscriber_is_stale(const struct message *message)
 {
     const struct subscriber *subscriber = message->owner;
-    return subscriber->answered > message->tag ||
+    return subscriber->responded > message->tag ||
            subscriber->owned_version != message->seen_version;
 }
 
@@ -109,7 +109,7 @@ void subscriber_expects_all(const struct message *message)
     subscriber->gave_up = true;
 }
 
-static void on_response(struct sim *sim, struct message *message, const void *answer);
+static void on_response(struct sim *sim, struct message *message, const void *response);
 
 void subscriber_heartbeat(struct subscriber *subscriber, int32_t epoch)
 {
@@ -269,7 +269,7 @@ static void accepted(struct subscriber *subscriber,
         subscriber->epoch = response->member_epoch;
     }
     subscriber->state = SUBSCRIBER_MEMBER;
-    subscriber->answered = message->tag;
+    subscriber->responded = message->tag;
     subscriber->accepted_ms = message->sent_ms;
     subscriber->interval_ms = response->heartbeat_interval_ms;
     subscriber->had_pattern = subscriber->had_pattern || subscriber->wants.pattern > 0;
@@ -289,10 +289,10 @@ static void accepted(struct subscriber *subscriber,
     }
 }
 
-static void on_response(struct sim *sim, struct message *message, const void *answer)
+static void on_response(struct sim *sim, struct message *message, const void *body)
 {
     struct subscriber *subscriber = message->owner;
-    const struct consumer_group_heartbeat_response *response = answer;
+    const struct consumer_group_heartbeat_response *response = body;
     (void)sim;
     if (subscriber->state == SUBSCRIBER_OFF || message->tag != subscriber->sent) {
         return; /* for an earlier incarnation */

@@ -113,10 +113,10 @@ void subscriber_abandon(struct subscriber *subscriber)
 
 /* ---- Offsets ---- */
 
-static void committed(struct sim *sim, struct message *message, const void *answer)
+static void committed(struct sim *sim, struct message *message, const void *body)
 {
     struct subscriber *subscriber = message->owner;
-    const struct offset_commit_response *response = answer;
+    const struct offset_commit_response *response = body;
     if (response == NULL) {
         return;
     }
@@ -222,11 +222,11 @@ static void commit(struct subscriber *subscriber)
     commit_send(sim, &subscriber->data, &commit, committed, subscriber);
 }
 
-static void fetched(struct sim *sim, struct message *message, const void *answer)
+static void fetched(struct sim *sim, struct message *message, const void *response)
 {
     (void)sim;
     (void)message;
-    (void)answer; /* the oracle checks it */
+    (void)response; /* the oracle checks it */
 }
 
 void subscriber_work(struct subscriber *subscriber)

@@ -25,7 +25,7 @@ struct tcp_client {
     enum tcp_client_state state;
     int16_t handshake_version;
     struct buf in;
-    bool is_deaf;
+    bool is_not_reading;
 };
 
 /* ---- All messages ---- */
@@ -162,7 +162,7 @@ static void end_pause(struct sim *sim, void *who, uint64_t what)
         events_add(sim, channel->paused_until_ms, end_pause, channel, what);
         return;
     }
-    channel->tcp_client->is_deaf = false;
+    channel->tcp_client->is_not_reading = false;
     network_pause(channel->tcp_client->conn, false);
 }
 
@@ -271,8 +271,8 @@ static void take_response(struct channel *channel, struct span content)
 static void resume_reading(struct channel *channel)
 {
     struct tcp_client *tcp_client = channel->tcp_client;
-    if (!tcp_client->is_deaf) {
-        tcp_client->is_deaf = true;
+    if (!tcp_client->is_not_reading) {
+        tcp_client->is_not_reading = true;
         network_pause(tcp_client->conn, true);
         events_add(tcp_client->sim, channel->paused_until_ms, end_pause, channel, channel->epoch);
     }
@@ -332,7 +332,7 @@ void channel_open(struct sim *sim, struct channel *channel, int machine)
     channel->incarnation = sim->machines[machine].incarnation;
     channel->tcp_client->state = TCP_CLIENT_OPENS;
     channel->tcp_client->in.len = 0;
-    channel->tcp_client->is_deaf = false;
+    channel->tcp_client->is_not_reading = false;
     snprintf(host, sizeof host, "n%d", machine + 1);
     channel->tcp_client->conn = network_connect(channel->host, host, NODE_CLIENT_PORT,
                                                 (int64_t)CONNECT_MS * WORLD_MS, &events, channel);

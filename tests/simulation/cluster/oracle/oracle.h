@@ -57,7 +57,7 @@ void oracle_close(struct sim *sim);
 
 void oracle_sent(struct sim *sim, struct message *message);
 void oracle_received(struct sim *sim, const struct machine *machine, struct message *message);
-void oracle_answered(struct sim *sim,
+void oracle_on_response(struct sim *sim,
                      const struct machine *machine,
                      struct message *message,
                      const void *response);

@@ -109,10 +109,10 @@ void oracle_mixed_check_sync(struct sim *sim,
                  request->generation_id);
     }
     struct assigned_ranges owned = consumer_owned(member);
-    int32_t told = count_partitions(sim, response->assignment);
-    if (told > assigned_ranges_partitions(owned)) {
+    int32_t assigned = count_partitions(sim, response->assignment);
+    if (assigned > assigned_ranges_partitions(owned)) {
         sim_fail(sim, "SyncGroup gives %.*s %d partitions, and it owns fewer",
-                 (int)member->member_id.len, (const char *)member->member_id.data, told);
+                 (int)member->member_id.len, (const char *)member->member_id.data, assigned);
     }
     if (coordinator_is_leading(machine->core)) {
         char key[KEY];

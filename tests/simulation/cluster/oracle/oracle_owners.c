@@ -205,14 +205,14 @@ static bool reported_owning(const struct sim *sim,
 {
     const struct topic *topic =
         state_topic_by_uuid(coordinator_state(sim->reference), &claim->topic);
-    struct consumer_protocol_subscription said;
+    struct consumer_protocol_subscription reported;
     struct arena arena;
     bool has = false;
     arena_init(&arena, SIZE_MAX);
     bool is_read =
-        consumer_protocol_read_subscription(group_member_metadata(group, member), &arena, &said);
-    for (int32_t i = 0; is_read && i < said.owned_partitions_count; i++) {
-        const struct consumer_protocol_topic_partition *owned = &said.owned_partitions[i];
+        consumer_protocol_read_subscription(group_member_metadata(group, member), &arena, &reported);
+    for (int32_t i = 0; is_read && i < reported.owned_partitions_count; i++) {
+        const struct consumer_protocol_topic_partition *owned = &reported.owned_partitions[i];
         for (int32_t k = 0; topic != NULL && k < owned->partitions_count; k++) {
             has = has || (owned->partitions[k] == claim->partition &&
                           span_equal(owned->topic, topic->name));
@@ -644,7 +644,7 @@ void owners_received(struct sim *sim, const struct machine *machine, struct mess
     }
 }
 
-void owners_answered(struct sim *sim,
+void owners_on_response(struct sim *sim,
                      const struct machine *machine,
                      const struct message *message,
                      const struct consumer_group_heartbeat_response *response)

@@ -83,7 +83,7 @@ bool owners_may_ignore(const struct op *op,
 /* ---- Messages between clients and coordinator ---- */
 
 void owners_received(struct sim *sim, const struct machine *machine, struct message *message);
-void owners_answered(struct sim *sim,
+void owners_on_response(struct sim *sim,
                      const struct machine *machine,
                      const struct message *message,
                      const struct consumer_group_heartbeat_response *response);

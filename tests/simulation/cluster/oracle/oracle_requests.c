@@ -491,7 +491,7 @@ static void check_heartbeat(struct sim *sim,
     }
 }
 
-void oracle_answered(struct sim *sim,
+void oracle_on_response(struct sim *sim,
                      const struct machine *machine,
                      struct message *message,
                      const void *response)
@@ -522,7 +522,7 @@ void oracle_answered(struct sim *sim,
             check_heartbeat(sim, machine, message, response);
             break;
         case API_ConsumerGroupHeartbeat:
-            owners_answered(sim, machine, message, response);
+            owners_on_response(sim, machine, message, response);
             break;
         case API_LeaveGroup:
             check_leave(sim, machine, message, response);
@@ -536,7 +536,7 @@ void oracle_answered(struct sim *sim,
         case SHARD_REQUEST_GroupSeek:
         case SHARD_REQUEST_GroupSeekStatus:
             if (!is_unknown(((const struct group_seek_response *)response)->error_code)) {
-                oracle_seek_answered(sim, message, response);
+                oracle_seek_on_response(sim, message, response);
             }
             break;
         case API_DeleteGroups:

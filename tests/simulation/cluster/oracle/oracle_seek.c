@@ -74,7 +74,7 @@ void oracle_seek_applied(struct sim *sim)
     }
 }
 
-void oracle_seek_answered(struct sim *sim,
+void oracle_seek_on_response(struct sim *sim,
                           const struct message *message,
                           const struct group_seek_response *response)
 {

@@ -339,11 +339,11 @@ static void responded(struct sim *sim, struct machine *machine, const struct eff
         lose(sim, message);
         return;
     }
-    message->state = MESSAGE_ANSWERED;
+    message->state = MESSAGE_RESPONDED;
     message_unlink(message);
     message->response =
         message_round_trip(sim, message, effect->response, &message->encoded_response);
-    oracle_answered(sim, machine, message, message->response);
+    oracle_on_response(sim, machine, message, message->response);
     wire_forget(sim, message);
     message_unref(message);
 }

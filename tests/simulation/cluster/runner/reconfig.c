@@ -10,7 +10,7 @@
 #include "tests/simulation/cluster/runner/cluster.h"
 #include "tests/simulation/cluster/world/node.h"
 
-enum { ASK_MS = 100 };
+enum { RETRY_MS = 100 };
 
 /* Uses a separate generator, so that the other draws of a seed are unaffected. */
 void reconfig_draw(struct sim *sim)
@@ -108,11 +108,11 @@ static void on_iteration(void *ctx, struct server *server)
     struct sim *sim = ctx;
     struct reconfig *reconfig = &sim->cluster->reconfig;
     struct raftlog *log = server->driver.log;
-    int64_t *asked_ms = &reconfig->asked_ms[node_current() - 1];
-    if (log == NULL || server->stop_phase != STOP_RUNNING || sim->now_ms < *asked_ms + ASK_MS) {
+    int64_t *requested_ms = &reconfig->requested_ms[node_current() - 1];
+    if (log == NULL || server->stop_phase != STOP_RUNNING || sim->now_ms < *requested_ms + RETRY_MS) {
         return;
     }
-    *asked_ms = sim->now_ms;
+    *requested_ms = sim->now_ms;
     check_epoch(sim, log);
     tap_sample_clocks(sim); /* this node may be alone now */
     if (reconfig->wanted != 0) {

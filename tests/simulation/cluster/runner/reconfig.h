@@ -13,7 +13,7 @@ struct reconfig {
     int initial_voters;  /* the first machines form the cluster */
     int64_t interval_ms; /* mean time between two changes of the target */
     unsigned wanted;     /* target, one bit per machine; 0: none yet */
-    int64_t asked_ms[MACHINES_MAX];
+    int64_t requested_ms[MACHINES_MAX];
     uint64_t epoch;     /* the latest one that a node has begun ... */
     uint32_t epoch_crc; /* ... and the checksum of its record */
 };

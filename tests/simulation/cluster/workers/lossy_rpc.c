@@ -78,7 +78,7 @@ static void deliver_response(struct sim *sim, void *who, uint64_t is_down)
     buf_close(&lossy_rpc->bytes);
 }
 
-static void answered(struct request *req, const void *response)
+static void on_response(struct request *req, const void *response)
 {
     struct server_request *server_request = (struct server_request *)(void *)req;
     struct lossy_rpc *lossy_rpc = server_request->lossy_rpc;
@@ -111,7 +111,7 @@ static void read_inbox(struct server *server)
             .client_id = SPAN_LITERAL("crew"),
             .client_host = SPAN_LITERAL("/10.0.2.1"),
             .arena = &server_request->arena,
-            .responded = answered,
+            .responded = on_response,
             .is_operator = true,
         };
         sim->requests++;

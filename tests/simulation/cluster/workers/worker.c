@@ -37,7 +37,7 @@ static void begin(struct sim *sim, void *who, uint64_t tag)
         return;
     }
     worker->number = ++sim->worker_set->members;
-    worker->says_delta = rng_per_mille(&sim->rng, 500);
+    worker->reports_delta = rng_per_mille(&sim->rng, 500);
     worker->has_name = rng_per_mille(&sim->rng, 500);
     worker->is_slow = rng_per_mille(&sim->rng, 150);
     heartbeat(sim, worker, tag);
@@ -82,11 +82,11 @@ static void try_another(struct sim *sim, void *who, uint64_t tag)
 
 static void check_saved(struct sim *sim,
                         struct worker *worker,
-                        const struct worker_heartbeat_response *told)
+                        const struct worker_heartbeat_response *response)
 {
     bool is_rejected[WORKER_SET_SHARDS] = {false};
-    for (int32_t i = 0; i < told->rejected_count; i++) {
-        is_rejected[shard_of(told->rejected[i].shard)] = true;
+    for (int32_t i = 0; i < response->rejected_count; i++) {
+        is_rejected[shard_of(response->rejected[i].shard)] = true;
     }
     for (int s = 0; s < WORKER_SET_SHARDS; s++) {
         struct owned_shard *owned_shard = &worker->owned_shards[s];
@@ -101,31 +101,31 @@ static void check_saved(struct sim *sim,
 
 static void apply_assignment(struct sim *sim,
                              struct worker *worker,
-                             const struct worker_heartbeat_response *told)
+                             const struct worker_heartbeat_response *response)
 {
     bool is_named[WORKER_SET_SHARDS] = {false};
-    for (int32_t i = 0; i < told->shards_count; i++) {
-        int s = shard_of(told->shards[i].shard);
+    for (int32_t i = 0; i < response->shards_count; i++) {
+        int s = shard_of(response->shards[i].shard);
         is_named[s] = true;
-        if (worker->owned_shards[s].epoch != told->shards[i].owner_epoch) {
+        if (worker->owned_shards[s].epoch != response->shards[i].owner_epoch) {
             worker->owned_shards[s] = (struct owned_shard){
-                told->shards[i].owner_epoch, told->shards[i].offset, INT64_MAX, false};
+                response->shards[i].owner_epoch, response->shards[i].offset, INT64_MAX, false};
             worker_oracle_check_start(sim, s, &worker->owned_shards[s]);
         }
     }
-    for (int32_t i = 0; i < told->release_count; i++) {
-        int s = shard_of(told->release[i].shard);
+    for (int32_t i = 0; i < response->release_count; i++) {
+        int s = shard_of(response->release[i].shard);
         is_named[s] = true;
-        if (worker->owned_shards[s].epoch != told->release[i].owner_epoch) {
+        if (worker->owned_shards[s].epoch != response->release[i].owner_epoch) {
             worker->owned_shards[s] =
-                (struct owned_shard){.epoch = told->release[i].owner_epoch, .offset = -1};
+                (struct owned_shard){.epoch = response->release[i].owner_epoch, .offset = -1};
         } else if (worker->owned_shards[s].stop_ms == INT64_MAX) {
             bool is_slow = worker->is_slow && sim->stage == STAGE_CHAOS;
             worker->owned_shards[s].stop_ms =
                 sim->now_ms + rng_below(&sim->rng, is_slow ? 3 * RELEASE_MS : 100);
         }
     }
-    for (int s = 0; s < WORKER_SET_SHARDS && told->has_shards && told->since == 0; s++) {
+    for (int s = 0; s < WORKER_SET_SHARDS && response->has_shards && response->since == 0; s++) {
         if (!is_named[s] && worker_is_processing(sim, worker, s)) {
             sim_fail(sim, "h%" PRIu64 " has lost %.3s within its lease", worker->number,
                      worker_set_shard(s).data);
@@ -146,35 +146,35 @@ bool worker_has_nothing(const struct worker *worker)
 static void on_response(struct sim *sim, void *who, uint64_t tag, const void *response)
 {
     struct worker *worker = who;
-    const struct worker_heartbeat_response *told = response;
+    const struct worker_heartbeat_response *received = response;
     if (tag != worker->heartbeat) {
         return;
     }
-    if (told != NULL && (told->error_code == KAFKA_UNKNOWN_MEMBER_ID ||
-                         told->error_code == KAFKA_FENCED_INSTANCE_ID)) {
+    if (received != NULL && (received->error_code == KAFKA_UNKNOWN_MEMBER_ID ||
+                         received->error_code == KAFKA_FENCED_INSTANCE_ID)) {
         schedule(sim, worker, rng_below(&sim->rng, sim->options.session_ms), give_up);
         return;
     }
-    if (told == NULL || told->error_code != KAFKA_NONE) {
+    if (received == NULL || received->error_code != KAFKA_NONE) {
         schedule(sim, worker, RETRY_MS, try_another);
         return;
     }
     sim_trace(sim,
               "h%" PRIu64 " hears from n%d: sent=%" PRId64 " version=%" PRId64
               " shards=%d release=%d",
-              worker->number, worker->machine + 1, worker->sent_ms, told->version,
-              told->shards_count, told->release_count);
-    check_saved(sim, worker, told);
-    apply_assignment(sim, worker, told);
-    worker->version = told->version;
+              worker->number, worker->machine + 1, worker->sent_ms, received->version,
+              received->shards_count, received->release_count);
+    check_saved(sim, worker, received);
+    apply_assignment(sim, worker, received);
+    worker->version = received->version;
     worker->preparing = 0;
-    for (int32_t i = 0; i < told->prepare_count; i++) {
-        worker->preparing |= 1U << shard_of(told->prepare[i].shard);
+    for (int32_t i = 0; i < received->prepare_count; i++) {
+        worker->preparing |= 1U << shard_of(received->prepare[i].shard);
     }
-    if (worker->is_draining && (told->drained || sim->stage != STAGE_CHAOS)) {
+    if (worker->is_draining && (received->drained || sim->stage != STAGE_CHAOS)) {
         worker->is_leaving = true;
     }
-    worker->end_ms = worker->sent_ms + told->valid_ms;
+    worker->end_ms = worker->sent_ms + received->valid_ms;
     worker_oracle_check_owners(sim);
     schedule(sim, worker, 0,
              worker->is_leaving && worker_has_nothing(worker) ? give_up : heartbeat);
@@ -246,7 +246,7 @@ static void heartbeat(struct sim *sim, void *who, uint64_t tag)
         .prepare_ms = sim->options.has_policies && worker->number % 3 == 0 ? PREPARE_MS : 0,
         .ready = (struct span[WORKER_SET_SHARDS]){{.len = 0}},
         .wall_ms = sim->wall_ms_max,
-        .delta = worker->says_delta,
+        .delta = worker->reports_delta,
         .wait_ms = rng_per_mille(&sim->rng, 200) ? 0 : -1,
     };
     report(sim, worker, &request);

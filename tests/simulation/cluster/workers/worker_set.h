@@ -28,7 +28,7 @@ struct worker {
     uint64_t number; /* stands for its member id; 0: it is dead */
     int64_t version;
     int64_t end_ms; /* lease expiry; the worker uses all of the lease */
-    bool has_name, says_delta, is_leaving, is_draining;
+    bool has_name, reports_delta, is_leaving, is_draining;
     bool is_slow;       /* it takes too long to stop */
     unsigned preparing; /* a bit for each shard that it was last asked to prepare */
     int machine;

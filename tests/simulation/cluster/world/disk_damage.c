@@ -193,7 +193,7 @@ static struct name *choose_file(struct disk *disk, enum disk_kind kind)
     return chosen;
 }
 
-static void tell_path(const struct name *name, char *path, size_t path_len)
+static void format_path(const struct name *name, char *path, size_t path_len)
 {
     if (path != NULL) {
         snprintf(path, path_len, "%s", name->path);
@@ -214,7 +214,7 @@ bool disk_flip_bit(int node, enum disk_kind kind, char *path, size_t path_len)
     if (page->durable != page->seen && page->durable != NULL) {
         page->durable[at % PAGE] ^= bit;
     }
-    tell_path(name, path, path_len);
+    format_path(name, path, path_len);
     world_trace(node, "disk: bit flipped in %s at %llu", name->path, (unsigned long long)at);
     return true;
 }
@@ -228,7 +228,7 @@ bool disk_truncate(int node, enum disk_kind kind, char *path, size_t path_len)
     uint64_t size = (uint64_t)rng_below(rng(), (int64_t)used_len(name->file));
     memfs_resize(disk_of(node), name->file, size);
     memfs_sync_file(name->file);
-    tell_path(name, path, path_len);
+    format_path(name, path, path_len);
     world_trace(node, "disk: %s cut to %llu bytes", name->path, (unsigned long long)size);
     return true;
 }

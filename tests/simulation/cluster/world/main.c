@@ -166,8 +166,8 @@ static struct outcome run_in_child(const struct command *command, uint64_t seed)
         FILE *to = fdopen(ends[1], "w");
         struct outcome own = run_seed(command, seed);
         fflush(stdout);
-        bool is_told = to != NULL && fwrite(&own, sizeof own, 1, to) == 1 && fflush(to) == 0;
-        _exit(is_told ? EXIT_SUCCESS : EXIT_FAILURE);
+        bool is_reported = to != NULL && fwrite(&own, sizeof own, 1, to) == 1 && fflush(to) == 0;
+        _exit(is_reported ? EXIT_SUCCESS : EXIT_FAILURE);
     }
     FILE *from = fdopen(ends[0], "r");
     fclose(fdopen(ends[1], "w"));

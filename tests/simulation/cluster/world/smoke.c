@@ -18,7 +18,7 @@ enum { CREATE_TOPICS = 19, JOIN_GROUP = 11, RESPONSE_BYTES_MAX = 1 << 20 };
 struct exchange {
     struct network_conn *conn;
     struct buf frame, response;
-    bool is_answered, is_closed;
+    bool has_response, is_closed;
 };
 
 static void on_opened(void *ctx, struct network_conn *conn)
@@ -33,7 +33,7 @@ static void on_bytes(void *ctx, struct network_conn *conn, const uint8_t *bytes,
     struct frame frame;
     (void)conn;
     buf_append(&exchange->response, bytes, len);
-    exchange->is_answered =
+    exchange->has_response =
         frame_parse(buf_span(&exchange->response), RESPONSE_BYTES_MAX, &frame) == FRAME_COMPLETE;
 }
 
@@ -94,9 +94,9 @@ static void send_request(int16_t key,
     frame_request(key, version, request, &exchange.frame);
     exchange.conn = network_connect(0, host, NODE_CLIENT_PORT, 0, &events, &exchange);
     int64_t end_us = world_now_us() + 10 * WORLD_SECOND;
-    while (!exchange.is_answered && !exchange.is_closed && world_step(end_us)) {
+    while (!exchange.has_response && !exchange.is_closed && world_step(end_us)) {
     }
-    if (!exchange.is_answered) {
+    if (!exchange.has_response) {
         world_fail("API %d was not answered, closed=%d", key, exchange.is_closed);
     }
     struct reader reader = reader_of(arena_copy(arena, buf_span(&exchange.response)));

@@ -49,7 +49,7 @@ static void init_end(struct connection *connection, int at, int host, uint16_t p
     end->last = &end->first;
     end->retry_us = RETRY_LEAST_US;
     end->user_timeout_us = USER_TIMEOUT_US;
-    end->heard_us = world_now_us();
+    end->received_us = world_now_us();
 }
 
 static uint16_t take_port(int host)
@@ -221,7 +221,7 @@ static void acknowledge(struct endpoint *end)
     if (end->first == NULL) {
         end->last = &end->first;
     }
-    end->heard_us = world_now_us();
+    end->received_us = world_now_us();
     end->retry_us = RETRY_LEAST_US;
 }
 
@@ -261,7 +261,7 @@ static void take(struct endpoint *to, const struct segment *segment)
     } else {
         tcp_put_received(to, segment);
     }
-    to->heard_us = world_now_us();
+    to->received_us = world_now_us();
 }
 
 void tcp_resume(struct endpoint *end)
@@ -424,7 +424,7 @@ static void on_syn_ack(void *ctx, uint64_t what)
     link_count(true);
     if (end->state == ENDPOINT_CONNECTING) {
         end->state = ENDPOINT_OPEN;
-        end->heard_us = world_now_us();
+        end->received_us = world_now_us();
         for (struct segment *segment = end->first; segment != NULL; segment = segment->next) {
             segment->sent_us = world_now_us();
         }
@@ -470,7 +470,7 @@ static void on_syn(void *ctx, uint64_t what)
     }
     link_count(true);
     to->state = ENDPOINT_OPEN;
-    to->heard_us = world_now_us();
+    to->received_us = world_now_us();
     connection->queued = listener;
     connection->next_queued = NULL;
     *listener->last = connection;
@@ -506,7 +506,7 @@ static void on_keepalive(void *ctx, uint64_t what)
     if (end->keepalive_us == 0 || !end->is_owned || end->state != ENDPOINT_OPEN) {
         return;
     }
-    int64_t idle_us = world_now_us() - end->heard_us;
+    int64_t idle_us = world_now_us() - end->received_us;
     int64_t wait_us = WORLD_SECOND;
     if (idle_us < end->keepalive_us) {
         wait_us = end->keepalive_us - idle_us;
@@ -515,7 +515,7 @@ static void on_keepalive(void *ctx, uint64_t what)
             tcp_break(end, UV_ECONNRESET);
             return;
         }
-        end->heard_us = world_now_us();
+        end->received_us = world_now_us();
         wait_us = end->keepalive_us;
     } else if (idle_us >= end->user_timeout_us ||
                idle_us >= end->keepalive_us + (int64_t)KEEPALIVE_PROBES * WORLD_SECOND) {

@@ -34,7 +34,7 @@ struct endpoint {
     int64_t keepalive_us;
     uint64_t keepalive_event;
     uint64_t reset_event; /* an RST is on its way to it */
-    int64_t heard_us;
+    int64_t received_us;
 
     /* Bytes that have arrived and that nobody has read. */
     uint8_t *received;

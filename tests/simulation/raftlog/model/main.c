@@ -121,17 +121,17 @@ static void spread_epochs(void)
 static void try_to_lead(struct node *node)
 {
     int proposed = model.proposed;
-    bool has_news = true;
+    bool has_changed = true;
     node_campaign(node);
-    for (int round = 0; has_news && round < ENTRIES && goes_on(); round++) {
+    for (int round = 0; has_changed && round < ENTRIES && goes_on(); round++) {
         while (model.messages > 0 && goes_on()) {
             deliver(0, false, false);
         }
         if (model.proposed == proposed && goes_on()) {
             node_propose(node);
         }
-        has_news = node->memory.role == LEADER && node->memory.commit < node->disk.last;
-        for (int i = 0; has_news && i < NODES; i++) {
+        has_changed = node->memory.role == LEADER && node->memory.commit < node->disk.last;
+        for (int i = 0; has_changed && i < NODES; i++) {
             node_replicate(node, i);
         }
     }

@@ -39,7 +39,7 @@ struct entry {
 };
 
 struct message {
-    enum { ASK_VOTE, VOTE, APPEND, STORED, REJECTED } kind;
+    enum { REQUEST_VOTE, VOTE, APPEND, STORED, REJECTED } kind;
     int from, to;
     int disk; /* the sender's */
     int64_t term;

@@ -178,29 +178,29 @@ void node_campaign(struct node *node)
     follow(node, disk->term + 1);
     disk->voted_for = node->id + 1;
     node->memory.role = CANDIDATE;
-    struct message ask = {
-        .kind = ASK_VOTE, .index = disk->last, .index_term = disk->log[disk->last].term};
+    struct message vote_request = {
+        .kind = REQUEST_VOTE, .index = disk->last, .index_term = disk->log[disk->last].term};
     for (int i = 0; i < NODES; i++) {
         node->memory.votes[i] = false;
         if (disk->epoch->disks[i] != 0) {
-            send(node, i, ask);
+            send(node, i, vote_request);
         }
     }
     take_vote(node, node->id);
 }
 
-static bool reaches(const struct message *ask, int64_t term, int index)
+static bool reaches(const struct message *vote_request, int64_t term, int index)
 {
-    return ask->index_term > term || (ask->index_term == term && ask->index >= index);
+    return vote_request->index_term > term || (vote_request->index_term == term && vote_request->index >= index);
 }
 
-static void vote(struct node *node, const struct message *ask)
+static void vote(struct node *node, const struct message *vote_request)
 {
     struct disk *disk = &node->disk;
-    if ((disk->voted_for == 0 || disk->voted_for == ask->from + 1) &&
-        reaches(ask, disk->log[disk->last].term, disk->last)) {
-        disk->voted_for = ask->from + 1;
-        send(node, ask->from, (struct message){.kind = VOTE});
+    if ((disk->voted_for == 0 || disk->voted_for == vote_request->from + 1) &&
+        reaches(vote_request, disk->log[disk->last].term, disk->last)) {
+        disk->voted_for = vote_request->from + 1;
+        send(node, vote_request->from, (struct message){.kind = VOTE});
     }
 }
 
@@ -244,7 +244,7 @@ static bool admits(const struct node *node, const struct message *message)
     if (!is_voter(node)) {
         return epoch->disks[node->id] == 0;
     }
-    return message->kind != ASK_VOTE || reaches(message, epoch->base_term, epoch->base_index);
+    return message->kind != REQUEST_VOTE || reaches(message, epoch->base_term, epoch->base_index);
 }
 
 void node_receive(struct node *node, const struct message *message)
@@ -259,7 +259,7 @@ void node_receive(struct node *node, const struct message *message)
     if (message->term > node->disk.term) {
         follow(node, message->term);
     }
-    if (message->kind == ASK_VOTE) {
+    if (message->kind == REQUEST_VOTE) {
         vote(node, message);
     } else if (message->kind == APPEND) {
         store(node, message);

@@ -52,10 +52,10 @@ Test(config, file_syntax)
 Test(config, file_mistakes_say_where)
 {
     config_stage_load("node.id\nnode.id=1\nnode.id=2\nnode.ids=3\nbogus=1\n");
-    assert_says("file:1: expected key=value, or # before a comment");
-    assert_says("file:3: duplicate key node.id");
-    assert_says("file:4: unknown key \"node.ids\"; did you mean node.id?");
-    assert_says("file:5: unknown key \"bogus\"\n");
+    assert_message("file:1: expected key=value, or # before a comment");
+    assert_message("file:3: duplicate key node.id");
+    assert_message("file:4: unknown key \"node.ids\"; did you mean node.id?");
+    assert_message("file:5: unknown key \"bogus\"\n");
 }
 
 Test(config, nearest_key)
@@ -73,11 +73,11 @@ Test(config, numbers)
     config_stage_load(
         "node.id=\nmax.connections=10k\nsocket.request.max.bytes=99999999999999999999\n"
         "raft.election.timeout.ms=49\nraft.heartbeat.interval.ms= 5 0\n");
-    assert_says("file:1: node.id=: must be an integer");
-    assert_says("file:2: max.connections=10k: must be an integer");
-    assert_says("file:3: socket.request.max.bytes=99999999999999999999: must be an integer");
-    assert_says("file:4: raft.election.timeout.ms=49: must be from 50 to 60000");
-    assert_says("file:5: raft.heartbeat.interval.ms=5 0: must be an integer");
+    assert_message("file:1: node.id=: must be an integer");
+    assert_message("file:2: max.connections=10k: must be an integer");
+    assert_message("file:3: socket.request.max.bytes=99999999999999999999: must be an integer");
+    assert_message("file:4: raft.election.timeout.ms=49: must be from 50 to 60000");
+    assert_message("file:5: raft.heartbeat.interval.ms=5 0: must be an integer");
 }
 
 Test(config, range_at_its_ends)
@@ -85,8 +85,8 @@ Test(config, range_at_its_ends)
     config_stage_load("raft.election.timeout.ms=50\nsocket.listen.backlog.size=65535\n");
     assert_silent();
     config_stage_load("socket.listen.backlog.size=65536\nmax.connections=0\n");
-    assert_says("file:1: socket.listen.backlog.size=65536: must be from 1 to 65535");
-    assert_says("file:2: max.connections=0: must be from 1 to 1000000");
+    assert_message("file:1: socket.listen.backlog.size=65536: must be from 1 to 65535");
+    assert_message("file:2: max.connections=0: must be from 1 to 1000000");
 }
 
 Test(config, every_range_at_its_ends)
@@ -104,12 +104,12 @@ Test(config, every_range_at_its_ends)
         assert_silent();
         snprintf(text, sizeof text, "%s=%lld\n", row->key, (long long)row->min - 1);
         config_stage_load(text);
-        assert_says("must be from");
+        assert_message("must be from");
         errors.len = 0;
         if (row->max < INT64_MAX) {
             snprintf(text, sizeof text, "%s=%lld\n", row->key, (long long)row->max + 1);
             config_stage_load(text);
-            assert_says("must be from");
+            assert_message("must be from");
             errors.len = 0;
         }
     }
@@ -124,7 +124,7 @@ Test(config, long_values)
     assert_silent();
     text[head + CONFIG_VALUE_BYTES] = 'x';
     config_stage_load(text);
-    assert_says("the value of cluster.nodes is longer than 4096 bytes");
+    assert_message("the value of cluster.nodes is longer than 4096 bytes");
 }
 
 Test(config, flag_over_environment_over_file)
@@ -170,17 +170,17 @@ Test(config, usage)
 {
     const char *const stray[] = {"rosterd", "node.id=1", NULL};
     cr_assert_eq(load_all(stray, no_environment), CONFIG_USAGE);
-    assert_says("\"node.id=1\" is not a flag");
+    assert_message("\"node.id=1\" is not a flag");
     const char *const bare[] = {"rosterd", "--node.id", NULL};
     cr_assert_eq(load_all(bare, no_environment), CONFIG_USAGE);
-    assert_says("--node.id needs a value");
+    assert_message("--node.id needs a value");
 }
 
 Test(config, unknown_flag)
 {
     const char *const argv[] = {"rosterd", "--listener=PLAINTEXT://:1", NULL};
     load_all(argv, no_environment);
-    assert_says("command line: unknown key \"listener\"; did you mean listeners?");
+    assert_message("command line: unknown key \"listener\"; did you mean listeners?");
 }
 
 Test(config, environment_of_others)
@@ -197,15 +197,15 @@ Test(config, misspelt_environment)
     const char *const argv[] = {"rosterd", NULL};
     const char *const environment[] = {"ROSTER_NODEID=3", "ROSTER_MAX_CONNECTIONS=many", NULL};
     load_all(argv, environment);
-    assert_says("unknown variable ROSTER_NODEID; did you mean ROSTER_NODE_ID?");
-    assert_says("environment: ROSTER_MAX_CONNECTIONS: max.connections=many: must be an integer");
+    assert_message("unknown variable ROSTER_NODEID; did you mean ROSTER_NODE_ID?");
+    assert_message("environment: ROSTER_MAX_CONNECTIONS: max.connections=many: must be an integer");
 }
 
 Test(config, missing_file)
 {
     const char *const argv[] = {"rosterd", "--config=/nonexistent/roster.properties", NULL};
     load_all(argv, no_environment);
-    assert_says("cannot open /nonexistent/roster.properties: No such file or directory");
+    assert_message("cannot open /nonexistent/roster.properties: No such file or directory");
 }
 
 Test(config, limits_reach_the_core)

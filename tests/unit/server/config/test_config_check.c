@@ -14,7 +14,7 @@ static void assert_rejected(const char *text, const char *message)
     config_stage_load(text);
     assert_silent();
     config_check(&config, &errors);
-    assert_says(message);
+    assert_message(message);
 }
 
 Test(config_check, relations)
@@ -140,9 +140,9 @@ Test(config_check, several_secrets)
     load_secrets(GOOD NEXT GOOD NEXT GOOD NEXT GOOD);
     assert_silent();
     load_secrets(GOOD NEXT GOOD NEXT GOOD NEXT GOOD NEXT GOOD);
-    assert_says("has more than 4 secrets");
+    assert_message("has more than 4 secrets");
     load_secrets(GOOD NEXT);
-    assert_says("has 0 bytes");
+    assert_message("has 0 bytes");
 }
 
 Test(config_check, long_secret)
@@ -153,7 +153,7 @@ Test(config_check, long_secret)
     assert_silent();
     text[CONFIG_SECRET_BYTES_MAX] = 'x';
     load_secrets(text);
-    assert_says("has 4097 bytes");
+    assert_message("has 4097 bytes");
 }
 
 Test(config_check, tls_of_peers)
@@ -167,7 +167,7 @@ Test(config_check, short_secret)
     const char *path = config_stage_write_file("0123456789abcde\n", 0600);
     load_with_secret(path);
     unlink(path);
-    assert_says("has 15 bytes, but a secret must have 16 to 4096");
+    assert_message("has 15 bytes, but a secret must have 16 to 4096");
 }
 
 static void check_mode(mode_t mode, gid_t group, bool is_good)
@@ -182,7 +182,7 @@ static void check_mode(mode_t mode, gid_t group, bool is_good)
     } else if (is_good) {
         assert_silent();
     } else {
-        assert_says("run: chmod 600");
+        assert_message("run: chmod 600");
     }
 }
 
@@ -200,7 +200,7 @@ Test(config_check, secret_that_others_can_read)
 Test(config_check, missing_secret)
 {
     load_with_secret("/nonexistent/secret");
-    assert_says("peer.secret.file: cannot open /nonexistent/secret");
+    assert_message("peer.secret.file: cannot open /nonexistent/secret");
 }
 
 Test(config_check, listeners)
@@ -310,9 +310,9 @@ Test(config_check, keys_of_one_listener)
     config_stage_load(
         "listener.name.admin.node.id=1\nlistener.name.admin.ssl.clientauth=none\n"
         "listener.name.admin.ssl.client.auth=none\nlistener.name.ADMIN.ssl.client.auth=none\n");
-    assert_says("file:1: node.id is the same for all listeners");
-    assert_says("did you mean ssl.client.auth?");
-    assert_says("file:4: duplicate key");
+    assert_message("file:1: node.id is the same for all listeners");
+    assert_message("did you mean ssl.client.auth?");
+    assert_message("file:4: duplicate key");
 }
 
 #define THREE "cluster.nodes=1@a:9093,2@b:9093,3@c:9093\n"

@@ -11,7 +11,7 @@
 #include "server/core/state/state.h"
 #include "tests/unit/server/core/harness.h"
 
-static int answers;
+static int responses;
 static int16_t last_error;
 static char last_id[64];
 static size_t last_id_len;
@@ -19,7 +19,7 @@ static int last_generation;
 
 static void on_response(struct request *req, const void *response)
 {
-    answers++;
+    responses++;
     switch (req->api_key) {
         case API_JoinGroup: {
             const struct join_group_response *join = response;
@@ -80,7 +80,7 @@ static void join(struct harness *harness, int16_t version)
 
 static void start(struct harness *harness)
 {
-    answers = 0;
+    responses = 0;
     arena_init(&arena, SIZE_MAX);
     harness_init(harness, on_response);
 }
@@ -103,12 +103,12 @@ static void check_pending(void)
         }
     }
     ensure(coordinator_counters(harness.core)->limit_group_size == 0);
-    int before = answers;
+    int before = responses;
     join(&harness, 5);
-    ensure(answers == before + 1 && last_error == KAFKA_GROUP_MAX_SIZE_REACHED);
+    ensure(responses == before + 1 && last_error == KAFKA_GROUP_MAX_SIZE_REACHED);
     ensure(coordinator_counters(harness.core)->limit_group_size == 1);
     harness_commit(&harness);
-    ensure(answers == LIMIT_PENDING_MEMBERS + 1 && last_error == KAFKA_MEMBER_ID_REQUIRED);
+    ensure(responses == LIMIT_PENDING_MEMBERS + 1 && last_error == KAFKA_MEMBER_ID_REQUIRED);
     end(&harness);
 }
 
@@ -133,21 +133,21 @@ static void check_waiting(void)
         .member_id = member_heartbeat.member_id,
     };
     harness_request(&harness, new_call(API_LeaveGroup, 2, &leave));
-    answers = 0;
+    responses = 0;
     for (int i = 0; i < LIMIT_WAITING_REQUESTS; i++) {
         harness_request(&harness, new_call(API_Heartbeat, 4, &member_heartbeat));
     }
-    ensure(answers == 0 && coordinator_counters(harness.core)->limit_waiting_requests == 0);
+    ensure(responses == 0 && coordinator_counters(harness.core)->limit_waiting_requests == 0);
     harness_request(&harness, new_call(API_Heartbeat, 4, &member_heartbeat));
-    ensure(answers == 1 && last_error == KAFKA_COORDINATOR_NOT_AVAILABLE);
+    ensure(responses == 1 && last_error == KAFKA_COORDINATOR_NOT_AVAILABLE);
     ensure(coordinator_counters(harness.core)->limit_waiting_requests == 1);
     harness_commit(&harness);
     for (int slice = 1; slice < LIMIT_WAITING_REQUESTS / LIMIT_READY_REQUESTS; slice++) {
         /* The response to LeaveGroup takes one unit of the first tick's budget. */
-        ensure(answers == slice * LIMIT_READY_REQUESTS + (slice == 1 ? 1 : 2));
+        ensure(responses == slice * LIMIT_READY_REQUESTS + (slice == 1 ? 1 : 2));
         harness_tick(&harness, harness.now_ms + 1);
     }
-    ensure(answers == LIMIT_WAITING_REQUESTS + 2 && last_error == KAFKA_UNKNOWN_MEMBER_ID);
+    ensure(responses == LIMIT_WAITING_REQUESTS + 2 && last_error == KAFKA_UNKNOWN_MEMBER_ID);
     ensure(coordinator_delayed_requests(harness.core) == 0);
     end(&harness);
 }
@@ -168,14 +168,14 @@ static void check_loading(void)
     for (int i = 0; i < LIMIT_LOADING_REQUESTS; i++) {
         harness_request(&harness, new_call(API_Heartbeat, 4, &member_heartbeat));
     }
-    ensure(answers == 0);
+    ensure(responses == 0);
     harness_request(&harness, new_call(API_Heartbeat, 4, &member_heartbeat));
-    ensure(answers == 1 && last_error == KAFKA_NOT_COORDINATOR);
+    ensure(responses == 1 && last_error == KAFKA_NOT_COORDINATOR);
     ensure(coordinator_counters(harness.core)->limit_loading_requests == 1);
     harness_commit(&harness);
     harness_tick(&harness, harness.now_ms);
     harness_commit(&harness);
-    ensure(answers == LIMIT_LOADING_REQUESTS + 1);
+    ensure(responses == LIMIT_LOADING_REQUESTS + 1);
     end(&harness);
 }
 

@@ -46,13 +46,13 @@ static void send_call(int16_t api_key, int16_t version, const void *request)
     harness_request(&harness, req);
 }
 
-static void ask(int16_t api_key, int16_t version, const void *request)
+static void send_request(int16_t api_key, int16_t version, const void *request)
 {
     send_call(api_key, version, request);
     harness_commit(&harness);
 }
 
-static void wait_for_answers(void)
+static void wait_for_responses(void)
 {
     harness_commit(&harness);
     while (coordinator_delayed_requests(harness.core) > 0) {
@@ -74,7 +74,7 @@ static void add_offsets(struct span group, int32_t count)
                                             .retention_time_ms = -1,
                                             .topics = &topic,
                                             .topics_count = 1};
-    ask(API_OffsetCommit, 8, &request);
+    send_request(API_OffsetCommit, 8, &request);
 }
 
 /* A member has 88 bytes of texts: its id, client id, host, protocol and subscription. */
@@ -90,9 +90,9 @@ static void add_members(struct span group, int32_t count)
                                          .protocols = &protocol,
                                          .protocols_count = 1};
     for (int32_t i = 0; i < count; i++) {
-        ask(API_JoinGroup, 3, &request);
+        send_request(API_JoinGroup, 3, &request);
     }
-    wait_for_answers();
+    wait_for_responses();
 }
 
 /* The members also get an assignment. */
@@ -111,7 +111,7 @@ static void add_synced(struct span name, int32_t count)
                                          .assignments_count = count};
     for (int32_t i = 0; i < count; i++) {
         request.member_id = shares[i].member_id;
-        ask(API_SyncGroup, 3, &request);
+        send_request(API_SyncGroup, 3, &request);
     }
     harness_tick(&harness, harness.now_ms + count);
     ensure(coordinator_delayed_requests(harness.core) == 0 && group_phase(group) == GROUP_STABLE);
@@ -159,7 +159,7 @@ static void join_as_consumer(struct span group, struct span id)
     send_call(API_ConsumerGroupHeartbeat, 1, request);
 }
 
-static struct worker_heartbeat_request *new_beat(struct span group, struct span id)
+static struct worker_heartbeat_request *new_heartbeat(struct span group, struct span id)
 {
     struct worker_heartbeat_request *request =
         codec_new(&arena, worker_heartbeat_request_schema(), 1);
@@ -181,7 +181,7 @@ static struct worker_heartbeat_request *new_beat(struct span group, struct span 
 static void heartbeat_as_worker(const struct group *group, const struct member *member)
 {
     struct worker_heartbeat_request *request =
-        new_beat(group->name, arena_copy(&arena, member->member_id));
+        new_heartbeat(group->name, arena_copy(&arena, member->member_id));
     struct assigned_ranges revoking = consumer_revoking(member);
     request->version = (int64_t)member->consumer->worker->version;
     request->released = arena_alloc(
@@ -199,7 +199,7 @@ static void heartbeat_as_worker(const struct group *group, const struct member *
 
 static void join_as_worker(struct span group, struct span id)
 {
-    send_call(WORKER_REQUEST_WorkerHeartbeat, 0, new_beat(group, id));
+    send_call(WORKER_REQUEST_WorkerHeartbeat, 0, new_heartbeat(group, id));
 }
 
 /* The members join and send heartbeats until the group is stable. Then some time passes. */
@@ -216,14 +216,14 @@ static void add_settled(struct span name,
         snprintf(id, sizeof id, "00000000-0000-0000-0000-%012u", number++);
         join(name, arena_copy(&arena, span_from_cstr(id)));
     }
-    wait_for_answers();
+    wait_for_responses();
     const struct group *group = state_group(coordinator_state(harness.core), name)->committed;
     for (bool is_settled = false; !is_settled;) {
         is_settled = consumer_phase(group) == CONSUMER_RECONCILED;
         for (int32_t i = 0; i < count; i++) {
             send_heartbeat(group, group->members[i]);
         }
-        wait_for_answers();
+        wait_for_responses();
         harness_tick(&harness, harness.now_ms + count);
         harness_commit(&harness);
     }
@@ -268,7 +268,7 @@ static bool measure(const char *what,
                                                 .replication_factor = -1};
     harness_init(&harness, on_response);
     arena_init(&arena, SIZE_MAX);
-    ask(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});
+    send_request(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});
     int64_t before = 0;
     for (int32_t i = 0; i <= count / per_group; i++) {
         char name[32];
@@ -332,7 +332,7 @@ static void add_with_metadata(struct span group, int32_t count)
                                             .topics = &topic,
                                             .topics_count = 1};
     for (; partition.partition_index < count; partition.partition_index++) {
-        ask(API_OffsetCommit, 8, &request);
+        send_request(API_OffsetCommit, 8, &request);
     }
 }
 
@@ -350,7 +350,7 @@ static struct buf fill_state(void (*add)(struct span, int32_t), int32_t per_grou
     harness_init(&harness, on_response);
     harness.core->limits.state_bytes_max = limit;
     arena_init(&arena, SIZE_MAX);
-    ask(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});
+    send_request(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});
     for (uint64_t before = 0, i = 0; before < weight_of(harness.core); i++) {
         char name[32];
         snprintf(name, sizeof name, "group-%d", (int)i);

@@ -138,7 +138,7 @@ static void install_snapshot(struct yield *yield)
 
 /* Encodes the response after the state was reallocated, so the sanitizer finds dangling
  * pointers. */
-static const void *ask(int16_t key,
+static const void *send_request(int16_t key,
                        int16_t version,
                        const void *request,
                        void (*pause)(struct yield *yield))
@@ -165,7 +165,7 @@ static const void *ask(int16_t key,
 static const struct offset_fetch_response *fetch_all(void (*pause)(struct yield *yield))
 {
     struct offset_fetch_request request = {.group_id = classic, .topics_count = -1};
-    return ask(API_OffsetFetch, 5, &request, pause);
+    return send_request(API_OffsetFetch, 5, &request, pause);
 }
 
 static void check_offsets(void)
@@ -194,15 +194,15 @@ static void count_pause(struct yield *yield)
 static void check_acl_lookups(void)
 {
     enum { GROUPS = 100 };
-    struct offset_fetch_request_topic asked = {.name = topic};
+    struct offset_fetch_request_topic requested = {.name = topic};
     struct offset_fetch_request_group groups[GROUPS];
     for (int i = 0; i < GROUPS; i++) {
         groups[i] = (struct offset_fetch_request_group){
-            .group_id = classic, .topics = &asked, .topics_count = 1};
+            .group_id = classic, .topics = &requested, .topics_count = 1};
     }
     const struct access_policy *policy = harness.core->access.policy;
     harness.core->access.policy = &(struct access_policy){.is_on = true};
-    ask(API_OffsetFetch, 8,
+    send_request(API_OffsetFetch, 8,
         &(struct offset_fetch_request){.groups = groups, .groups_count = GROUPS}, count_pause);
     ensure(pauses >= GROUPS);
     harness.core->access.policy = policy;
@@ -211,18 +211,18 @@ static void check_acl_lookups(void)
 static void check_groups(void)
 {
     const struct list_groups_response *list =
-        ask(API_ListGroups, 5, &(struct list_groups_request){0}, move_state);
+        send_request(API_ListGroups, 5, &(struct list_groups_request){0}, move_state);
     ensure(list->groups_count == 2);
     struct consumer_group_describe_request of_consumer = {.group_ids = &consumer,
                                                           .group_ids_count = 1};
     const struct consumer_group_describe_response *shown =
-        ask(API_ConsumerGroupDescribe, 1, &of_consumer, move_state);
+        send_request(API_ConsumerGroupDescribe, 1, &of_consumer, move_state);
     ensure(span_equal(shown->groups->members[MEMBERS - 1].subscribed_topic_names[0], topic));
     struct describe_groups_request request = {.groups = &classic, .groups_count = 1};
     const struct describe_groups_response *described =
-        ask(API_DescribeGroups, 5, &request, move_state);
+        send_request(API_DescribeGroups, 5, &request, move_state);
     ensure(span_equal(described->groups->members[MEMBERS - 1].member_metadata, topic));
-    described = ask(API_DescribeGroups, 5, &request, remove_a_member);
+    described = send_request(API_DescribeGroups, 5, &request, remove_a_member);
     ensure(described->groups->members_count == MEMBERS - 1);
     ensure(span_equal(described->groups->members[0].member_id, SPAN_LITERAL("b")));
 }
@@ -316,11 +316,11 @@ static void check_churn(void)
     enum { LARGE = LIMIT_READ_AT_ONCE_BYTES / 1024 + 10, SMALL = LARGE * 2 / 3 };
     struct describe_groups_request request = {.groups = &churned, .groups_count = 1};
     add_churned("small", SMALL, true);
-    ask(API_DescribeGroups, 5, &request, churn);
+    send_request(API_DescribeGroups, 5, &request, churn);
     ensure(removed_at_pin < 0 && removed > 0 && removed < 20);
 
     add_churned("large", LARGE, true);
-    const struct describe_groups_response *described = ask(API_DescribeGroups, 5, &request, churn);
+    const struct describe_groups_response *described = send_request(API_DescribeGroups, 5, &request, churn);
     ensure(removed_at_pin > 0 && removed > removed_at_pin + 20);
     ensure(described->groups->members_count == LARGE - removed_at_pin);
     for (int32_t i = 0; i < described->groups->members_count; i++) {
@@ -331,7 +331,7 @@ static void check_churn(void)
     struct consumer_group_describe_request of_consumer = {.group_ids = &churned,
                                                           .group_ids_count = 1};
     const struct consumer_group_describe_response *shown =
-        ask(API_ConsumerGroupDescribe, 1, &of_consumer, churn);
+        send_request(API_ConsumerGroupDescribe, 1, &of_consumer, churn);
     ensure(removed_at_pin > 0 && removed > removed_at_pin + 20);
     ensure(shown->groups->members_count == LARGE - removed_at_pin);
     for (int32_t i = 0; i < shown->groups->members_count; i++) {

@@ -336,7 +336,7 @@ static enum options_result parse(struct options *options, struct arguments *argu
     return options_parse(options, arguments->argc, arguments->argv);
 }
 
-static void hush(void)
+static void silence_output(void)
 {
     cr_assert_not_null(freopen("/dev/null", "w", stderr));
 }
@@ -367,7 +367,7 @@ Test(options, whole)
     cr_assert_eq(options.session_ms, 10000);
 }
 
-Test(options, error, .init = hush)
+Test(options, error, .init = silence_output)
 {
     const char *const bootstraps[] = {"",         "a,",   ":1",   "a:",    "a:x",
                                       "a:123456", "[::1", "[]:1", "[::1]1"};
@@ -405,7 +405,7 @@ Test(options, error, .init = hush)
     cr_assert_eq(parse(&options, &arguments), OPTIONS_INVALID, "no command");
 }
 
-Test(options, topics_limit_at_n_and_n_plus_1, .init = hush)
+Test(options, topics_limit_at_n_and_n_plus_1, .init = silence_output)
 {
     for (size_t more = 0; more <= 1; more++) {
         struct options options;
@@ -418,7 +418,7 @@ Test(options, topics_limit_at_n_and_n_plus_1, .init = hush)
     }
 }
 
-Test(options, addresses_limit_at_n_and_n_plus_1, .init = hush)
+Test(options, addresses_limit_at_n_and_n_plus_1, .init = silence_output)
 {
     for (size_t more = 0; more <= 1; more++) {
         char list[2 * (NODES_MAX + 1)];
@@ -435,7 +435,7 @@ Test(options, addresses_limit_at_n_and_n_plus_1, .init = hush)
     }
 }
 
-Test(options, single_limit_at_n_and_n_plus_1, .init = hush)
+Test(options, single_limit_at_n_and_n_plus_1, .init = silence_output)
 {
     for (size_t more = 0; more <= 1; more++) {
         char name[OPTIONS_SINGLE_BYTES_MAX + 2] = "";

@@ -159,7 +159,7 @@ static void move_facts(struct yield *yield)
     buf_close(&snapshot);
 }
 
-const void *fixture_ask(struct fixture *f,
+const void *fixture_call(struct fixture *f,
                         enum api_key api_key,
                         int16_t version,
                         const void *request)

@@ -52,7 +52,7 @@ void fixture_end(struct fixture *f, const char *topic, int32_t partition, int64_
 struct uuid fixture_uuid(uint8_t mark);
 
 /* The response as a client decodes it; NULL: there is none. */
-const void *fixture_ask(struct fixture *f,
+const void *fixture_call(struct fixture *f,
                         enum api_key api_key,
                         int16_t version,
                         const void *request);

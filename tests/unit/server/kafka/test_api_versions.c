@@ -7,7 +7,7 @@
 
 static struct arena arena;
 
-static const struct api_versions_response *ask(int16_t version, const char *name, const char *soft)
+static const struct api_versions_response *send_request(int16_t version, const char *name, const char *soft)
 {
     struct api_versions_request request = {.client_software_name = span_from_cstr(name),
                                            .client_software_version = span_from_cstr(soft),
@@ -38,7 +38,7 @@ TestSuite(api_versions, .init = set_up, .fini = tear_down);
 
 Test(api_versions, lists_what_is_advertised)
 {
-    const struct api_versions_response *response = ask(0, "", "");
+    const struct api_versions_response *response = send_request(0, "", "");
     cr_assert_eq(response->error_code, 0);
     int32_t at = 0;
     for (const struct api *api = api_next(NULL); api != NULL; api = api_next(api)) {
@@ -59,14 +59,14 @@ Test(api_versions, software_name_and_version)
     static const char *const good[] = {"a", "librdkafka", "apache-kafka-java", "0", "a.b-c"};
     static const char *const bad[] = {"", " ", "a b", "-a", "a-", ".a", "a.", "a_b", "\xc3\xa4"};
     for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
-        cr_assert_eq(ask(3, good[i], "1.0")->error_code, 0, "%s", good[i]);
-        cr_assert_eq(ask(4, "a", good[i])->error_code, 0, "%s", good[i]);
+        cr_assert_eq(send_request(3, good[i], "1.0")->error_code, 0, "%s", good[i]);
+        cr_assert_eq(send_request(4, "a", good[i])->error_code, 0, "%s", good[i]);
     }
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        cr_assert_eq(ask(3, bad[i], "1.0")->error_code, KAFKA_INVALID_REQUEST, "%s", bad[i]);
-        cr_assert_eq(ask(3, "a", bad[i])->error_code, KAFKA_INVALID_REQUEST, "%s", bad[i]);
-        cr_assert_eq(ask(3, "a", bad[i])->api_keys_count, 0);
-        cr_assert_eq(ask(2, bad[i], bad[i])->error_code, 0);
+        cr_assert_eq(send_request(3, bad[i], "1.0")->error_code, KAFKA_INVALID_REQUEST, "%s", bad[i]);
+        cr_assert_eq(send_request(3, "a", bad[i])->error_code, KAFKA_INVALID_REQUEST, "%s", bad[i]);
+        cr_assert_eq(send_request(3, "a", bad[i])->api_keys_count, 0);
+        cr_assert_eq(send_request(2, bad[i], bad[i])->error_code, 0);
     }
 }
 

@@ -27,11 +27,11 @@ __typeof__(raftlog_stats) __wrap_raftlog_stats;
 __typeof__(clock_gettime) __wrap_clock_gettime;
 __typeof__(quota_meter_charge) __wrap_quota_meter_charge;
 
-void __wrap_coordinator_request(struct coordinator *asked, struct request *req, int64_t now_ms)
+void __wrap_coordinator_request(struct coordinator *target, struct request *req, int64_t now_ms)
 {
     static const struct offset_commit_response response;
     const struct offset_commit_request *request = req->body;
-    (void)asked, (void)now_ms;
+    (void)target, (void)now_ms;
     now_us += DECISION_US;
     if (req->api_key == API_OffsetCommit) {
         decided[strlen(decided)] = (char)('0' + request->topics[0].partitions[0].committed_offset);
@@ -208,7 +208,7 @@ Test(dispatch, a_commit_is_not_billed_for_requests_that_have_waited_for_the_lead
     cr_assert_eq(billed_us, QUOTA_METER_REQUEST_US);
 }
 
-static void decide_beat(struct exchange *exchange)
+static void decide_heartbeat(struct exchange *exchange)
 {
     driver_request(&server.driver, &exchange->req);
 }
@@ -223,12 +223,12 @@ Test(dispatch, an_http_request_is_not_billed_for_them_either)
                                 .principal = &nobody,
                                 .agent = "",
                                 .req.api_key = WORKER_REQUEST_WorkerHeartbeat};
-    rate_limit_serve(&exchange, decide_beat);
+    rate_limit_serve(&exchange, decide_heartbeat);
     cr_assert_eq(billed_us, QUOTA_METER_REQUEST_US + DECISION_US, "while no calls wait");
     struct coordinator *core = server.driver.coordinator;
     billed_us = 0;
     core->ready.undecided = 1;
-    rate_limit_serve(&exchange, decide_beat);
+    rate_limit_serve(&exchange, decide_heartbeat);
     core->ready.undecided = 0;
     cr_assert_eq(billed_us, QUOTA_METER_REQUEST_US);
 }

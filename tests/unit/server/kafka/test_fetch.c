@@ -51,7 +51,7 @@ static struct fetch_request fetch_of_two(void)
 
 static const struct fetch_response *fetch(int16_t version, struct fetch_request request)
 {
-    return fixture_ask(&f, API_Fetch, version, &request);
+    return fixture_call(&f, API_Fetch, version, &request);
 }
 
 Test(fetch, a_fetch_is_empty_exact_and_held)

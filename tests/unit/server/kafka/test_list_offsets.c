@@ -24,7 +24,7 @@ list(int16_t version, const char *topic, struct list_offsets_request_partition p
 {
     struct list_offsets_request_topic topics = {
         .name = span_from_cstr(topic), .partitions = &partition, .partitions_count = 1};
-    const struct list_offsets_response *response = fixture_ask(
+    const struct list_offsets_response *response = fixture_call(
         &f, API_ListOffsets, version,
         &(struct list_offsets_request){.replica_id = -1, .topics = &topics, .topics_count = 1});
     cr_assert_eq(response->topics_count, 1);
@@ -71,7 +71,7 @@ Test(list_offsets, its_range_has_every_commit_in_every_version)
 
 static void introduce(const char *library)
 {
-    fixture_ask(&f, API_ApiVersions, 3,
+    fixture_call(&f, API_ApiVersions, 3,
                 &(struct api_versions_request){.client_software_name = span_from_cstr(library),
                                                .client_software_version = SPAN_LITERAL("1")});
 }
@@ -115,11 +115,11 @@ Test(list_offsets, a_tool_that_asks_for_the_range_gets_no_bound)
 
 Test(list_offsets, no_record_has_a_time)
 {
-    const struct list_offsets_response_partition *answer = list_at(5, 1, 1700000000000);
-    cr_assert_eq(answer->error_code, KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT);
-    cr_assert_eq(answer->offset, -1);
-    cr_assert_eq(answer->timestamp, -1);
-    cr_assert_eq(answer->leader_epoch, -1);
+    const struct list_offsets_response_partition *response = list_at(5, 1, 1700000000000);
+    cr_assert_eq(response->error_code, KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT);
+    cr_assert_eq(response->offset, -1);
+    cr_assert_eq(response->timestamp, -1);
+    cr_assert_eq(response->leader_epoch, -1);
 }
 
 Test(list_offsets, special_times_need_their_version)
@@ -140,17 +140,17 @@ Test(list_offsets, special_times_need_their_version)
 
 Test(list_offsets, v0_lists_offsets)
 {
-    const struct list_offsets_response_partition *answer = list_at(0, 1, -1);
-    cr_assert_eq(answer->old_style_offsets_count, 1);
-    cr_assert_eq(answer->old_style_offsets[0], 40);
-    answer = list(0, "jobs",
+    const struct list_offsets_response_partition *response = list_at(0, 1, -1);
+    cr_assert_eq(response->old_style_offsets_count, 1);
+    cr_assert_eq(response->old_style_offsets[0], 40);
+    response = list(0, "jobs",
                   (struct list_offsets_request_partition){
                       .partition_index = 1, .timestamp = -1, .max_num_offsets = 9});
-    cr_assert_eq(answer->old_style_offsets_count, 2);
-    cr_assert_eq(answer->old_style_offsets[1], 0);
-    answer = list_at(0, 1, -2);
-    cr_assert_eq(answer->old_style_offsets_count, 1);
-    cr_assert_eq(answer->old_style_offsets[0], 0);
+    cr_assert_eq(response->old_style_offsets_count, 2);
+    cr_assert_eq(response->old_style_offsets[1], 0);
+    response = list_at(0, 1, -2);
+    cr_assert_eq(response->old_style_offsets_count, 1);
+    cr_assert_eq(response->old_style_offsets[0], 0);
     cr_assert_eq(list_at(0, 1, 5)->old_style_offsets_count, 0);
 }
 
@@ -167,14 +167,14 @@ Test(list_offsets, listing_checks_topic_partition_and_epoch)
 {
     cr_assert_eq(list_at(5, 3, -1)->error_code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     cr_assert_eq(list_at(5, -1, -1)->error_code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    struct list_offsets_request_partition asked = {.current_leader_epoch = -1, .timestamp = -1};
-    cr_assert_eq(list(5, "none", asked)->error_code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    asked.current_leader_epoch = 0;
-    cr_assert_eq(list(5, "jobs", asked)->error_code, 0);
-    asked.current_leader_epoch = 1;
-    cr_assert_eq(list(5, "jobs", asked)->error_code, KAFKA_UNKNOWN_LEADER_EPOCH);
-    asked.current_leader_epoch = -2;
-    cr_assert_eq(list(5, "jobs", asked)->error_code, KAFKA_FENCED_LEADER_EPOCH);
+    struct list_offsets_request_partition requested = {.current_leader_epoch = -1, .timestamp = -1};
+    cr_assert_eq(list(5, "none", requested)->error_code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    requested.current_leader_epoch = 0;
+    cr_assert_eq(list(5, "jobs", requested)->error_code, 0);
+    requested.current_leader_epoch = 1;
+    cr_assert_eq(list(5, "jobs", requested)->error_code, KAFKA_UNKNOWN_LEADER_EPOCH);
+    requested.current_leader_epoch = -2;
+    cr_assert_eq(list(5, "jobs", requested)->error_code, KAFKA_FENCED_LEADER_EPOCH);
 }
 
 Test(list_offsets, a_partition_listed_twice_is_invalid)
@@ -189,7 +189,7 @@ Test(list_offsets, a_partition_listed_twice_is_invalid)
         {.name = SPAN_LITERAL("jobs"), .partitions = partitions + 2, .partitions_count = 1},
     };
     const struct list_offsets_response *response =
-        fixture_ask(&f, API_ListOffsets, 5,
+        fixture_call(&f, API_ListOffsets, 5,
                     &(struct list_offsets_request){.topics = topics, .topics_count = 2});
     cr_assert_eq(response->topics[0].partitions[0].error_code, KAFKA_INVALID_REQUEST);
     cr_assert_eq(response->topics[0].partitions[1].error_code, 0);

@@ -39,7 +39,7 @@ static const struct produce_response *produce(int16_t version, int16_t acks, int
                                           .topic_id = fixture_uuid(7),
                                           .partition_data = data,
                                           .partition_data_count = partitions};
-    return fixture_ask(
+    return fixture_call(
         &f, API_Produce, version,
         &(struct produce_request){.acks = acks, .topic_data = &topic, .topic_data_count = 1});
 }
@@ -87,7 +87,7 @@ Test(rejections, the_text_of_produce_has_a_limit)
 
 static const struct init_producer_id_response *init_producer(int16_t version, struct span id)
 {
-    return fixture_ask(&f, API_InitProducerId, version,
+    return fixture_call(&f, API_InitProducerId, version,
                        &(struct init_producer_id_request){
                            .transactional_id = id, .producer_id = -1, .producer_epoch = -1});
 }
@@ -125,7 +125,7 @@ Test(rejections, offsets_in_a_transaction_are_rejected_each)
         .name = SPAN_LITERAL("jobs"), .partitions = partitions, .partitions_count = 2};
     for (int16_t version = 0; version <= 5; version++) {
         const struct txn_offset_commit_response *response =
-            fixture_ask(&f, API_TxnOffsetCommit, version,
+            fixture_call(&f, API_TxnOffsetCommit, version,
                         &(struct txn_offset_commit_request){.transactional_id = SPAN_LITERAL("tx"),
                                                             .group_id = SPAN_LITERAL("g"),
                                                             .topics = &topic,
@@ -146,7 +146,7 @@ enum { TOPIC = 2, BROKER = 4, LOGGER = 8, GROUP = 32 };
 static const struct describe_configs_response *
 describe(int16_t version, struct describe_configs_request_resource resource, bool all_about_it)
 {
-    return fixture_ask(&f, API_DescribeConfigs, version,
+    return fixture_call(&f, API_DescribeConfigs, version,
                        &(struct describe_configs_request){.resources = &resource,
                                                           .resources_count = 1,
                                                           .include_synonyms = all_about_it,
@@ -237,7 +237,7 @@ Test(rejections, a_resource_asked_for_twice_is_described_once)
             .resource_name = i == 1 ? SPAN_EMPTY : SPAN_LITERAL("jobs"),
             .configuration_keys_count = -1};
     }
-    const struct describe_configs_response *response = fixture_ask(
+    const struct describe_configs_response *response = fixture_call(
         &f, API_DescribeConfigs, 4,
         &(struct describe_configs_request){.resources = resources, .resources_count = 3});
     cr_assert_eq(response->results_count, 2);
@@ -254,7 +254,7 @@ Test(rejections, so_many_resources_are_described)
         resources[i].configuration_keys_count = -1;
     }
     const struct describe_configs_response *response =
-        fixture_ask(&f, API_DescribeConfigs, 4,
+        fixture_call(&f, API_DescribeConfigs, 4,
                     &(struct describe_configs_request){.resources = resources,
                                                        .resources_count = LOCAL_RESOURCES_MAX + 1});
     cr_assert_eq(response->results[LOCAL_RESOURCES_MAX - 1].error_code, 0);

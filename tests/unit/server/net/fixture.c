@@ -12,14 +12,14 @@
 
 struct fixture fixture;
 
-static void answer_large(struct conn_request *request)
+static void respond_large(struct conn_request *request)
 {
     static const uint8_t text[FIXTURE_LARGE_BYTES];
     struct metadata_response response = {.cluster_id = {.data = text, .len = fixture.large_bytes}};
     conn_response(request, &response);
 }
 
-void fixture_answer(size_t i)
+void fixture_respond(size_t i)
 {
     static const struct heartbeat_response heartbeat;
     static const struct consumer_group_heartbeat_response consumer_heartbeat;
@@ -48,7 +48,7 @@ void fixture_answer(size_t i)
             conn_response(request, &consumer_heartbeat);
             break;
         case API_Metadata:
-            answer_large(request);
+            respond_large(request);
             break;
         default:
             conn_respond_later(request, &fetch, fixture.hold_ms);
@@ -76,8 +76,8 @@ static void on_request(void *ctx, struct conn_request *request)
     if (header.api_key == fixture.rejected_key) {
         fixture.running[fixture.started - 1] = NULL;
         conn_response_reject(request);
-    } else if (fixture.answers_at_once || header.api_key == API_Fetch) {
-        fixture_answer(fixture.started - 1);
+    } else if (fixture.responds_at_once || header.api_key == API_Fetch) {
+        fixture_respond(fixture.started - 1);
     }
 }
 
@@ -153,7 +153,7 @@ void fixture_end(void)
     conns_close_all(&fixture.conns);
     for (size_t i = 0; i < fixture.started; i++) {
         if (fixture.running[i] != NULL) {
-            fixture_answer(i);
+            fixture_respond(i);
         }
     }
     fixture_iteration();
@@ -201,7 +201,7 @@ void fixture_send_commits(int fd, size_t count)
     buf_close(&bytes);
 }
 
-void fixture_ask(int fd, int32_t first, size_t count, const int16_t *keys)
+void fixture_call(int fd, int32_t first, size_t count, const int16_t *keys)
 {
     struct buf bytes = BUF_EMPTY;
     for (size_t i = 0; i < count; i++) {
@@ -212,13 +212,13 @@ void fixture_ask(int fd, int32_t first, size_t count, const int16_t *keys)
     fixture_iteration();
 }
 
-void fixture_ask_heartbeats(int fd, int32_t first, size_t count)
+void fixture_send_heartbeats(int fd, int32_t first, size_t count)
 {
     int16_t keys[FIXTURE_RUNNING_MAX];
     for (size_t i = 0; i < count; i++) {
         keys[i] = API_Heartbeat;
     }
-    fixture_ask(fd, first, count, keys);
+    fixture_call(fd, first, count, keys);
 }
 
 int32_t fixture_next_response(int fd)

@@ -34,7 +34,7 @@ struct fixture {
     struct conn_request *running[FIXTURE_RUNNING_MAX];
     size_t started;
     size_t gone;
-    bool answers_at_once;
+    bool responds_at_once;
     int32_t hold_ms;      /* of Fetch */
     int16_t rejected_key; /* -1: none */
     int64_t cpu_us;       /* CPU time that the loop's thread has used so far */
@@ -55,7 +55,7 @@ void fixture_end(void);
 void fixture_iteration(void);
 void fixture_run_for(int64_t ms);
 /* The [i]th request. */
-void fixture_answer(size_t i);
+void fixture_respond(size_t i);
 
 /* ---- Clients ---- */
 
@@ -66,8 +66,8 @@ void fixture_send_all(int fd, const struct buf *bytes);
 /* Sends OffsetCommits in one write, numbered from 0. Does not run a loop iteration. */
 void fixture_send_commits(int fd, size_t count);
 /* Sends requests with these keys in one piece, numbered from [first]. */
-void fixture_ask(int fd, int32_t first, size_t count, const int16_t *keys);
-void fixture_ask_heartbeats(int fd, int32_t first, size_t count);
+void fixture_call(int fd, int32_t first, size_t count, const int16_t *keys);
+void fixture_send_heartbeats(int fd, int32_t first, size_t count);
 /* Sends the first [sent] bytes of a frame that claims to have [claim] bytes, and runs an iteration.
  */
 void fixture_send_part(int fd, uint32_t claim, size_t sent);

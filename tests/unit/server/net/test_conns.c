@@ -13,10 +13,10 @@ Test(conns, one_request)
 {
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask_heartbeats(fd, 7, 1);
+    fixture_send_heartbeats(fd, 7, 1);
     cr_assert_eq(fixture.started, 1);
     cr_assert_eq(fixture_next_response(fd), -1);
-    fixture_answer(0);
+    fixture_respond(0);
     fixture_iteration();
     cr_assert_eq(fixture_next_response(fd), 7);
     close(fd);
@@ -33,21 +33,21 @@ Test(conns, commits_run_together_and_all_else_waits)
                                    API_OffsetCommit};
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 4, keys);
+    fixture_call(fd, 1, 4, keys);
     cr_assert_eq(fixture.started, 2);
-    fixture_answer(1);
+    fixture_respond(1);
     fixture_iteration();
     cr_assert_eq(fixture_next_response(fd), -1, "a response overtook an earlier one");
     cr_assert_eq(fixture.started, 2);
-    fixture_answer(0);
+    fixture_respond(0);
     fixture_iteration();
     cr_assert_eq(fixture_next_response(fd), 1);
     cr_assert_eq(fixture_next_response(fd), 2);
     cr_assert_eq(fixture.started, 3, "the heartbeat starts, the commit behind it does not");
-    fixture_answer(2);
+    fixture_respond(2);
     fixture_iteration();
     cr_assert_eq(fixture.started, 4);
-    fixture_answer(3);
+    fixture_respond(3);
     fixture_iteration();
     cr_assert_eq(fixture_next_response(fd), 3);
     cr_assert_eq(fixture_next_response(fd), 4);
@@ -56,7 +56,7 @@ Test(conns, commits_run_together_and_all_else_waits)
 }
 
 /* The first of many commits is answered last. A connection that ends sends all of them at once. */
-static void answer_backwards(bool ends)
+static void respond_in_reverse(bool ends)
 {
     enum { COMMITS = 600 };
     fixture.limits.pipeline_max = COMMITS;
@@ -68,7 +68,7 @@ static void answer_backwards(bool ends)
     }
     fixture_iteration();
     for (size_t i = COMMITS; i-- > 0;) {
-        fixture_answer(i);
+        fixture_respond(i);
     }
     cr_assert_eq(fixture_only_conn()->pending, COMMITS - 1);
     conns_end_iteration(&fixture.conns);
@@ -87,12 +87,12 @@ static void answer_backwards(bool ends)
 
 Test(conns, responses_that_have_waited_leave_in_portions)
 {
-    answer_backwards(false);
+    respond_in_reverse(false);
 }
 
 Test(conns, responses_that_have_waited_leave_before_the_end)
 {
-    answer_backwards(true);
+    respond_in_reverse(true);
 }
 
 Test(conns, held_response_leaves_in_time)
@@ -101,15 +101,15 @@ Test(conns, held_response_leaves_in_time)
     fixture_begin();
     fixture.hold_ms = 60;
     int fd = fixture_dial();
-    uint64_t asked_ms = uv_now(&fixture.loop);
-    fixture_ask(fd, 1, 1, fetch);
+    uint64_t requested_ms = uv_now(&fixture.loop);
+    fixture_call(fd, 1, 1, fetch);
     int32_t id = fixture_next_response(fd);
     for (int i = 0; i < 100 && id == -1; i++) {
         fixture_run_for(1);
         id = fixture_next_response(fd);
     }
     cr_assert_eq(id, 1);
-    cr_assert_geq(uv_now(&fixture.loop) - asked_ms, 60);
+    cr_assert_geq(uv_now(&fixture.loop) - requested_ms, 60);
     close(fd);
     fixture_end();
 }
@@ -120,17 +120,17 @@ Test(conns, held_response_leaves_when_a_request_waits)
     fixture_begin();
     fixture.hold_ms = 60000;
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 1, fetch);
+    fixture_call(fd, 1, 1, fetch);
     cr_assert_eq(fixture_next_response(fd), -1);
-    fixture_ask_heartbeats(fd, 2, 1);
+    fixture_send_heartbeats(fd, 2, 1);
     cr_assert_eq(fixture_next_response(fd), 1);
     cr_assert_eq(fixture_next_response(fd), -1);
-    fixture_answer(1);
+    fixture_respond(1);
     fixture_iteration();
     cr_assert_eq(fixture_next_response(fd), 2);
     /* Both in one piece. */
     static const int16_t both[] = {API_Fetch, API_Heartbeat};
-    fixture_ask(fd, 3, 2, both);
+    fixture_call(fd, 3, 2, both);
     cr_assert_eq(fixture_next_response(fd), 3);
     close(fd);
     fixture_end();
@@ -143,9 +143,9 @@ Test(conns, fetch_is_not_held_before_a_waiting_request)
     fixture_begin();
     fixture.hold_ms = 60000;
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 3, keys);
+    fixture_call(fd, 1, 3, keys);
     cr_assert_eq(fixture.started, 1);
-    fixture_answer(0);
+    fixture_respond(0);
     fixture_iteration();
     cr_assert_eq(fixture_next_response(fd), 1);
     cr_assert_eq(fixture_next_response(fd), 2);
@@ -160,11 +160,11 @@ Test(conns, held_responses_leave_when_the_node_stops)
     fixture_begin();
     fixture.hold_ms = 60000;
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 1, fetch);
+    fixture_call(fd, 1, 1, fetch);
     conns_stop_holding(&fixture.conns);
     fixture_iteration();
     cr_assert_eq(fixture_next_response(fd), 1);
-    fixture_ask(fd, 2, 1, fetch);
+    fixture_call(fd, 2, 1, fetch);
     cr_assert_eq(fixture_next_response(fd), 2);
     conns_finish(&fixture.conns);
     fixture_iteration();
@@ -180,9 +180,9 @@ Test(conns, rejection_comes_after_earlier_responses)
     fixture_begin();
     fixture.rejected_key = API_Heartbeat;
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 3, keys);
+    fixture_call(fd, 1, 3, keys);
     cr_assert_eq(fixture.started, 1);
-    fixture_answer(0);
+    fixture_respond(0);
     fixture_iteration();
     cr_assert_eq(fixture_next_response(fd), 1);
     cr_assert_eq(fixture_next_response(fd), -2);
@@ -198,9 +198,9 @@ Test(conns, no_commit_is_begun_behind_a_rejected_one)
     static const int16_t keys[] = {API_OffsetCommit, API_OffsetCommit};
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 1, keys);
+    fixture_call(fd, 1, 1, keys);
     fixture.rejected_key = API_OffsetCommit;
-    fixture_ask(fd, 2, 2, keys);
+    fixture_call(fd, 2, 2, keys);
     cr_assert_eq(fixture.started, 2);
     close(fd);
     fixture_end();
@@ -213,7 +213,7 @@ Test(conns, slow_reader)
     enum { ASKED = 400 };
     fixture.limits.unsent_bytes_max = 4 * FIXTURE_LARGE_BYTES;
     fixture_begin();
-    fixture.answers_at_once = true;
+    fixture.responds_at_once = true;
     int fd = fixture_dial();
     int few = 200000;
     uv_os_fd_t other_end;
@@ -254,10 +254,10 @@ Test(conns, memory_is_reused)
     int fd = fixture_dial();
     struct conn_request *first = NULL;
     struct outbuf *buffer = NULL;
-    fixture.answers_at_once = true;
+    fixture.responds_at_once = true;
     for (int32_t i = 1; i <= 10; i++) {
         fixture.started = 0;
-        fixture_ask_heartbeats(fd, i, 1);
+        fixture_send_heartbeats(fd, i, 1);
         cr_assert_eq(fixture_next_response(fd), i);
         if (i == 1) {
             first = fixture.conns.requests.first;

@@ -33,7 +33,7 @@ Test(conns_budget, budget_of_half_sent_frames)
     fixture.limits.queued_bytes_max = 300000;
     fixture.limits.idle_ms = 400; /* a sweep every 50 ms */
     fixture_begin();
-    fixture.answers_at_once = true;
+    fixture.responds_at_once = true;
     int large = fixture_dial();
     int larger = fixture_dial();
     int small = fixture_dial();
@@ -43,13 +43,13 @@ Test(conns_budget, budget_of_half_sent_frames)
     fixture_send_part(larger, 900000, 100000);
     cr_assert(memory_budget_is_over(&fixture.conns.budget));
     cr_assert_gt(fixture.conns.counters.limit_budget_paused, 0);
-    fixture_ask_heartbeats(small, 1, 1);
+    fixture_send_heartbeats(small, 1, 1);
     cr_assert_eq(fixture_next_response(small), 1);
     fixture_run_until_closed(larger); /* the largest holder */
     cr_assert_eq(fixture_next_response(large), -1);
     cr_assert_eq(fixture.conns.counters.limit_budget_closed, 1);
     cr_assert_not(memory_budget_is_over(&fixture.conns.budget));
-    fixture_ask_heartbeats(small, 2, 1);
+    fixture_send_heartbeats(small, 2, 1);
     cr_assert_eq(fixture_next_response(small), 2);
     close(large);
     close(larger);
@@ -114,8 +114,8 @@ Test(conns_budget, budget_holds_within_an_iteration)
     buf_close(&bytes);
     fixture_iteration();
     cr_assert_eq(fixture.started, 1);
-    fixture.answers_at_once = true;
-    fixture_answer(0);
+    fixture.responds_at_once = true;
+    fixture_respond(0);
     fixture_iteration();
     cr_assert_eq(fixture.conns.counters.limit_budget_closed, 1);
     cr_assert_lt(fixture.conns.budget.peak, MAX + MAX / 8 + MEMORY_BUDGET_ALLOWANCE_BYTES);
@@ -141,7 +141,7 @@ Test(conns_budget, budget_of_responses_of_one_turn)
     }
     cr_assert_eq(fixture.started, CLIENTS);
     for (size_t i = 0; i < CLIENTS; i++) {
-        fixture_answer(i);
+        fixture_respond(i);
         cr_assert_not(memory_budget_is_far_over(&fixture.conns.budget));
     }
     fixture_iteration();
@@ -164,7 +164,7 @@ Test(conns_budget, budget_wakes_those_that_waited)
 {
     fixture.limits.queued_bytes_max = 300000;
     fixture_begin();
-    fixture.answers_at_once = true;
+    fixture.responds_at_once = true;
     int holder = fixture_dial();
     int waiter = fixture_dial();
     fixture_send_part(holder, 900000, 200000);
@@ -192,13 +192,13 @@ Test(conns_budget, budget_is_given_back)
     int fd = fixture_dial();
     fixture_send_part(fd, 100000, 50000);
     cr_assert_gt(fixture.conns.budget.used, 50000);
-    fixture_ask_heartbeats(fixture_dial(), 1, 1);
+    fixture_send_heartbeats(fixture_dial(), 1, 1);
     close(fd);
     fixture_iteration();
     cr_assert_lt(fixture.conns.budget.used, 5000);
     conns_close_all(&fixture.conns);
     cr_assert_gt(fixture.conns.budget.used, 0, "a running request stays on the budget");
-    fixture_answer(0);
+    fixture_respond(0);
     cr_assert_eq(fixture.conns.budget.used, 0);
     fixture_end();
 }
@@ -230,11 +230,11 @@ Test(conns_budget, a_response_counts_until_its_last_byte_is_sent)
     fixture.limits.queued_bytes_max = 2 * BYTES;
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask_heartbeats(fd, 1, 1);
+    fixture_send_heartbeats(fd, 1, 1);
     struct buf *encoded = &fixture.running[0]->encoded;
     memset(buf_reserve(encoded, BYTES), 0, BYTES);
     encoded->len = BYTES;
-    fixture_answer(0);
+    fixture_respond(0);
     fixture_iteration();
     cr_assert_lt(fixture_only_conn()->unsent, BYTES);
     cr_assert_eq(fixture.conns.budget.used, BYTES);
@@ -249,8 +249,8 @@ Test(conns_budget, requests_go_on_when_there_is_room_again)
     static const int16_t keys[] = {API_Heartbeat, API_OffsetCommit, API_OffsetCommit};
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 3, keys);
-    fixture_answer(0);
+    fixture_call(fd, 1, 3, keys);
+    fixture_respond(0);
     struct conn *conn = fixture_only_conn();
     conn_queue_remove_ready(conn);
     fixture.conns.budget.max = 1;

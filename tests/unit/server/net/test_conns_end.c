@@ -8,7 +8,7 @@
 
 TestSuite(conns_end, .init = fixture_set_up);
 
-static const int16_t last_words[] = {API_OffsetCommit, API_Heartbeat, API_LeaveGroup};
+static const int16_t final_requests[] = {API_OffsetCommit, API_Heartbeat, API_LeaveGroup};
 
 static void shut(int fd)
 {
@@ -24,10 +24,10 @@ static void reset(int fd)
     fixture_iteration();
 }
 
-static void answer_next(size_t i)
+static void respond_to_next(size_t i)
 {
     cr_assert_eq(fixture.started, i + 1);
-    fixture_answer(i);
+    fixture_respond(i);
     fixture_iteration();
 }
 
@@ -35,11 +35,11 @@ Test(conns_end, a_half_closed_connection_gets_its_responses)
 {
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 3, last_words);
+    fixture_call(fd, 1, 3, final_requests);
     shut(fd);
     for (int32_t i = 0; i < 3; i++) {
         cr_assert_eq(fixture.conns.count, 1);
-        answer_next((size_t)i);
+        respond_to_next((size_t)i);
         cr_assert_eq(fixture_next_response(fd), i + 1);
     }
     cr_assert_eq(fixture_next_response(fd), -2);
@@ -54,11 +54,11 @@ Test(conns_end, requests_still_run_after_the_client_has_closed)
 {
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 3, last_words);
+    fixture_call(fd, 1, 3, final_requests);
     close(fd);
     fixture_iteration();
     for (size_t i = 0; i < 3; i++) {
-        answer_next(i);
+        respond_to_next(i);
     }
     cr_assert_eq(fixture.conns.count, 0);
     cr_assert_eq(fixture.conns.budget.used, 0);
@@ -69,10 +69,10 @@ Test(conns_end, a_half_closed_connection_is_served_beyond_the_pipeline_limit)
 {
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask_heartbeats(fd, 1, 2 * fixture.limits.pipeline_max + 1);
+    fixture_send_heartbeats(fd, 1, 2 * fixture.limits.pipeline_max + 1);
     shut(fd);
-    fixture.answers_at_once = true;
-    fixture_answer(0);
+    fixture.responds_at_once = true;
+    fixture_respond(0);
     fixture_iteration();
     for (int32_t i = 1; i <= 2 * (int32_t)fixture.limits.pipeline_max + 1; i++) {
         cr_assert_eq(fixture_next_response(fd), i);
@@ -89,12 +89,12 @@ Test(conns_end, a_join_dies_with_its_client)
     static const int16_t keys[] = {API_JoinGroup, API_LeaveGroup, API_JoinGroup};
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 3, keys);
+    fixture_call(fd, 1, 3, keys);
     cr_assert_eq(fixture.started, 1);
     shut(fd);
     cr_assert_eq(fixture.gone, 1);
     cr_assert_eq(fixture.started, 2);
-    fixture_answer(1);
+    fixture_respond(1);
     fixture_iteration();
     cr_assert_eq(fixture_next_response(fd), 2);
     cr_assert_eq(fixture_next_response(fd), -2);
@@ -110,7 +110,7 @@ Test(conns_end, a_leave_behind_many_dead_joins_is_carried_out)
     static const int16_t keys[] = {API_JoinGroup, API_JoinGroup, API_JoinGroup, API_LeaveGroup};
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 4, keys);
+    fixture_call(fd, 1, 4, keys);
     shut(fd);
     cr_assert_eq(fixture.gone, 3);
     cr_assert_eq(fixture.started, 4);
@@ -124,14 +124,14 @@ Test(conns_end, a_half_closed_connection_gets_fetch_responses_at_once)
     fixture_begin();
     fixture.hold_ms = 60000;
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 1, keys);
+    fixture_call(fd, 1, 1, keys);
     shut(fd);
     cr_assert_eq(fixture_next_response(fd), 1);
     cr_assert_eq(fixture_next_response(fd), -2);
     int later = fixture_dial();
-    fixture_ask(later, 1, 3, keys);
+    fixture_call(later, 1, 3, keys);
     shut(later);
-    fixture_answer(2);
+    fixture_respond(2);
     fixture_iteration();
     cr_assert_eq(fixture_next_response(later), 1);
     cr_assert_eq(fixture_next_response(later), 2);
@@ -146,10 +146,10 @@ Test(conns_end, half_a_request_is_dropped)
 {
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask_heartbeats(fd, 1, 1);
+    fixture_send_heartbeats(fd, 1, 1);
     cr_assert_eq(send(fd, "\0\0", 2, 0), 2);
     shut(fd);
-    fixture_answer(0);
+    fixture_respond(0);
     fixture_iteration();
     cr_assert_eq(fixture_next_response(fd), 1);
     cr_assert_eq(fixture_next_response(fd), -2);
@@ -163,14 +163,14 @@ Test(conns_end, a_reset_drops_the_requests_that_have_not_begun)
     static const int16_t keys[] = {API_OffsetCommit, API_OffsetCommit, API_Heartbeat};
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 3, keys);
+    fixture_call(fd, 1, 3, keys);
     cr_assert_eq(fixture.started, 2);
-    fixture_answer(1);
+    fixture_respond(1);
     reset(fd);
     cr_assert_eq(fixture.conns.count, 0);
     cr_assert_eq(fixture.gone, 1);
     cr_assert_eq(fixture.conns.requests.in_use, 1);
-    fixture_answer(0);
+    fixture_respond(0);
     cr_assert_eq(fixture.conns.requests.in_use, 0);
     cr_assert_eq(fixture.started, 2);
     fixture_end();
@@ -182,7 +182,7 @@ Test(conns_end, a_sync_dies_with_its_client)
     static const int16_t keys[] = {API_SyncGroup};
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 1, keys);
+    fixture_call(fd, 1, 1, keys);
     shut(fd);
     cr_assert_eq(fixture.gone, 1);
     cr_assert_eq(fixture_next_response(fd), -2);
@@ -191,7 +191,7 @@ Test(conns_end, a_sync_dies_with_its_client)
 }
 
 /* Returns a connection that has sent a ConsumerGroupHeartbeat, and then closed its half. */
-static int beat_and_shut(struct consumer_group_heartbeat_request *heartbeat)
+static int heartbeat_and_shutdown(struct consumer_group_heartbeat_request *heartbeat)
 {
     static const uint8_t frame[] = {0, 0, 0, 11, 0, API_ConsumerGroupHeartbeat, [12] = 255, 255, 0};
     int fd = fixture_dial();
@@ -208,9 +208,9 @@ Test(conns_end, a_join_of_the_new_protocol_dies_with_its_client)
     static struct consumer_group_heartbeat_request leave = {.member_epoch = -1};
     static struct consumer_group_heartbeat_request join = {.member_epoch = 0};
     fixture_begin();
-    int leaver = beat_and_shut(&leave);
+    int leaver = heartbeat_and_shutdown(&leave);
     cr_assert_eq(fixture.gone, 0);
-    int joiner = beat_and_shut(&join);
+    int joiner = heartbeat_and_shutdown(&join);
     cr_assert_eq(fixture.gone, 1);
     close(leaver);
     close(joiner);

@@ -18,9 +18,9 @@ Test(conns_hold, no_commit_overtakes_one_that_is_being_decoded)
 {
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 1, commit);
+    fixture_call(fd, 1, 1, commit);
     conn_pipeline_hold(fixture_only_conn(), true);
-    fixture_ask(fd, 2, 1, commit);
+    fixture_call(fd, 2, 1, commit);
     cr_assert_eq(fixture.started, 1);
     conn_pipeline_hold(fixture_only_conn(), false);
     fixture_iteration();
@@ -33,10 +33,10 @@ Test(conns_hold, no_commit_that_has_waited_is_begun_behind_a_rejected_one)
 {
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 1, commit);
+    fixture_call(fd, 1, 1, commit);
     conn_pipeline_hold(fixture_only_conn(), true);
-    fixture_ask(fd, 2, 1, commit);
-    fixture_ask(fd, 3, 1, commit);
+    fixture_call(fd, 2, 1, commit);
+    fixture_call(fd, 3, 1, commit);
     fixture.rejected_key = API_OffsetCommit;
     conn_pipeline_hold(fixture_only_conn(), false);
     fixture_iteration();
@@ -50,7 +50,7 @@ Test(conns_hold, a_join_is_not_abandoned_while_it_is_being_decoded)
     static const int16_t join[] = {API_JoinGroup};
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask(fd, 1, 1, join);
+    fixture_call(fd, 1, 1, join);
     conn_pipeline_hold(fixture_only_conn(), true);
     cr_assert_eq(shutdown(fd, SHUT_WR), 0);
     fixture_iteration();
@@ -67,7 +67,7 @@ Test(conns_hold, a_throttled_client_is_served_when_its_time_is_over)
     fixture_begin();
     int fd = fixture_dial();
     conn_pipeline_mute(fixture_only_conn(), 3600 * 1000);
-    fixture_ask(fd, 1, 1, commit);
+    fixture_call(fd, 1, 1, commit);
     cr_assert_eq(fixture.started, 0);
     conn_pipeline_mute(fixture_only_conn(), 1);
     for (int i = 0; i < 1000 && fixture.started == 0; i++) {
@@ -88,7 +88,7 @@ static int commit_at(const struct config_listener *listener)
     conn->principal = principal_new(SPAN_LITERAL("user"), conn->address.bytes);
     conn->has_logged_in = true;
     conn_user_attach(conn);
-    fixture_ask(fd, 1, 1, commit);
+    fixture_call(fd, 1, 1, commit);
     return fd;
 }
 

@@ -13,17 +13,17 @@ Test(conns_limits, pipeline_limit)
 {
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask_heartbeats(fd, 1, fixture.limits.pipeline_max - 1);
+    fixture_send_heartbeats(fd, 1, fixture.limits.pipeline_max - 1);
     cr_assert(fixture_only_conn()->is_reading);
     cr_assert_eq(fixture.conns.counters.limit_pipeline, 0);
-    fixture_ask_heartbeats(fd, (int32_t)fixture.limits.pipeline_max, 1);
+    fixture_send_heartbeats(fd, (int32_t)fixture.limits.pipeline_max, 1);
     cr_assert_eq(fixture_only_conn()->pending, fixture.limits.pipeline_max);
     cr_assert_not(fixture_only_conn()->is_reading);
     cr_assert_eq(fixture.conns.counters.limit_pipeline, 1);
-    fixture_ask_heartbeats(fd, (int32_t)fixture.limits.pipeline_max + 1, 3);
+    fixture_send_heartbeats(fd, (int32_t)fixture.limits.pipeline_max + 1, 3);
     cr_assert_eq(fixture_only_conn()->pending, fixture.limits.pipeline_max);
-    fixture.answers_at_once = true;
-    fixture_answer(0);
+    fixture.responds_at_once = true;
+    fixture_respond(0);
     fixture_iteration();
     for (int32_t i = 1; i <= (int32_t)fixture.limits.pipeline_max + 3; i++) {
         cr_assert_eq(fixture_next_response(fd), i);
@@ -39,11 +39,11 @@ Test(conns_limits, pipeline_in_one_piece)
 {
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask_heartbeats(fd, 1, 20);
+    fixture_send_heartbeats(fd, 1, 20);
     cr_assert_eq(fixture_only_conn()->pending, fixture.limits.pipeline_max);
     cr_assert_eq(fixture.started, 1);
-    fixture.answers_at_once = true;
-    fixture_answer(0);
+    fixture.responds_at_once = true;
+    fixture_respond(0);
     fixture_iteration();
     for (int32_t i = 1; i <= 20; i++) {
         cr_assert_eq(fixture_next_response(fd), i);
@@ -58,7 +58,7 @@ Test(conns_limits, unsent_limit)
 {
     fixture.limits.unsent_bytes_max = 4 * FIXTURE_RESPONSE_BYTES;
     fixture_begin();
-    fixture.answers_at_once = true;
+    fixture.responds_at_once = true;
     int fd = fixture_dial();
     struct buf bytes = BUF_EMPTY;
     for (int32_t i = 1; i <= 6; i++) {
@@ -85,10 +85,10 @@ Test(conns_limits, unsent_limit_holds_requests_that_were_read)
     fixture.limits.unsent_bytes_max = 4 * (FIXTURE_RESPONSE_BYTES + 4); /* v1 has a throttle time */
     fixture_begin();
     int fd = fixture_dial();
-    fixture_ask_heartbeats(fd, 1, 6);
+    fixture_send_heartbeats(fd, 1, 6);
     cr_assert_eq(fixture.conns.requests.in_use, 6, "five wait behind the first");
-    fixture.answers_at_once = true;
-    fixture_answer(0);
+    fixture.responds_at_once = true;
+    fixture_respond(0);
     conn_pipeline_run(fixture_only_conn());
     cr_assert_eq(fixture.started, 4, "before anything leaves");
     fixture_iteration();
@@ -195,13 +195,13 @@ Test(conns_limits, idle_limit)
     int half = fixture_dial();
     int busy = fixture_dial();
     fixture_send_part(half, 1000, 10);
-    fixture_ask_heartbeats(busy, 1, 1);
+    fixture_send_heartbeats(busy, 1, 1);
     fixture_run_until_closed(idle);
     cr_assert_geq(uv_now(&fixture.loop) - began_ms, 1500);
     fixture_run_until_closed(half);
     cr_assert_eq(fixture_next_response(busy), -1, "a request is in progress");
     cr_assert_eq(fixture.conns.counters.limit_idle, 2);
-    fixture_answer(0);
+    fixture_respond(0);
     fixture_run_for(20);
     cr_assert_eq(fixture_next_response(busy), 1);
     fixture_run_until_closed(busy);

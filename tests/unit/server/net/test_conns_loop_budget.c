@@ -14,11 +14,11 @@ TestSuite(conns_loop_budget, .init = fixture_set_up);
 
 enum { PIPELINED = 8, BUSY = LOOP_BUDGET_REQUESTS / PIPELINED, WRITTEN = LOOP_BUDGET_WRITES };
 
-static void answer_all(void)
+static void respond_to_all(void)
 {
     for (size_t i = 0; i < fixture.started; i++) {
         if (fixture.running[i] != NULL) {
-            fixture_answer(i);
+            fixture_respond(i);
         }
     }
 }
@@ -69,7 +69,7 @@ Test(conns_loop_budget, a_full_iteration_leaves_further_sockets_to_the_next)
     conns_begin_iteration(&fixture.conns);
     uv_run(&fixture.loop, UV_RUN_ONCE);
     cr_assert_eq(fixture.started, LOOP_BUDGET_REQUESTS + 1);
-    answer_all();
+    respond_to_all();
     fixture_iteration();
     cr_assert_eq(fixture_next_response(fds[BUSY]), 0);
     close_busy(fds);
@@ -91,7 +91,7 @@ Test(conns_loop_budget, the_next_iteration_reads_a_skipped_socket_first)
     conns_begin_iteration(&fixture.conns);
     uv_run(&fixture.loop, UV_RUN_ONCE);
     cr_assert_eq(fixture.started, 2 * LOOP_BUDGET_REQUESTS);
-    answer_all();
+    respond_to_all();
     conns_end_iteration(&fixture.conns);
     cr_assert_eq(fixture_next_response(fds[BUSY]), 0);
     close_busy(fds);
@@ -103,7 +103,7 @@ static void begin_beyond(int *fds)
 {
     begin_busy(fds);
     uv_run(&fixture.loop, UV_RUN_NOWAIT);
-    answer_all();
+    respond_to_all();
     fixture_iteration();
     fixture_send_commits(fds[BUSY], PIPELINED / 2);
     for (int i = 0; i < BUSY; i++) {
@@ -122,7 +122,7 @@ Test(conns_loop_budget, what_was_read_waits_for_the_next_turn)
     conns_begin_iteration(&fixture.conns);
     cr_assert_eq(uv_backend_timeout(&fixture.loop), 0, "whose end comes at once");
     cr_assert_eq(fixture.started, 2 * LOOP_BUDGET_REQUESTS + PIPELINED / 2);
-    answer_all();
+    respond_to_all();
     fixture_iteration();
     for (int i = 0; i < BUSY; i++) {
         int32_t last = -1;
@@ -176,7 +176,7 @@ Test(conns_loop_budget, an_iteration_without_time_goes_on_nevertheless)
     fixture.cpu_us += 10 * LOOP_BUDGET_US;
     uv_run(&fixture.loop, UV_RUN_NOWAIT);
     cr_assert_eq(fixture.started, LOOP_BUDGET_MIN_UNITS);
-    answer_all();
+    respond_to_all();
     conns_end_iteration(&fixture.conns);
     cr_assert_eq(fixture.conns.loop_budget.done[LOOP_WORK_WRITE],
                  LOOP_BUDGET_MIN_UNITS / PIPELINED);
@@ -217,7 +217,7 @@ Test(conns_loop_budget, an_iteration_answers_one_costly_request)
     enum { CLIENTS = 16 };
     int fds[CLIENTS];
     fixture_begin();
-    fixture.answers_at_once = true;
+    fixture.responds_at_once = true;
     fixture.request_us = LOOP_BUDGET_US;
     for (int i = 0; i < CLIENTS; i++) {
         fds[i] = fixture_dial();
@@ -346,7 +346,7 @@ Test(conns_loop_budget, an_iteration_writes_to_so_many)
     cr_assert_eq(fixture.started, WRITTEN + 1);
     struct conn_request *last = fixture.running[WRITTEN];
     fixture.running[WRITTEN] = NULL;
-    answer_all();
+    respond_to_all();
     conns_end_iteration(&fixture.conns);
     conns_begin_iteration(&fixture.conns);
     cr_assert(TAILQ_EMPTY(&fixture.conns.dirty));
@@ -355,7 +355,7 @@ Test(conns_loop_budget, an_iteration_writes_to_so_many)
     }
     fixture.running[WRITTEN] = last;
     fixture_iteration();
-    answer_all();
+    respond_to_all();
     conns_end_iteration(&fixture.conns);
     conns_begin_iteration(&fixture.conns);
     cr_assert_eq(uv_backend_timeout(&fixture.loop), 0, "the next iteration comes at once");

@@ -162,11 +162,11 @@ static void receive_some(struct client *client, int32_t most)
     }
 }
 
-static void answer_some(uint32_t one_in)
+static void respond_to_some(uint32_t one_in)
 {
     for (size_t i = 0; i < fixture.started; i++) {
         if (fixture.running[i] != NULL && pick(one_in) == 0) {
-            fixture_answer(i);
+            fixture_respond(i);
             quiet_turns = 0;
         }
     }
@@ -175,7 +175,7 @@ static void answer_some(uint32_t one_in)
 static void step(void)
 {
     struct client *client = &clients[pick(CLIENTS)];
-    fixture.answers_at_once = pick(3) == 0;
+    fixture.responds_at_once = pick(3) == 0;
     fixture.cpu_us += pick(3) == 0 ? pick(5000) : 0;
     if (client->fd >= 0) {
         send_some(client, pick(4) == 0 ? 14 * 20 : pick(40));
@@ -187,7 +187,7 @@ static void step(void)
         leave(client);
     }
     if (pick(4) == 0) {
-        answer_some(1 + pick(4));
+        respond_to_some(1 + pick(4));
     }
     if (pick(2) == 0) {
         uv_run(&fixture.loop, UV_RUN_NOWAIT);
@@ -204,7 +204,7 @@ static void settle(void)
                 receive_some(&clients[i], INT32_MAX);
             }
         }
-        answer_some(1);
+        respond_to_some(1);
         uv_run(&fixture.loop, UV_RUN_NOWAIT);
     }
 }

@@ -16,11 +16,11 @@ static const struct {
 static struct loop_budget budget;
 static int64_t now_us;
 static int64_t waited_us;
-static int asked;
+static int requested;
 
 static int64_t cpu_us(void)
 {
-    asked++;
+    requested++;
     return now_us;
 }
 
@@ -68,13 +68,13 @@ Test(loop_budget, all_kinds_of_work_share_one_time_limit)
 Test(loop_budget, asks_for_the_processor_time_only_if_it_may_be_up)
 {
     loop_budget_init(&budget, clocks);
-    asked = 0;
+    requested = 0;
     waited_us += LOOP_BUDGET_US - 1;
     work_off(LOOP_WORK_REQUEST, LOOP_BUDGET_REQUESTS / 2);
-    cr_assert_eq(asked, 0);
+    cr_assert_eq(requested, 0);
     waited_us++;
     work_off(LOOP_WORK_REQUEST, LOOP_BUDGET_REQUESTS / 2);
-    cr_assert_eq(asked, 1);
+    cr_assert_eq(requested, 1);
 }
 
 Test(loop_budget, the_least_work_is_measured_in_time_too)

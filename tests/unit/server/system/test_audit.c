@@ -8,7 +8,7 @@
 static struct audit_dedup dedup;
 static uint64_t repeats, omitted, omitted_of_nobody;
 
-static void tell(const struct audit_event *event, uint64_t count)
+static void on_event(const struct audit_event *event, uint64_t count)
 {
     if (!span_equal(event->action, SPAN_LITERAL("events_omitted"))) {
         repeats += count;
@@ -19,7 +19,7 @@ static void tell(const struct audit_event *event, uint64_t count)
 
 static void end_until(int64_t now_ms)
 {
-    while (audit_dedup_expire_one(&dedup, now_ms, tell)) {
+    while (audit_dedup_expire_one(&dedup, now_ms, on_event)) {
     }
 }
 

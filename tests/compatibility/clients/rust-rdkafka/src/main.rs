@@ -104,15 +104,15 @@ struct Member {
 impl Member {
     fn commit(&self, words: &[&str], result: &mut Map<String, Value>) -> KafkaResult<()> {
         let mut offsets = TopicPartitionList::new();
-        let mut asked = Map::new();
+        let mut requested = Map::new();
         for word in words {
             let (at, offset) = word.split_once('=').expect("topic:partition=offset");
             let offset: i64 = offset.parse().expect("an offset");
-            asked.insert(at.to_string(), json!(offset));
+            requested.insert(at.to_string(), json!(offset));
             let (topic, partition) = place(at);
             offsets.add_partition_offset(topic, partition, Offset::Offset(offset))?;
         }
-        result.insert("offsets".to_string(), Value::Object(asked));
+        result.insert("offsets".to_string(), Value::Object(requested));
         self.consumer.commit(&offsets, CommitMode::Sync)
     }
 
@@ -139,7 +139,7 @@ impl Member {
         Ok(())
     }
 
-    fn obey(&self, line: &str) {
+    fn execute(&self, line: &str) {
         let words: Vec<&str> = line.split_whitespace().collect();
         let id: u64 = words[1].parse().expect("an id");
         let mut result = Map::from_iter([("id".to_string(), json!(id))]);
@@ -221,7 +221,7 @@ fn main() {
                 emit("left", json!({}));
                 exit(0);
             }
-            member.obey(&line);
+            member.execute(&line);
         }
     }
 }

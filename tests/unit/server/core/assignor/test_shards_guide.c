@@ -16,7 +16,7 @@ static void expect(struct instance *instance, int32_t a, int32_t b, int32_t c, i
     instance_keep(instance);
 }
 
-Test(story, ten_shards)
+Test(guide, ten_shards)
 {
     struct instance instance;
     instance_init(&instance, MEMBERS, 1, (int32_t[]){SHARDS + CHILDREN});
@@ -47,7 +47,7 @@ Test(story, ten_shards)
 }
 
 /* Until the parent is consumed it stays with A, and nobody gets its children. */
-Test(story, children_wait_for_their_parent)
+Test(guide, children_wait_for_their_parent)
 {
     struct instance instance;
     instance_init(&instance, MEMBERS, 1, (int32_t[]){SHARDS + CHILDREN});

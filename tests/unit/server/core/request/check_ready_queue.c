@@ -33,7 +33,7 @@ static void on_response(struct request *req, const void *response)
     *(error == KAFKA_NONE ? &served : &rejected) += 1;
 }
 
-static void ask(int16_t api_key, const void *request, size_t size)
+static void send_request(int16_t api_key, const void *request, size_t size)
 {
     static uint64_t number;
     last = arena_alloc(&arena, sizeof *last);
@@ -101,7 +101,7 @@ static void join(int32_t group)
                                          .protocol_type = SPAN_LITERAL("consumer"),
                                          .protocols = &protocol,
                                          .protocols_count = 1};
-    ask(API_JoinGroup, &request, sizeof request);
+    send_request(API_JoinGroup, &request, sizeof request);
 }
 
 static void in_one_group(void)
@@ -133,7 +133,7 @@ static void for_the_barrier(void)
     in_proposals();
 }
 
-static void for_news(void)
+static void for_updates(void)
 {
     static struct span topic;
     static int64_t versions[CALLS];
@@ -151,7 +151,7 @@ static void for_news(void)
         request.member_id = name_of(i % CALLS);
         request.version = i < CALLS ? 0 : versions[i % CALLS];
         request.wait_ms = waits ? 2000 : 0;
-        ask(WORKER_REQUEST_WorkerHeartbeat, &request, sizeof request);
+        send_request(WORKER_REQUEST_WorkerHeartbeat, &request, sizeof request);
         for (harness_commit(&harness); !waits && served <= i; harness_commit(&harness)) {
             harness_tick(&harness, harness.now_ms + 1);
         }
@@ -290,7 +290,7 @@ static void check_new_term(void)
 
 int main(void)
 {
-    void (*const places[])(void) = {in_one_group, in_many_groups, for_the_barrier, for_news};
+    void (*const places[])(void) = {in_one_group, in_many_groups, for_the_barrier, for_updates};
     arena_init(&arena, SIZE_MAX);
     for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
         check_redirect(places[i], coordinator_deposed);

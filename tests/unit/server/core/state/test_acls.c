@@ -43,18 +43,18 @@ static void compare_with_a_loop(const struct acls *acls, const struct acl_query 
                          question->name,
                          SPAN_NULL,
                          SPAN_NULL};
-    bool is_covered = false, says[ACL_ALLOW + 1] = {0};
+    bool is_covered = false, matches[ACL_ALLOW + 1] = {0};
     for (int32_t i = 0; i < acls->count; i++) {
         const struct acl *acl = &acls_row(acls, i)->acl;
         is_covered |= acl_matches(&filter, acl);
-        says[acl->permission] |=
+        matches[acl->permission] |=
             acl_matches(&filter, acl) && is_for(acl, question) && acl->operation != ACL_WRITE;
     }
-    struct acl_permissions rights = acls_permissions(acls, question);
-    cr_assert_eq(rights.is_covered, is_covered);
-    cr_assert_eq(rights.allowed >> ACL_READ & 1, says[ACL_ALLOW]);
-    cr_assert_eq(rights.denied >> ACL_READ & 1, says[ACL_DENY]);
-    cr_assert_eq(acls_find_deny(acls, question, ACL_READ) != NULL, says[ACL_DENY]);
+    struct acl_permissions permissions = acls_permissions(acls, question);
+    cr_assert_eq(permissions.is_covered, is_covered);
+    cr_assert_eq(permissions.allowed >> ACL_READ & 1, matches[ACL_ALLOW]);
+    cr_assert_eq(permissions.denied >> ACL_READ & 1, matches[ACL_DENY]);
+    cr_assert_eq(acls_find_deny(acls, question, ACL_READ) != NULL, matches[ACL_DENY]);
 }
 
 Test(acls, searches_find_what_a_loop_finds)

@@ -56,7 +56,7 @@ static struct metadata_response_topic topic_at(const char *at)
         .name = span_of(at, 1), .topic_id = {{0xee, (uint8_t)at[1]}}, .partitions_count = 1};
 }
 
-static void refresh_at_answer(void)
+static void refresh_at_response(void)
 {
     topic_diff_close(&diff);
     topic_diff_compute(&diff, t.state, &response, &check, NULL);
@@ -72,15 +72,15 @@ static void refresh(const char *view)
     for (size_t i = 0; i < strlen(view); i += 3) {
         response.topics[response.topics_count++] = topic_at(view + i);
     }
-    refresh_at_answer();
+    refresh_at_response();
 }
 
-static struct metadata_response_topic word_on(const struct metadata_request_topic *asked,
+static struct metadata_response_topic topic_response(const struct metadata_request_topic *requested,
                                               const char *view)
 {
     struct metadata_response_topic none = {
-        .name = asked->name,
-        .topic_id = asked->topic_id,
+        .name = requested->name,
+        .topic_id = requested->topic_id,
         .error_code = by_id ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION};
     if (strcmp(view, DENIED) == 0) {
         none.error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
@@ -88,7 +88,7 @@ static struct metadata_response_topic word_on(const struct metadata_request_topi
     }
     for (size_t i = 0; i < strlen(view); i += 3) {
         struct metadata_response_topic has = topic_at(view + i);
-        if (by_id ? uuid_equal(has.topic_id, asked->topic_id) : span_equal(has.name, asked->name)) {
+        if (by_id ? uuid_equal(has.topic_id, requested->topic_id) : span_equal(has.name, requested->name)) {
             return has;
         }
     }
@@ -106,7 +106,7 @@ static size_t round_at(int64_t now_ms, const char *first, const char *second, co
     for (int32_t i = 0; i < BROKERS; i++) {
         response.topics_count = views[i] == SILENT ? 0 : request.topics_count;
         for (int32_t k = 0; k < response.topics_count; k++) {
-            response.topics[k] = word_on(&request.topics[k], views[i]);
+            response.topics[k] = topic_response(&request.topics[k], views[i]);
         }
         deletion_check_on_response(&check, t.state, i, &response);
         deletion_check_on_response(&check, t.state, i, &response); /* a duplicate counts once */
@@ -213,7 +213,7 @@ Test(topics, unsupported_topics_are_hidden_and_counts_only_grow)
     const int32_t known[] = {3, 3, 3, LIMIT_PARTITIONS};
     for (int i = 0; i < 4; i++) {
         response.topics->partitions_count = reported[i];
-        refresh_at_answer();
+        refresh_at_response();
         cr_assert_eq(state_topic(t.state, text("a"))->partitions_count, known[i]);
         cr_assert(check.first == NULL && diff.listed.cap == 0);
     }

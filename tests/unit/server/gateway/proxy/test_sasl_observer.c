@@ -63,22 +63,22 @@ static void begin(const char *mechanism)
     step_handshake(mechanism, 0);
 }
 
-static void exchange(struct span said, struct span heard, int16_t error)
+static void exchange(struct span sent, struct span received, int16_t error)
 {
     if (version >= 0) {
-        struct sasl_authenticate_request request = {.auth_bytes = said};
+        struct sasl_authenticate_request request = {.auth_bytes = sent};
         cr_assert_eq(forward(API_SaslAuthenticate, version, &request, 0), SASL_OBSERVER_RELAY);
         respond(API_SaslAuthenticate, version,
                 &(struct sasl_authenticate_response){
-                    .error_code = error, .auth_bytes = heard, .session_lifetime_ms = 500});
+                    .error_code = error, .auth_bytes = received, .session_lifetime_ms = 500});
         return;
     }
     struct buf frame = BUF_EMPTY;
     buf_put_be32(&frame, 0);
-    buf_append(&frame, said.data, said.len);
+    buf_append(&frame, sent.data, sent.len);
     cr_assert_eq(show(&frame, 0), SASL_OBSERVER_RELAY);
-    buf_put_be32(&frame, (uint32_t)heard.len);
-    buf_append(&frame, heard.data, heard.len);
+    buf_put_be32(&frame, (uint32_t)received.len);
+    buf_append(&frame, received.data, received.len);
     sasl_observer_response(&observer, buf_span(&frame), 1000);
     buf_close(&frame);
 }

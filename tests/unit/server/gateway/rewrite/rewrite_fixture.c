@@ -165,7 +165,7 @@ static const void *decode(struct rewrite_fixture *fixture,
     return message;
 }
 
-const void *rewrite_fixture_asked(struct rewrite_fixture *fixture)
+const void *rewrite_fixture_forwarded(struct rewrite_fixture *fixture)
 {
     struct request_header header;
     const struct api *api;

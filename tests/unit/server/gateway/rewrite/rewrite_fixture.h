@@ -43,7 +43,7 @@ struct span rewrite_fixture_encode_response(struct rewrite_fixture *fixture, con
 
 /* What the broker or the client gets, decoded. Both abort if the step is another one, if a byte is
  * left over, or if the client could read FIXTURE_SECRET. */
-const void *rewrite_fixture_asked(struct rewrite_fixture *fixture);
+const void *rewrite_fixture_forwarded(struct rewrite_fixture *fixture);
 const void *rewrite_fixture_response(struct rewrite_fixture *fixture);
 
 #endif

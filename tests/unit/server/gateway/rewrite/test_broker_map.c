@@ -46,7 +46,7 @@ static struct broker_map_endpoint endpoint_of(int32_t id)
 
 Test(broker_map, only_the_endpoints_of_a_lost_node_move)
 {
-    int heirs[NODES + 1] = {0};
+    int successors[NODES + 1] = {0};
     for (int32_t id = 0; id < BROKERS; id++) {
         nodes[1].is_alive = true;
         struct broker_map_endpoint before = endpoint_of(id);
@@ -54,9 +54,9 @@ Test(broker_map, only_the_endpoints_of_a_lost_node_move)
         nodes[1].is_alive = false;
         struct broker_map_endpoint after = endpoint_of(id);
         cr_assert(after.is_served && (before.node_id == 2 || after.node_id == before.node_id));
-        heirs[after.node_id] += before.node_id == 2;
+        successors[after.node_id] += before.node_id == 2;
     }
-    cr_assert(heirs[1] > 0 && heirs[2] == 0 && heirs[3] > 0);
+    cr_assert(successors[1] > 0 && successors[2] == 0 && successors[3] > 0);
 }
 
 Test(broker_map, a_node_that_cannot_reach_a_broker_is_the_last_choice)

@@ -64,13 +64,13 @@ static bool is(struct span text, const char *expected)
     return span_equal(text, span_from_cstr(expected));
 }
 
-static enum rewrite_step ask_all(int version)
+static enum rewrite_step request_all(int version)
 {
     return rewrite_fixture_begin(&s, API_Metadata, version,
                                  &(struct metadata_request){.topics_count = version == 0 ? 0 : -1});
 }
 
-static enum rewrite_step ask_for(int version, const char *first, const char *second)
+static enum rewrite_step request_for(int version, const char *first, const char *second)
 {
     struct metadata_request_topic topics[] = {{.name = span_from_cstr(first)},
                                               {.name = span_from_cstr(second)}};
@@ -83,23 +83,23 @@ static enum rewrite_step ask_for(int version, const char *first, const char *sec
 Test(metadata, both_clusters_in_every_version)
 {
     for (int version = 0; version <= 13; version++) {
-        ask_all(version);
+        request_all(version);
         rewrite_fixture_end(&s, &upstream);
-        const struct metadata_response *told = rewrite_fixture_response(&s);
-        cr_assert_eq(told->brokers_count, 4);
-        cr_assert(is(told->brokers[1].host, "host2"));
-        cr_assert_eq(told->brokers[1].node_id, 2);
-        cr_assert_eq(told->brokers[1].port, FIXTURE_FIRST_PORT + 1);
-        cr_assert_eq(told->brokers[2].node_id, FIXTURE_BASE + 1);
-        cr_assert_eq(told->brokers[2].port, FIXTURE_PORT);
-        cr_assert(version < 1 || (told->controller_id == 2 && is(told->brokers[0].rack, "r")));
-        cr_assert(version < 2 || is(told->cluster_id, "kafka"));
-        cr_assert(version < 3 || told->throttle_time_ms == 4);
-        cr_assert(version < 8 || version > 10 || told->cluster_authorized_operations == 6);
+        const struct metadata_response *response = rewrite_fixture_response(&s);
+        cr_assert_eq(response->brokers_count, 4);
+        cr_assert(is(response->brokers[1].host, "host2"));
+        cr_assert_eq(response->brokers[1].node_id, 2);
+        cr_assert_eq(response->brokers[1].port, FIXTURE_FIRST_PORT + 1);
+        cr_assert_eq(response->brokers[2].node_id, FIXTURE_BASE + 1);
+        cr_assert_eq(response->brokers[2].port, FIXTURE_PORT);
+        cr_assert(version < 1 || (response->controller_id == 2 && is(response->brokers[0].rack, "r")));
+        cr_assert(version < 2 || is(response->cluster_id, "kafka"));
+        cr_assert(version < 3 || response->throttle_time_ms == 4);
+        cr_assert(version < 8 || version > 10 || response->cluster_authorized_operations == 6);
 
-        cr_assert_eq(told->topics_count, 3);
-        const struct metadata_response_topic *fresh = &told->topics[1], *own = &told->topics[2];
-        cr_assert(is(told->topics[0].name, "orders") && is(fresh->name, "new"));
+        cr_assert_eq(response->topics_count, 3);
+        const struct metadata_response_topic *fresh = &response->topics[1], *own = &response->topics[2];
+        cr_assert(is(response->topics[0].name, "orders") && is(fresh->name, "new"));
         cr_assert(version < 8 || fresh->topic_authorized_operations == 8);
         cr_assert(fresh->partitions[1].leader_id == 2 && fresh->partitions[1].error_code == 0);
         cr_assert_eq(fresh->partitions[2].leader_id, -1);
@@ -115,35 +115,35 @@ Test(metadata, kafka_is_not_asked_for_an_own_topic)
 {
     upstream.topics_count = 1;
     for (int version = 0; version <= 13; version++) {
-        ask_for(version, "jobs", "orders");
-        const struct metadata_request *asked = rewrite_fixture_asked(&s);
-        cr_assert(asked->topics_count == 1 && is(asked->topics[0].name, "orders"));
+        request_for(version, "jobs", "orders");
+        const struct metadata_request *requested = rewrite_fixture_forwarded(&s);
+        cr_assert(requested->topics_count == 1 && is(requested->topics[0].name, "orders"));
         rewrite_fixture_end(&s, &upstream);
-        const struct metadata_response *told = rewrite_fixture_response(&s);
-        cr_assert(told->topics_count == 2 && is(told->topics[1].name, "jobs"));
+        const struct metadata_response *response = rewrite_fixture_response(&s);
+        cr_assert(response->topics_count == 2 && is(response->topics[1].name, "jobs"));
 
-        ask_for(version, "jobs", NULL);
-        told = rewrite_fixture_response(&s);
-        cr_assert(told->topics_count == 1 && told->brokers_count == 4);
+        request_for(version, "jobs", NULL);
+        response = rewrite_fixture_response(&s);
+        cr_assert(response->topics_count == 1 && response->brokers_count == 4);
 
-        ask_for(version, "orders", NULL);
+        request_for(version, "orders", NULL);
         rewrite_fixture_end(&s, &upstream);
-        told = rewrite_fixture_response(&s);
-        cr_assert_eq(told->topics_count, 1);
+        response = rewrite_fixture_response(&s);
+        cr_assert_eq(response->topics_count, 1);
     }
 }
 
 Test(metadata, a_node_that_has_not_caught_up_asks_only_for_what_it_knows)
 {
     s.committed.ctx.has_caught_up = false;
-    cr_assert_eq(ask_for(12, "orders", NULL), REWRITE_FORWARD);
-    cr_assert_eq(ask_for(12, "unknown", NULL), REWRITE_CLOSE);
+    cr_assert_eq(request_for(12, "orders", NULL), REWRITE_FORWARD);
+    cr_assert_eq(request_for(12, "unknown", NULL), REWRITE_CLOSE);
 }
 
 Test(metadata, a_controller_without_endpoint_is_replaced)
 {
     upstream.controller_id = 3;
-    ask_all(12);
+    request_all(12);
     rewrite_fixture_end(&s, &upstream);
     cr_assert_eq(((const struct metadata_response *)rewrite_fixture_response(&s))->controller_id,
                  FIXTURE_BASE + 1);
@@ -151,30 +151,30 @@ Test(metadata, a_controller_without_endpoint_is_replaced)
 
 static void assert_from_state(void)
 {
-    const struct metadata_response *told = rewrite_fixture_response(&s);
-    cr_assert(is(told->cluster_id, "kafka") && told->topics_count == 2);
-    cr_assert(is(told->topics[1].name, "orders") && told->topics[1].error_code == 0);
-    cr_assert_eq(told->topics[1].partitions_count, 2);
-    cr_assert_eq(told->topics[1].partitions[1].leader_id, -1);
-    cr_assert_eq(told->topics[0].partitions[1].leader_id, FIXTURE_BASE + 1);
+    const struct metadata_response *response = rewrite_fixture_response(&s);
+    cr_assert(is(response->cluster_id, "kafka") && response->topics_count == 2);
+    cr_assert(is(response->topics[1].name, "orders") && response->topics[1].error_code == 0);
+    cr_assert_eq(response->topics[1].partitions_count, 2);
+    cr_assert_eq(response->topics[1].partitions[1].leader_id, -1);
+    cr_assert_eq(response->topics[0].partitions[1].leader_id, FIXTURE_BASE + 1);
 }
 
 Test(metadata, without_kafka_no_topic_is_missing)
 {
-    ask_all(12);
+    request_all(12);
     rewrite_fixture_end(&s, NULL);
     assert_from_state();
 
-    ask_for(12, "jobs", "unknown");
+    request_for(12, "jobs", "unknown");
     rewrite_fixture_end(&s, NULL);
-    const struct metadata_response *told = rewrite_fixture_response(&s);
-    cr_assert(told->topics_count == 2 && told->topics[0].error_code == KAFKA_LEADER_NOT_AVAILABLE);
+    const struct metadata_response *response = rewrite_fixture_response(&s);
+    cr_assert(response->topics_count == 2 && response->topics[0].error_code == KAFKA_LEADER_NOT_AVAILABLE);
 }
 
 Test(metadata, only_kafka_lists_what_its_rules_may_hide)
 {
     s.config.listener[CONFIG_LISTENER_KAFKA].has_sasl = true;
-    ask_all(12);
+    request_all(12);
     cr_assert_eq(rewrite_fixture_end(&s, NULL), REWRITE_CLOSE);
 }
 
@@ -184,17 +184,17 @@ Test(metadata, without_kafka_rosters_rules_deny_only_its_own_topics)
     struct access_policy policy = {.is_on = true, .super_users = ""};
     s.committed.ctx.access =
         &(struct access){s.committed.state, &policy, &denials, NULL, NULL, false};
-    ask_for(12, "orders", "jobs");
+    request_for(12, "orders", "jobs");
     rewrite_fixture_end(&s, NULL);
-    const struct metadata_response *told = rewrite_fixture_response(&s);
-    cr_assert_eq(told->topics[0].error_code, KAFKA_LEADER_NOT_AVAILABLE);
-    cr_assert_eq(told->topics[1].error_code, KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    const struct metadata_response *response = rewrite_fixture_response(&s);
+    cr_assert_eq(response->topics[0].error_code, KAFKA_LEADER_NOT_AVAILABLE);
+    cr_assert_eq(response->topics[1].error_code, KAFKA_TOPIC_AUTHORIZATION_FAILED);
 }
 
 Test(metadata, another_cluster_counts_as_none)
 {
     upstream.cluster_id = SPAN_LITERAL("other");
-    ask_all(12);
+    request_all(12);
     rewrite_fixture_end(&s, &upstream);
     assert_from_state();
     cr_assert_eq(s.topics_seen, 0);
@@ -202,10 +202,10 @@ Test(metadata, another_cluster_counts_as_none)
 
 Test(metadata, a_cut_response_counts_as_none)
 {
-    ask_all(12);
+    request_all(12);
     struct span response = rewrite_fixture_encode_response(&s, &upstream);
     for (size_t len = 1; len < response.len; len++) {
-        ask_all(12);
+        request_all(12);
         rewrite_fixture_end_frame(&s, span_of(response.data, len));
         assert_from_state();
     }
@@ -213,7 +213,7 @@ Test(metadata, a_cut_response_counts_as_none)
 
 Test(metadata, unknown_tagged_fields_are_dropped)
 {
-    ask_all(12);
+    request_all(12);
     rewrite_fixture_encode_response(&s, &upstream);
     s.response.len--;
     buf_append(&s.response, (uint8_t[]){1, 42, sizeof FIXTURE_SECRET}, 3);
@@ -240,7 +240,7 @@ Test(metadata, more_partitions_than_the_codec_takes_pass_in_slices)
     enum { PARTITIONS = 140000 };
     upstream.topics[0] = topic_of("orders", 9, PARTITIONS);
     s.yield = &(struct yield){.pause = measure};
-    ask_all(12);
+    request_all(12);
     rewrite_fixture_end(&s, &upstream);
     cr_assert_eq(((const struct metadata_response *)rewrite_fixture_response(&s))
                      ->topics[0]
@@ -253,8 +253,8 @@ Test(metadata, more_partitions_than_the_codec_takes_pass_in_slices)
 Test(metadata, another_listener_shows_nothing_of_kafka)
 {
     s.committed.ctx.id_base = 0;
-    const struct metadata_response *told =
-        fixture_ask(&s.committed, API_Metadata, 12, &(struct metadata_request){.topics_count = -1});
-    cr_assert(told->topics_count == 1 && is(told->topics[0].name, "jobs"));
-    cr_assert_eq(told->brokers[0].node_id, 1);
+    const struct metadata_response *response =
+        fixture_call(&s.committed, API_Metadata, 12, &(struct metadata_request){.topics_count = -1});
+    cr_assert(response->topics_count == 1 && is(response->topics[0].name, "jobs"));
+    cr_assert_eq(response->brokers[0].node_id, 1);
 }

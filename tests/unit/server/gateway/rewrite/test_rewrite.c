@@ -78,28 +78,28 @@ Test(rewrites, an_unauthenticated_client_gets_only_versions)
 }
 
 /* Returns 100 * min + max, or -1. */
-static int range_of(const struct api_versions_response *told, int key)
+static int range_of(const struct api_versions_response *response, int key)
 {
-    for (int32_t i = 0; i < told->api_keys_count; i++) {
-        if (told->api_keys[i].api_key == key) {
-            return 100 * told->api_keys[i].min_version + told->api_keys[i].max_version;
+    for (int32_t i = 0; i < response->api_keys_count; i++) {
+        if (response->api_keys[i].api_key == key) {
+            return 100 * response->api_keys[i].min_version + response->api_keys[i].max_version;
         }
     }
     return -1;
 }
 
-static void assert_cut(const struct api_versions_response *told)
+static void assert_cut(const struct api_versions_response *response)
 {
-    cr_assert_eq(range_of(told, API_Produce), 313);
-    cr_assert_eq(range_of(told, API_Metadata), 12);
-    cr_assert_eq(range_of(told, API_JoinGroup), s.is_at_endpoint ? 205 : 9);
-    cr_assert_eq(range_of(told, API_OffsetCommit), s.is_at_endpoint ? -1 : 110);
-    cr_assert_eq(range_of(told, 55), 1);
-    cr_assert_eq(range_of(told, ROUTE_KEY_ShareFetch), 102);
-    cr_assert_eq(range_of(told, API_Fetch), -1);
+    cr_assert_eq(range_of(response, API_Produce), 313);
+    cr_assert_eq(range_of(response, API_Metadata), 12);
+    cr_assert_eq(range_of(response, API_JoinGroup), s.is_at_endpoint ? 205 : 9);
+    cr_assert_eq(range_of(response, API_OffsetCommit), s.is_at_endpoint ? -1 : 110);
+    cr_assert_eq(range_of(response, 55), 1);
+    cr_assert_eq(range_of(response, ROUTE_KEY_ShareFetch), 102);
+    cr_assert_eq(range_of(response, API_Fetch), -1);
 }
 
-static const struct api_versions_response *ask_versions(int version, const char *cluster, int node)
+static const struct api_versions_response *request_versions(int version, const char *cluster, int node)
 {
     rewrite_fixture_begin(&s, API_ApiVersions, version,
                           &(struct api_versions_request){SPAN_LITERAL("a"), SPAN_LITERAL("1"),
@@ -109,13 +109,13 @@ static const struct api_versions_response *ask_versions(int version, const char 
 
 Test(rewrites, a_listener_tells_versions_from_the_state)
 {
-    const struct api_versions_response *told = ask_versions(5, "kafka", FIXTURE_BASE + 1);
-    assert_cut(told);
-    cr_assert(told->supported_features_count == 2 && told->finalized_features_count == 1);
-    cr_assert(told->finalized_features_epoch == 9);
-    cr_assert_eq(told->finalized_features[0].max_version_level, 2);
-    cr_assert_eq(ask_versions(3, NULL, -1)->supported_features_count, 1);
-    cr_assert_eq(ask_versions(5, "kafka", 1)->error_code, KAFKA_REBOOTSTRAP_REQUIRED);
+    const struct api_versions_response *response = request_versions(5, "kafka", FIXTURE_BASE + 1);
+    assert_cut(response);
+    cr_assert(response->supported_features_count == 2 && response->finalized_features_count == 1);
+    cr_assert(response->finalized_features_epoch == 9);
+    cr_assert_eq(response->finalized_features[0].max_version_level, 2);
+    cr_assert_eq(request_versions(3, NULL, -1)->supported_features_count, 1);
+    cr_assert_eq(request_versions(5, "kafka", 1)->error_code, KAFKA_REBOOTSTRAP_REQUIRED);
 }
 
 Test(rewrites, an_endpoint_tells_the_versions_of_its_broker)
@@ -124,7 +124,7 @@ Test(rewrites, an_endpoint_tells_the_versions_of_its_broker)
         {0, 3, 99}, {3, 0, 12}, {11, 2, 5}, {55, 0, 2}, {78, 1, 2}};
     struct api_versions_response upstream = {.api_keys = keys, .api_keys_count = 5};
     s.is_at_endpoint = true;
-    ask_versions(3, NULL, -1);
+    request_versions(3, NULL, -1);
     rewrite_fixture_end(&s, &upstream);
     assert_cut(rewrite_fixture_response(&s));
 
@@ -132,28 +132,28 @@ Test(rewrites, an_endpoint_tells_the_versions_of_its_broker)
         .error_code = KAFKA_UNSUPPORTED_VERSION,
         .api_keys = &(struct api_versions_response_api_key){18, 0, 3},
         .api_keys_count = 1};
-    ask_versions(0, NULL, -1);
+    request_versions(0, NULL, -1);
     struct span rejection = rewrite_fixture_encode_response(&s, &upstream);
-    ask_versions(5, NULL, -1);
+    request_versions(5, NULL, -1);
     rewrite_fixture_end_frame(&s, rejection);
     cr_assert_eq(range_of(rewrite_fixture_response(&s), API_ApiVersions), 3);
 }
 
 Test(rewrites, coordinators)
 {
-    const struct find_coordinator_response *told;
+    const struct find_coordinator_response *response;
     rewrite_fixture_begin(&s, API_FindCoordinator, 3, NULL);
-    told = rewrite_fixture_response(&s);
-    cr_assert(told->node_id == FIXTURE_BASE + 1 && told->port == FIXTURE_PORT);
+    response = rewrite_fixture_response(&s);
+    cr_assert(response->node_id == FIXTURE_BASE + 1 && response->port == FIXTURE_PORT);
 
     struct span keys[] = {SPAN_LITERAL("a"), SPAN_LITERAL("b"), SPAN_LITERAL("c")};
     struct find_coordinator_request request = {
         .key_type = 1, .coordinator_keys = keys, .coordinator_keys_count = 3};
     rewrite_fixture_begin(&s, API_FindCoordinator, 3, &request);
     rewrite_fixture_end(&s, &(struct find_coordinator_response){.node_id = 2, .host = SECRET});
-    told = rewrite_fixture_response(&s);
-    cr_assert(told->node_id == 2 && is(told->host, "host2") &&
-              told->port == FIXTURE_FIRST_PORT + 1);
+    response = rewrite_fixture_response(&s);
+    cr_assert(response->node_id == 2 && is(response->host, "host2") &&
+              response->port == FIXTURE_FIRST_PORT + 1);
 
     struct find_coordinator_response_coordinator named[] = {
         {keys[0], 1, SECRET, 1, 0, SPAN_NULL},
@@ -162,10 +162,10 @@ Test(rewrites, coordinators)
     rewrite_fixture_begin(&s, API_FindCoordinator, 6, &request);
     rewrite_fixture_end(
         &s, &(struct find_coordinator_response){.coordinators = named, .coordinators_count = 3});
-    told = rewrite_fixture_response(&s);
-    cr_assert_eq(told->coordinators[0].port, FIXTURE_FIRST_PORT);
-    cr_assert_eq(told->coordinators[1].error_code, KAFKA_COORDINATOR_NOT_AVAILABLE);
-    cr_assert_eq(told->coordinators[2].error_code, KAFKA_INVALID_REQUEST);
+    response = rewrite_fixture_response(&s);
+    cr_assert_eq(response->coordinators[0].port, FIXTURE_FIRST_PORT);
+    cr_assert_eq(response->coordinators[1].error_code, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    cr_assert_eq(response->coordinators[2].error_code, KAFKA_INVALID_REQUEST);
 
     for (int version = 1; version <= 6; version++) {
         rewrite_fixture_begin(&s, API_FindCoordinator, version, &request);
@@ -184,9 +184,9 @@ Test(rewrites, the_cluster_has_only_upstream_brokers)
                                                                 .controller_id = 3,
                                                                 .brokers = brokers,
                                                                 .brokers_count = 2});
-    const struct describe_cluster_response *told = rewrite_fixture_response(&s);
-    cr_assert(told->brokers_count == 1 && told->controller_id == 2);
-    cr_assert_eq(told->brokers[0].port, FIXTURE_FIRST_PORT + 1);
+    const struct describe_cluster_response *response = rewrite_fixture_response(&s);
+    cr_assert(response->brokers_count == 1 && response->controller_id == 2);
+    cr_assert_eq(response->brokers[0].port, FIXTURE_FIRST_PORT + 1);
 
     rewrite_fixture_begin(&s, API_DescribeCluster, 2,
                           &(struct describe_cluster_request){.endpoint_type = 2});
@@ -203,8 +203,8 @@ Test(rewrites, settings_are_split_and_addresses_withheld)
     rewrite_fixture_begin(
         &s, API_DescribeConfigs, 4,
         &(struct describe_configs_request){.resources = resources, .resources_count = 5});
-    const struct describe_configs_request *asked = rewrite_fixture_asked(&s);
-    cr_assert(asked->resources_count == 3 && is(asked->resources[2].resource_name, "orders"));
+    const struct describe_configs_request *requested = rewrite_fixture_forwarded(&s);
+    cr_assert(requested->resources_count == 3 && is(requested->resources[2].resource_name, "orders"));
 
     struct describe_configs_response_synonym synonym = {.value = ADDRESS};
     struct describe_configs_response_config configs[] = {
@@ -216,10 +216,10 @@ Test(rewrites, settings_are_split_and_addresses_withheld)
         .error_message = ADDRESS, .resource_type = 4, .configs = configs, .configs_count = 4};
     rewrite_fixture_end(
         &s, &(struct describe_configs_response){.results = &result, .results_count = 1});
-    const struct describe_configs_response *told = rewrite_fixture_response(&s);
-    cr_assert(told->results_count == 3 && s.rewrite.error == KAFKA_NONE);
-    cr_assert(told->results[0].configs[0].is_sensitive);
-    cr_assert(is(told->results[0].configs[3].value, "3"));
+    const struct describe_configs_response *response = rewrite_fixture_response(&s);
+    cr_assert(response->results_count == 3 && s.rewrite.error == KAFKA_NONE);
+    cr_assert(response->results[0].configs[0].is_sensitive);
+    cr_assert(is(response->results[0].configs[3].value, "3"));
 }
 
 Test(rewrites, kafka_never_changes_a_topic_that_an_own_one_hides)
@@ -228,14 +228,14 @@ Test(rewrites, kafka_never_changes_a_topic_that_an_own_one_hides)
     rewrite_fixture_begin(
         &s, API_DeleteTopics, 5,
         &(struct delete_topics_request){.topic_names = names, .topic_names_count = 2});
-    const struct delete_topics_request *asked = rewrite_fixture_asked(&s);
-    cr_assert(asked->topic_names_count == 1 && is(asked->topic_names[0], "orders"));
+    const struct delete_topics_request *requested = rewrite_fixture_forwarded(&s);
+    cr_assert(requested->topic_names_count == 1 && is(requested->topic_names[0], "orders"));
     struct delete_topics_response_topic deleted = {.name = names[1]};
     rewrite_fixture_end(
         &s, &(struct delete_topics_response){.responses = &deleted, .responses_count = 1});
-    const struct delete_topics_response *told = rewrite_fixture_response(&s);
-    cr_assert(told->responses_count == 2 && is(told->responses[1].name, "jobs"));
-    cr_assert_eq(told->responses[1].error_code, KAFKA_POLICY_VIOLATION);
+    const struct delete_topics_response *response = rewrite_fixture_response(&s);
+    cr_assert(response->responses_count == 2 && is(response->responses[1].name, "jobs"));
+    cr_assert_eq(response->responses[1].error_code, KAFKA_POLICY_VIOLATION);
 
     struct delete_topics_request_topic by_id = {SPAN_NULL, fixture_uuid(7)};
     rewrite_fixture_begin(&s, API_DeleteTopics, 6,
@@ -259,7 +259,7 @@ Test(rewrites, a_node_does_not_lead_upstream_partitions)
         .partitions = &(struct fetch_request_partition){.current_leader_epoch = -1},
         .partitions_count = 1};
     struct fetch_request fetch = {.topics = &fetched, .topics_count = 1};
-    const struct fetch_response *records = fixture_ask(&s.committed, API_Fetch, 11, &fetch);
+    const struct fetch_response *records = fixture_call(&s.committed, API_Fetch, 11, &fetch);
     cr_assert_eq(records->responses[0].partitions[0].error_code, KAFKA_NOT_LEADER_OR_FOLLOWER);
 
     struct list_offsets_request_topic listed = {
@@ -267,21 +267,21 @@ Test(rewrites, a_node_does_not_lead_upstream_partitions)
         .partitions = &(struct list_offsets_request_partition){.timestamp = -1},
         .partitions_count = 1};
     const struct list_offsets_response *ends =
-        fixture_ask(&s.committed, API_ListOffsets, 5,
+        fixture_call(&s.committed, API_ListOffsets, 5,
                     &(struct list_offsets_request){.topics = &listed, .topics_count = 1});
     cr_assert_eq(ends->topics[0].partitions[0].error_code, KAFKA_NOT_LEADER_OR_FOLLOWER);
 
     struct produce_request_topic sent = {.name = orders,
                                          .partition_data = &(struct produce_request_partition){0},
                                          .partition_data_count = 1};
-    const struct produce_response *acks = fixture_ask(
+    const struct produce_response *acks = fixture_call(
         &s.committed, API_Produce, 9,
         &(struct produce_request){.acks = 1, .topic_data = &sent, .topic_data_count = 1});
     cr_assert_eq(acks->responses[0].partition_responses[0].error_code,
                  KAFKA_NOT_LEADER_OR_FOLLOWER);
 
     s.committed.ctx.id_base = 0;
-    records = fixture_ask(&s.committed, API_Fetch, 11, &fetch);
+    records = fixture_call(&s.committed, API_Fetch, 11, &fetch);
     cr_assert_eq(records->responses[0].partitions[0].error_code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
 }
 

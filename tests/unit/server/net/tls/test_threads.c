@@ -116,11 +116,11 @@ static struct scheduling scheduling_now(void)
 
 static void start_with(uint32_t policy, uint64_t slice_ns)
 {
-    struct scheduling wish = scheduling_now();
-    wish.policy = policy;
-    wish.slice_ns = slice_ns;
-    wish.nice = 19;
-    if (syscall(SYS_sched_setattr, 0, &wish, 0) != 0) {
+    struct scheduling desired = scheduling_now();
+    desired.policy = policy;
+    desired.slice_ns = slice_ns;
+    desired.nice = 19;
+    if (syscall(SYS_sched_setattr, 0, &desired, 0) != 0) {
         cr_skip_test("the test may not choose its time slice");
     }
 }

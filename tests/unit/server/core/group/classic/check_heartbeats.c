@@ -14,7 +14,7 @@
 #include "tests/unit/server/core/allocations.h"
 #include "tests/unit/server/core/harness.h"
 
-enum { SESSION_MS = 45000, BEAT_MS = 3000 };
+enum { SESSION_MS = 45000, HEARTBEAT_MS = 3000 };
 
 struct worker {
     struct request req;
@@ -93,8 +93,8 @@ static uint64_t send_heartbeats(struct harness *harness, int members)
 {
     uint64_t before = allocations_made();
     int64_t start_ms = harness->now_ms;
-    for (int64_t n = 0; n < (int64_t)members * (120000 / BEAT_MS); n++) {
-        int64_t at_ms = start_ms + n * BEAT_MS / members;
+    for (int64_t n = 0; n < (int64_t)members * (120000 / HEARTBEAT_MS); n++) {
+        int64_t at_ms = start_ms + n * HEARTBEAT_MS / members;
         if (at_ms > harness->now_ms) {
             harness_tick(harness, at_ms);
         }
@@ -137,7 +137,7 @@ static void run(int groups, int members, bool has_rules)
     send_heartbeats(&harness, members); /* warms up the buffers */
     uint64_t made = send_heartbeats(&harness, members);
     printf("groups=%d members=%d heartbeats=%d allocations=%" PRIu64 "\n", groups, members,
-           members * (120000 / BEAT_MS), made);
+           members * (120000 / HEARTBEAT_MS), made);
     ensure(made == 0);
     ensure(coordinator_counters(harness.core)->sessions_expired == 0);
     ensure(state_totals(coordinator_state(harness.core))->members == (uint64_t)members);

@@ -41,7 +41,7 @@ static void on_line(const char *line)
     lines += strncmp(line, "member", strlen("member")) == 0;
 }
 
-static void ask(int16_t api_key, const void *request, size_t size)
+static void send_request(int16_t api_key, const void *request, size_t size)
 {
     static uint64_t number;
     struct request *req = arena_alloc(&arena, sizeof *req);
@@ -92,7 +92,7 @@ static void join(const char *group)
                                          .protocol_type = SPAN_LITERAL("consumer"),
                                          .protocols = &protocol,
                                          .protocols_count = 1};
-    ask(API_JoinGroup, &request, sizeof request);
+    send_request(API_JoinGroup, &request, sizeof request);
 }
 
 static void join_all(const char *group)
@@ -118,7 +118,7 @@ static void leave(const char *group, int32_t count)
     }
     struct leave_group_request request = {
         .group_id = span_from_cstr(group), .members = members, .members_count = count};
-    ask(API_LeaveGroup, &request, sizeof request);
+    send_request(API_LeaveGroup, &request, sizeof request);
 }
 
 static void sync_one(const char *group, int32_t i)
@@ -133,7 +133,7 @@ static void sync_one(const char *group, int32_t i)
                                          .member_id = ids[i],
                                          .assignments = shares,
                                          .assignments_count = is_leader ? MEMBERS : 0};
-    ask(API_SyncGroup, &request, sizeof request);
+    send_request(API_SyncGroup, &request, sizeof request);
 }
 
 static void sync_all(void)

@@ -242,7 +242,7 @@ static void check_common_protocol(void)
     for (int i = 0; i < 3; i++) {
         struct join_group_request *request = classic_join(i < 2 ? names[0] : SPAN_EMPTY, metadata);
         request->protocols[0].name = i == 1 ? SPAN_LITERAL("other") : SPAN_LITERAL("range");
-        const struct join_group_response *joined = ask(API_JoinGroup, 3, request);
+        const struct join_group_response *joined = round_trip(API_JoinGroup, 3, request);
         ensure(joined->error_code == (i < 2 ? KAFKA_NONE : KAFKA_INCONSISTENT_GROUP_PROTOCOL));
     }
     end();
@@ -257,7 +257,7 @@ static void check_leave(int members)
     for (int i = 0; i < members; i++) {
         request.members[i].member_id = names[i];
     }
-    const struct leave_group_response *response = ask(API_LeaveGroup, 3, &request);
+    const struct leave_group_response *response = round_trip(API_LeaveGroup, 3, &request);
     ensure(committed[0] == 0 && group("g")->members_count == 0);
     ensure(response->error_code == KAFKA_NONE && response->members_count == members);
     for (int i = 0; i < members; i++) {
@@ -331,7 +331,7 @@ static void check_abandoned_plan(void)
     ensure(((const struct group_plan_response *)last_response)->failure.error != KAFKA_NONE);
     run_job();
     const struct group_plan_response *plan =
-        ask(REQUEST_GROUP_PLAN, 0, &(struct group_plan_request){SPAN_LITERAL("b"), names[0]});
+        round_trip(REQUEST_GROUP_PLAN, 0, &(struct group_plan_request){SPAN_LITERAL("b"), names[0]});
     ensure(plan->failure.error == KAFKA_NONE && plan->moves_count > 0);
     end();
 }

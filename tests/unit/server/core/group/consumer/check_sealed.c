@@ -427,11 +427,11 @@ static struct worker_heartbeat_request *worker;
 
 static const struct worker_heartbeat_response *work(void)
 {
-    const struct worker_heartbeat_response *told = ask(WORKER_REQUEST_WorkerHeartbeat, 0, worker);
-    ensure(told->error_code == KAFKA_NONE);
-    worker->version = told->version;
+    const struct worker_heartbeat_response *response = round_trip(WORKER_REQUEST_WorkerHeartbeat, 0, worker);
+    ensure(response->error_code == KAFKA_NONE);
+    worker->version = response->version;
     worker->released_count = 0;
-    return told;
+    return response;
 }
 
 static void add_worker(int ranges)
@@ -446,9 +446,9 @@ static void add_worker(int ranges)
     worker->delta = true;
     worker->wait_ms = 0;
     for (int got = 0; got < ranges;) {
-        int told = work()->shards_count;
-        ensure(told <= LIMIT_HEARTBEAT_SHARDS);
-        got += told;
+        int response = work()->shards_count;
+        ensure(response <= LIMIT_HEARTBEAT_SHARDS);
+        got += response;
     }
 }
 
@@ -458,9 +458,9 @@ static void check_resync(void)
     add_worker(3 * LIMIT_HEARTBEAT_SHARDS);
     worker->version = 0;
     for (int i = 0; i < 3; i++) {
-        const struct worker_heartbeat_response *told = work();
-        ensure(told->shards_count == LIMIT_HEARTBEAT_SHARDS);
-        ensure(span_equal(told->shards->shard, name_of("t0/", 2 * i * LIMIT_HEARTBEAT_SHARDS)));
+        const struct worker_heartbeat_response *response = work();
+        ensure(response->shards_count == LIMIT_HEARTBEAT_SHARDS);
+        ensure(span_equal(response->shards->shard, name_of("t0/", 2 * i * LIMIT_HEARTBEAT_SHARDS)));
     }
     ensure(!work()->has_shards);
     end();
@@ -475,14 +475,14 @@ static void check_release_pages(int ranges, int pages)
     await_target();
     for (int i = 0; i < pages; i++) {
         work();
-        const struct worker_heartbeat_response *told = work();
+        const struct worker_heartbeat_response *response = work();
         const struct member *member = group("g")->members[0];
         ensure(consumer_revoking(member).count == ranges &&
-               told->release_count <= LIMIT_HEARTBEAT_SHARDS);
+               response->release_count <= LIMIT_HEARTBEAT_SHARDS);
         ensure(member->consumer->state == CONSUMER_UNREVOKED);
-        worker->released = told->release;
-        worker->released_count = told->release_count;
-        ranges -= told->release_count;
+        worker->released = response->release;
+        worker->released_count = response->release_count;
+        ranges -= response->release_count;
     }
     ensure(ranges == 0);
     end();
@@ -531,7 +531,7 @@ static void check_away(void)
 {
     add_worker(LIMIT_HEARTBEAT_SHARDS);
     struct worker_leave_request leave = {worker->group_id, worker->member_id, .back_ms = 1000};
-    ask(WORKER_REQUEST_WorkerLeave, 0, &leave);
+    round_trip(WORKER_REQUEST_WorkerLeave, 0, &leave);
     ensure(committed_bytes < 64 && group("g")->members[0]->consumer->current == NULL);
     ensure(consumer_owner(group("g"), topic(), 0) == NULL);
     end();

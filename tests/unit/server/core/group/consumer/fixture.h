@@ -152,7 +152,7 @@ static inline void send_request(int16_t api_key, int16_t version, const void *re
     drain();
 }
 
-static inline const void *ask(int16_t api_key, int16_t version, const void *request)
+static inline const void *round_trip(int16_t api_key, int16_t version, const void *request)
 {
     send_request(api_key, version, request);
     while (last_response == NULL) {
@@ -250,7 +250,7 @@ static inline struct consumer_group_heartbeat_request *first_heartbeat(int topic
 
 static inline const struct consumer_group_heartbeat_response *send_heartbeat(const void *request)
 {
-    return ask(API_ConsumerGroupHeartbeat, 1, request);
+    return round_trip(API_ConsumerGroupHeartbeat, 1, request);
 }
 
 static inline void begin_all(void)

@@ -25,7 +25,7 @@ struct worker {
     char id[16];
     bool is_sliced;
     struct worker_heartbeat_request request;
-    const struct worker_heartbeat_response *told; /* NULL: its heartbeat is waiting */
+    const struct worker_heartbeat_response *last_response; /* NULL: its heartbeat is waiting */
 };
 
 static struct harness harness;
@@ -37,15 +37,15 @@ static void on_response(struct request *req, const void *response)
 {
     struct worker *worker = (struct worker *)(void *)req;
     if (req->api_key == WORKER_REQUEST_WorkerHeartbeat) {
-        worker->told = response;
-        worker->request.version = worker->told->version;
+        worker->last_response = response;
+        worker->request.version = worker->last_response->version;
     }
 }
 
-static void ask(struct worker *worker, int16_t key, const void *request)
+static void send_request(struct worker *worker, int16_t key, const void *request)
 {
     arena_reset(&worker->arena, SIZE_MAX);
-    worker->told = NULL;
+    worker->last_response = NULL;
     worker->req = (struct request){.api_key = key,
                                    .body = request,
                                    .arena = &worker->arena,
@@ -57,22 +57,22 @@ static void ask(struct worker *worker, int16_t key, const void *request)
 
 static const struct worker_heartbeat_response *await(const struct worker *worker)
 {
-    for (harness_commit(&harness); worker->told == NULL; harness_commit(&harness)) {
+    for (harness_commit(&harness); worker->last_response == NULL; harness_commit(&harness)) {
         harness_tick(&harness, harness.now_ms + 1);
     }
-    return worker->told;
+    return worker->last_response;
 }
 
 static const struct worker_heartbeat_response *send_heartbeat(struct worker *worker)
 {
-    ask(worker, WORKER_REQUEST_WorkerHeartbeat, &worker->request);
+    send_request(worker, WORKER_REQUEST_WorkerHeartbeat, &worker->request);
     return await(worker);
 }
 
 static void heartbeat_all(void)
 {
     for (int i = 0; i < workers_count; i++) {
-        ask(&workers[i], WORKER_REQUEST_WorkerHeartbeat, &workers[i].request);
+        send_request(&workers[i], WORKER_REQUEST_WorkerHeartbeat, &workers[i].request);
     }
     for (int i = 0; i < workers_count; i++) {
         ensure(await(&workers[i])->error_code == KAFKA_NONE);
@@ -128,13 +128,13 @@ static double ms_since(clock_t began)
 static void idle_round(void)
 {
     for (int i = 0; i < workers_count; i++) {
-        ask(&workers[i], WORKER_REQUEST_WorkerHeartbeat, &workers[i].request);
+        send_request(&workers[i], WORKER_REQUEST_WorkerHeartbeat, &workers[i].request);
         if (i % 10 == 0) {
             harness_tick(&harness, harness.now_ms + 1);
         }
     }
     for (int i = 0; i < workers_count; i++) {
-        ensure(await(&workers[i])->valid_ms > 0 && !workers[i].told->has_shards);
+        ensure(await(&workers[i])->valid_ms > 0 && !workers[i].last_response->has_shards);
     }
 }
 
@@ -153,7 +153,7 @@ static void check_idle(int count)
     struct worker *last = &workers[--workers_count];
     struct worker_leave_request leave = {.group_id = SPAN_LITERAL("g"),
                                          .member_id = last->request.member_id};
-    ask(last, WORKER_REQUEST_WorkerLeave, &leave);
+    send_request(last, WORKER_REQUEST_WorkerLeave, &leave);
     idle_round();
     idle_round();
     ensure(harness.index == index + 2);
@@ -164,22 +164,22 @@ static void check_idle(int count)
 /* Sends heartbeats until the worker has received each shard exactly once. */
 static void gain_all(struct worker *worker)
 {
-    bool *is_told = calloc(LIMIT_PARTITIONS, sizeof *is_told);
-    ensure(is_told != NULL);
+    bool *is_reported = calloc(LIMIT_PARTITIONS, sizeof *is_reported);
+    ensure(is_reported != NULL);
     for (int i = 0; i < LIMIT_PARTITIONS / LIMIT_HEARTBEAT_SHARDS; i++) {
         int64_t since = worker->request.version;
-        const struct worker_heartbeat_response *told = send_heartbeat(worker);
-        ensure(told->since == since && told->shards_count == LIMIT_HEARTBEAT_SHARDS);
-        for (int32_t k = 0; k < told->shards_count; k++) {
+        const struct worker_heartbeat_response *last_response = send_heartbeat(worker);
+        ensure(last_response->since == since && last_response->shards_count == LIMIT_HEARTBEAT_SHARDS);
+        for (int32_t k = 0; k < last_response->shards_count; k++) {
             int number = 0;
-            for (size_t at = strlen("t/"); at < told->shards[k].shard.len; at++) {
-                number = 10 * number + told->shards[k].shard.data[at] - '0';
+            for (size_t at = strlen("t/"); at < last_response->shards[k].shard.len; at++) {
+                number = 10 * number + last_response->shards[k].shard.data[at] - '0';
             }
-            ensure(!is_told[number]);
-            is_told[number] = true;
+            ensure(!is_reported[number]);
+            is_reported[number] = true;
         }
     }
-    free(is_told);
+    free(is_reported);
 }
 
 static void check_many_shards(void)
@@ -201,7 +201,7 @@ static void check_many_shards(void)
     gain_all(a);
 
     /* One change is one shard in the response. */
-    a->request.released = &(struct worker_shard){SPAN_LITERAL("t/99999"), a->told->version};
+    a->request.released = &(struct worker_shard){SPAN_LITERAL("t/99999"), a->last_response->version};
     a->request.released_count = 1;
     ensure(send_heartbeat(a)->shards_count == 0);
     ensure(send_heartbeat(a)->shards_count == 1);
@@ -251,11 +251,11 @@ static void check_many_ranges(void)
     split_ranges(workers);
     apply(RECORD_TOPIC_CREATED,
           &(struct record_topic_created){.name = both[1], .uuid = {{8}}, .partitions = 3});
-    const struct worker_heartbeat_response *told = send_heartbeat(workers);
-    while (told->shards_count == 0) {
-        told = send_heartbeat(workers);
+    const struct worker_heartbeat_response *last_response = send_heartbeat(workers);
+    while (last_response->shards_count == 0) {
+        last_response = send_heartbeat(workers);
     }
-    ensure(told->error_code == KAFKA_NONE && told->shards_count == 3);
+    ensure(last_response->error_code == KAFKA_NONE && last_response->shards_count == 3);
     end();
 }
 
@@ -277,7 +277,7 @@ static void leave_meanwhile(struct yield *yield)
     struct worker_leave_request leave = {.group_id = SPAN_LITERAL("g"),
                                          .member_id = SPAN_LITERAL("w0")};
     yield->pause_at = INT64_MAX;
-    ask(&workers[1], WORKER_REQUEST_WorkerLeave, &leave);
+    send_request(&workers[1], WORKER_REQUEST_WorkerLeave, &leave);
     harness_commit(&harness);
 }
 
@@ -297,13 +297,13 @@ static void check_long_texts(void)
     workers->request.offsets = progress;
     workers->request.offsets_count = SHARDS;
     workers->request.version = 0;
-    const struct worker_offset *told = send_heartbeat(workers)->shards;
+    const struct worker_offset *last_response = send_heartbeat(workers)->shards;
     for (int i = 0; i < SHARDS; i++) {
-        ensure(told[i].offset == i && told[i].text.len == sizeof text);
+        ensure(last_response[i].offset == i && last_response[i].text.len == sizeof text);
     }
 
     workers->request.version = workers->request.offsets_count = 0;
-    ask(workers, WORKER_REQUEST_WorkerHeartbeat, &workers->request);
+    send_request(workers, WORKER_REQUEST_WorkerHeartbeat, &workers->request);
     workers->req.is_sliced = true;
     harness_tick(&harness, harness.now_ms + LIMIT_RETELL_MS);
     harness_commit(&harness);
@@ -312,7 +312,7 @@ static void check_long_texts(void)
                                coordinator_build_response(harness.core, &workers->req, &yield),
                                harness.now_ms);
     harness_tick(&harness, coordinator_next_deadline(harness.core));
-    ensure(workers->told->error_code == KAFKA_COORDINATOR_NOT_AVAILABLE);
+    ensure(workers->last_response->error_code == KAFKA_COORDINATOR_NOT_AVAILABLE);
     end();
 }
 
@@ -335,10 +335,10 @@ static void check_one_record(int32_t stored)
     workers->request.released_count = 1;
     workers->request.version = 0; /* a pending update does not end the heartbeat early */
     uint64_t before = coordinator_counters(harness.core)->proposals;
-    const struct worker_heartbeat_response *told = send_heartbeat(workers);
-    ensure(told->error_code == KAFKA_NONE && told->rejected_count == 2);
-    ensure(span_equal(told->rejected[0].shard, progress[0].shard));
-    ensure(span_equal(told->rejected[1].shard, progress[count - 1].shard));
+    const struct worker_heartbeat_response *last_response = send_heartbeat(workers);
+    ensure(last_response->error_code == KAFKA_NONE && last_response->rejected_count == 2);
+    ensure(span_equal(last_response->rejected[0].shard, progress[0].shard));
+    ensure(span_equal(last_response->rejected[1].shard, progress[count - 1].shard));
     ensure(state_totals(coordinator_state(harness.core))->offsets == (uint64_t)stored);
     ensure(coordinator_counters(harness.core)->proposals - before == 1);
     end();
@@ -366,7 +366,7 @@ static void check_full_lists(int32_t count)
     request->released = released;
     request->offsets_count = request->load_count = request->released_count = count;
     send_heartbeat(workers);
-    ensure(workers->told->error_code == KAFKA_NONE && workers->told->rejected_count == count - 1);
+    ensure(workers->last_response->error_code == KAFKA_NONE && workers->last_response->rejected_count == count - 1);
     const struct group_slot *slot = state_group(coordinator_state(harness.core), request->group_id);
     ensure(slot->committed->offsets.count == 1 &&
            slot->runtime->consumer->balance.loads_valid_until_ms > 0);
@@ -427,12 +427,12 @@ static void check_restore(void)
     ensure(send_heartbeat(&workers[0])->error_code == KAFKA_UNKNOWN_MEMBER_ID);
     struct worker_leave_request leave = {.group_id = SPAN_LITERAL("g"),
                                          .member_id = SPAN_LITERAL("w0")};
-    ask(&workers[0], WORKER_REQUEST_WorkerLeave, &leave);
+    send_request(&workers[0], WORKER_REQUEST_WorkerLeave, &leave);
     while (send_heartbeat(&workers[1])->shards_count == 0) {
         ensure(harness.now_ms < restored_ms + SESSION_MS);
     }
     ensure(harness.now_ms == restored_ms + SESSION_MS);
-    ensure(workers[1].told->shards->owner_epoch > INT64_C(1) << 40);
+    ensure(workers[1].last_response->shards->owner_epoch > INT64_C(1) << 40);
     end();
 }
 

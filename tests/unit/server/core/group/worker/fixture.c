@@ -16,7 +16,7 @@ struct fixture_request {
 static void on_response(struct request *req, const void *response)
 {
     ((struct fixture_request *)req)->response = response;
-    fixture.answers++;
+    fixture.responses++;
 }
 
 void fixture_init(void)
@@ -55,7 +55,7 @@ const void **fixture_begin(int16_t key, int16_t version, const void *request)
                                  .client_id = SPAN_LITERAL("fixture"),
                                  .client_host = SPAN_LITERAL("/127.0.0.1"),
                                  .arena = &fixture.arena};
-    memcpy(made->req.entropy, &fixture.answers, sizeof fixture.answers); /* distinct topic ids */
+    memcpy(made->req.entropy, &fixture.responses, sizeof fixture.responses); /* distinct topic ids */
     harness_request(&fixture.harness, &made->req);
     return &made->response;
 }
@@ -173,16 +173,16 @@ static void send_heartbeat(int worker)
     report_failures(worker, &request);
     do {
         request.version = fixture.workers[worker].version;
-        const struct worker_heartbeat_response *told =
+        const struct worker_heartbeat_response *response =
             fixture_request(WORKER_REQUEST_WorkerHeartbeat, 0, &request);
-        ensure(told->error_code == 0);
-        fixture.workers[worker].version = told->version;
-        fixture.workers[worker].is_drained = told->drained;
-        for (int32_t i = 0; i < told->shards_count; i++) {
-            take(worker, told->shards[i].shard, told->shards[i].owner_epoch);
+        ensure(response->error_code == 0);
+        fixture.workers[worker].version = response->version;
+        fixture.workers[worker].is_drained = response->drained;
+        for (int32_t i = 0; i < response->shards_count; i++) {
+            take(worker, response->shards[i].shard, response->shards[i].owner_epoch);
         }
-        request.released = told->release;
-        request.released_count = told->release_count;
+        request.released = response->release;
+        request.released_count = response->release_count;
     } while (request.released_count > 0);
 }
 

@@ -22,7 +22,7 @@ struct fixture_worker {
 extern struct fixture {
     struct harness harness;
     struct arena arena; /* for requests; reset by each round of heartbeats */
-    int32_t answers;
+    int32_t responses;
     struct fixture_worker workers[FIXTURE_WORKERS];
     int owner[FIXTURE_SHARDS]; /* the last worker that was told to have it; -1: none */
     int64_t owner_epoch[FIXTURE_SHARDS];

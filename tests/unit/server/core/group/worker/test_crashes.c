@@ -32,16 +32,16 @@ static int32_t heartbeat(void)
     }
     struct span topic = SPAN_LITERAL("t");
     struct worker_heartbeat_request request = request_of(member, &topic);
-    const struct worker_heartbeat_response *told =
+    const struct worker_heartbeat_response *response =
         fixture_request(WORKER_REQUEST_WorkerHeartbeat, 0, &request);
-    cr_assert_eq(told->error_code, 0);
-    cr_assert_gt(told->shards_count, 0);
-    request.version = told->version;
-    request.offsets = told->shards; /* an empty group without offsets would expire */
+    cr_assert_eq(response->error_code, 0);
+    cr_assert_gt(response->shards_count, 0);
+    request.version = response->version;
+    request.offsets = response->shards; /* an empty group without offsets would expire */
     request.offsets_count = 1;
-    told->shards[0].offset++;
+    response->shards[0].offset++;
     fixture_request(WORKER_REQUEST_WorkerHeartbeat, 0, &request);
-    return told->shards_count;
+    return response->shards_count;
 }
 
 static void crash_with(int32_t shards)
@@ -192,15 +192,15 @@ static void restart(struct process *process)
 /* Returns the number of its shards whose work succeeds. */
 static int32_t step(struct fleet *fleet, struct process *process, enum fault fault)
 {
-    const struct worker_heartbeat_response *told =
+    const struct worker_heartbeat_response *response =
         process->response == NULL ? NULL : *process->response;
-    if (fixture.harness.now_ms < process->start_ms || (process->response != NULL && told == NULL)) {
+    if (fixture.harness.now_ms < process->start_ms || (process->response != NULL && response == NULL)) {
         return 0;
     }
-    if (told != NULL && told->error_code == 0) {
-        process->request.version = told->version;
-        process->request.released = told->release;
-        process->request.released_count = told->release_count;
+    if (response != NULL && response->error_code == 0) {
+        process->request.version = response->version;
+        process->request.released = response->release;
+        process->request.released_count = response->release_count;
     }
     const struct member *self = group_find_member(slot()->committed, process->request.member_id);
     struct range_set held =

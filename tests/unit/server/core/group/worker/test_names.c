@@ -32,16 +32,16 @@ static void commit(const int32_t *partitions, int32_t count)
 {
     struct offset_commit_request *request =
         codec_new(&fixture.arena, offset_commit_request_schema(), 1);
-    struct offset_commit_request_topic asked = {
+    struct offset_commit_request_topic requested = {
         .name = SPAN_LITERAL("t"),
         .partitions = codec_new(&fixture.arena, offset_commit_request_partition_schema(), count),
         .partitions_count = count};
     for (int32_t i = 0; i < count; i++) {
-        asked.partitions[i].partition_index = partitions[i];
-        asked.partitions[i].committed_offset = 7;
+        requested.partitions[i].partition_index = partitions[i];
+        requested.partitions[i].committed_offset = 7;
     }
     request->group_id = SPAN_LITERAL("kafka");
-    request->topics = &asked;
+    request->topics = &requested;
     request->topics_count = 1;
     fixture_request(API_OffsetCommit, 9, request);
 }
@@ -155,14 +155,14 @@ Test(names, waits_are_limited_in_number_and_time)
     fixture_create(0, 1, -1);
     fixture_add_workers(1, 1);
     struct shard_names_request request = deletion(0, 1);
-    fixture.answers = 0;
+    fixture.responses = 0;
     for (int i = 0; i <= LIMIT_SHARD_WAITS; i++) {
         fixture_begin(SHARD_REQUEST_ShardNames, 0, &request);
     }
     fixture_wait(LIMIT_SHARD_WAIT_MS - 1);
-    cr_assert_eq(fixture.answers, 1);
+    cr_assert_eq(fixture.responses, 1);
     fixture_wait(20);
-    cr_assert_eq(fixture.answers, LIMIT_SHARD_WAITS + 1);
+    cr_assert_eq(fixture.responses, LIMIT_SHARD_WAITS + 1);
 }
 
 Test(names, more_held_shards_than_one_pass_takes_keep_no_other_waiting)

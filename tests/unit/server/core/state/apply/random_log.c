@@ -28,7 +28,7 @@ struct texts {
     size_t used;
 };
 
-static struct span say(struct texts *texts, const char *kind, uint64_t n)
+static struct span make_text(struct texts *texts, const char *kind, uint64_t n)
 {
     char *at = texts->bytes + texts->used;
     int len = snprintf(at, sizeof texts->bytes - texts->used, "%s-%u", kind, (unsigned)n);
@@ -71,8 +71,8 @@ static struct record_member new_member(struct random_log *h,
 {
     uint64_t n = random_log_random(h, MEMBERS);
     return (struct record_member){
-        .member_id = say(texts, "member", n),
-        .instance_id = n % 3 == 0 ? say(texts, "instance", n / 3) : SPAN_NULL,
+        .member_id = make_text(texts, "member", n),
+        .instance_id = n % 3 == 0 ? make_text(texts, "instance", n / 3) : SPAN_NULL,
         .client_id = SPAN_EMPTY,
         .client_host = SPAN_LITERAL("/::1"),
         .session_timeout_ms = (int32_t)random_log_random(h, 90000),
@@ -109,7 +109,7 @@ static int32_t choose_members(struct random_log *h,
 static void put_generation(struct random_log *h, const struct group *group, struct buf *out)
 {
     struct texts texts = {.used = 0};
-    struct record_member_protocol protocol = {SPAN_LITERAL("range"), say(&texts, "meta", h->index)};
+    struct record_member_protocol protocol = {SPAN_LITERAL("range"), make_text(&texts, "meta", h->index)};
     struct record_member members[30];
     int32_t generation = group->generation + (int32_t)random_log_random(h, 6);
     bool is_emptied = random_log_random(h, 8) == 0;
@@ -139,7 +139,7 @@ static void put_assignment(struct random_log *h, const struct group *group, stru
     for (int32_t i = 0; i < group->members_count && count < 60; i++) {
         if (random_log_random(h, 5) != 0) {
             list[count].member = group->members[i]->id;
-            list[count++].assignment = say(&texts, "own", random_log_random(h, 9));
+            list[count++].assignment = make_text(&texts, "own", random_log_random(h, 9));
         }
     }
     if (random_log_random(h, 4) != 0) {
@@ -183,7 +183,7 @@ static void put_offsets(struct random_log *h,
             .offset = (int64_t)random_log_random(h, 1000) - 1,
             .leader_epoch = (int64_t)random_log_random(h, 4) - 1,
             .commit_ms = random_log_random(h, 9) == 0 ? 77 : -1,
-            .metadata = random_log_random(h, 2) == 0 ? SPAN_EMPTY : say(&texts, "note", h->index),
+            .metadata = random_log_random(h, 2) == 0 ? SPAN_EMPTY : make_text(&texts, "note", h->index),
         };
     }
     uint64_t member = 0;
@@ -321,7 +321,7 @@ static void put_topic_change(struct random_log *h, const struct state *state, st
         record_append(out, RECORD_TOPIC_GROWN, &record);
     } else {
         struct record_topic_created record = {
-            .name = say(&texts, "topic", random_log_random(h, TOPICS)),
+            .name = make_text(&texts, "topic", random_log_random(h, TOPICS)),
             .partitions = (int32_t)random_log_random(h, 40),
         };
         for (size_t i = 0; i < sizeof record.uuid.bytes; i++) {
@@ -335,7 +335,7 @@ static void put_node(struct random_log *h, struct buf *out)
 {
     struct texts texts = {.used = 0};
     struct buf registration = BUF_EMPTY;
-    struct node_listener listener = {SPAN_LITERAL("PLAINTEXT"), say(&texts, "host", h->index),
+    struct node_listener listener = {SPAN_LITERAL("PLAINTEXT"), make_text(&texts, "host", h->index),
                                      (int32_t)random_log_random(h, 65536), 0, 0};
     struct node node = {.listeners = &listener, .listeners_count = 1};
     node_encode_registration(&node, &registration);
@@ -347,7 +347,7 @@ static void put_node(struct random_log *h, struct buf *out)
 static void put_pending(struct random_log *h, const struct group *group, struct buf *out)
 {
     struct texts texts = {.used = 0};
-    struct span name = say(&texts, "member", random_log_random(h, MEMBERS));
+    struct span name = make_text(&texts, "member", random_log_random(h, MEMBERS));
     if (random_log_random(h, 3) != 0) {
         struct record_member_pending record = {group->id, name, 6000};
         record_append(out, RECORD_MEMBER_PENDING, &record);
@@ -369,7 +369,7 @@ static void put_names(struct random_log *h,
     struct span names[2];
     uint64_t partitions[4];
     for (int i = 0; i < 4; i++) {
-        names[i / 2] = say(&texts, "shard", random_log_random(h, 12));
+        names[i / 2] = make_text(&texts, "shard", random_log_random(h, 12));
         partitions[i] = random_log_random(h, 12);
     }
     if (kind < 2) {
@@ -401,7 +401,7 @@ static void put_one(struct random_log *h, const struct state *state, struct buf 
         put_names(h, state, group, out);
     } else if (group == NULL || kind < 6) {
         struct record_group_created record = {
-            .name = say(&texts, "group", random_log_random(h, GROUPS))};
+            .name = make_text(&texts, "group", random_log_random(h, GROUPS))};
         record_append(out, RECORD_GROUP_CREATED, &record);
     } else if (kind < 16) {
         put_topic_change(h, state, out);

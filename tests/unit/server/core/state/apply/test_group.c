@@ -472,8 +472,8 @@ static bool subscribes(const char *type, struct span metadata, const char *topic
                                        .members = &member,
                                        .members_count = 1};
     state_fixture_put(&t, RECORD_GENERATION, &record);
-    struct topic asked = {.name = text(topic)};
-    return group_subscribes(state_fixture_facts(&t, g), &asked);
+    struct topic requested = {.name = text(topic)};
+    return group_subscribes(state_fixture_facts(&t, g), &requested);
 }
 
 Test(group, knows_what_its_members_subscribe_to)

@@ -130,7 +130,7 @@ public class Client implements ConsumerRebalanceListener {
                     emit("left", "");
                     System.exit(0);
                 }
-                obey(List.of(line.split(" ")));
+                execute(List.of(line.split(" ")));
             }
         }
     }
@@ -141,7 +141,7 @@ public class Client implements ConsumerRebalanceListener {
             + ",\"offset\":" + record.offset() + ",\"value\":" + quote(new String(record.value())));
     }
 
-    private void obey(List<String> words) {
+    private void execute(List<String> words) {
         List<String> rest = words.subList(2, words.size());
         StringBuilder fields = new StringBuilder("\"id\":" + words.get(1));
         String event = switch (words.get(0)) {
