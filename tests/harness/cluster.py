@@ -13,7 +13,7 @@ temporary directory if none is given. stop() removes a temporary directory, unle
 
 With `admin_base`, node i has its admin port at admin_base + i. Without it there are no admin
 ports. `settings` (name -> value) are further lines of every node's configuration file.
-`advertised` maps a node id to the (host, port) that clients are told, for a proxy in front of
+`advertised` maps a node id to the (host, port) that clients see, for a proxy in front of
 the node. Every wait has a deadline, and raises ClusterError with the end of the nodes' logs.
 """
 
@@ -208,7 +208,7 @@ class Cluster:
             ) from None
 
     def restart(self, i, timeout_s=20.0):
-        """Starts a node that has ended, and waits until it answers clients."""
+        """Starts a node that has ended, and waits until it responds to clients."""
         self.spawn(i)
         self.wait_serving(i, timeout_s)
 
@@ -247,7 +247,7 @@ class Cluster:
         return ",".join(f"{host}:{port}" for host, port in where)
 
     def leader(self):
-        """Returns the node that claims to coordinate groups, or None. A node that does not answer
+        """Returns the node that claims to coordinate groups, or None. A node that does not respond
         within a second is passed over, so a test that needs the leader calls wait_leader()."""
         for i in self.alive():
             try:
@@ -289,8 +289,8 @@ class Cluster:
         return named.pop() if len(named) == 1 and named <= set(self.alive()) else None
 
     def wait_serving(self, i, timeout_s=20.0):
-        """Waits until node i answers a Metadata request."""
-        self._wait(lambda: self._serves(i), timeout_s, f"node {i} does not answer")
+        """Waits until node i responds to a Metadata request."""
+        self._wait(lambda: self._serves(i), timeout_s, f"node {i} does not respond")
 
     def _serves(self, i):
         try:

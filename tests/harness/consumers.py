@@ -265,7 +265,7 @@ class Member:
         self.on_revoked, self.on_assigned, self.on_lost = on_revoked, on_assigned, on_lost
         self.id = member_id or str(uuid.uuid4())
         self.epoch, self.owned, self.numbers = 0, set(), {}
-        # the value of [owned] that the coordinator was told last; None: the next request has all
+        # the value of [owned] that the coordinator received last; None: the next request has all
         # fields
         self.reported = None
         self.is_changed = True  # the coordinator does not know the subscription yet

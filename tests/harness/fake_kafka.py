@@ -10,8 +10,9 @@
 
 Requests and responses are the dicts of apis.py. A hook is found by the API's name or key, first
 in broker.hooks. It gets a Call, and returns a response, the bytes of a body, SILENCE, HANG_UP, or
-None for the usual answer, which is kafka.respond(call). Each connection has a thread, so a hook may
-wait. To tear a frame, it writes parts of call.frame(response) to call.socket and returns SILENCE.
+None for the usual response, which is kafka.respond(call). Each connection has a thread, so a hook
+may wait. To tear a frame, it writes parts of call.frame(response) to call.socket and returns
+SILENCE.
 
 With [certificate] the brokers speak TLS. With [users], {name: password}, they demand a login as
 fake_kafka_sasl.py describes. An exception in a broker's thread is raised when the fake ends.
@@ -235,7 +236,7 @@ class FakeKafka:
         """All requests of this API so far, by its name or key."""
         return [call for call in list(self.seen) if name in (call.name, call.key)]
 
-    # The usual answers
+    # The usual responses
 
     def respond(self, call):
         method = call.request is not None and getattr(self, "_" + call.api.prefix, None)
@@ -551,10 +552,10 @@ class GatewayCluster(Cluster):
         self._backup_command("restore", path)
         self.wait_agreed()
 
-    def logged(self, i, *args):
+    def logged(self, i, *phrases):
         """The lines of node i's log that have all these words."""
         lines = self.log(i).read_text(errors="replace").splitlines()
-        return [line for line in lines if all(word in line for word in args)]
+        return [line for line in lines if all(phrase in line for phrase in phrases)]
 
     def wait_logged(self, i, *args):
         return wait(lambda: self.logged(i, *args), lambda: f"no {args}\n{self.tails()}")

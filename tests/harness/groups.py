@@ -321,7 +321,7 @@ def error_of(result):
 
 class Coordinator:
     """A client that follows the leader, as client libraries do. If a call fails on its connection,
-    or is answered with COORDINATOR_NOT_AVAILABLE or NOT_COORDINATOR, it asks any living node for
+    or gets COORDINATOR_NOT_AVAILABLE or NOT_COORDINATOR, it asks any living node for
     the coordinator and repeats the call. [seen] collects the errors on the way."""
 
     def __init__(self, cluster, client_id="test", kind=Client):
@@ -371,15 +371,15 @@ class Coordinator:
                 self.seen["broken"] += 1
             self.close()
             if time.monotonic() >= deadline:
-                raise WireError(f"no answer within {timeout_s} s; seen: {dict(self.seen)}")
+                raise WireError(f"no response within {timeout_s} s; seen: {dict(self.seen)}")
             time.sleep(0.02)
 
 
 class Rejected(AssertionError):
-    """The node answered a call with [error], although the call must succeed."""
+    """The node responded to a call with [error], although the call must succeed."""
 
     def __init__(self, what, error):
-        super().__init__(f"{what} answered {error}")
+        super().__init__(f"{what} responded with {error}")
         self.error = error
 
 
@@ -480,7 +480,7 @@ def rebalance(members, partitions):
 def rejoin(members, timeout_s=5.0):
     """Sends all JoinGroups. If some of the members are in the group already, the group's leader
     goes first, which starts a rebalance. The others follow when they have heard of it, as
-    clients do. An unchanged follower that came earlier would be answered at once, and would not
+    clients do. An unchanged follower that came earlier would get a response at once, and would not
     count as joined."""
     first = [m for m in members if m.joined is not None and m.is_leader()]
     for member in first:
@@ -511,16 +511,16 @@ def assign(members, partitions):
 
 class Worker(threading.Thread):
     """A member that behaves like a client library, in a thread. It joins, syncs and sends
-    heartbeats. It joins again when it is told to, starts over when the coordinator does not know
-    it, and goes to the new leader when there is one. The group's leader assigns [partitions].
-    [errors] counts the errors that the member was told."""
+    heartbeats. It joins again when it is instructed to, starts over when the coordinator does not
+    know it, and goes to the new leader when there is one. The group's leader assigns [partitions].
+    [errors] counts the errors that the member received."""
 
     def __init__(self, member, partitions, every_s=0.5):
         super().__init__(daemon=True)
         self.member, self.partitions, self.every_s = member, partitions, every_s
         self.errors = collections.Counter()
         self.generations = set()
-        self.is_settled = False  # the member has an assignment, and was told nothing else since
+        self.is_settled = False  # the member has an assignment, and received nothing else since
         self.is_to_return = False  # if set, the member leaves the group and comes back at once
         self.leaving = threading.Event()
 

@@ -3,8 +3,8 @@
 class Reads(http_api.AdminTest):
     def test_x(self):
         cluster = self.start(3)
-        answer = http_api.get(cluster, cluster.wait_leader(), "/v1/cluster")
-        answer.status, answer.json, answer.headers
+        response = http_api.get(cluster, cluster.wait_leader(), "/v1/cluster")
+        response.status, response.json, response.headers
 
 """
 

@@ -35,7 +35,7 @@ def basic(user, password=None):
 
 class Link(http.client.HTTPSConnection):
     def put(self, method, target, body=None, who=None, headers=None):
-        """Sends a request. answer() waits for its answer."""
+        """Sends a request. read_response() waits for its response."""
         head = {"Content-Type": "application/json", **({"Authorization": who} if who else {})}
         content = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         self.request(method, target, content, {**head, **(headers or {})})

@@ -80,4 +80,4 @@ class LifecycleTest(http_api.AdminTest):
             except OSError:
                 return False
 
-        self.wait(responds, 20, f"node {i} does not answer {path} with {status}")
+        self.wait(responds, 20, f"node {i} does not respond to {path} with {status}")

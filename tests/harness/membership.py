@@ -75,7 +75,7 @@ class DynamicCluster(Cluster):
             return None
 
     def wait_reachable(self, ids, timeout_s=20.0):
-        """Waits until these nodes answer, and know a leader."""
+        """Waits until these nodes respond, and know a leader."""
         self._wait(
             lambda: all((self.view(i) or {}).get("leader") for i in ids),
             timeout_s,

@@ -1,4 +1,4 @@
-"""Compares an OpenAPI document with its table of routes, and with answers of running nodes."""
+"""Compares an OpenAPI document with its table of routes, and with responses of running nodes."""
 
 import json
 import re
@@ -26,7 +26,7 @@ def operations(api):
 
 
 def needs_security(method, status):
-    """Only a secured cluster gives these answers. tests/integration/security/test_http_rights.py
+    """Only a secured cluster gives these responses. tests/integration/security/test_http_rights.py
     has them."""
     return int(status) == 401 or (method, int(status)) == ("GET", 403)
 

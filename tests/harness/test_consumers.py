@@ -159,7 +159,7 @@ class Members(unittest.TestCase):
         zero, one = {(TOPIC, 0)}, {(TOPIC, 1)}
         self.assertEqual(seen, [(zero, zero), (zero, zero), (one, one)])
 
-    def test_all_is_told_again_after_a_break(self):
+    def test_all_is_reported_again_after_a_break(self):
         for fault in (OSError(), rejected(16), rejected(15), rejected(14)):
             member = self.member(ok(2, {(TOPIC, 0)}), fault, ok(2, {(TOPIC, 0)}))
             member.send_heartbeat()
@@ -189,7 +189,7 @@ class Members(unittest.TestCase):
             self.assertEqual(self.played.requested[2][1]["owned"], set())
             self.assertEqual(member.owned, {(OTHER, 0)})
 
-    def test_a_new_subscription_is_told_once(self):
+    def test_a_new_subscription_is_reported_once(self):
         member = self.member(ok(2, set()), ok(2), ok(3))
         member.send_heartbeat()
         member.subscribe(regex="a.*")

@@ -42,7 +42,7 @@ def call(cluster, method, target, body=None):
 
 
 class Held(http.client.HTTPConnection):
-    """A request whose answer is read later."""
+    """A request whose response is read later."""
 
     def __init__(self, port, method, target, body=None, source="127.0.0.1"):
         super().__init__("127.0.0.1", port, timing.RESPONSE_S, (source, 0))
@@ -56,8 +56,8 @@ class Held(http.client.HTTPConnection):
 
 
 class Member:
-    """Sends heartbeats when the test says so, and releases with each heartbeat what the last answer
-    asked for."""
+    """Sends heartbeats when the test says so, and releases with each heartbeat what the last
+    response asked for."""
 
     def __init__(self, cluster, group="g", **about):
         self.cluster, self.group, self.secret = cluster, group, str(uuid.uuid4())
@@ -132,7 +132,7 @@ class Case(http_api.AdminTest):
         )
 
     def wake_and_count(self, backlog, others):
-        """Lets the stopped node go on. Returns how many of [backlog] it answers before the last one
+        """Lets the stopped node go on. Returns how many of [backlog] it handles before the last one
         of [others]. No stall changes that, since epoll tells sockets as they became ready."""
         missing, count = {held.sock.fileno() for held in others}, 0
         with select.epoll() as poll:

@@ -293,7 +293,7 @@ RULES = {
     2322: part(
         "R32",
         "a move to Kafka does not wait for unanswered mirror writes",
-        "gateway.moves OneNode.test_listed_group_waits_for_an_unanswered_write",
+        "gateway.moves OneNode.test_listed_group_waits_for_a_pending_write",
     ),
     2331: part(
         "R33",

@@ -1,5 +1,5 @@
 """Users, ACLs and quotas are changed with Kafka's own tools, and with the admin clients of
-librdkafka and kafkajs. Each logs in over TLS, and is told only the address of a follower.
+librdkafka and kafkajs. Each logs in over TLS, and is given only the address of a follower.
 """
 
 import asyncio

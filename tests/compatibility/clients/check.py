@@ -10,7 +10,7 @@ About a member:
 
     started, killed, stopped, continued
     asked        the harness has sent a command to it
-    exited       it ended without being told to
+    exited       it ended without being instructed to
     restarted    it has the instance id of an earlier member, which owned `partitions`
     cut          its coordinator is gone, and its library cannot follow to another one; until it is
                  assigned again, the partitions that it believes to own do not count
@@ -178,8 +178,8 @@ def _holdings(record):
 
 
 def rule_status(record):
-    """The partitions that the library itself names are those that it has told its listener. It has
-    read no records."""
+    """The partitions that the library itself names are those that it has reported to its listener.
+    It has read no records."""
     owners = Owners()
     for event in record:
         owners.see(event)
@@ -188,7 +188,7 @@ def rule_status(record):
         member = event["member"]
         notified = owners.owned.get(member, set())
         if set(event["owned"]) != notified:
-            yield f"{member} was told {sorted(notified)} but says it owns {event['owned']}"
+            yield f"{member} was assigned {sorted(notified)} but says it owns {event['owned']}"
         if event["records"]:
             yield f"{member} read {event['records']} records from topics that have none"
 
@@ -322,7 +322,7 @@ def rule_zombie(record):
 
     A library may join again while a commit waits, and report this only later. If the library
     tells its member id after the commit, this must still be the old id, or none. If it does not,
-    only a commit counts that is answered before the library reports lost or revoked partitions.
+    only a commit counts that gets a response before the library reports lost or revoked partitions.
     In the new protocol a member joins again under its old id, so its epoch must be the old one."""
     name = "generation" if record[0].get("protocol") == "consumer" else "member_id"
     ids, zombies = {}, {}
@@ -345,7 +345,8 @@ def rule_zombie(record):
 
 
 def rule_responses(record):
-    """Every command to a member that stays alive is answered, and the last fetch has succeeded."""
+    """Every command to a member that stays alive gets a response, and the last fetch has
+    succeeded."""
     open_calls, last_fetch = {}, None
     for event in record:
         kind, member = event["event"], event.get("member")
@@ -359,7 +360,7 @@ def rule_responses(record):
         elif kind == "exited":
             yield f"{member} ended by itself with status {event['status']}"
     for (member, _), pending in open_calls.items():
-        yield f"{member} never answered the {pending['command']} of {pending['t']:.1f} s"
+        yield f"{member} never responded to the {pending['command']} of {pending['t']:.1f} s"
     if last_fetch and "error" in last_fetch:
         yield f"the last fetch failed: {last_fetch['error']['text']}"
 
@@ -382,7 +383,7 @@ def rule_failover(record):
 
 
 def rule_idle(record):
-    """An idle connection carries at most one Fetch per max-wait. A node may answer a held Fetch
+    """An idle connection carries at most one Fetch per max-wait. A node may respond to a held Fetch
     early if another request waits behind it (protocol.md), so each of those allows one more
     Fetch."""
     for event in record:
@@ -406,7 +407,7 @@ JOIN_GROUP, CONSUMER_GROUP_HEARTBEAT = 11, 68
 
 
 def rule_protocol(record):
-    """The members have used the group protocol that they were told to use, and not the other
+    """The members have used the group protocol that they were instructed to use, and not the other
     one."""
     begin = record[0]
     allowed = {CONSUMER_GROUP_HEARTBEAT if begin.get("protocol") == "consumer" else JOIN_GROUP}

@@ -84,7 +84,7 @@ def _pip(name, *options):
 
 
 def _npm(name, *settings):
-    """Runs at low priority, because some compile all of librdkafka on all processors."""
+    """Runs at low priority, because some compile all of librdkafka on all CPUs."""
     return [
         (HERE / name, ["cp", "package.json", f"{CACHE}/{name}"]),
         (

@@ -51,7 +51,7 @@ class Member:
         self.record.add("started", member=self.name)
         with open(self.log, "ab") as log:
             # The program gets a process group of its own, so that signals also reach its children.
-            # It gets no session: Linux shares the processors among sessions, whatever `nice` says.
+            # It gets no session: Linux shares the CPUs among sessions, whatever `nice` says.
             self.process = await asyncio.create_subprocess_exec(
                 *self.command,
                 env={**os.environ, **self.environment},
@@ -89,7 +89,7 @@ class Member:
         )
 
     def send_command(self, command, **fields):
-        """Sends a command without waiting for its answer. Returns the command's id."""
+        """Sends a command without waiting for its response. Returns the command's id."""
         self.calls += 1
         args = [f"{name}={offset}" for name, offset in fields.get("offsets", {}).items()]
         args += fields.get("partitions", [])
@@ -98,7 +98,7 @@ class Member:
         return self.calls
 
     async def response(self, call_id):
-        """The event that answers a command, or None."""
+        """The event that responds to a command, or None."""
         return await until(lambda: self.responses.get(call_id), RESPONSE_TIMEOUT_S)
 
     async def request(self, command, **fields):

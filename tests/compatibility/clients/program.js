@@ -63,7 +63,7 @@ async function execute(member, line) {
   emit(responses[command], result)
 }
 
-// Reports the library's name and release, and carries out commands until the program is told to
+// Reports the library's name and release, and carries out commands until the program is instructed to
 // leave.
 function run(member, library) {
   emit('ready', { library })

@@ -104,7 +104,7 @@ def start(kind, args):
 
 
 def run(client, poll_s=POLL_S):
-    """Polls the client and carries out commands until the program is told to leave."""
+    """Polls the client and carries out commands until the program is instructed to leave."""
     lines = commands()
     polls = records = 0
     while True:

@@ -1,7 +1,7 @@
 """A proxy in front of one node, which forwards everything and notes each request.
 
 It reads only a request's length, API key, version and client id and, for a Fetch, its max-wait.
-Clients are told the proxy's address as the node's (advertised.listeners). Listeners with TLS have
+Clients are given the proxy's address as the node's (advertised.listeners). Listeners with TLS have
 no proxy.
 """
 

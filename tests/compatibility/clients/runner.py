@@ -115,7 +115,7 @@ async def act(options, wanted, cluster, directory):
         playing = (
             [scenarios.idle(going_on, options.idle, proxies)] if going_on and options.idle else []
         )
-        if clients.KAFKA_TOOLS in wanted:  # now the processors have time for them
+        if clients.KAFKA_TOOLS in wanted:  # now the CPUs have time for them
             playing.append(administer.check_all(wanted, cluster, directory, results))
         await asyncio.gather(*playing)
         if going_on and not options.no_failover:
@@ -216,7 +216,7 @@ def run(options):
     shutil.rmtree(options.directory, ignore_errors=True)
     options.directory.mkdir(parents=True)
     # The members run ten steps below this program and the nodes (scenarios.py). Below the machine's
-    # other work, too, they would not get the processor for longer than a session.
+    # other work, too, they would not get the CPU for longer than a session.
     priority = os.getpriority(os.PRIO_PROCESS, 0)
     with contextlib.suppress(PermissionError):
         os.nice(-10)

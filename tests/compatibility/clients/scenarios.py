@@ -83,7 +83,7 @@ class Scenario:
         }
         if "pattern" in args:
             del args["topics"]
-        # The nodes and their proxies get more CPU time. If a heartbeat is not answered within
+        # The nodes and their proxies get more CPU time. If a heartbeat gets no response within
         # its interval, librdkafka takes the connection for broken, and the start of many programs
         # must not cause this. A member that must be back within a session goes first, too.
         command = [

@@ -1,6 +1,6 @@
 """Scenarios in which members log in, or are rejected. They need a SecuredCluster.
 
-A member has only the rights that `kafka-acls --consumer` grants. Each scenario makes its users
+A member has only the permissions that `kafka-acls --consumer` grants. Each scenario makes its users
 before its topic. So a node that lists the topic knows them, too.
 """
 
@@ -35,7 +35,8 @@ USUAL_SCENARIOS = {
 
 
 async def admit(scenario, login, **permissions):
-    """Makes the user of this login, with a consumer's rights on the scenario's group and topics."""
+    """Makes the user of this login, with a consumer's permissions on the scenario's group and
+    topics."""
     permissions = {"group": scenario.group, "topics": f"{scenario.group}-", **permissions}
     await asyncio.to_thread(scenario.cluster.admit, login, **permissions)
     return login

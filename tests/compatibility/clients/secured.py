@@ -90,7 +90,7 @@ class PlainCluster(Cluster):
         return self.base_port + LISTENERS[listener][1] + i
 
     def advertised_port(self, i, listener):
-        """The port that clients are told."""
+        """The port that clients see."""
         return self.port(i, listener) + (0 if Login(listener).is_tls() else PROXY_PORTS)
 
     def _configure(self, i):

@@ -258,7 +258,7 @@ class Generations(RuleTest):
             ]
         )
 
-    def test_clients_that_do_not_tell(self):
+    def test_clients_that_do_not_report(self):
         self.good([status(1, "a", "t:0"), status(1, "b", "t:0")])
 
     def test_restarted_static_member_is_the_same_member(self):
@@ -524,17 +524,17 @@ class Zombie(RuleTest):
 class Responses(RuleTest):
     rule = staticmethod(check.rule_responses)
 
-    def test_all_answered(self):
+    def test_all_get_responses(self):
         self.good([request_commit(1, "a", 1, t_0=5), commit(2, "a", 1, t_0=5)])
 
-    def test_the_dead_need_not_answer(self):
+    def test_the_dead_need_not_respond(self):
         self.good([request_commit(1, "a", 1, t_0=5), at(2, "killed", "a")])
 
-    def test_no_answer(self):
-        self.bad([request_commit(1, "a", 1, t_0=5)], "never answered the commit")
+    def test_no_response(self):
+        self.bad([request_commit(1, "a", 1, t_0=5)], "never responded to the commit")
 
-    def test_answer_of_another(self):
-        self.bad([request_commit(1, "a", 1, t_0=5), commit(2, "b", 1, t_0=5)], "a never answered")
+    def test_response_of_another(self):
+        self.bad([request_commit(1, "a", 1, t_0=5), commit(2, "b", 1, t_0=5)], "a never responded")
 
     def test_program_ended_by_itself(self):
         self.bad([at(3, "exited", "a", status=1)], "status 1")

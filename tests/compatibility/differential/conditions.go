@@ -14,7 +14,7 @@ type member = kmsg.ConsumerGroupDescribeResponseGroupMember
 func wasAssigned(q *sequence, _ *call) bool { return q.wasAssigned }
 func hasWaited(q *sequence, c *call) bool   { return c.step < q.step }
 
-// lastAccepted returns Roster's newest answer without an error to such a call; nil: there is none.
+// lastAccepted returns Roster's newest response without an error to such a call; nil: there is none.
 func (q *sequence) lastAccepted(key kmsg.Key, but *call) fields {
 	for _, c := range slices.Backward(q.completed) {
 		if c != but && c.key == key && c.results[roster]["ErrorCode"] == "0" {

@@ -17,7 +17,7 @@ var uuidSuffix = regexp.MustCompile(`-[0-9a-f-]{36}$`)
 
 func (s *side) fieldsOf(message any) fields {
 	if message == nil {
-		return fields{"ErrorCode": "no answer"}
+		return fields{"ErrorCode": "no response"}
 	}
 	f := fields{}
 	s.flatten(f, "", reflect.ValueOf(message))

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An answer that is due and has not come after this time never will.
+// A response that is due and has not come after this time never will.
 const responseTimeout = 10 * time.Second
 
 // A link is a connection with at most one call under way.
@@ -51,7 +51,7 @@ func (l *link) hasResponse() (has bool) {
 	return has
 }
 
-// receive returns nil if the server has closed the connection, or does not answer. A gateway that
+// receive returns nil if the server has closed the connection, or does not respond. A gateway that
 // still waits for its Kafka says COORDINATOR_LOAD_IN_PROGRESS, and is asked again as by any client.
 func (l *link) receive() kmsg.Response {
 	for request, began := l.request, time.Now(); ; l.request = request {
@@ -87,7 +87,7 @@ func (l *link) roundTrip(request kmsg.Request) kmsg.Response {
 	l.send("differ", request)
 	response := l.receive()
 	if response == nil {
-		panic(l.conn.RemoteAddr().String() + " does not answer " + kmsg.NameForKey(request.Key()))
+		panic(l.conn.RemoteAddr().String() + " does not respond to " + kmsg.NameForKey(request.Key()))
 	}
 	return response
 }

@@ -1,4 +1,4 @@
-// Sends the same random group calls to Kafka and to Roster, and compares the answers. The program
+// Sends the same random group calls to Kafka and to Roster, and compares the responses.
 // test_differential.py starts both servers, and then this one.
 package main
 
@@ -19,7 +19,7 @@ const inFlight = 100
 
 var (
 	isGateway = flag.Bool("gateway", false, "Roster stands in front of a Kafka")
-	repeated  atomic.Int64 // calls that the gateway has told to come again
+	repeated  atomic.Int64 // calls that the gateway has instructed to come again
 )
 
 // A finding is a kind of difference without a reason, with the shortest sequence that shows it.
@@ -69,7 +69,7 @@ func (r *report) print(sequences uint64) {
 	if *isGateway {
 		fmt.Printf("%6d calls were sent again after COORDINATOR_LOAD_IN_PROGRESS\n", repeated.Load())
 	}
-	fmt.Printf("%d sequences (%d ended early), %d answers, %d kinds of unknown differences\n",
+	fmt.Printf("%d sequences (%d ended early), %d responses, %d kinds of unknown differences\n",
 		sequences, r.cut, r.responses, len(r.findings))
 }
 

@@ -27,7 +27,7 @@ func (s *side) outline() fields {
 	return fields{"kind": "classic", "state": s.describeClassic().State}
 }
 
-// compareOutlines shows at once if equal answers have left the groups in different states.
+// compareOutlines shows at once if equal responses have left the groups in different states.
 func (q *sequence) compareOutlines(c *call) {
 	if c.key == kmsg.LeaveGroup && q.wasAssigned {
 		q.sides[roster].letGo()

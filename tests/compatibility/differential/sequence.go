@@ -12,7 +12,7 @@ const (
 	kafka, roster = 0, 1
 	clientsCount  = 3
 	stepsCount    = 30
-	// A call that has no answer after this many probes waits for other members. No call needs
+	// A call that has no response after this many probes waits for other members. No call needs
 	// more entries of the log, one after the other.
 	probesCount = 4
 )
@@ -84,7 +84,7 @@ func (q *sequence) play() {
 			key = kmsg.ConsumerGroupHeartbeat
 		}
 		if mayWait(key) && q.isWaiting(who) {
-			continue // Kafka would never answer the first call
+			continue // Kafka would never respond to the first call
 		}
 		if key == kmsg.ConsumerGroupHeartbeat && !q.wasAssigned && lacksAssignment(q, nil) && chance.IntN(20) > 0 {
 			continue // this upgrade would end the sequence
@@ -104,7 +104,7 @@ func (q *sequence) isWaiting(who int) bool {
 	return slices.ContainsFunc(q.waiting, func(c *call) bool { return c.who == who })
 }
 
-// call sends a request to both servers, and compares all answers that follow from it.
+// call sends a request to both servers, and compares all responses that follow from it.
 func (q *sequence) call(who int, write func(*side, *client) kmsg.Request) {
 	q.step++
 	c := &call{step: q.step, who: who, wasMember: q.hasJoined[who]}
@@ -137,7 +137,7 @@ func (q *sequence) call(who int, write func(*side, *client) kmsg.Request) {
 	}
 }
 
-// collect takes the answers that are due: if one server has answered, the other must.
+// collect takes the responses that are due: if one server has responded, the other must.
 func (q *sequence) collect() {
 	q.waiting = slices.DeleteFunc(q.waiting, func(c *call) bool {
 		if mayWait(c.key) && !c.links[kafka].hasResponse() && !c.links[roster].hasResponse() {
@@ -164,7 +164,7 @@ func (q *sequence) compare(c *call) {
 	q.evaluate(c, c.results)
 }
 
-// plan notes what a real client would send after this answer.
+// plan notes what a real client would send after this response.
 func (q *sequence) plan(c *call) {
 	isFine := c.results[kafka]["ErrorCode"] == "0"
 	switch {
@@ -179,7 +179,7 @@ func (q *sequence) plan(c *call) {
 	}
 }
 
-// trace tells all calls in the order of their answers.
+// trace tells all calls in the order of their responses.
 func (q *sequence) trace() (text string) {
 	for _, c := range slices.Concat(q.completed, q.waiting) {
 		text += fmt.Sprintf("%3d %c %s %v\n      Kafka:  %v\n", c.step, 'a'+c.who, c.key.Name(),

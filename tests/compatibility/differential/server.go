@@ -61,7 +61,7 @@ func takesCommits(l *link) bool {
 		func(t kmsg.OffsetCommitResponseTopic) bool { return t.Partitions[0].ErrorCode != 0 })
 }
 
-// probe is a call that changes nothing, and that both servers answer only when all that they
+// probe is a call that changes nothing, and that both servers respond only when all that they
 // have written to their logs is committed.
 var probe = &kmsg.HeartbeatRequest{Group: "probe", MemberID: "nobody"}
 

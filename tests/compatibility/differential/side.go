@@ -63,7 +63,7 @@ func (s *side) learnID(c *client, id string, step int) {
 	}
 }
 
-// learn lets the client act on an answer as a real one would.
+// learn lets the client act on a response as a real one would.
 func (s *side) learn(c *client, response kmsg.Response, step int) {
 	switch r := response.(type) {
 	case *kmsg.JoinGroupResponse:

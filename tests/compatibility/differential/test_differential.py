@@ -1,4 +1,4 @@
-"""Sends the same random group calls to a real Kafka and to Roster, and compares the answers.
+"""Sends the same random group calls to a real Kafka and to Roster, and compares the responses.
 
 It fails on each difference for which reference/protocol.md gives no reason, and prints the shortest
 sequence that shows it. ROSTER_SEED=N starts at sequence N. It needs Go, and installs Java,
@@ -26,7 +26,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 CACHE = ROOT / ".cache/differ"
 ROSTER_PORTS, KAFKA_PORTS, UPSTREAM_PORTS = 29700, 29790, 29780
 
-# No answer may depend on the time.
+# No response may depend on the time.
 BOTH = {
     "group.initial.rebalance.delay.ms": 0,
     "group.consumer.assignment.interval.ms": 0,

@@ -1,6 +1,6 @@
 /* Fuzzes the ACL APIs. The input is a sequence of requests: an API byte, a version byte and the
- * body. The user is allowed everything until the ACLs change that. Each request must be answered,
- * and the state must stay consistent and survive a snapshot. */
+ * body. The user is allowed everything until the ACLs change that. Each request must get a
+ * response, and the state must stay consistent and survive a snapshot. */
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/codec.h"

@@ -18,7 +18,7 @@ static void note_head(struct buf *trace, const struct parser_part *part)
             buf_append(trace, part->headers[i].data, part->headers[i].len);
         }
     }
-    for (size_t i = begin; i < trace->len; i++) { /* an answer may repeat these texts */
+    for (size_t i = begin; i < trace->len; i++) { /* a response may repeat these texts */
         ensure(trace->data[i] >= ' ' || trace->data[i] == '\t');
     }
 }

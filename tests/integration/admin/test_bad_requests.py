@@ -138,7 +138,7 @@ class Bad(http_api.AdminTest):
 
     def test_other_sites(self):
         """A browser cannot change anything for a page of another site. Reads go on, but the browser
-        is not told to show them to the page."""
+        is not instructed to show them to the page."""
         own = f"127.0.0.1:{self.port}"
         topic = {"topic": "jobs"}
         for headers in (
@@ -300,7 +300,8 @@ class Bad(http_api.AdminTest):
                 break
         self.assertGreater(time.monotonic() - began, TIMEOUT_MS / 1000 - 0.2)
         self.assertEqual(silent.recv(1), b"")
-        # A connection that sends a request now and then gets its full time again with every answer.
+        # A connection that sends a request now and then gets its full time again with every
+        # response.
         busy = self.dial()
         for _ in range(15):
             busy.sendall(b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -325,7 +326,8 @@ class Bad(http_api.AdminTest):
                 pass
 
     def test_silent_connections(self):
-        """admin.max.connections: silent connections make room, so a health probe is answered."""
+        """admin.max.connections: silent connections make room, so a health probe gets a
+        response."""
         held = [self.dial() for _ in range(10 * CONNECTIONS)]
         for _ in range(33):
             self.assertEqual(http_api.send(self.port, "GET", "/livez").status, 200)
@@ -335,7 +337,7 @@ class Bad(http_api.AdminTest):
         for one in held:
             one.close()
 
-    def test_the_log_says_who_did_what(self):
+    def test_the_log_reports_who_did_what(self):
         http_api.send(self.port, "DELETE", "/v1/cluster", headers={"User-Agent": 'a "b"\\'})
         text = base.log_text(self.cluster, 1)
         line = [x for x in text.splitlines() if " admin_request " in x][-1]

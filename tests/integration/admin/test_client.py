@@ -1,4 +1,4 @@
-"""What rosterctl does and prints if nodes stall, if answers are lost or malformed, and if it
+"""What rosterctl does and prints if nodes stall, if responses are lost or malformed, and if it
 cannot write its output.
 """
 
@@ -15,7 +15,7 @@ from tests.harness.programs import OK, REJECTED, UNKNOWN, UNREACHABLE, rosterctl
 
 
 class Port(http.server.ThreadingHTTPServer):
-    """An admin port that claims to lead, and answers a change as the test says; None: not at
+    """An admin port that claims to lead, and responds to a change as the test says; None: not at
     all."""
 
     def __init__(self, change, responses=None):
@@ -56,7 +56,7 @@ class Lost(unittest.TestCase):
         self.assertEqual(port.requested, list(requested))
         return done
 
-    def test_answers(self):
+    def test_responses(self):
         for change, status, phrase in (
             (None, UNKNOWN, "It may have happened"),
             ((504, b'{"message": "unconfirmed"}'), UNKNOWN, "unconfirmed"),
@@ -155,8 +155,8 @@ class Nodes(http_api.AdminTest):
             self.cluster.kill(node, signal.SIGCONT)
 
     def test_a_node_stands_still(self):
-        """A node has two seconds to answer, then the next one is asked. The same holds for the node
-        to which others forward."""
+        """A node has two seconds to respond, then the next one is asked. The same holds for the
+        node to which others forward."""
         self.frozen(next(i for i in self.cluster.ids if i != self.leader), others_first=False)
         self.frozen(self.cluster.wait_leader(), others_first=True)
 

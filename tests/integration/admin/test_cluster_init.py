@@ -185,7 +185,7 @@ class Init(base.ClusterTest):
                 == 0
             ),
             20,
-            "the survivor does not answer",
+            "the survivor does not respond",
         )
 
         recovery = self.admin(*token, "cluster", "recover", self.top / "saved.backup")

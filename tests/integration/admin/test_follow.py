@@ -1,4 +1,4 @@
-"""Which node answers: a follower forwards, a new leader answers, and without a majority no node
+"""Which node responds: a follower forwards, a new leader responds, and without a majority no node
 does. Also the probes, and a node that ends.
 """
 
@@ -77,7 +77,7 @@ class Follow(http_api.AdminTest):
             "not all are ready",
         )
 
-    def test_another_address_is_told(self):
+    def test_another_address_is_reported(self):
         cluster = self.make(3)
         for i in cluster.ids:
             with open(cluster.config(i), "a", encoding="ascii") as config:
@@ -111,7 +111,7 @@ class Follow(http_api.AdminTest):
         self.assertIn("set its admin.listen", response.json["message"])
 
     def test_no_majority(self):
-        """The old leader is alone. Its state may be old, so it answers 503."""
+        """The old leader is alone. Its state may be old, so it responds with 503."""
         cluster = self.start(3)
         leader = cluster.wait_leader()
         base.settled(cluster)
@@ -132,7 +132,9 @@ class Follow(http_api.AdminTest):
             cluster.kill(i, signal.SIGCONT)
         cluster.wait_leader()
         self.wait(
-            lambda: http_api.get(cluster, leader, "/v1/cluster").status == 200, 10, "nobody answers"
+            lambda: http_api.get(cluster, leader, "/v1/cluster").status == 200,
+            10,
+            "nobody responds",
         )
 
     def test_the_leader_dies(self):
@@ -149,11 +151,11 @@ class Follow(http_api.AdminTest):
             self.assertIn(response.status, (200, 503), response)
             return response.status == 200 and response.json["offsets"][0]["committed"] == 77
 
-        self.wait(responded, 5, "no new leader answers")
+        self.wait(responded, 5, "no new leader responds")
 
-    def test_a_stopped_leader_does_not_answer_with_old_state(self):
-        """R9 (frozen leader): requests arrive while the node stalls. It answers them with the
-        present state, or lets another node answer."""
+    def test_a_stopped_leader_does_not_respond_with_old_state(self):
+        """R9 (frozen leader): requests arrive while the node stalls. It responds to them with the
+        present state, or lets another node respond."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 1)
         first = cluster.wait_leader()

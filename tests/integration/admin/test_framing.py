@@ -130,7 +130,7 @@ class Framing(http_api.SingleNodeTest):
             line = b"GET /".ljust(size - 11, b"x") + b" HTTP/1.1\r\n"
             self.assertEqual(self.statuses(line + b"\r\n")[0], status)
 
-    def test_an_orderly_end_answers_what_has_arrived(self):
+    def test_an_orderly_end_responds_to_what_has_arrived(self):
         clients = [self.enterContext(self.dial()) for _ in range(50)]
         for one in clients:
             one.sendall(b"HEAD /livez HTTP/1.1\r\n\r\n")

@@ -1,4 +1,4 @@
-"""The last rebalances of a group, in the admin port's answers and in rosterctl's tables."""
+"""The last rebalances of a group, in the admin port's responses and in rosterctl's tables."""
 
 from tests.harness import apis, consumers, groups, http_api, worker_api
 from tests.harness.lifecycle import LifecycleTest

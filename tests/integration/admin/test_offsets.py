@@ -368,7 +368,7 @@ class Offsets(http_api.AdminTest):
             self.ctl(kind, "delete", "missing", status=REJECTED)
         self.ctl("topic", "delete", "--execute", "jobs")
 
-    def test_an_offset_that_goes_back_is_told(self):
+    def test_an_offset_that_goes_back_is_reported(self):
         self.begin()
         member = self.worker()
         for offset in (1700, 1700, 100):

@@ -1,5 +1,5 @@
 """docs/openapi.json, the table of routes and running nodes agree in every route and method, every
-parameter, every status, and every member of every answer.
+parameter, every status, and every member of every response.
 """
 
 import signal
@@ -10,8 +10,8 @@ from tests.harness.openapi import OpenApiChecks, body_for, needs_security, opera
 
 
 class Conformance(OpenApiChecks, http_api.AdminTest):
-    """Causes each (method, path, status) of the document, and compares the answer with its schema.
-    Other answers must not come."""
+    """Causes each (method, path, status) of the document, and compares the response with its
+    schema. Other responses must not come."""
 
     DOCUMENT, TABLE = "docs/openapi.json", "server/admin/routes.def"
 

@@ -34,7 +34,7 @@ class Web(LifecycleTest):
             self.assertEqual(response.body, file.read_bytes())
             self.assertIn("default-src 'none'", response.headers["Content-Security-Policy"])
 
-    def test_a_node_that_has_not_caught_up_does_not_say_that_a_group_is_missing(self):
+    def test_a_node_that_has_not_caught_up_does_not_report_that_a_group_is_missing(self):
         cluster = self.start(3)
         cluster.create_topic("jobs", 4)
         self.assigned("g", 4)

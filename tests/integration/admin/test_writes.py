@@ -237,7 +237,7 @@ class Writes(http_api.AdminTest):
         self.assertEqual(self.send("GET", "/v1/topics", 200)["topics"], [])
 
     def test_an_outcome_that_nobody_knows(self):
-        """The leader loses its majority during a change. The answer is 504, because nobody knows
+        """The leader loses its majority during a change. The response is 504, because nobody knows
         whether the change happened."""
         base.settled(self.cluster)
         others = [i for i in self.cluster.ids if i != self.leader]

@@ -54,7 +54,7 @@ class ConfigEpochs(base.ClusterTest):
                 self.assertEqual(coordinator.request(lambda c, g=group: c.fetch(g)), (0, rows))
 
     def assert_nodes(self, ids):
-        """They vote, have equal states, and are the brokers that clients are told."""
+        """They vote, have equal states, and are the brokers that clients see."""
 
         def brokers():
             with self.cluster.connect(ids[0], timeout_s=60) as connection:

@@ -93,7 +93,7 @@ class ConsumerGroupsTest(base.ClusterTest):
 
 class ConsumerGroups(ConsumerGroupsTest):
     def test_a_join_whose_connection_closes_holds_nothing(self):
-        """The node stalls until the connection is closed, so it cannot answer before."""
+        """The node stalls until the connection is closed, so it cannot respond before."""
         self.begin(1, **{"group.consumer.session.timeout.ms": 60000})
         self.cluster.kill(1, signal.SIGSTOP)
         with consumers.Client("127.0.0.1", self.cluster.ports[1]) as client:
@@ -363,7 +363,7 @@ class Churn(ConsumerGroupsTest):
             try:
                 end().leave()
             except OSError:
-                pass  # it told nobody
+                pass  # it notified nobody
 
         def move():
             member = end()

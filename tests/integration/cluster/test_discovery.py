@@ -1,4 +1,4 @@
-"""What each node answers: followers and nodes without a leader, R20 (follower responses) and R11
+"""How each node responds: followers and nodes without a leader, R20 (follower responses) and R11
 (deadlines); nodes with several listeners; and a leader that stood still, R9 (frozen leader) and
 guarantee 6.
 """
@@ -54,10 +54,10 @@ def group_calls(client):
 
 
 class Followers(base.ClusterTest):
-    def test_what_a_follower_answers(self):
-        """R20 (follower responses): a follower names the leader. It answers NOT_COORDINATOR,
-        NOT_CONTROLLER or NOT_LEADER_OR_FOLLOWER to calls that only the leader can answer, lists
-        no groups, and answers Fetch as any node does."""
+    def test_what_a_follower_serves(self):
+        """R20 (follower responses): a follower names the leader. It responds with NOT_COORDINATOR,
+        NOT_CONTROLLER or NOT_LEADER_OR_FOLLOWER to calls that only the leader can handle, lists
+        no groups, and responds to Fetch as any node does."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 2)
         leader = cluster.wait_leader()
@@ -77,7 +77,7 @@ class Followers(base.ClusterTest):
                 self.assertEqual(found["controller"], leader)
                 began = time.monotonic()
                 self.assertEqual(fetch(client, "jobs", 0, 300), (0, 5, b""))
-                self.assertGreater(time.monotonic() - began, 0.25, "answered before its time")
+                self.assertGreater(time.monotonic() - began, 0.25, "responded too early")
                 if node == leader:
                     self.assertEqual(client.latest("jobs", 0), (0, 9))
                     continue
@@ -164,7 +164,7 @@ class Followers(base.ClusterTest):
 
     @staticmethod
     def look_for(cluster, node, topic):
-        """None: there is no answer."""
+        """None: there is no response."""
         try:
             with groups.connect(cluster, node) as client:
                 return f"error {client.metadata([topic])['topics'][topic][0]}"
@@ -209,8 +209,8 @@ class Followers(base.ClusterTest):
 
 class NoQuorum(base.ClusterTest):
     def test_calls_of_the_last_node(self):
-        """Of three nodes only the leader is left. It answers every call within the call's deadline.
-        Later it knows that there is no leader, and says so."""
+        """Of three nodes only the leader is left. It responds to every call within the call's
+        deadline. Later it knows that there is no leader, and says so."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 2)
         member = self.member(cluster, "g", "m", session_ms=30_000)
@@ -238,19 +238,19 @@ class NoQuorum(base.ClusterTest):
         self.assertIn(commit, (TIMED_OUT, *groups.RETRIABLE))
         self.assertIn(join, groups.RETRIABLE)
         self.assertIn(parked.join_end(), groups.RETRIABLE)
-        timing.at_most(self, "all answered", time.monotonic() - began, 5 + 1)
+        timing.at_most(self, "all responses", time.monotonic() - began, 5 + 1)
         self.wait(lambda: clients[2].find_coordinator("g")[0] == 15, 3, "a leader is still named")
         self.assertEqual(set(group_calls(clients[0]).values()), {groups.COORDINATOR_NOT_AVAILABLE})
         self.assertEqual(clients[0].metadata(["jobs"])["topics"]["jobs"][1], {0: -1, 1: -1})
         timing.at_most(self, "all know it", time.monotonic() - began, 10)
-        # The outcome of the unanswered commit is unknown. Everything else goes on where it was.
+        # The outcome of the pending commit is unknown. Everything else goes on where it was.
         for i in cluster.ids:
             cluster.spawn(i)
         with groups.Coordinator(cluster) as coordinator:
             self.assertEqual(coordinator.request(member.send_heartbeat), 0)
 
     def test_a_quorum_of_none_at_the_start(self):
-        """A node that was started alone, without the others, answers and names no nodes."""
+        """A node that was started alone, without the others, responds and names no nodes."""
         cluster = self.make(3)
         cluster.spawn(1)
         cluster.wait_serving(1)
@@ -266,9 +266,9 @@ class NoQuorum(base.ClusterTest):
 
 
 class Stopped(base.ClusterTest):
-    def test_a_deposed_leader_answers_nothing_stale(self):
+    def test_a_deposed_leader_returns_nothing_stale(self):
         """Guarantee 6, R9 (frozen leader): the leader stalls, and another one accepts a newer
-        commit. The old leader must not answer from its old state what it was asked meanwhile."""
+        commit. The old leader must not respond from its old state what it was asked meanwhile."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 1)
         for turn in range(1, 4):
@@ -294,7 +294,7 @@ class Stopped(base.ClusterTest):
                 error = response.int16()
                 self.assertTrue(
                     error in groups.RETRIABLE or offsets == [2 * turn + 1],
-                    f"answered {error} {offsets} after {2 * turn + 1} was committed",
+                    f"responded with {error} {offsets} after {2 * turn + 1} was committed",
                 )
 
     def test_end_while_the_log_is_truncated(self):

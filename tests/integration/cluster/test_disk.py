@@ -399,7 +399,7 @@ class Damage(base.ClusterTest):
         self.assert_equal_replicas(cluster)
 
     def test_torn_tail(self):
-        """The last write was cut short. Nobody was told of it, so the node starts and has
+        """The last write was cut short. Nobody was notified of it, so the node starts and has
         everything else."""
         cluster, node = self.start_filled()
         cluster.kill(node)

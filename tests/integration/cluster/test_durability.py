@@ -131,9 +131,9 @@ class OrderlyEnd(base.ClusterTest):
         return joining, syncing
 
     def test_term_of_the_leader(self):
-        """After SIGTERM the node transfers leadership within a second and answers waiting calls.
-        Commits in flight are answered or their outcome is unknown, but no acknowledged one is
-        lost. The exit status is 0."""
+        """After SIGTERM the node transfers leadership within a second and responds to waiting
+        calls. Commits in flight get responses or their outcome is unknown, but no acknowledged one
+        is lost. The exit status is 0."""
         cluster = self.start(3)
         cluster.create_topic("jobs", PARTITIONS)
         leader = cluster.wait_leader()
@@ -170,7 +170,7 @@ class OrderlyEnd(base.ClusterTest):
         return responded
 
     def test_term_of_a_lone_node(self):
-        """There is no other node that could lead. The node answers waiting calls and ends with
+        """There is no other node that could lead. The node responds to waiting calls and ends with
         status 0 within seconds."""
         cluster = self.start(1)
         cluster.create_topic("jobs", PARTITIONS)

@@ -185,7 +185,7 @@ class Rounds(base.ClusterTest):
         self.assertEqual(groups.rebalance([member], [("jobs", 0)]), 1)
 
     def test_death_between_generation_and_assignment(self):
-        """The leader answers all JoinGroups and dies before it has the assignment. Then the
+        """The leader responds to all JoinGroups and dies before it has the assignment. Then the
         generation stays the same, or there is one more."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 2)
@@ -261,8 +261,8 @@ class Rounds(base.ClusterTest):
 
 class Discovery(base.ClusterTest):
     def test_who_coordinates(self):
-        """Behaviour 35: after the leader's death every surviving node answers FindCoordinator. No
-        node names the dead one for longer than an election takes, and none names a node that
+        """Behaviour 35: after the leader's death every surviving node responds to FindCoordinator.
+        No node names the dead one for longer than an election takes, and none names a node that
         then denies being the leader."""
         cluster = self.start(3)
         leader = cluster.wait_leader()

@@ -249,7 +249,7 @@ class Hostile(base.ClusterTest):
         self.wait(
             lambda: base.status(cluster, leader)["requests_in_use"] == "0",
             20,
-            "requests are not answered",
+            "requests get no response",
         )
         status = base.status(cluster, leader)
         read = int(status["conn_requests"]) + int(status["conn_limit_request_bytes"])
@@ -348,7 +348,7 @@ class Hostile(base.ClusterTest):
                     pass
                 silent.append(outsider)
         # The node also closes connections that have sent nothing or too little.
-        self.wait(lambda: self.are_closed(silent), 20, "strangers are still connected")
+        self.wait(lambda: self.are_closed(silent), 20, "unauthenticated peers are still connected")
         rejected = sum(int(base.status(cluster, i)["peers_rejected"]) for i in cluster.ids)
         self.assertGreater(rejected, 60)
         for outsider in silent:

@@ -47,7 +47,7 @@ class LargeCommits(base.ClusterTest):
         )
         self.assertEqual(self.metric("offsets"), 0)
 
-    def test_each_partition_has_its_answer(self):
+    def test_each_partition_has_its_response(self):
         commit = offsets("a", 3001, 10) | offsets("absent", 999, 0) | offsets("b", 2500, 20)
         commit["b", 2000] = (1, -1, "x" * 5000)
         rejected = dict.fromkeys(

@@ -13,7 +13,7 @@ import time
 from tests.harness import consumers, groups
 from tests.integration.cluster.test_consumer_groups import PARTITIONS, ConsumerGroupsTest
 
-SLOW_S = 0.4  # how long a member works on a partition after it was told to stop
+SLOW_S = 0.4  # how long a member works on a partition after it was instructed to stop
 EVERY = [("jobs", number) for number in range(PARTITIONS)]
 
 
@@ -62,7 +62,7 @@ class ClassicWorker(groups.Worker):
         try:
             self.member.open().leave()
         except OSError:
-            pass  # it told nobody
+            pass  # it notified nobody
         self.member.close()
 
 
@@ -154,7 +154,7 @@ class MixedGroups(ConsumerGroupsTest):
         self.cluster.restart(leader)
 
     def kind(self):
-        """Returns the kind of the group, which may change right after the answer."""
+        """Returns the kind of the group, which may change right after the response."""
 
         def describe(client):
             row = client.describe("g")[0]

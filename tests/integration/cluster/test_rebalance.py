@@ -27,7 +27,7 @@ class Rebalance(base.ClusterTest):
 
     def test_leave_of_the_last_missing_member_ends_the_wait(self):
         """Behaviour 2: in a rebalance all members but one have joined again, and that one leaves.
-        The others are answered at once, and not after the rebalance timeout of 30 s."""
+        The others get responses at once, and not after the rebalance timeout of 30 s."""
         members = self.many_members(3, session_ms=30_000, rebalance_ms=30_000)
         groups.rebalance(members, [("jobs", n) for n in range(3)])
         leader = next(m for m in members if m.is_leader())
@@ -39,7 +39,9 @@ class Rebalance(base.ClusterTest):
         began = time.monotonic()
         self.assertEqual(missing.leave(), (0, [0]))
         self.assertEqual((leader.join_end(), other.join_end()), (0, 0))
-        timing.at_most(self, "others answered after the leave", time.monotonic() - began, 0.5)
+        timing.at_most(
+            self, "responses to the others after the leave", time.monotonic() - began, 0.5
+        )
         self.assertEqual(groups.assign([leader, other], [("jobs", 0)]), 2)
 
     def test_a_sync_that_never_comes_costs_the_silent_member_only(self):

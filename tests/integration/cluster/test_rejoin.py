@@ -128,7 +128,7 @@ class Rejoin(base.ClusterTest):
             self.wait_log(cluster, i, "raftlog_waiting")
 
     def test_outage_of_two_nodes(self):
-        """Two of three nodes are down: calls are answered, and none is accepted. When one node
+        """Two of three nodes are down: calls get responses, and none is accepted. When one node
         returns, all groups are served and nothing is missing; the same holds when the other
         returns, too."""
         cluster = self.start(3)

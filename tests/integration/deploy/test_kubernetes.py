@@ -191,7 +191,7 @@ def form():
 
 
 def scrape(authority):
-    """/metrics answers a call as the PodMonitor describes it, and none without the login"""
+    """/metrics responds to a call as the PodMonitor describes it, and none without the login"""
     import yaml
 
     text = run(

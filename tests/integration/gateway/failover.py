@@ -43,7 +43,7 @@ class Side:
     def __init__(self, testbed, client, name, **way):
         self.testbed, self.feed = testbed, readers.Feed(testbed, name, replicas=3, **way)
         self.group = readers.Group(testbed, client, self.feed, heartbeat_ms=3000)
-        self.commits = collections.defaultdict(list)  # by member: when asked, when answered
+        self.commits = collections.defaultdict(list)  # by member: times of request and response
         for i in range(testbed.options.members):
             self.group.join(f"member{i}")
         readers.work(self.feed, [self.group])

@@ -1,4 +1,4 @@
-"""A listener that is a gateway: what it relays, and what it answers while Kafka is away."""
+"""A listener that is a gateway: what it relays, and how it responds while Kafka is away."""
 
 import contextlib
 import select

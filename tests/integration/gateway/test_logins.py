@@ -78,7 +78,7 @@ class Logins(unittest.TestCase):
         return self.enterContext(self.node.connect(1))
 
     def logged_in(self, name="ann", **how):
-        """Tries again after a login without an answer, as clients do."""
+        """Tries again after a login without a response, as clients do."""
 
         def attempt():
             try:
@@ -183,7 +183,7 @@ class Logins(unittest.TestCase):
         self.assertIn("invalid_token", logins.step(connection, logins.bearer(token("ann", "x")))[0])
         self.assertEqual(group_error(connection), 34)
 
-    def test_what_is_no_verdict_of_upstream_gets_no_answer(self):
+    def test_what_is_no_verdict_of_upstream_gets_no_response(self):
         for api, response, mechanism in (
             ("SaslHandshake", {"error_code": 34}, PLAIN),  # a listener without SASL
             ("SaslHandshake", HANG_UP, PLAIN),
@@ -204,7 +204,7 @@ class Logins(unittest.TestCase):
         self.kafka.mechanisms = [SHA_512]
         self.assert_rejected(lambda c: log_in(c, "ann"), UNSUPPORTED_MECHANISM)
 
-    def test_the_session_ends_with_upstream_even_if_the_client_cannot_be_told(self):
+    def test_the_session_ends_with_upstream_even_if_the_client_cannot_be_notified(self):
         self.kafka.lifetime_ms = 200
         connection = self.logged_in(version=0)
         with self.assertRaises(OSError):

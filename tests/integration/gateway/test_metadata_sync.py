@@ -50,7 +50,7 @@ class MetadataSync(unittest.TestCase):
         return wait(probe, self.cluster.tails)
 
     def get(self, target, path=None):
-        """Compares the answer with its schema."""
+        """Compares the response with its schema."""
         response = self.until(
             lambda: (
                 (a := http_api.get(self.cluster, self.cluster.alive()[0], target)).status != 503

@@ -147,7 +147,7 @@ class OneNode(Moves):
         self.assert_rejected("roster", "old-billing")
         self.assert_upstream()
 
-    def test_listed_group_waits_for_an_unanswered_write(self):
+    def test_listed_group_waits_for_a_pending_write(self):
         client, sent = self.client(), []
         self.on_call("OffsetCommit", lambda _: sent.append(time.monotonic()) or SILENCE)
         client.commit(6)

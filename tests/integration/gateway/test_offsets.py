@@ -172,7 +172,7 @@ class Client:
     def fetched(self, partition=0):
         return wait(
             lambda: [got] if -(got := self.fetch(partition)) not in (LOADING, 15, 16) else [],
-            "no answer",
+            "no response",
         )[0]
 
     def _write(self, name, version, offsets, topic="t", **more):
@@ -207,7 +207,7 @@ class Client:
                 if (error := self._write("TxnOffsetCommit", 4, offsets, **more)) in RETRIABLE
                 else [error]
             ),
-            "no answer",
+            "no response",
         )[0]
 
     def join(self, **more):
@@ -423,7 +423,7 @@ class IndependentGroups(Case):
         )
         self.assertEqual(errors("DeleteGroups", 2, "groups_names", "results"), [LOADING, 0])
 
-    def test_a_deletion_of_several_groups_tells_the_truth_about_each(self):
+    def test_a_deletion_of_several_groups_reports_the_result_of_each(self):
         """While the last one is deleted at Kafka, one is joined and one is left."""
         joined, left, last = clients = [self.client(self.group + end) for end in "abc"]
         for client in clients:
@@ -490,7 +490,7 @@ class OneNode(Case):
         names = [self.group + end for end in "abc"]
         self.kafka.offsets.update({name: {("t", 0): (5, -1, "")} for name in names})
         client = self.client(names[1])
-        self.assertEqual(client.fetched(), 5)  # This copy must not be told later.
+        self.assertEqual(client.fetched(), 5)  # This copy must not be returned later.
         self.kafka.members[names[1]] = DIRECT_MEMBER
         requested = [{"group_id": name, "topics": None} for name in names]
         wait(
@@ -504,7 +504,7 @@ class OneNode(Case):
             self.cluster.tails,
         )
 
-    def test_the_admin_port_says_why_it_waits(self):
+    def test_the_admin_port_reports_why_it_waits(self):
         self.kafka.members[self.group] = DIRECT_MEMBER
         with self.assertRaises(urllib.error.HTTPError) as rejection:
             urllib.request.urlopen(
@@ -966,7 +966,7 @@ class Logins(Case):
         self.assertEqual(self.kafka.pending, {})
         self.assertEqual(client.transact({0: 1}, transactional_id="ann"), 0)
 
-    def test_a_missing_right_on_the_ledger_is_named(self):
+    def test_a_missing_permission_on_the_ledger_is_named(self):
         wait(lambda: self.kafka.calls("Metadata"), self.cluster.tails)
         client = self.client()
         logins.login(client.connection, "ann", "a", logins.PLAIN, 1)

@@ -27,7 +27,8 @@ LOADING, NOT_AVAILABLE, UNSUPPORTED_VERSION = 14, 15, 35
 
 
 class Case(unittest.TestCase):
-    """In Kafka, root may do everything, and admin has [rights]. Roster's admin is a super user."""
+    """In Kafka, root may do everything, and admin has [permissions]. Roster's admin is a super
+    user."""
 
     CACHE_MS = 3_600_000
     MORE = RULES
@@ -206,7 +207,7 @@ class Decisions(Case):
         logins.login(self.client, "admin", "x", "PLAIN")
         self.assertEqual(self.heartbeat(), GROUP_DENIED)
 
-    def test_an_unclear_answer_allows_nothing(self):
+    def test_an_unclear_response_allows_nothing(self):
         for response in ({"error_code": -1}, b""):
             self.kafka.hooks["Heartbeat"] = lambda _, received=response: received
             self.client = self.log_in()
@@ -242,7 +243,7 @@ class Expiry(Case):
             if at % 512 == 0:
                 time.sleep(2 * self.CACHE_MS / 1000)
 
-    def test_a_regex_follows_the_rights(self):
+    def test_a_regex_follows_the_permissions(self):
         member = {"member_epoch": 0, "topic_partitions": []}
 
         def owns(*topics):

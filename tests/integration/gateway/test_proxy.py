@@ -725,7 +725,7 @@ class Secured(Case):
             logins.login(self.connect(), "ann", "opaque", logins.OAUTHBEARER)
         self.node.wait_logged(1, "endpoint_login_rejected", "why=user-name-unknown")
 
-    def test_the_node_answers_nothing_after_the_end_of_a_session(self):
+    def test_the_node_returns_nothing_after_the_end_of_a_session(self):
         def is_rejected():
             try:
                 return not apis.call(client, "Heartbeat", 4)
@@ -740,7 +740,7 @@ class Secured(Case):
         client = self.logged_in(logins.PLAIN)
         wait(is_rejected, "the session has no end")
 
-    def test_nothing_but_api_versions_is_answered_without_a_login(self):
+    def test_nothing_but_api_versions_gets_a_response_without_a_login(self):
         client = self.connect()
         self.assertEqual(apis.call(client, "ApiVersions", 3)["error_code"], 0)
         apis.send(client, "Heartbeat", 4)

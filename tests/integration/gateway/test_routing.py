@@ -142,7 +142,7 @@ class Routing(unittest.TestCase):
 
     def test_a_share_member_marks_its_group_and_a_description_does_not(self):
         self.open()
-        wait(lambda: describe(self.leader, ["ours"]) == GROUP_ID_NOT_FOUND, "no answer")
+        wait(lambda: describe(self.leader, ["ours"]) == GROUP_ID_NOT_FOUND, "no response")
         self.assertEqual(heartbeat(self.endpoint, SHARE_HEARTBEAT, "ours"), NOT_COORDINATOR)
         self.assertEqual(self.coordinator("ours"), NODE_ID)
         wait(lambda: heartbeat(self.leader, SHARE_HEARTBEAT, "ours") == NOT_COORDINATOR, "no mark")

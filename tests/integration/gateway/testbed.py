@@ -107,7 +107,7 @@ def place(name):
 class Nodes(GatewayCluster):
     """Each node has a mark of its own for the packet filter: its listener's port."""
 
-    is_detached = True  # Linux shares the processors among sessions, so clients starve no node
+    is_detached = True  # Linux shares the CPUs among sessions, so clients starve no node
 
     def command(self, i):
         return firewall.marked(self.ports[i], super().command(i))
@@ -265,7 +265,7 @@ class Testbed(contextlib.ExitStack):
         """Sends a request to one of these addresses, and returns the response."""
         return self.until(
             lambda: messages.send_request(address or self.bootstrap, api, version, fields),
-            f"{api} is answered",
+            f"{api} gets a response",
         )
 
     def partitions(self, topic, address=None):

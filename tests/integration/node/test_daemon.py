@@ -199,7 +199,7 @@ class Listeners(NodeTest):
     def dial(self, host, port):
         return Client(host, port)
 
-    def test_each_tells_its_own_addresses(self):
+    def test_each_reports_its_own_addresses(self):
         node = self.make()
         node.settings["listeners"] = (
             f"INTERNAL://127.0.0.1:{self.port},EXTERNAL://[::1]:{self.port + 5}"
@@ -234,7 +234,7 @@ class Listeners(NodeTest):
 
 
 class Signals(NodeTest):
-    def test_term_answers_what_is_delayed_and_held(self):
+    def test_term_responds_to_what_is_delayed_and_held(self):
         node = self.start(group_initial_rebalance_delay_ms=60000)
         with node.client() as client:
             self.assertEqual(client.create_topic("jobs", 1), 0)
@@ -300,7 +300,7 @@ class Signals(NodeTest):
 
     def test_a_question_for_metrics_while_it_starts(self):
         """The node reads its configuration, which does not end before the signal has come. It
-        answers once it runs."""
+        responds once it runs."""
         node = self.make()
         fifo = pathlib.Path(self.directory) / "roster.properties"
         os.mkfifo(fifo)
@@ -402,8 +402,8 @@ class Signals(NodeTest):
         self.assertIn(b"INFO stopped\n", got)
 
     def test_term_while_it_waits_for_its_peers(self):
-        """A node starts for the first time, and its peers cannot be found. It answers, and ends
-        when it is told to."""
+        """A node starts for the first time, and its peers cannot be found. It responds, and ends
+        when it is instructed to."""
         secret = pathlib.Path(self.directory) / "secret"
         secret.write_text("x" * 32, encoding="ascii")
         secret.chmod(0o600)

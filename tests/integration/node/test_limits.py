@@ -115,7 +115,7 @@ class Limits(NodeTest):
 
     def test_costly_requests_of_one_address(self):
         """Other addresses ask last, and do not wait for all of them. There are several, because a
-        hash may put one into the party of the first. epoll tells the order of the answers."""
+        hash may put one into the party of the first. epoll tells the order of the responses."""
         node = self.start()
         with node.client() as client:
             self.assertEqual(client.create_topic("wide", 20000), 0)
@@ -139,7 +139,7 @@ class Limits(NodeTest):
             node.process.send_signal(signal.SIGCONT)
             others, order = {client.fileno() for client in clients[flood:]}, []
             while others.isdisjoint(order):
-                order += [fd for fd, _ in responses.poll(SECONDS) or self.fail("no answer")]
+                order += [fd for fd, _ in responses.poll(SECONDS) or self.fail("no response")]
         self.assertLess(min(i for i, fd in enumerate(order) if fd in others), flood // 2)
 
     def test_pipelined_requests(self):

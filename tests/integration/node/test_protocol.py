@@ -182,7 +182,7 @@ class Protocol(NodeTest):
             self.assertEqual(client.create_topic_end(), 0)
             self.assertEqual(client.commit_end(), {("later", 0): 0})
 
-    def test_last_words(self):
+    def test_final_requests(self):
         """A member sends a commit and a leave and closes the connection, all at once. Both requests
         are carried out."""
         node = self.start()

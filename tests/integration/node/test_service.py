@@ -100,7 +100,7 @@ class Systemd(ServiceTest):
         manager.settimeout(SECONDS)
         return manager
 
-    def test_ready_is_said_also_to_a_manager_that_listens_late(self):
+    def test_ready_is_reported_also_to_a_manager_that_listens_late(self):
         node = self.make()
         self.spawn(node, NOTIFY_SOCKET=f"{self.directory}/notify")
         node.wait_for("notify_failed")

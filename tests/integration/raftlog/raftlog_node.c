@@ -11,8 +11,8 @@
  *   diverge_at=N       change the state at the N-th id (tests the divergence alarm)
  *
  * Commands on stdin: "status", "dump FILE" (ids, one a line), "load N SIZE", "transfer MS",
- * "propose ID", "quit". Answers and events go to stdout, log lines to stderr. Each begins with the
- * wall clock in milliseconds. */
+ * "propose ID", "quit". Responses and events go to stdout, log lines to stderr. Each begins with
+ * the wall clock in milliseconds. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
@@ -160,7 +160,7 @@ static void on_peer_registration(void *ctx, uint64_t node_id, struct span regist
 {
     (void)ctx;
     print_line("registration node=%" PRIu64 " '%.*s'", node_id, (int)registration.len,
-        (const char *)registration.data);
+               (const char *)registration.data);
 }
 
 static void *on_freeze(void *ctx, uint64_t bytes_max)
@@ -252,14 +252,14 @@ static void status(struct node *node)
 {
     struct raftlog_stats stats;
     raftlog_stats(node->log, &stats);
-    print_line("status term=%" PRIu64 " leader=%" PRIu64 " index=%" PRIu64 " count=%zu hash=%" PRIx64
-        " own=%" PRIu64 " batches=%" PRIu64 " taken=%" PRIu64 " installed=%" PRIu64
-        " rejoining=%d log_bytes=%" PRIu64 " rejected=%" PRIu64
-        " elected=%d applying_iterations=%" PRIu64 " reading_iterations=%" PRIu64,
-        stats.term, stats.leader_id, stats.applied_index, node->state.count, node->state.hash,
-        node->own_applied, stats.batches_submitted, stats.snapshots_taken,
-        stats.snapshots_installed, stats.rejoining, stats.log_bytes, stats.peers_rejected,
-        node->is_elected, node->applying.count, node->reading.count);
+    print_line("status term=%" PRIu64 " leader=%" PRIu64 " index=%" PRIu64
+               " count=%zu hash=%" PRIx64 " own=%" PRIu64 " batches=%" PRIu64 " taken=%" PRIu64
+               " installed=%" PRIu64 " rejoining=%d log_bytes=%" PRIu64 " rejected=%" PRIu64
+               " elected=%d applying_iterations=%" PRIu64 " reading_iterations=%" PRIu64,
+               stats.term, stats.leader_id, stats.applied_index, node->state.count,
+               node->state.hash, node->own_applied, stats.batches_submitted, stats.snapshots_taken,
+               stats.snapshots_installed, stats.rejoining, stats.log_bytes, stats.peers_rejected,
+               node->is_elected, node->applying.count, node->reading.count);
 }
 
 static void command(struct node *node, const char *line)

@@ -1,5 +1,5 @@
 """ACLs on real nodes. All clients are ANONYMOUS, and the ACLs tell them apart by their addresses:
-127.0.0.1 may do everything, and each test gives 127.0.0.2 its rights."""
+127.0.0.1 may do everything, and each test gives 127.0.0.2 its permissions."""
 
 import json
 import signal
@@ -192,7 +192,7 @@ class RulesTest(http_api.AdminTest):
 
 
 class Calls(RulesTest):
-    def test_each_call_needs_each_of_its_rights_and_no_other(self):
+    def test_each_call_needs_each_of_its_permissions_and_no_other(self):
         self.begin()
         guest = self.guest()
         self.assertEqual(
@@ -355,7 +355,7 @@ class Commands(http_api.AdminTest):
         self.assertEqual(len(self.acl("remove", "--execute", "bob")), 5)
         self.assertEqual(self.acl("list"), denials)
 
-    def test_a_deleted_user_leaves_no_rights_unnoticed(self):
+    def test_a_deleted_user_leaves_no_permissions_unnoticed(self):
         self.cluster = self.start(1)
         add = "user", "add", "ann", "--generate"
         for role, problem in ("boss", "worker, operator or monitor"), ("worker", "--group"):

@@ -166,7 +166,7 @@ class Audit(AuditTest):
         self.assertLessEqual({"settings_reloaded", "topic_created", "Stop"}, set(operations))
         self.assertEqual(parse(old.read_text())[0]["activity_name"], "Start")
 
-    def test_a_full_disk_loses_lines_and_says_so(self):
+    def test_a_full_disk_loses_lines_and_reports_it(self):
         self.begin(lambda path: path.symlink_to("/dev/full"))
         self.cluster.create_topic("jobs", 1)
         self.until(lambda: Metrics(self.cluster, 1)("roster_audit_lost_total") >= 2)

@@ -1,5 +1,5 @@
-"""A real consumer meets limits on connections. It is never told that its login has failed, and it
-comes in by itself when there is room."""
+"""A real consumer meets limits on connections. It is never notified that its login has failed, and
+it comes in by itself when there is room."""
 
 import contextlib
 import logging

@@ -17,7 +17,7 @@ class Caps(https_api.Case):
         response = link.put("GET", "/v1/groups", who=bearer(user)).read_response()
         self.assertEqual(response.status, 429, response)
         self.assertIn(f"{key} allows", response.json["message"])
-        self.assertIsNone(link.sock)  # the answer has said that the connection ends
+        self.assertIsNone(link.sock)  # the response has said that the connection ends
         self.assertIn(
             f'limit key={key} effect=closed user="{user}" client=/127.0.0.1',
             self.cluster.log(1).read_text(),

@@ -231,7 +231,7 @@ class Connections(https_api.Case):
         self.wait(
             lambda: 10 < request_count() == request_count(), 20, "the node does not come to rest"
         )
-        self.assertLess(request_count(), 100, "the node has kept answers that nobody reads")
+        self.assertLess(request_count(), 100, "the node has kept responses that nobody reads")
         with one, one.makefile("rb") as stream:
             self.assertEqual(stream.read().count(whole), 100)
 
@@ -353,7 +353,7 @@ class Connections(https_api.Case):
         self.wait(
             lambda: self.status_for(*third) == 200 and ended() == 1,
             20,
-            "three unread answers keep out somebody who has one",
+            "three unread responses keep out somebody who has one",
         )
 
     def test_one_user_cannot_take_all_slots(self):
@@ -376,7 +376,7 @@ class Connections(https_api.Case):
         )
         self.assert_shares_slots([("127.0.0.2", "")] * 3, ("127.0.0.1", ""), ("127.0.0.3", ""))
 
-    def test_who_does_not_read_public_answers_keeps_no_place(self):
+    def test_who_does_not_read_public_responses_keeps_no_place(self):
         def has_given_way(count):
             return (
                 self.send("GET", "/node", who=bearer("root")).status == 200
@@ -441,7 +441,7 @@ class Connections(https_api.Case):
         waiting = {}
 
         def guess(source, count):
-            """Returns the address that gets the next answer, and its status."""
+            """Returns the address that gets the next response, and its status."""
             for _ in range(count):
                 link = self.link(source=f"127.0.0.{source}")
                 waiting[link.put("GET", "/", None, basic("bob", "x")).sock] = source

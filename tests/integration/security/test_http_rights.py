@@ -273,7 +273,7 @@ class Visibility(https_api.Case):
         ]
         self.assertEqual(len(owners), 4)
 
-    def test_a_watch_ends_with_its_right_and_its_login(self):
+    def test_a_watch_ends_with_its_permission_and_its_login(self):
         self.begin(tokens=["ann", "eve"])
         self.as_root("PUT", "/v1/topics/t/shards/a", {})
         self.grant(

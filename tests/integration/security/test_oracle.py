@@ -1,5 +1,5 @@
 """Asks Kafka's own StandardAuthorizer and Roster's the same random questions, while ACLs come and
-go. All answers must be equal.
+go. All responses must be equal.
 
 Both sides read lines of: verb, type of resource, pattern, operation, permission, name, principal,
 host. The verb + creates an ACL, - deletes it, ? asks, and ! asks with

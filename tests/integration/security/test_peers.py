@@ -208,7 +208,7 @@ class Running(PeersTest):
 
 
 class Certificates(PeersTest):
-    def test_unfit_nodes_are_told_what_to_do(self):
+    def test_unfit_nodes_get_instructions(self):
         def try_third(settings, *texts):
             self.set(3, settings)
             with self.logs(3, *texts):
@@ -339,7 +339,7 @@ class Attackers(PeersTest):
             return connection
 
         def flood(source):
-            """The node accepts in order, so the answer to the last one stands for all."""
+            """The node accepts in order, so the response to the last one stands for all."""
             fake_peer.take([dial(source) for _ in range(PENDING_MAX + 1)][-1], tap.OPENING)
 
         cluster = self.make(

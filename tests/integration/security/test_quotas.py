@@ -171,7 +171,7 @@ class Effects(http_api.AdminTest):
     def hits(self, limit):
         return Metrics(self.cluster, 1)("roster_limit_hits_total", limit=limit)
 
-    def test_a_throttled_client_is_told_and_waits_one_window(self):
+    def test_a_throttled_client_is_notified_and_waits_one_window(self):
         self.begin()
         self.set({"client-id": "greedy"}, PERCENT, TINY)
         greedy = self.connect("greedy")
@@ -199,7 +199,7 @@ class Effects(http_api.AdminTest):
             if entity == {"client-id": None}:  # each client id has its own share of a default
                 self.assertEqual(throttle_of(self.connect("d")), 0)
 
-    def test_http_is_told_429_but_a_worker_keeps_its_session(self):
+    def test_http_gets_429_but_a_worker_keeps_its_session(self):
         self.begin()
         self.cluster.create_topic("jobs", 1)
         self.set({"user": None}, PERCENT, TINY)

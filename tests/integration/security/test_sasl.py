@@ -27,7 +27,7 @@ class States(sasl.SaslTest):
             "login_missing effect=closed client=/127.0.0.1 listener=LOGIN api=Metadata", self.log()
         )
 
-    def test_only_tls_carries_a_password_unless_the_operator_says_so(self):
+    def test_only_tls_carries_a_password_unless_the_operator_allows_it(self):
         self.make(1, {"sasl.enabled.mechanisms": ""})
         authority = Authority(self.cluster.directory)
         self.configure(

@@ -109,7 +109,7 @@ class Traffic(TlsTest):
             self.assertTrue(manual.is_closed())
             self.assertEqual(self.plain().fetch("g"), (0, {("jobs", 0): offset}))
 
-    def test_the_node_says_goodbye(self):
+    def test_the_node_sends_close_notify(self):
         self.start()
         client = self.client(suppress_ragged_eofs=False)
         client.metadata()
@@ -236,7 +236,7 @@ class Principals(TlsTest):
         reserved = self.ca.context(self.ca.client("/OU=workers/CN=kafka:ann"))
         self.assertFalse(self.manual(reserved).handshake().is_served())
 
-    def test_a_certificate_that_nobody_has_asked_for_counts_for_nothing(self):
+    def test_a_certificate_that_nobody_has_requested_counts_for_nothing(self):
         self.begin()
         self.assertEqual(self.user_of(self.client(self.ca.context(self.own))), "ANONYMOUS")
 

@@ -1,4 +1,4 @@
-"""Debian's sslscan and testssl.sh look at a node, whose certificate they are told to trust.
+"""Debian's sslscan and testssl.sh look at a node, whose certificate they are configured to trust.
 
 Fails if sslscan finds a weak curve, or a suite that it does not call strong (its best word for
 those of TLS 1.3 is "acceptable"). Fails if testssl.sh finds anything of low severity or more in the

@@ -85,7 +85,7 @@ class Calls(sasl.SaslTest):
         self.assertEqual(alter(self.tool, [cheap("7")]), {"7": 0})
         self.assertEqual(len(describe(self.tool)), 10_000)
 
-    def test_the_calls_need_rights(self):
+    def test_the_calls_need_permissions(self):
         self.begin(
             settings={
                 "authorizer.class.name": "StandardAuthorizer",

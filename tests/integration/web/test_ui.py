@@ -374,7 +374,7 @@ class Visit:
             self.wait_for_text(selector, text)
             took = time.monotonic() - began
             used = self.cpu_s() - used
-            print(f"   {took * 1000:5.0f} ms, {used * 1000:4.0f} ms of processors: {what}")
+            print(f"   {took * 1000:5.0f} ms, {used * 1000:4.0f} ms of CPU time: {what}")
 
     def nothing_comes_from_outside_and_no_script_fails(self):
         for sent in self.tab.captured("Network.requestWillBeSent"):

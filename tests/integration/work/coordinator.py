@@ -45,7 +45,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
         self.valid_ms, self.hold_s, self.lock = valid_ms, HOLD_S, threading.RLock()
         self.version, self.assignment, self.held, self.events = 1, {}, {}, []
         self.offsets, self.texts, self.prepare = {}, {}, {}
-        self.mute = self.closed = False  # requests get no answer; their connections end
+        self.mute = self.closed = False  # requests get no response; their connections end
         self.deny, self.message, self.leader = 0, "no", None
         self.error = None  # Kafka's name for what is denied
         self.rejection = None  # why progress is rejected

@@ -78,7 +78,7 @@ class Failures(fixtures.WorkTest):
         self.assertNotIn(secret, worker.log())
 
     def test_watchdog_is_killed(self):
-        """Another one takes its place, and outlasts SIGTERM and nodes that do not answer."""
+        """Another one takes its place, and outlasts SIGTERM and nodes that do not respond."""
         worker, pids = self.family()
         os.kill(self.wait(worker.watchdog, "no watchdog"), signal.SIGKILL)
         worker.wait_log("watchdog_lost")

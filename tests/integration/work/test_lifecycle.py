@@ -14,7 +14,7 @@ from tests.integration.work.coordinator import Coordinator
 
 ENV = "env | grep ^ROSTER_ | sort >$T/env.tmp; mv $T/env.tmp $T/env;"
 FOREVER = "while :; do sleep 0.05; done"
-# A command that reports its offset when it is told to end.
+# A command that reports its offset when it is instructed to end.
 FAREWELL = "trap 'echo offset 77; exit 0' TERM; echo >$T/started$ROSTER_SHARD; " + FOREVER
 
 
@@ -68,7 +68,7 @@ class Lifecycle(fixtures.WorkTest):
         self.coordinator.deny, self.coordinator.leader = 307, f"127.0.0.1:{leader.server_port}"
         self.work(FOREVER, host="127.0.0.1:1,127.0.0.1").wait_log("joined group=g")
 
-    def test_what_a_worker_says_about_itself(self):
+    def test_what_a_worker_reports_about_itself(self):
         self.coordinator.assign({"jobs/alice": 1})
         worker = self.work(
             "echo load 2.5; " + FOREVER,

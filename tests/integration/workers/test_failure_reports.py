@@ -89,7 +89,7 @@ class FailureReports(worker_api.Case):
         last.leave()
         former.send_heartbeat()
 
-    def test_a_replaced_worker_is_told_so_by_any_leader(self):
+    def test_a_replaced_worker_is_notified_by_any_leader(self):
         def assert_fenced(response):
             self.assertEqual(
                 (response.status, response.json.get("error")), (410, "FENCED_INSTANCE_ID")

@@ -13,7 +13,7 @@ class Alone(worker_api.Case):
         self.one = worker_api.Member(self.cluster)
         self.settle([self.one], [2])
 
-    def test_a_share_with_long_texts_is_told_whole(self):
+    def test_a_share_with_long_texts_is_reported_whole(self):
         member = worker_api.Member(self.begin(shards=40))
         self.settle([member], [40])
         progress = {name: {**at, "text": name * 500} for name, at in member.shards.items()}
@@ -121,7 +121,7 @@ class Alone(worker_api.Case):
             },
         )
 
-    def test_a_list_is_answered_when_one_has_news(self):
+    def test_a_list_returns_when_one_has_an_update(self):
         other = worker_api.Member(self.cluster, "other")
         self.settle([other], [2])
         held = self.listed([other, self.one])
@@ -148,7 +148,7 @@ class Alone(worker_api.Case):
             self.one.send_heartbeat()
         self.assertGreater(time.monotonic() - began, 1)
 
-    def test_an_orderly_end_answers_all_that_is_held(self):
+    def test_an_orderly_end_responds_to_all_that_is_held(self):
         members = [worker_api.Member(self.cluster, f"g{n}") for n in range(40)]
         for member in members:
             self.settle([member], [2])

@@ -50,7 +50,7 @@ def owners_of(members):
 
 
 class Alone(worker_api.Case):
-    def test_watchers_share_the_news_of_their_own_group(self):
+    def test_watchers_share_the_updates_of_their_own_group(self):
         self.begin()
         router, one = Router(), worker_api.Member(self.cluster, name="a", address='["::1"]:80')
         self.assertEqual(router.poll(self.port)["owners"], {})
@@ -167,7 +167,7 @@ class Alone(worker_api.Case):
             other.request("GET", f"{path}?version={version}")
             self.assertEqual("since" in other.read_response().json, others == 999)
 
-    def test_a_member_that_loses_its_name_is_news(self):
+    def test_a_member_that_loses_its_name_is_an_update(self):
         self.begin(shards=1)
         router, one = Router(), worker_api.Member(self.cluster, name="a")
         self.settle([one], [1])
@@ -195,7 +195,7 @@ class Alone(worker_api.Case):
         lists = [
             worker_api.Held(self.port, "GET", f"{OWNERS}?version={first + n}") for n in range(200)
         ]
-        # A task reads a long heartbeat. This one is rejected, so no disk can delay its answer.
+        # A task reads a long heartbeat. This one is rejected, so no disk can delay its response.
         others = [
             other.hold(unknown="x" * 2000),
             worker_api.Held(self.port, "GET", "/v1/groups/other/owners"),

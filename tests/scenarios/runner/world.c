@@ -108,7 +108,7 @@ static void handle_response(struct world *w, const struct effect *effect)
             continue;
         }
         if (req->has_response) {
-            world_fail(w, "%s was answered twice", req->label);
+            world_fail(w, "%s got two responses", req->label);
         }
         req->has_response = true;
         print_response(w, req, effect->response);
@@ -627,7 +627,7 @@ void world_finish(struct world *w)
     for (size_t i = 0; i < w->requests_count; i++) {
         const struct world_request *req = w->requests[i];
         if (!req->has_response && req->incarnation == w->nodes[req->node].incarnation) {
-            world_fail(w, "%s was never answered", req->label);
+            world_fail(w, "%s never got a response", req->label);
         }
     }
     for (int i = 0; i < WORLD_NODES; i++) {

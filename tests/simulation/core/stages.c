@@ -161,12 +161,12 @@ static void end(struct sim *sim)
             cluster_end_input(sim, machine);
             machine->term = 0;
             if (coordinator_delayed_requests(machine->core) != 0) {
-                sim_fail(sim, "n%d has requests that were never answered", i + 1);
+                sim_fail(sim, "n%d has requests that never got a response", i + 1);
             }
         }
     }
     if (sim->started != NULL) {
-        sim_fail(sim, "a request was never answered");
+        sim_fail(sim, "a request never got a response");
     }
     oracle_check_cells(sim);
     while (events_next_ms(&sim->events) != INT64_MAX) {

@@ -333,7 +333,7 @@ void wire_on_response(struct sim *sim, int machine, struct request *req, const v
 {
     struct message *message = (struct message *)(void *)req; /* its first member */
     if (message->state != MESSAGE_STARTED || message->machine != machine) {
-        sim_fail(sim, "a request of API %d was answered twice", req->api_key);
+        sim_fail(sim, "a request of API %d got two responses", req->api_key);
     }
     message->state = MESSAGE_RESPONDED;
     message_unlink(message);

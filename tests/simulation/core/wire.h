@@ -18,7 +18,7 @@ void wire_on_response(struct sim *sim, int machine, struct request *req, const v
 void wire_crashed(struct sim *sim, int machine);
 /* The machine is cut off from the others. Half of its clients stay connected to the others. */
 void wire_cut(struct sim *sim, int machine);
-/* Counts the requests that should have been answered by now. */
+/* Counts the requests that should have received a response by now. */
 void wire_check(struct sim *sim);
 void wire_close(struct sim *sim);
 

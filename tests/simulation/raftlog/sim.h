@@ -27,7 +27,7 @@ enum sim_fault {
     SIM_WIPE_QUIET = 64,   /* a disk is emptied while everything else works */
     SIM_WIPE = 128,        /* a disk is emptied at any time */
     SIM_WIPE_DOWN = 256,   /* a disk is emptied while another node is down */
-    SIM_LEADER_DIED = 512, /* nodes are told that their leader has died, which may be wrong */
+    SIM_LEADER_DIED = 512, /* nodes are notified that their leader has died, which may be wrong */
     /* a truncation fails and libraft continues: L7 (failed truncation) */
     SIM_TRUNCATE_LOST = 1024,
     SIM_COMMON = 63
@@ -56,7 +56,7 @@ struct sim_setting {
     unsigned prevote;
     unsigned one;          /* one submission in flight */
     unsigned hostile;      /* 1: often; 2: also slow disks and small logs */
-    bool queries_terms;              /* G8 (rejoin) asks the other nodes for their terms */
+    bool queries_terms;    /* G8 (rejoin) asks the other nodes for their terms */
     unsigned chunk;        /* entries per message, G10 (cut messages); 0: no limit */
     unsigned apply_budget; /* entries per iteration, G13 (apply budget); 0: no limit */
     bool trace;

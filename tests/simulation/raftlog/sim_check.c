@@ -140,7 +140,8 @@ bool sim_has_converged(void)
 {
     for (unsigned i = 0; i < sim.n; i++) {
         const struct sim_node *node = sim.nodes[i];
-        if (!node->is_up || node->is_querying || node->applied != applied_count || !node->may_vote) {
+        if (!node->is_up || node->is_querying || node->applied != applied_count ||
+            !node->may_vote) {
             return false;
         }
     }

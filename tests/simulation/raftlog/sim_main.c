@@ -103,7 +103,8 @@ static void parse(struct sim_setting *setting, const char *argument)
             sscanf(argument, "hostile=%u", &setting->hostile) == 1 ||
             sscanf(argument, "chunk=%u", &setting->chunk) == 1 ||
             sscanf(argument, "pace=%u", &setting->apply_budget) == 1 ||
-            sscanf(argument, "query=%u", &queries_terms) == 1 || sscanf(argument, "trace=%u", &trace) == 1;
+            sscanf(argument, "query=%u", &queries_terms) == 1 ||
+            sscanf(argument, "trace=%u", &trace) == 1;
     if (n != 1) {
         fprintf(stderr, "unknown argument %s\n", argument);
         exit(2);

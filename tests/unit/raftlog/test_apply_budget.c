@@ -184,7 +184,7 @@ static void deliver(struct raft_message message)
 static void receive_commit(raft_index commit)
 {
     deliver((struct raft_message){.type = RAFT_IO_APPEND_ENTRIES,
-                               .append_entries = {2, LAST, 1, commit, NULL, 0}});
+                                  .append_entries = {2, LAST, 1, commit, NULL, 0}});
 }
 
 /* Node 2 elects this one, and stores its barrier. */
@@ -193,10 +193,10 @@ static void win(void)
     now_ms = 10000;
     tick(&io);
     deliver((struct raft_message){.type = RAFT_IO_REQUEST_VOTE_RESULT,
-                               .request_vote_result = {.term = 2, .vote_granted = true}});
+                                  .request_vote_result = {.term = 2, .vote_granted = true}});
     written(writing, 0);
     deliver((struct raft_message){.type = RAFT_IO_APPEND_ENTRIES_RESULT,
-                               .append_entries_result = {2, 0, LAST + 1}});
+                                  .append_entries_result = {2, 0, LAST + 1}});
 }
 
 static void end_iteration(int applied_by_then, bool has_more)
@@ -283,7 +283,7 @@ Test(apply_budget, a_new_leader_serves_when_it_has_applied_the_last_part)
     cr_assert_eq(guard_epoch_match(&guard, 2), LAST + 1);
 }
 
-Test(apply_budget, a_new_leader_with_a_backlog_says_that_its_state_is_old)
+Test(apply_budget, a_new_leader_with_a_backlog_reports_that_its_state_is_old)
 {
     win();
     cr_assert_eq(guard_lag_ms(&guard), now_ms);

@@ -28,7 +28,7 @@ Test(crc32c, known_values)
     cr_assert_eq(crc32c(0, "123456789", 9), 0xe3069283U);
 }
 
-Test(crc32c, is_the_same_on_every_processor)
+Test(crc32c, is_the_same_on_every_cpu)
 {
     const char *text = "a text whose pieces begin and end at every place within a word";
     for (size_t at = 0; at < 8; at++) {

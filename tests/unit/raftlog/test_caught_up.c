@@ -97,7 +97,7 @@ static void receive_status(uint64_t term, uint64_t last_index, int64_t round_tri
                    round_trip_ms);
 }
 
-Test(caught_up, is_current_as_of_the_request_that_the_leader_has_answered)
+Test(caught_up, is_current_as_of_the_request_that_the_leader_has_responded_to)
 {
     receive_status(TERM, LAST, -1);
     cr_assert_not(raftlog_is_current(&log_, 0));

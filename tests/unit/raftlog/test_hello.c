@@ -125,7 +125,7 @@ Test(hello, proof_binds_all_that_passed)
     buf_close(&message);
 }
 
-Test(hello, answer_binds_the_dialers_message)
+Test(hello, response_binds_the_dialers_message)
 {
     struct hello_transcript passed = transcript();
     buf_append(&passed.message, "what the dialer said", 20);
@@ -137,7 +137,7 @@ Test(hello, answer_binds_the_dialers_message)
     buf_close(&response);
 }
 
-Test(hello, rejection_is_told_and_proven)
+Test(hello, rejection_is_reported_and_proven)
 {
     struct hello_transcript passed = transcript();
     struct buf out = BUF_EMPTY;

@@ -20,7 +20,7 @@ static raft_time on_time(struct raft_io *io)
     return 0;
 }
 
-/* Node 2 answers the leader. Returns whether libraft may send to it at once. */
+/* Node 2 responds to the leader. Returns whether libraft may send to it at once. */
 static bool may_send_after(raft_index rejected, unsigned short state, raft_term serving_term)
 {
     struct raft_server servers[] = {{.id = 1}, {.id = 2}};
@@ -42,8 +42,8 @@ static bool may_send_after(raft_index rejected, unsigned short state, raft_term 
                                 .barrier_term = 5,
                                 .serving_term = serving_term};
     struct raft_message response = {.type = RAFT_IO_APPEND_ENTRIES_RESULT,
-                                  .server_id = 2,
-                                  .append_entries_result = {.term = 5, .rejected = rejected}};
+                                    .server_id = 2,
+                                    .append_entries_result = {.term = 5, .rejected = rejected}};
     guard_network_receive(&node.io, &response);
     node.io.data = NULL;
     node.guard.raft = NULL;
@@ -51,7 +51,7 @@ static bool may_send_after(raft_index rejected, unsigned short state, raft_term 
     return progress[1].last_send == 0;
 }
 
-Test(lz4_speed, a_new_leader_answers_a_rejection_at_once)
+Test(lz4_speed, a_new_leader_responds_to_a_rejection_at_once)
 {
     cr_assert(may_send_after(7, 0, 0));
     cr_assert_not(may_send_after(0, 0, 0), "no rejection");
@@ -67,7 +67,7 @@ static void on_tick(struct raft_io *io)
     ticks++;
 }
 
-Test(lz4_speed, a_follower_hears_of_a_commit_once_when_it_has_the_entry)
+Test(lz4_speed, a_follower_learns_of_a_commit_once_when_it_has_the_entry)
 {
     struct raft_server servers[] = {{.id = 1, .role = RAFT_VOTER},
                                     {.id = 2, .role = RAFT_VOTER},

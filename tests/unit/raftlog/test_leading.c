@@ -8,7 +8,7 @@ static struct guard guard;
 static raft_term up;
 static raft_term serving;
 static int downs;
-static raft_id leader;               /* as the owner was told last, ... */
+static raft_id leader;               /* as the owner was notified last, ... */
 static int leaders;                  /* ... and how often */
 static struct raft_barrier *barrier; /* the latest that libraft was given ... */
 static raft_barrier_cb committed;    /* ... and what it calls then */
@@ -97,7 +97,7 @@ Test(leading, ends_with_the_epoch)
     cr_assert_eq(serving, 5);
 }
 
-Test(leading, each_change_is_told_once)
+Test(leading, each_change_is_reported_once)
 {
     win();
     committed(barrier, 0);

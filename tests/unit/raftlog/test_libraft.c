@@ -65,7 +65,7 @@ Test(library, ends_once_though_its_last_segment_is_complete_before_its_handles_c
     append_one_entry();
 
     raftlog_libraft_close(&node, on_end);
-    usleep(200 * 1000); /* the loop's thread loses its processor, and the pool's continues */
+    usleep(200 * 1000); /* the loop's thread loses its CPU, and the pool's continues */
     uv_run(&loop, UV_RUN_DEFAULT);
     cr_assert_eq(ends, 1);
     cr_assert_eq(uv_loop_close(&loop), 0);

@@ -169,9 +169,9 @@ static void lead_until_a_message_is_stuck(void)
     now_ms = 10000;
     tick(&io);
     deliver(2, (struct raft_message){.type = RAFT_IO_REQUEST_VOTE_RESULT,
-                                  .request_vote_result = {.term = 2, .vote_granted = true}});
+                                     .request_vote_result = {.term = 2, .vote_granted = true}});
     deliver(2, (struct raft_message){.type = RAFT_IO_APPEND_ENTRIES_RESULT,
-                                  .append_entries_result = {2, LOADED, HELD - 1}});
+                                     .append_entries_result = {2, LOADED, HELD - 1}});
     now_ms += raft.heartbeat_timeout;
     tick(&io);
     cr_assert_not_null(stuck.request);
@@ -187,7 +187,7 @@ static void be_overruled(raft_index first)
         entries[i] = (struct raft_entry){3, RAFT_COMMAND, buf, bytes};
     }
     deliver(3, (struct raft_message){.type = RAFT_IO_APPEND_ENTRIES,
-                                  .append_entries = {3, first - 1, 1, first + 1, entries, 2}});
+                                     .append_entries = {3, first - 1, 1, first + 1, entries, 2}});
     written(writing, 0);
     cr_assert_eq(raft.last_applied, first + 1);
 }

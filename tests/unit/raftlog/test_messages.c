@@ -172,7 +172,7 @@ Test(messages, an_acknowledgement_of_what_the_leader_has_sent_is_left_alone)
 
 /* ---- How old the state may be ---- */
 
-Test(messages, a_follower_is_current_once_it_has_applied_what_it_was_told)
+Test(messages, a_follower_is_current_once_it_has_applied_what_it_received)
 {
     struct raft_message message = {.type = RAFT_IO_APPEND_ENTRIES,
                                    .append_entries = {.term = TERM, .leader_commit = 9}};
@@ -183,7 +183,7 @@ Test(messages, a_follower_is_current_once_it_has_applied_what_it_was_told)
     cr_assert_eq(guard_lag_ms(&guard), 130);
     raft.last_applied = raft.log.snapshot.last_index = 9;
     raft.log.snapshot.last_term = TERM - 1;
-    cr_assert_eq(guard_lag_ms(&guard), 130, "a new leader may not have told all");
+    cr_assert_eq(guard_lag_ms(&guard), 130, "a new leader may not have sent all");
     raft.log.snapshot.last_term = TERM;
     cr_assert_eq(guard_lag_ms(&guard), 30);
     message.append_entries.term = TERM - 1;
@@ -213,7 +213,7 @@ Test(messages, one_candidate_gets_the_vote_of_a_term)
 {
     raft.voted_for = PEER;
     cr_assert(rejects(TERM, PEER + 1, false));
-    cr_assert_not(rejects(TERM, PEER, false), "the answer may have been lost");
+    cr_assert_not(rejects(TERM, PEER, false), "the response may have been lost");
     cr_assert_not(rejects(TERM + 1, PEER + 1, false));
     cr_assert_not(rejects(TERM, PEER + 1, true), "a pre-vote binds nobody");
 }
@@ -231,7 +231,7 @@ static raft_term reported_term(raft_term term, bool is_pre_vote, bool is_granted
 }
 
 /* G4 (real term). */
-Test(messages, a_candidate_whose_pre_vote_is_too_old_hears_our_term)
+Test(messages, a_candidate_whose_pre_vote_is_too_old_learns_our_term)
 {
     cr_assert_eq(reported_term(TERM - 1, true, false), TERM);
     cr_assert_eq(reported_term(TERM, true, false), TERM);
@@ -253,7 +253,7 @@ Test(messages, commit_no_further_than_they_reach)
 }
 
 /* Entries 6 to 10, which are in the snapshot. The leader still needs a response. */
-Test(messages, with_nothing_new_are_answered)
+Test(messages, with_nothing_new_get_responses)
 {
     struct raft_append_entries message = {.term = TERM, .prev_log_index = 5, .n_entries = 5};
     message.entries = raft_malloc(5 * sizeof *message.entries);
@@ -284,7 +284,7 @@ static int on_send(struct raft_io *to,
     return 0;
 }
 
-/* An acknowledgement that is sent when the disk has written, and not in answer to a message. */
+/* An acknowledgement that is sent when the disk has written, and not in response to a message. */
 Test(messages, late_acknowledgements_need_a_leader)
 {
     struct raft_message ack = {

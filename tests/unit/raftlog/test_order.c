@@ -18,7 +18,7 @@ struct fixture {
     bool is_truncated;
     raft_index noted; /* L8 (torn truncation) */
     raft_index cut;   /* by the disk */
-    int callbacks;         /* how often libraft was told that its write is done */
+    int callbacks;    /* how often libraft was notified that its write is done */
     struct raft_io_snapshot_put put;
     struct raft_io_snapshot_put *begun_put;
     raft_term hard_state_term;

@@ -6,7 +6,7 @@
 unsigned __real_byteCrc32(const void *data, size_t len, unsigned sum);
 unsigned byteCrc32(const void *data, size_t len, unsigned sum);
 
-Test(raft_crc, is_that_of_the_library_on_every_processor)
+Test(raft_crc, is_that_of_the_library_on_every_cpu)
 {
     uint8_t bytes[300];
     uint32_t chance = 1;

@@ -223,7 +223,8 @@ Test(divergence, odd_one_of_three_stops)
     cr_assert_eq(divergence_record_other(&divergence, 2, 10, 111), DIVERGENCE_NONE);
     cr_assert_eq(divergence_record_other(&divergence, 3, 10, 222), DIVERGENCE_ALARM,
                  "somebody differs, and it is not us");
-    cr_assert_eq(divergence_record_other(&divergence, 3, 10, 222), DIVERGENCE_NONE, "told once");
+    cr_assert_eq(divergence_record_other(&divergence, 3, 10, 222), DIVERGENCE_NONE,
+                 "notified once");
     divergence_record_ours(&divergence, 11, 111);
     cr_assert_eq(divergence_record_other(&divergence, 2, 11, 222), DIVERGENCE_ALARM,
                  "not yet clear");

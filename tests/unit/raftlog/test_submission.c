@@ -151,7 +151,7 @@ Test(submission, a_node_that_stops_submits_no_more)
     cr_assert_eq(iteration(), 0);
 }
 
-/* The calls of these proposals were answered with an error. */
+/* The calls of these proposals got an error. */
 Test(submission, what_waited_is_gone_when_the_node_leads_again)
 {
     propose(1);
@@ -182,7 +182,7 @@ Test(submission, only_what_is_committed_is_timed)
     cr_assert_eq(count_of(&log_.times.commits), 1);
 }
 
-Test(submission, a_slow_first_entry_of_a_leader_is_told)
+Test(submission, a_slow_first_entry_of_a_leader_is_reported)
 {
     log_.options.election_timeout_ms = 3600 * 1000;
     raftlog_leadership_events.stepped_up(&log_, 3);

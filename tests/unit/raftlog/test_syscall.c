@@ -6,7 +6,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* The kernel would reject this context, so the answer is not the kernel's. */
+/* The kernel would reject this context, so the result is not the kernel's. */
 Test(syscall, does_not_wait_for_the_end_of_a_context)
 {
     cr_assert_eq(syscall(SYS_io_destroy, 0L), 0);

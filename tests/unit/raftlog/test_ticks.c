@@ -1,4 +1,4 @@
-/* The guard waits for a disk that does not answer for exactly as many ticks as it may. */
+/* The guard waits for a disk that does not respond for exactly as many ticks as it may. */
 #include <criterion/criterion.h>
 
 #include "raftlog/guard/guard_rules.h"

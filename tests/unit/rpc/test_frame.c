@@ -10,7 +10,7 @@ TestSuite(header, .fini = leaks_abort);
 TestSuite(response, .fini = leaks_abort);
 TestSuite(api, .fini = leaks_abort);
 
-Test(frame, tells_what_is_missing)
+Test(frame, reports_what_is_missing)
 {
     static const uint8_t bytes[] = {0, 0, 0, 3, 'a', 'b', 'c', 0, 0};
     struct frame frame;
@@ -131,7 +131,7 @@ Test(header, tagged_fields_limit_at_n_and_n_plus_1)
     }
 }
 
-Test(header, unknown_api_and_version_are_told_apart)
+Test(header, unknown_api_and_version_are_distinguished)
 {
     struct parsed p = parse(SPAN_LITERAL("\x7f\xff\x00\x00\x00\x00\x00\x01\xff\xff"));
     cr_assert_eq(p.error, CODEC_UNKNOWN_API);
@@ -148,7 +148,7 @@ Test(header, unknown_api_and_version_are_told_apart)
 
 /* A client that is newer than the server must learn which version it can use, whatever its
  * request's header contains. */
-Test(header, api_versions_of_the_future_can_be_answered)
+Test(header, api_versions_of_the_future_can_get_a_response)
 {
     struct parsed p =
         parse(SPAN_LITERAL("\x00\x12\x7f\xff\x00\x00\x00\x2a\x00\x02"

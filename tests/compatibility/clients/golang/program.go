@@ -230,7 +230,7 @@ func execute(member Member, line string) {
 	Emit(map[string]string{"commit": "committed", "fetch": "fetched", "status": "status"}[words[0]], result)
 }
 
-// Run tells which library it is and carries out commands until the program is told to leave.
+// Run tells which library it is and carries out commands until the program is instructed to leave.
 func Run(member Member, library string) {
 	describeFailure = member.Code
 	Emit("ready", Fields{"library": library})

@@ -25,10 +25,10 @@ start() {{
         >>node-$1/roster.properties
     {node} 2>node-$1/log &
 }}
-answers() {{ # USER REGEX METHOD PORT/PATH BODY
+responds() {{ # USER REGEX METHOD PORT/PATH BODY
     status=$(curl -s --cacert ca.pem -u "$1:$(cat $1.password)" -X $3 \\
-             ${{5:+--json "$5"}} -o answer -w '%{{http_code}}' https://roster-1:$4)
-    [[ $status =~ $2 ]] || {{ echo "$*: $status $(cat answer)"; exit 1; }}
+             ${{5:+--json "$5"}} -o response -w '%{{http_code}}' https://roster-1:$4)
+    [[ $status =~ $2 ]] || {{ echo "$*: $status $(cat response)"; exit 1; }}
 }}
 {files}
 start 1; start 2; start 3
@@ -97,7 +97,9 @@ def roles(page):
             for names in OWN, OTHERS:
                 is_denied = cell == "–" or cell.startswith("its") and names is OTHERS
                 for request in REQUESTS[what.split()[0]]:
-                    line = shlex.join(["answers", user, DENIED if is_denied else ALLOWED, *request])
+                    line = shlex.join(
+                        ["responds", user, DENIED if is_denied else ALLOWED, *request]
+                    )
                     for word, name in {**names, "UUID": str(uuid.uuid4())}.items():
                         line = line.replace(word, name)
                     yield line

@@ -72,7 +72,7 @@ def denied_topic(testbed, topic, other):
         expect(not any(acls.create(kafka, [rule])), "Kafka rejects the ACL.")
         testbed.until(lambda: not fetch(testbed, testbed.upstream, topic), "the ACL holds")
         commit(testbed, leader(testbed), other, 1)
-        expect(not (got := fetch(testbed, leader(testbed), topic)), f"Roster answers {got}.")
+        expect(not (got := fetch(testbed, leader(testbed), topic)), f"Roster responds with {got}.")
         testbed.roster.wait_logged(testbed.roster.wait_leader(), "topic-denied", topic)
         acls.delete(kafka, [rule])
     expect_offsets(testbed, topic, [5, -1])

@@ -138,7 +138,7 @@ def outcomes(testbed, address_of, user, group, ids):
                 response = call(connection, api, version, **request)
             return not any(error in RETRIABLE for _, error in errors_of(response)) and response
 
-        return testbed.until(attempt, f"{who} gets an answer to {api}")
+        return testbed.until(attempt, f"{who} gets a response to {api}")
 
     send_request("root", *calls(group, ids)[0])
     return [

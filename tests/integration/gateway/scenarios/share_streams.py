@@ -61,7 +61,10 @@ def reject_unauthorized(testbed):
         ):
             response = messages.call(connection, messages.name_of(key), version, fields)
             errors = {group["ErrorCode"] for group in response.get("Groups", [response])}
-            expect(errors == {DENIED}, f"API {key} has answered a user without rights: {response}")
+            expect(
+                errors == {DENIED},
+                f"API {key} has responded to a user without permissions: {response}",
+            )
 
 
 def play(testbed):

@@ -70,7 +70,8 @@ class Producer:
             "OffsetCommit", 8, self.offsets(offset), f"{at['Host']}:{at['Port']}"
         )
         expect(
-            response["Topics"][0]["Partitions"][0]["ErrorCode"] == 0, f"Kafka answers {response}."
+            response["Topics"][0]["Partitions"][0]["ErrorCode"] == 0,
+            f"Kafka responds with {response}.",
         )
 
     def transact(self, offset, commits, reset=None, late=None):

@@ -116,7 +116,7 @@ void message_unref(struct message *message);
 struct leader_lookup {
     int machine; /* -1: not known */
     bool is_querying;
-    int avoided;      /* the node did not answer the last time */
+    int avoided;      /* the node did not respond the last time */
     int64_t again_ms; /* earliest retry */
     struct channel channel;
 };

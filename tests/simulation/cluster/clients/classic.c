@@ -185,7 +185,8 @@ static void joined(struct sim *sim, struct message *message, const void *body)
     if (response->members_count > 0 && !response->skip_assignment) {
         classic_leader_plan(subscriber, response);
     }
-    /* A leader that is told to keep the old assignment does not know what has changed meanwhile. */
+    /* A leader that is instructed to keep the old assignment does not know what has changed
+     * meanwhile. */
     subscriber->has_changed = subscriber->has_changed || response->skip_assignment;
     subscriber_schedule(subscriber, rng_below(&sim->rng, 20));
 }

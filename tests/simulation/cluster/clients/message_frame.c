@@ -45,7 +45,7 @@ void *message_read_response(struct sim *sim, struct message *message, struct rea
         return message->response;
     }
     if (coordinator_serves(req->api_key)) {
-        sim_fail(sim, "API %d (%d) was answered, but by no coordinator", req->api_key,
+        sim_fail(sim, "API %d (%d) got a response, but from no coordinator", req->api_key,
                  message->correlation_id);
     }
     struct span copy = arena_copy(&message->arena, body);

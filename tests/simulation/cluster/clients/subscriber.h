@@ -37,7 +37,7 @@ struct classic {
     bool is_cooperative; /* it keeps its partitions while it joins */
     int16_t version;     /* of its subscription */
     int16_t join_version, sync_version, heartbeat_version;
-    char protocol[TEXT];       /* as JoinGroup said */
+    char protocol[TEXT];           /* as JoinGroup said */
     struct uuid requested[TOPICS]; /* the topic ids when it requested its assignment */
     /* the assignment that it makes if it leads; NULL: it does not lead */
     struct classic_plan *plan;
@@ -71,7 +71,7 @@ struct subscriber {
     uint64_t owned_version, reported_version; /* of [owned]: now, and as the coordinator knows it */
     bool gave_up; /* a request was abandoned; sets needs_all after the next response */
     bool needs_all, has_changed; /* fields that the next heartbeat must have */
-    uint64_t sent, responded;     /* heartbeats, counted */
+    uint64_t sent, responded;    /* heartbeats, counted */
     int64_t accepted_ms; /* when the newest accepted heartbeat was sent; -1: none since it joined */
     int64_t interval_ms;
 

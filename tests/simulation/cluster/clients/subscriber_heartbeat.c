@@ -253,7 +253,7 @@ static void check_epoch(struct subscriber *subscriber,
     }
     if (subscriber->member_id[0] != 0 &&
         !span_equal(response->member_id, span_from_cstr(subscriber->member_id))) {
-        sim_fail(subscriber->sim, "%s is told the id of another member", subscriber->member_id);
+        sim_fail(subscriber->sim, "%s is given the id of another member", subscriber->member_id);
     }
 }
 

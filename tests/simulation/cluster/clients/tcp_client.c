@@ -117,7 +117,7 @@ void channel_close(struct channel *channel)
     channel->tcp_client = NULL;
 }
 
-/* The connection has ended or must be closed. All clients that wait for a response are told. */
+/* The connection has ended or must be closed. All clients that wait for a response are notified. */
 static void end(struct channel *channel, bool is_open)
 {
     struct tcp_client *tcp_client = channel->tcp_client;
@@ -254,8 +254,8 @@ static void take_response(struct channel *channel, struct span content)
     struct reader reader = reader_of(content);
     int32_t correlation_id = (int32_t)reader_be32(&reader);
     if (message == NULL || reader_is_failed(&reader) || message->correlation_id != correlation_id) {
-        sim_fail(sim, "n%d answers %d where %d is the next", channel->machine + 1, correlation_id,
-                 message == NULL ? -1 : message->correlation_id);
+        sim_fail(sim, "n%d responds with %d where %d is the next", channel->machine + 1,
+                 correlation_id, message == NULL ? -1 : message->correlation_id);
     }
     void *response = message_read_response(sim, message, &reader);
     sim->wire->responses++;
@@ -368,7 +368,7 @@ static void time_out(struct sim *sim, void *who, uint64_t what)
                            * be unread */
     } else if (at != NULL) {
         sim->wire->timeouts++;
-        sim_trace(sim, "host %d: API %d (%d) has no answer from n%d", channel->host,
+        sim_trace(sim, "host %d: API %d (%d) has no response from n%d", channel->host,
                   at->req.api_key, at->correlation_id, channel->machine + 1);
         time_check_timeout(sim, at);
         channel_break(sim, channel);

@@ -58,9 +58,9 @@ void oracle_close(struct sim *sim);
 void oracle_sent(struct sim *sim, struct message *message);
 void oracle_received(struct sim *sim, const struct machine *machine, struct message *message);
 void oracle_on_response(struct sim *sim,
-                     const struct machine *machine,
-                     struct message *message,
-                     const void *response);
+                        const struct machine *machine,
+                        struct message *message,
+                        const void *response);
 void oracle_lost(struct sim *sim, const struct message *message);
 /* An error that fences a member must not be based on state older than what any client had seen
  * before the request. */

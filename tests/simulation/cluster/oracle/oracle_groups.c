@@ -397,7 +397,7 @@ static void check_order(struct sim *sim,
         return;
     }
     if (generation < newest) {
-        sim_fail(sim, "generation %d was answered after %lld", generation, (long long)newest);
+        sim_fail(sim, "generation %d was returned after %lld", generation, (long long)newest);
     }
     dict_set_number(sim->oracle->dict, key, generation);
 }
@@ -412,7 +412,7 @@ void oracle_check_join(struct sim *sim,
     const struct member *member =
         group == NULL ? NULL : group_find_member(group, response->member_id);
     if (member == NULL || group->generation != response->generation_id) {
-        sim_fail(sim, "JoinGroup was answered with generation %d, which is not in the state",
+        sim_fail(sim, "JoinGroup got generation %d, which is not in the state",
                  response->generation_id);
     }
     char key[KEY];
@@ -420,7 +420,7 @@ void oracle_check_join(struct sim *sim,
     append_identity(sim, text, sizeof text, response->leader);
     generation_key(key, group, response->generation_id, "leader");
     if (dict_get(sim->oracle->dict, key) == NULL) {
-        sim_fail(sim, "JoinGroup was answered with generation %d, which the log does not have",
+        sim_fail(sim, "JoinGroup got generation %d, which the log does not have",
                  response->generation_id);
     }
     agree(sim, key, text);
@@ -450,7 +450,7 @@ void oracle_check_sync(struct sim *sim,
     const struct member *member =
         group == NULL ? NULL : group_find_member(group, request->member_id);
     if (member == NULL || group->generation != request->generation_id) {
-        sim_fail(sim, "SyncGroup was answered for generation %d, which is not the group's",
+        sim_fail(sim, "SyncGroup got a response for generation %d, which is not the group's",
                  request->generation_id);
     }
     char key[KEY];
@@ -464,7 +464,7 @@ void oracle_check_sync(struct sim *sim,
     generation_key(key, group, group->generation, what);
     oracle_assignment_text(text, response->assignment);
     if (dict_get(sim->oracle->dict, key) == NULL) {
-        sim_fail(sim, "SyncGroup was answered with an assignment that the log does not have");
+        sim_fail(sim, "SyncGroup got an assignment that the log does not have");
     }
     agree(sim, key, text);
     check_order(sim, machine, group, request->generation_id);

@@ -13,7 +13,7 @@ int32_t oracle_mixed_generation(const struct group *group, const struct member *
     return group->consumer != NULL && member != NULL ? member->consumer->epoch : group->generation;
 }
 
-/* ---- Members that were told to join again ---- */
+/* ---- Members that were instructed to join again ---- */
 
 static void expected_key(char key[KEY],
                          const struct machine *machine,
@@ -72,7 +72,7 @@ void oracle_mixed_check_join(struct sim *sim,
                  response->generation_id);
     }
     if (response->members_count > 0 || span_equal(response->leader, response->member_id)) {
-        sim_fail(sim, "a member of a consumer group is told that it leads");
+        sim_fail(sim, "a member of a consumer group is notified that it leads");
     }
     if (coordinator_is_leading(machine->core)) {
         oracle_renew_session(sim, machine, group, member, 0);
@@ -87,7 +87,7 @@ static int32_t count_partitions(struct sim *sim, struct span bytes)
     int32_t count = 0;
     arena_init(&arena, SIZE_MAX);
     if (!consumer_protocol_read_assignment(bytes, &arena, &assignment)) {
-        sim_fail(sim, "SyncGroup was answered with what cannot be read");
+        sim_fail(sim, "SyncGroup got what cannot be read");
     }
     for (int32_t i = 0; i < assignment.assigned_partitions_count; i++) {
         count += assignment.assigned_partitions[i].partitions_count;
@@ -105,7 +105,7 @@ void oracle_mixed_check_sync(struct sim *sim,
     const struct group *group = group_at(machine, request->group_id);
     const struct member *member = group_find_member(group, request->member_id);
     if (member == NULL || request->generation_id != member->consumer->epoch) {
-        sim_fail(sim, "SyncGroup was answered for epoch %d, which is not the member's",
+        sim_fail(sim, "SyncGroup got a response for epoch %d, which is not the member's",
                  request->generation_id);
     }
     struct assigned_ranges owned = consumer_owned(member);

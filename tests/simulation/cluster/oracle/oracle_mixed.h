@@ -16,13 +16,13 @@ void oracle_mixed_check_sync(struct sim *sim,
                              const struct machine *machine,
                              const struct message *message,
                              const struct sync_group_response *response);
-/* A heartbeat was answered. REBALANCE_IN_PROGRESS tells the member to join again. */
+/* A heartbeat got a response. REBALANCE_IN_PROGRESS tells the member to join again. */
 void oracle_mixed_check_heartbeat(struct sim *sim,
                                   const struct machine *machine,
                                   const struct group *group,
                                   const struct member *member,
                                   int16_t error);
-/* Whether the member was told to join again so long ago that it may be removed. */
+/* Whether the member was instructed to join again so long ago that it may be removed. */
 bool oracle_mixed_is_late(const struct sim *sim,
                           const struct machine *machine,
                           const struct group *group,

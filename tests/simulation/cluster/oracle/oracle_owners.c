@@ -209,8 +209,8 @@ static bool reported_owning(const struct sim *sim,
     struct arena arena;
     bool has = false;
     arena_init(&arena, SIZE_MAX);
-    bool is_read =
-        consumer_protocol_read_subscription(group_member_metadata(group, member), &arena, &reported);
+    bool is_read = consumer_protocol_read_subscription(group_member_metadata(group, member), &arena,
+                                                       &reported);
     for (int32_t i = 0; is_read && i < reported.owned_partitions_count; i++) {
         const struct consumer_protocol_topic_partition *owned = &reported.owned_partitions[i];
         for (int32_t k = 0; topic != NULL && k < owned->partitions_count; k++) {
@@ -645,9 +645,9 @@ void owners_received(struct sim *sim, const struct machine *machine, struct mess
 }
 
 void owners_on_response(struct sim *sim,
-                     const struct machine *machine,
-                     const struct message *message,
-                     const struct consumer_group_heartbeat_response *response)
+                        const struct machine *machine,
+                        const struct message *message,
+                        const struct consumer_group_heartbeat_response *response)
 {
     const struct consumer_group_heartbeat_request *request = message->req.body;
     const struct group *group = group_at(machine, request->group_id);
@@ -658,7 +658,7 @@ void owners_on_response(struct sim *sim,
               response->assignment != NULL ? ", and what it has" : "");
     if (response->error_code == KAFKA_NONE && request->member_epoch >= 0) {
         if (member == NULL || response->member_epoch != member->consumer->epoch) {
-            sim_fail(sim, "\"%.*s\" is told epoch %d, which is not in the state", (int)id.len,
+            sim_fail(sim, "\"%.*s\" is given epoch %d, which is not in the state", (int)id.len,
                      (const char *)id.data, response->member_epoch);
         }
         if (coordinator_is_leading(machine->core) &&
@@ -747,13 +747,14 @@ void owners_fenced(struct sim *sim,
         return;
     }
     if (error == KAFKA_FENCED_MEMBER_EPOCH) {
-        sim_fail(sim,
-                 "%s is told that its epoch %d is not its own, but it always named the right one",
-                 subscriber->member_id, subscriber->epoch);
+        sim_fail(
+            sim,
+            "%s is notified that its epoch %d is not its own, but it always named the right one",
+            subscriber->member_id, subscriber->epoch);
     }
     if (cause < 0 && subscriber->member_id[0] != 0 && /* otherwise it has never learned its id */
         !subscriber->is_classic) {                    /* ... or the group was a classic one */
-        sim_fail(sim, "%s is told that it is no member, and nobody removed it",
+        sim_fail(sim, "%s is notified that it is no member, and nobody removed it",
                  subscriber->member_id);
     }
     if (cause == CAUSE_SESSION && silent_ms < sim->options.session_ms) {

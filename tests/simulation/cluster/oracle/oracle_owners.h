@@ -84,8 +84,8 @@ bool owners_may_ignore(const struct op *op,
 
 void owners_received(struct sim *sim, const struct machine *machine, struct message *message);
 void owners_on_response(struct sim *sim,
-                     const struct machine *machine,
-                     const struct message *message,
-                     const struct consumer_group_heartbeat_response *response);
+                        const struct machine *machine,
+                        const struct message *message,
+                        const struct consumer_group_heartbeat_response *response);
 
 #endif

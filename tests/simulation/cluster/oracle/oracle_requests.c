@@ -194,7 +194,7 @@ void oracle_check_fencing_error(struct sim *sim,
                       error == KAFKA_STALE_MEMBER_EPOCH || error == KAFKA_GROUP_ID_NOT_FOUND;
     if (sends_away && !message->req.gone && machine->position < message->low_position) {
         sim_fail(sim,
-                 "n%d answers API %d with %d by its state at %" PRIu64 ", and %" PRIu64
+                 "n%d responds to API %d with %d by its state at %" PRIu64 ", and %" PRIu64
                  " had been shown before",
                  machine->at + 1, message->req.api_key, error, machine->position,
                  message->low_position);
@@ -307,7 +307,7 @@ static void check_commit(struct sim *sim,
         }
     }
     if (id != message->first_op + (uint64_t)message->ops) {
-        sim_fail(sim, "OffsetCommit's answer is not about what was asked");
+        sim_fail(sim, "OffsetCommit's response is not about what was asked");
     }
 }
 
@@ -378,7 +378,7 @@ static void check_leave(struct sim *sim,
         struct span id = is_one ? request->member_id : response->members[i].member_id;
         int16_t error = is_one ? response->error_code : response->members[i].error_code;
         if (error == KAFKA_NONE && id.len > 0 && owners_member(group, id) != NULL) {
-            sim_fail(sim, "LeaveGroup was answered, but %.*s is still a member", (int)id.len,
+            sim_fail(sim, "LeaveGroup got a response, but %.*s is still a member", (int)id.len,
                      (const char *)id.data);
         }
     }
@@ -391,7 +391,7 @@ static void check_deleted_groups(struct sim *sim,
     for (int32_t i = 0; i < response->results_count; i++) {
         if (response->results[i].error_code == KAFKA_NONE &&
             state_of(machine, response->results[i].group_id) != NULL) {
-            sim_fail(sim, "DeleteGroups was answered, but the group still exists");
+            sim_fail(sim, "DeleteGroups got a response, but the group still exists");
         }
     }
 }
@@ -408,7 +408,7 @@ static void check_topic_requests(struct sim *sim,
         for (int32_t i = 0; !request->validate_only && i < created->topics_count; i++) {
             if (created->topics[i].error_code == 0 &&
                 state_topic(state, created->topics[i].name) == NULL) {
-                sim_fail(sim, "CreateTopics was answered and there is no such topic");
+                sim_fail(sim, "CreateTopics got a response and there is no such topic");
             }
         }
     } else {
@@ -416,7 +416,7 @@ static void check_topic_requests(struct sim *sim,
         for (int32_t i = 0; i < deleted->responses_count; i++) {
             if (deleted->responses[i].error_code == 0 &&
                 state_topic(state, deleted->responses[i].name) != NULL) {
-                sim_fail(sim, "DeleteTopics was answered, but the topic still exists");
+                sim_fail(sim, "DeleteTopics got a response, but the topic still exists");
             }
         }
     }
@@ -492,14 +492,14 @@ static void check_heartbeat(struct sim *sim,
 }
 
 void oracle_on_response(struct sim *sim,
-                     const struct machine *machine,
-                     struct message *message,
-                     const void *response)
+                        const struct machine *machine,
+                        struct message *message,
+                        const void *response)
 {
     int16_t error;
     oracle_check_bound(sim, machine, message);
     message->delayed_term = 0;
-    trace(sim, machine, message, "answers");
+    trace(sim, machine, message, "responds");
     switch (message->req.api_key) {
         case API_JoinGroup:
             error = ((const struct join_group_response *)response)->error_code;

@@ -75,8 +75,8 @@ void oracle_seek_applied(struct sim *sim)
 }
 
 void oracle_seek_on_response(struct sim *sim,
-                          const struct message *message,
-                          const struct group_seek_response *response)
+                             const struct message *message,
+                             const struct group_seek_response *response)
 {
     const struct group_seek_request *request = message->req.body;
     if (response->error_code == KAFKA_DUPLICATE_RESOURCE) {

@@ -13,7 +13,7 @@ void oracle_seek_applied(struct sim *sim);
 /* For a response that tells the outcome: a seek that is reported as done has been applied, and a
  * rejected one never is. */
 void oracle_seek_on_response(struct sim *sim,
-                          const struct message *message,
-                          const struct group_seek_response *response);
+                             const struct message *message,
+                             const struct group_seek_response *response);
 
 #endif

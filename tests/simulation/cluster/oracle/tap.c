@@ -233,7 +233,7 @@ static void probe(struct sim *sim, void *who, uint64_t what)
     (void)sim;
 }
 
-/* A node that still considers itself leader must not answer as if it did. */
+/* A node that still considers itself leader must not respond as if it did. */
 static void probe_old_leader(struct sim *sim, const struct machine *next)
 {
     for (int i = 0; i < sim->machines_count && !sim->is_over; i++) {
@@ -331,7 +331,7 @@ static void responded(struct sim *sim, struct machine *machine, const struct eff
         return;
     }
     if (message->state != MESSAGE_STARTED || message->machine != machine->at) {
-        sim_fail(sim, "API %d (%d) was answered twice", effect->req->api_key,
+        sim_fail(sim, "API %d (%d) got two responses", effect->req->api_key,
                  message->correlation_id);
     }
     if (effect->response == NULL) {

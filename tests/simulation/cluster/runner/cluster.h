@@ -16,7 +16,7 @@
     X(steps, "the same, in the middle of some I/O")                           \
     X(stop, "processes are stopped (SIGSTOP) and continue")                   \
     X(freeze, "machines are paused, with their network, and continue")        \
-    X(term, "processes are told to end (SIGTERM), and start again")           \
+    X(term, "processes are instructed to end (SIGTERM), and start again")     \
     X(storm, "all nodes, or most, end at once")                               \
     X(partition, "nodes do not hear each other")                              \
     X(oneway, "links lose everything in one direction")                       \

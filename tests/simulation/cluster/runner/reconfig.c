@@ -109,7 +109,8 @@ static void on_iteration(void *ctx, struct server *server)
     struct reconfig *reconfig = &sim->cluster->reconfig;
     struct raftlog *log = server->driver.log;
     int64_t *requested_ms = &reconfig->requested_ms[node_current() - 1];
-    if (log == NULL || server->stop_phase != STOP_RUNNING || sim->now_ms < *requested_ms + RETRY_MS) {
+    if (log == NULL || server->stop_phase != STOP_RUNNING ||
+        sim->now_ms < *requested_ms + RETRY_MS) {
         return;
     }
     *requested_ms = sim->now_ms;

@@ -135,7 +135,7 @@ static void ended(void *ctx, int node, enum node_end end)
     if (end == NODE_EXITED) {
         for (const struct message *at = sim->started; at != NULL; at = at->next_all) {
             if (at->machine == machine) {
-                sim_fail(sim, "n%d ends in good order and never answered API %d (%d)", node,
+                sim_fail(sim, "n%d ends in good order and never responded to API %d (%d)", node,
                          at->req.api_key, at->correlation_id);
             }
         }

@@ -15,7 +15,7 @@ static inline void time_enter(struct sim *sim)
 /* From now on no event happens. */
 void time_close(void);
 
-/* A request was not answered in time, which is an error if there are no faults. */
+/* A request got no response in time, which is an error if there are no faults. */
 void time_check_timeout(struct sim *sim, const struct message *message);
 
 #endif

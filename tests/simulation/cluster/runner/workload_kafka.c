@@ -91,7 +91,7 @@ void time_check_timeout(struct sim *sim, const struct message *message)
     bool is_dead = sim->cluster->is_dead[message->machine];
     if (sim->stage == STAGE_RECOVERY && !is_dead &&
         message->sent_ms - GRACE_MS > recovery_since_ms) {
-        sim_fail(sim, "API %d was not answered in time although there are no faults",
+        sim_fail(sim, "API %d got no response in time although there are no faults",
                  message->req.api_key);
     }
 }
@@ -160,7 +160,8 @@ static void settle(struct sim *sim)
         if (why != NULL && liveness_is_overdue(sim, woken_ms)) {
             sim_fail(sim, "no rest after %" PRId64 " ms: %s", sim->now_ms - woken_ms, why);
         }
-        int64_t changed_ms = sim->cluster->changed_ms; /* a node that was told to end before */
+        int64_t changed_ms =
+            sim->cluster->changed_ms; /* a node that was instructed to end before */
         changed_ms = changed_ms > began_ms ? changed_ms : began_ms;
         if (sim->now_ms - changed_ms > LEADER_MS && tap_leader(sim) < 0) {
             sim_fail(sim, "nobody leads %" PRId64 " ms after the last fault",
@@ -240,7 +241,7 @@ static void end_members(struct sim *sim)
     oracle_check_cells(sim);
 }
 
-/* Shuts the nodes down gracefully. Every request must have been answered. */
+/* Shuts the nodes down gracefully. Every request must have received a response. */
 void workload_kafka_stop_nodes(struct sim *sim)
 {
     int64_t end_ms = sim->now_ms + STOP_MS;
@@ -260,7 +261,7 @@ void workload_kafka_stop_nodes(struct sim *sim)
         sim_fail(sim, "a node did not end within %d s", STOP_MS / 1000);
     }
     if (sim->started != NULL) {
-        sim_fail(sim, "API %d was never answered", sim->started->req.api_key);
+        sim_fail(sim, "API %d never got a response", sim->started->req.api_key);
     }
 }
 

@@ -11,7 +11,7 @@
 #include "tests/simulation/cluster/world/heap.h"
 #include "tests/simulation/cluster/world/node.h"
 
-/* One copy of a request, and then its answer. */
+/* One copy of a request, and then its response. */
 struct lossy_rpc {
     struct lossy_rpc_params order;
     struct buf bytes;

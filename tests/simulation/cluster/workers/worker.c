@@ -151,7 +151,7 @@ static void on_response(struct sim *sim, void *who, uint64_t tag, const void *re
         return;
     }
     if (received != NULL && (received->error_code == KAFKA_UNKNOWN_MEMBER_ID ||
-                         received->error_code == KAFKA_FENCED_INSTANCE_ID)) {
+                             received->error_code == KAFKA_FENCED_INSTANCE_ID)) {
         schedule(sim, worker, rng_below(&sim->rng, sim->options.session_ms), give_up);
         return;
     }

@@ -233,7 +233,7 @@ enum endpoint_state { ENDPOINT_CONNECTING, ENDPOINT_OPEN, ENDPOINT_BROKEN };
 void network_open(void);
 void network_close_all(void);
 
-/* Begins to connect. The owner is told when the state changes. */
+/* Begins to connect. The owner is notified when the state changes. */
 struct endpoint *endpoint_connect(int from_host,
                                   int to_host,
                                   uint16_t port,
@@ -256,7 +256,7 @@ bool endpoint_is_finished(const struct endpoint *endpoint); /* nothing more will
  * unread. */
 void endpoint_close(struct endpoint *endpoint);
 void endpoint_reset(struct endpoint *endpoint);
-/* The endpoint's machine has lost power, and the other side is not told. */
+/* The endpoint's machine has lost power, and the other side is not notified. */
 void endpoint_vanish(struct endpoint *endpoint);
 int endpoint_remote_host(const struct endpoint *endpoint);
 uint16_t endpoint_local_port(const struct endpoint *endpoint);

@@ -5,7 +5,7 @@
  * is established.
  *
  * A process exit closes its connections. A power failure leaves them half open, and the machine
- * answers with RST after it reboots. */
+ * responds with RST after it reboots. */
 #ifndef TESTS_SIMULATION_CLUSTER_WORLD_NETWORK_H
 #define TESTS_SIMULATION_CLUSTER_WORLD_NETWORK_H
 
@@ -30,7 +30,7 @@ struct network_conn;
 
 enum network_closing {
     NETWORK_REJECTED, /* nobody listens there, or there is no such host */
-    NETWORK_TIMEOUT,  /* there was no answer, or nobody acknowledged the bytes */
+    NETWORK_TIMEOUT,  /* there was no response, or nobody acknowledged the bytes */
     NETWORK_FINISHED, /* the other side closed it */
     NETWORK_BROKEN    /* RST */
 };

@@ -97,7 +97,7 @@ static void send_request(int16_t key,
     while (!exchange.has_response && !exchange.is_closed && world_step(end_us)) {
     }
     if (!exchange.has_response) {
-        world_fail("API %d was not answered, closed=%d", key, exchange.is_closed);
+        world_fail("API %d got no response, closed=%d", key, exchange.is_closed);
     }
     struct reader reader = reader_of(arena_copy(arena, buf_span(&exchange.response)));
     reader.at += FRAME_PREFIX_BYTES + 4;

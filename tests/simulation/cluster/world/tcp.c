@@ -3,11 +3,11 @@
  *
  *   connecting   SYN on its way; sent again after 1, 2, 4, ... s
  *   open         both ends know of each other
- *   broken       RST, or too long without an acknowledgement; the owner is told
+ *   broken       RST, or too long without an acknowledgement; the owner is notified
  *
  * An endpoint without an owner belongs to the kernel, which still delivers what was sent, and
- * answers RST to what comes. If its machine has lost power, it does not even do that until the
- * machine is back. A connection is freed when nobody owns an end of it and no event is on its
+ * responds with RST to what comes. If its machine has lost power, it does not even do that until
+ * the machine is back. A connection is freed when nobody owns an end of it and no event is on its
  * way. */
 #include "tests/simulation/cluster/world/tcp.h"
 

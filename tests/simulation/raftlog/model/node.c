@@ -191,7 +191,8 @@ void node_campaign(struct node *node)
 
 static bool reaches(const struct message *vote_request, int64_t term, int index)
 {
-    return vote_request->index_term > term || (vote_request->index_term == term && vote_request->index >= index);
+    return vote_request->index_term > term ||
+           (vote_request->index_term == term && vote_request->index >= index);
 }
 
 static void vote(struct node *node, const struct message *vote_request)

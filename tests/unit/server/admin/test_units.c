@@ -38,7 +38,7 @@ Test(admin_route, every_row_is_found_by_its_own_path)
     cr_assert_gt(count, 8);
 }
 
-Test(admin_route, says_which_methods_a_path_has)
+Test(admin_route, reports_which_methods_a_path_has)
 {
     struct span parts[ROUTE_PARTS];
     char allowed[64];

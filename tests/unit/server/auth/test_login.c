@@ -82,7 +82,7 @@ Test(auth_cache, forgets_the_oldest_at_its_limit)
     auth_cache_close(&auth_cache);
 }
 
-Test(auth_cache, tells_name_and_secret_apart)
+Test(auth_cache, distinguishes_name_and_secret)
 {
     const struct login_credentials right = {LOGIN_PASSWORD, SPAN_LITERAL("ab"), SPAN_LITERAL("c")};
     const struct login_credentials moved = {LOGIN_PASSWORD, SPAN_LITERAL("a"), SPAN_LITERAL("bc")};

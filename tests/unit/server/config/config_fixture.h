@@ -20,7 +20,7 @@ const char *config_stage_write_file(const char *text, mode_t mode);
 /* All messages so far. */
 const char *config_stage_messages(void);
 
-#define assert_message(text)                                                                    \
+#define assert_message(text)                                                                 \
     cr_assert_not_null(strstr(config_stage_messages(), (text)), "no \"%s\" in:\n%s", (text), \
                        config_stage_messages())
 #define assert_silent() cr_assert_eq(errors.len, 0, "%s", config_stage_messages())

@@ -49,7 +49,7 @@ Test(config, file_syntax)
     cr_assert_str_eq(config.cluster_id, "a=b");
 }
 
-Test(config, file_mistakes_say_where)
+Test(config, file_mistakes_report_where)
 {
     config_stage_load("node.id\nnode.id=1\nnode.id=2\nnode.ids=3\nbogus=1\n");
     assert_message("file:1: expected key=value, or # before a comment");

@@ -235,7 +235,7 @@ Test(config_check, the_admin_port)
     config_check(&config, &errors);
     cr_assert_str_eq(config.admin.host, "");
     cr_assert_eq(config.admin.port, 9094);
-    cr_assert_str_eq(config.admin_redirect.host, "k.example.com", "as clients are told");
+    cr_assert_str_eq(config.admin_redirect.host, "k.example.com", "as clients see");
     cr_assert_eq(config.admin_redirect.port, 9094);
     config_stage_load("admin.listen=[fd00::1]:7\n");
     config_check(&config, &errors);

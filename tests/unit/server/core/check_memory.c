@@ -268,7 +268,8 @@ static bool measure(const char *what,
                                                 .replication_factor = -1};
     harness_init(&harness, on_response);
     arena_init(&arena, SIZE_MAX);
-    send_request(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});
+    send_request(API_CreateTopics, 5,
+                 &(struct create_topics_request){.topics = &topic, .topics_count = 1});
     int64_t before = 0;
     for (int32_t i = 0; i <= count / per_group; i++) {
         char name[32];
@@ -286,7 +287,7 @@ static bool measure(const char *what,
     harness_close(&harness);
     arena_close(&arena);
     /* A consumer group needs up to two thirds more memory than its accounted size. A group of one
-     * must fit in four times its size, which operators are told to provision. */
+     * must fit in four times its size, which operators are instructed to provision. */
     bool is_consumer = add == add_workers || add == add_warming_workers || add == add_consumers;
     int64_t slack = per_group == 1 ? 3 * weight : is_consumer ? weight * 2 / 3 : weight / 8;
     return bytes > 0 && bytes <= most && bytes <= weight + slack;
@@ -350,7 +351,8 @@ static struct buf fill_state(void (*add)(struct span, int32_t), int32_t per_grou
     harness_init(&harness, on_response);
     harness.core->limits.state_bytes_max = limit;
     arena_init(&arena, SIZE_MAX);
-    send_request(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});
+    send_request(API_CreateTopics, 5,
+                 &(struct create_topics_request){.topics = &topic, .topics_count = 1});
     for (uint64_t before = 0, i = 0; before < weight_of(harness.core); i++) {
         char name[32];
         snprintf(name, sizeof name, "group-%d", (int)i);

@@ -139,9 +139,9 @@ static void install_snapshot(struct yield *yield)
 /* Encodes the response after the state was reallocated, so the sanitizer finds dangling
  * pointers. */
 static const void *send_request(int16_t key,
-                       int16_t version,
-                       const void *request,
-                       void (*pause)(struct yield *yield))
+                                int16_t version,
+                                const void *request,
+                                void (*pause)(struct yield *yield))
 {
     struct request req = {.api_key = key,
                           .api_version = version,
@@ -203,7 +203,8 @@ static void check_acl_lookups(void)
     const struct access_policy *policy = harness.core->access.policy;
     harness.core->access.policy = &(struct access_policy){.is_on = true};
     send_request(API_OffsetFetch, 8,
-        &(struct offset_fetch_request){.groups = groups, .groups_count = GROUPS}, count_pause);
+                 &(struct offset_fetch_request){.groups = groups, .groups_count = GROUPS},
+                 count_pause);
     ensure(pauses >= GROUPS);
     harness.core->access.policy = policy;
 }
@@ -320,7 +321,8 @@ static void check_churn(void)
     ensure(removed_at_pin < 0 && removed > 0 && removed < 20);
 
     add_churned("large", LARGE, true);
-    const struct describe_groups_response *described = send_request(API_DescribeGroups, 5, &request, churn);
+    const struct describe_groups_response *described =
+        send_request(API_DescribeGroups, 5, &request, churn);
     ensure(removed_at_pin > 0 && removed > removed_at_pin + 20);
     ensure(described->groups->members_count == LARGE - removed_at_pin);
     for (int32_t i = 0; i < described->groups->members_count; i++) {

@@ -89,7 +89,7 @@ Test(pattern, the_whole_name_matches)
     }
 }
 
-Test(pattern, what_re2_lacks_is_rejected_and_says_where)
+Test(pattern, what_re2_lacks_is_rejected_and_reports_where)
 {
     static const struct {
         const char *text;
@@ -173,7 +173,7 @@ Test(pattern, mistakes_have_a_text)
         "%.*s", (int)error.len, (const char *)error.data);
 }
 
-/* Any text is either rejected, or it compiles and gives an answer. */
+/* Any text is either rejected, or it compiles and gives a result. */
 Test(pattern, random_texts)
 {
     static const char letters[] = "ab()[]{}|*+?\\^$.,-:=!<>PQEdwp01279#&'";

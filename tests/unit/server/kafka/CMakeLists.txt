@@ -1,4 +1,4 @@
-# Tests the APIs that any node answers by itself, each with state built from records.
+# Tests the APIs that any node handles by itself, each with state built from records.
 add_executable(test_local
     fixture.c
     test_catching_up.c

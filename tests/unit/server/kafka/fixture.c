@@ -160,9 +160,9 @@ static void move_facts(struct yield *yield)
 }
 
 const void *fixture_call(struct fixture *f,
-                        enum api_key api_key,
-                        int16_t version,
-                        const void *request)
+                         enum api_key api_key,
+                         int16_t version,
+                         const void *request)
 {
     const struct api *api = api_find((int)api_key);
     ensure(local_serves((int16_t)api_key) && api_has_version(api, version));

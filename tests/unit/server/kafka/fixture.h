@@ -1,5 +1,5 @@
-/* A node's state, made from records as the log makes them, and requests to the APIs that the node
- * answers by itself.
+/* A node's state, made from records as the log makes them, and requests to the APIs
+ * that the node handles by itself.
  *
  * Requests and responses go through the codec in the version asked for. So a test sees what a
  * client sees: fields that the version does not have get their defaults. */
@@ -53,8 +53,8 @@ struct uuid fixture_uuid(uint8_t mark);
 
 /* The response as a client decodes it; NULL: there is none. */
 const void *fixture_call(struct fixture *f,
-                        enum api_key api_key,
-                        int16_t version,
-                        const void *request);
+                         enum api_key api_key,
+                         int16_t version,
+                         const void *request);
 
 #endif

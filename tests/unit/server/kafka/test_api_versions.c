@@ -7,7 +7,9 @@
 
 static struct arena arena;
 
-static const struct api_versions_response *send_request(int16_t version, const char *name, const char *soft)
+static const struct api_versions_response *send_request(int16_t version,
+                                                        const char *name,
+                                                        const char *soft)
 {
     struct api_versions_request request = {.client_software_name = span_from_cstr(name),
                                            .client_software_version = span_from_cstr(soft),
@@ -63,7 +65,8 @@ Test(api_versions, software_name_and_version)
         cr_assert_eq(send_request(4, "a", good[i])->error_code, 0, "%s", good[i]);
     }
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        cr_assert_eq(send_request(3, bad[i], "1.0")->error_code, KAFKA_INVALID_REQUEST, "%s", bad[i]);
+        cr_assert_eq(send_request(3, bad[i], "1.0")->error_code, KAFKA_INVALID_REQUEST, "%s",
+                     bad[i]);
         cr_assert_eq(send_request(3, "a", bad[i])->error_code, KAFKA_INVALID_REQUEST, "%s", bad[i]);
         cr_assert_eq(send_request(3, "a", bad[i])->api_keys_count, 0);
         cr_assert_eq(send_request(2, bad[i], bad[i])->error_code, 0);

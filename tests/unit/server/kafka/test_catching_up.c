@@ -24,7 +24,7 @@ static const struct metadata_response *request_metadata(const char *topic)
 {
     struct metadata_request_topic requested = {.name = span_from_cstr(topic)};
     return fixture_call(&f, API_Metadata, 12,
-                       &(struct metadata_request){.topics = &requested, .topics_count = 1});
+                        &(struct metadata_request){.topics = &requested, .topics_count = 1});
 }
 
 static const struct describe_configs_response *request_configs(const char *topic)
@@ -51,9 +51,9 @@ static int16_t find_epoch(const char *topic)
     struct offset_for_leader_epoch_request_partition partition = {.current_leader_epoch = -1};
     struct offset_for_leader_epoch_request_topic requested = {
         .topic = span_from_cstr(topic), .partitions = &partition, .partitions_count = 1};
-    const struct offset_for_leader_epoch_response *response =
-        fixture_call(&f, API_OffsetForLeaderEpoch, 4,
-                    &(struct offset_for_leader_epoch_request){.topics = &requested, .topics_count = 1});
+    const struct offset_for_leader_epoch_response *response = fixture_call(
+        &f, API_OffsetForLeaderEpoch, 4,
+        &(struct offset_for_leader_epoch_request){.topics = &requested, .topics_count = 1});
     return response->topics[0].partitions[0].error_code;
 }
 
@@ -64,7 +64,7 @@ static int16_t list_offsets(const char *topic)
         .name = span_from_cstr(topic), .partitions = &partition, .partitions_count = 1};
     const struct list_offsets_response *response =
         fixture_call(&f, API_ListOffsets, 7,
-                    &(struct list_offsets_request){.topics = &requested, .topics_count = 1});
+                     &(struct list_offsets_request){.topics = &requested, .topics_count = 1});
     return response->topics[0].partitions[0].error_code;
 }
 
@@ -119,8 +119,8 @@ Test(catching_up, it_rejects_the_handshake_of_librdkafka_except_at_a_gateway_wit
 Test(catching_up, it_denies_no_topic_id)
 {
     struct fetch_request_topic requested = {.topic_id = {{1}},
-                                        .partitions = &(struct fetch_request_partition){0},
-                                        .partitions_count = 1};
+                                            .partitions = &(struct fetch_request_partition){0},
+                                            .partitions_count = 1};
     struct fetch_request request = {.topics = &requested, .topics_count = 1};
     f.ctx.leader_id = 2;
     const struct fetch_response *fetched = fixture_call(&f, API_Fetch, 13, &request);
@@ -145,7 +145,7 @@ Test(catching_up, it_lists_no_users_and_no_quotas)
     cr_assert_null(fixture_call(&f, API_DescribeClientQuotas, 1, &quotas));
 }
 
-Test(catching_up, it_answers_what_it_knows)
+Test(catching_up, it_returns_what_it_knows)
 {
     f.ctx.has_caught_up = false;
     f.ctx.leader_id = 2;
@@ -159,7 +159,7 @@ Test(catching_up, it_answers_what_it_knows)
 }
 
 /* It may be cut off, while others create topics. */
-Test(catching_up, a_node_without_a_leader_says_not_yet)
+Test(catching_up, a_node_without_a_leader_reports_not_yet)
 {
     f.ctx.leader_id = 0;
     cr_assert_eq(request_metadata("other")->topics[0].error_code, KAFKA_LEADER_NOT_AVAILABLE);

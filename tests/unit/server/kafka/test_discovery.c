@@ -36,13 +36,14 @@ static const struct find_coordinator_response *request_one(int16_t version, int8
         &(struct find_coordinator_request){.key = SPAN_LITERAL("g"), .key_type = type});
 }
 
-static const struct find_coordinator_response_coordinator *request_batch(int16_t version, int8_t type)
+static const struct find_coordinator_response_coordinator *request_batch(int16_t version,
+                                                                         int8_t type)
 {
     struct span keys[] = {SPAN_LITERAL("a"), SPAN_EMPTY};
     const struct find_coordinator_response *response =
         fixture_call(&f, API_FindCoordinator, version,
-                    &(struct find_coordinator_request){
-                        .key_type = type, .coordinator_keys = keys, .coordinator_keys_count = 2});
+                     &(struct find_coordinator_request){
+                         .key_type = type, .coordinator_keys = keys, .coordinator_keys_count = 2});
     cr_assert_eq(response->coordinators_count, 2);
     cr_assert(span_equal(response->coordinators[0].key, keys[0]));
     cr_assert(span_equal(response->coordinators[1].key, keys[1]));
@@ -63,7 +64,7 @@ Test(discovery, every_node_is_a_broker_in_order_of_ids)
     }
 }
 
-Test(discovery, the_cluster_id_and_racks_are_told)
+Test(discovery, the_cluster_id_and_racks_are_reported)
 {
     const struct metadata_response *response = request_metadata(12);
     cr_assert(span_equal(response->cluster_id, SPAN_LITERAL("cluster")));
@@ -88,7 +89,7 @@ Test(discovery, no_controller_while_nobody_leads)
     cr_assert_eq(request_metadata(12)->controller_id, -1);
 }
 
-Test(discovery, a_node_that_is_not_registered_yet_tells_its_own_registration)
+Test(discovery, a_node_that_is_not_registered_yet_reports_its_own_registration)
 {
     struct node_listener listener = {SPAN_LITERAL("PLAINTEXT"), SPAN_LITERAL("mine"), 1, 0, 0};
     struct node self = {.id = 2, .listeners = &listener, .listeners_count = 1};
@@ -103,11 +104,13 @@ Test(discovery, a_node_that_is_not_registered_yet_tells_its_own_registration)
     cr_assert(span_equal(response->brokers[0].host, SPAN_LITERAL("mine")));
     fixture_node(&fresh, 1, NULL);
     fixture_node(&fresh, 3, NULL);
-    response = fixture_call(&fresh, API_Metadata, 12, &(struct metadata_request){.topics_count = 0});
+    response =
+        fixture_call(&fresh, API_Metadata, 12, &(struct metadata_request){.topics_count = 0});
     cr_assert_eq(response->brokers_count, 3);
     cr_assert_eq(response->brokers[1].node_id, 2);
     fixture_node(&fresh, 2, NULL);
-    response = fixture_call(&fresh, API_Metadata, 12, &(struct metadata_request){.topics_count = 0});
+    response =
+        fixture_call(&fresh, API_Metadata, 12, &(struct metadata_request){.topics_count = 0});
     cr_assert_eq(response->brokers_count, 3);
     cr_assert(span_equal(response->brokers[1].host, SPAN_LITERAL("host2")), "the registry wins");
     fixture_close(&fresh);
@@ -206,7 +209,7 @@ Test(discovery, describe_cluster_names_the_brokers)
     for (int16_t version = 0; version <= 2; version++) {
         const struct describe_cluster_response *response =
             fixture_call(&f, API_DescribeCluster, version,
-                        &(struct describe_cluster_request){.endpoint_type = 1});
+                         &(struct describe_cluster_request){.endpoint_type = 1});
         cr_assert_eq(response->error_code, 0);
         cr_assert(span_equal(response->cluster_id, SPAN_LITERAL("cluster")));
         cr_assert_eq(response->controller_id, 1);
@@ -260,8 +263,8 @@ Test(discovery, describe_cluster_names_fenced_brokers_to_those_who_ask)
     for (int32_t wanted = 0; wanted <= 1; wanted++) {
         const struct describe_cluster_response *response =
             fixture_call(&f, API_DescribeCluster, 2,
-                        &(struct describe_cluster_request){.endpoint_type = 1,
-                                                           .include_fenced_brokers = wanted == 1});
+                         &(struct describe_cluster_request){.endpoint_type = 1,
+                                                            .include_fenced_brokers = wanted == 1});
         cr_assert_eq(response->brokers_count, 2 + wanted);
         cr_assert_not(response->brokers[1].is_fenced);
     }
@@ -278,6 +281,6 @@ Test(discovery, describe_cluster_knows_brokers_only)
     cr_assert_eq(response->error_code, KAFKA_MISMATCHED_ENDPOINT_TYPE);
     cr_assert_eq(response->brokers_count, 0);
     response = fixture_call(&f, API_DescribeCluster, 1,
-                           &(struct describe_cluster_request){.endpoint_type = 3});
+                            &(struct describe_cluster_request){.endpoint_type = 3});
     cr_assert_eq(response->error_code, KAFKA_UNSUPPORTED_ENDPOINT_TYPE);
 }

@@ -56,7 +56,7 @@ static const struct fetch_response *fetch(int16_t version, struct fetch_request 
 
 Test(fetch, a_fetch_is_empty_exact_and_held)
 {
-    f.ctx.leader_id = 2; /* any node answers */
+    f.ctx.leader_id = 2; /* any node responds */
     for (int16_t version = 0; version <= 18; version++) {
         const struct fetch_response *response = fetch(version, fetch_of_two());
         cr_assert_eq(f.response.hold_ms, 500);
@@ -86,7 +86,7 @@ Test(fetch, aborted_transactions_are_null_unless_read_committed)
     cr_assert_eq(fetch(11, request)->responses[0].partitions[0].aborted_transactions_count, 0);
 }
 
-Test(fetch, a_fetch_is_answered_at_once_where_nothing_is_to_wait_for)
+Test(fetch, a_fetch_gets_a_response_at_once_where_nothing_is_to_wait_for)
 {
     struct fetch_request request = fetch_of_two();
     request.min_bytes = 0;
@@ -118,7 +118,7 @@ static void assert_fetch_error(int16_t version, int16_t error)
                                     .topics_count = 1,
                                     .rack_id = SPAN_EMPTY};
     const struct fetch_response *response = fetch(version, request);
-    cr_assert_eq(f.response.hold_ms, 0, "an error is told at once");
+    cr_assert_eq(f.response.hold_ms, 0, "an error is reported at once");
     cr_assert_eq(response->error_code, 0);
     cr_assert_eq(response->responses[0].partitions[0].error_code, 0);
     cr_assert_eq(response->responses[0].partitions[1].error_code, error);
@@ -142,7 +142,7 @@ Test(fetch, fetching_checks_partition_and_epoch)
     cr_assert_eq(f.response.hold_ms, 500);
 }
 
-Test(fetch, an_unknown_topic_is_told_by_name_or_by_id)
+Test(fetch, an_unknown_topic_is_reported_by_name_or_by_id)
 {
     struct fetch_request request = fetch_of_two();
     fetched_topic.topic = SPAN_LITERAL("none");

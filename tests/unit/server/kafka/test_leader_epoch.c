@@ -25,9 +25,9 @@ static const struct offset_for_leader_epoch_response_partition *end_of(
 {
     struct offset_for_leader_epoch_request_topic topic = {
         .topic = SPAN_LITERAL("jobs"), .partitions = &partition, .partitions_count = 1};
-    const struct offset_for_leader_epoch_response *response =
-        fixture_call(&f, API_OffsetForLeaderEpoch, version,
-                    &(struct offset_for_leader_epoch_request){.topics = &topic, .topics_count = 1});
+    const struct offset_for_leader_epoch_response *response = fixture_call(
+        &f, API_OffsetForLeaderEpoch, version,
+        &(struct offset_for_leader_epoch_request){.topics = &topic, .topics_count = 1});
     cr_assert(span_equal(response->topics[0].topic, SPAN_LITERAL("jobs")));
     cr_assert_eq(response->topics[0].partitions[0].partition, partition.partition);
     return response->topics[0].partitions;
@@ -51,7 +51,7 @@ Test(leader_epoch, the_epoch_never_ended_before_a_position)
 Test(leader_epoch, the_end_of_an_epoch_checks_partition_and_epoch)
 {
     struct offset_for_leader_epoch_request_partition requested = {.partition = 3,
-                                                              .current_leader_epoch = -1};
+                                                                  .current_leader_epoch = -1};
     cr_assert_eq(end_of(4, requested)->error_code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     cr_assert_eq(end_of(4, requested)->end_offset, -1);
     requested.partition = 0;

@@ -72,8 +72,8 @@ Test(list_offsets, its_range_has_every_commit_in_every_version)
 static void introduce(const char *library)
 {
     fixture_call(&f, API_ApiVersions, 3,
-                &(struct api_versions_request){.client_software_name = span_from_cstr(library),
-                                               .client_software_version = SPAN_LITERAL("1")});
+                 &(struct api_versions_request){.client_software_name = span_from_cstr(library),
+                                                .client_software_version = SPAN_LITERAL("1")});
 }
 
 Test(list_offsets, a_consumer_does_not_begin_at_the_commit_of_another_group)
@@ -144,8 +144,8 @@ Test(list_offsets, v0_lists_offsets)
     cr_assert_eq(response->old_style_offsets_count, 1);
     cr_assert_eq(response->old_style_offsets[0], 40);
     response = list(0, "jobs",
-                  (struct list_offsets_request_partition){
-                      .partition_index = 1, .timestamp = -1, .max_num_offsets = 9});
+                    (struct list_offsets_request_partition){
+                        .partition_index = 1, .timestamp = -1, .max_num_offsets = 9});
     cr_assert_eq(response->old_style_offsets_count, 2);
     cr_assert_eq(response->old_style_offsets[1], 0);
     response = list_at(0, 1, -2);
@@ -190,7 +190,7 @@ Test(list_offsets, a_partition_listed_twice_is_invalid)
     };
     const struct list_offsets_response *response =
         fixture_call(&f, API_ListOffsets, 5,
-                    &(struct list_offsets_request){.topics = topics, .topics_count = 2});
+                     &(struct list_offsets_request){.topics = topics, .topics_count = 2});
     cr_assert_eq(response->topics[0].partitions[0].error_code, KAFKA_INVALID_REQUEST);
     cr_assert_eq(response->topics[0].partitions[1].error_code, 0);
     cr_assert_eq(response->topics[1].partitions[0].error_code, KAFKA_INVALID_REQUEST);

@@ -24,16 +24,16 @@ static void close_and_check(void)
 TestSuite(metadata, .init = open_cluster, .fini = close_and_check);
 
 static const struct metadata_response *send_request(int16_t version,
-                                           struct metadata_request_topic *topics,
-                                           int32_t count)
+                                                    struct metadata_request_topic *topics,
+                                                    int32_t count)
 {
     return fixture_call(&f, API_Metadata, version,
-                       &(struct metadata_request){.topics = topics, .topics_count = count});
+                        &(struct metadata_request){.topics = topics, .topics_count = count});
 }
 
 static const struct metadata_response_topic *request_one(int16_t version,
-                                                     struct span name,
-                                                     struct uuid id)
+                                                         struct span name,
+                                                         struct uuid id)
 {
     struct metadata_request_topic topic = {.name = name, .topic_id = id};
     const struct metadata_response *response = send_request(version, &topic, 1);
@@ -47,7 +47,8 @@ Test(metadata, every_partition_is_led_by_the_leader_at_epoch_0)
 {
     f.ctx.leader_id = 2;
     for (int16_t version = 0; version <= 13; version++) {
-        const struct metadata_response_topic *topic = request_one(version, SPAN_LITERAL("jobs"), no_id);
+        const struct metadata_response_topic *topic =
+            request_one(version, SPAN_LITERAL("jobs"), no_id);
         cr_assert_eq(topic->error_code, 0);
         cr_assert(span_equal(topic->name, SPAN_LITERAL("jobs")));
         cr_assert_not(topic->is_internal);
@@ -69,7 +70,7 @@ Test(metadata, every_partition_is_led_by_the_leader_at_epoch_0)
     }
 }
 
-Test(metadata, without_a_leader_partitions_say_so)
+Test(metadata, without_a_leader_partitions_report_it)
 {
     f.ctx.leader_id = 0;
     const struct metadata_response_topic *topic = request_one(12, SPAN_LITERAL("jobs"), no_id);
@@ -80,7 +81,7 @@ Test(metadata, without_a_leader_partitions_say_so)
     cr_assert_eq(topic->partitions[2].leader_epoch, 0);
 }
 
-Test(metadata, a_leader_without_the_listener_is_said_from_v6_on)
+Test(metadata, a_leader_without_the_listener_is_reported_from_v6_on)
 {
     fixture_node(&f, 3, "INTERNAL");
     f.ctx.leader_id = 3;
@@ -119,16 +120,20 @@ Test(metadata, an_undeclared_topic_is_an_error_and_a_hint)
 
 Test(metadata, an_illegal_name_is_invalid)
 {
-    cr_assert_eq(request_one(9, SPAN_LITERAL("a/b"), no_id)->error_code, KAFKA_INVALID_TOPIC_EXCEPTION);
-    cr_assert_eq(request_one(9, SPAN_LITERAL(""), no_id)->error_code, KAFKA_INVALID_TOPIC_EXCEPTION);
-    cr_assert_eq(request_one(9, SPAN_LITERAL(".."), no_id)->error_code, KAFKA_INVALID_TOPIC_EXCEPTION);
+    cr_assert_eq(request_one(9, SPAN_LITERAL("a/b"), no_id)->error_code,
+                 KAFKA_INVALID_TOPIC_EXCEPTION);
+    cr_assert_eq(request_one(9, SPAN_LITERAL(""), no_id)->error_code,
+                 KAFKA_INVALID_TOPIC_EXCEPTION);
+    cr_assert_eq(request_one(9, SPAN_LITERAL(".."), no_id)->error_code,
+                 KAFKA_INVALID_TOPIC_EXCEPTION);
     cr_assert_eq(f.hints, 0);
 }
 
 Test(metadata, from_v12_on_topics_are_found_by_id)
 {
     for (int16_t version = 12; version <= 13; version++) {
-        const struct metadata_response_topic *topic = request_one(version, SPAN_NULL, fixture_uuid(8));
+        const struct metadata_response_topic *topic =
+            request_one(version, SPAN_NULL, fixture_uuid(8));
         cr_assert_eq(topic->error_code, 0);
         cr_assert(span_equal(topic->name, SPAN_LITERAL("mail")));
         cr_assert_eq(topic->partitions_count, 1);
@@ -152,7 +157,7 @@ Test(metadata, v10_and_v11_take_names_only)
     cr_assert_eq(request_one(12, SPAN_NULL, no_id)->error_code, KAFKA_INVALID_REQUEST);
 }
 
-Test(metadata, a_topic_asked_for_twice_is_answered_once)
+Test(metadata, a_topic_requested_twice_gets_a_response_once)
 {
     struct metadata_request_topic topics[] = {
         {.name = SPAN_LITERAL("mail")}, {.name = SPAN_LITERAL("jobs")},

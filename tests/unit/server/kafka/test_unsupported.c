@@ -44,7 +44,7 @@ static const struct produce_response *produce(int16_t version, int16_t acks, int
         &(struct produce_request){.acks = acks, .topic_data = &topic, .topic_data_count = 1});
 }
 
-Test(rejections, produce_says_why)
+Test(rejections, produce_reports_why)
 {
     for (int16_t version = 0; version <= 13; version++) {
         const struct produce_response *response = produce(version, -1, 2);
@@ -88,8 +88,8 @@ Test(rejections, the_text_of_produce_has_a_limit)
 static const struct init_producer_id_response *init_producer(int16_t version, struct span id)
 {
     return fixture_call(&f, API_InitProducerId, version,
-                       &(struct init_producer_id_request){
-                           .transactional_id = id, .producer_id = -1, .producer_epoch = -1});
+                        &(struct init_producer_id_request){
+                            .transactional_id = id, .producer_id = -1, .producer_epoch = -1});
 }
 
 Test(rejections, an_idempotent_producer_gets_as_far_as_produce)
@@ -126,10 +126,10 @@ Test(rejections, offsets_in_a_transaction_are_rejected_each)
     for (int16_t version = 0; version <= 5; version++) {
         const struct txn_offset_commit_response *response =
             fixture_call(&f, API_TxnOffsetCommit, version,
-                        &(struct txn_offset_commit_request){.transactional_id = SPAN_LITERAL("tx"),
-                                                            .group_id = SPAN_LITERAL("g"),
-                                                            .topics = &topic,
-                                                            .topics_count = 1});
+                         &(struct txn_offset_commit_request){.transactional_id = SPAN_LITERAL("tx"),
+                                                             .group_id = SPAN_LITERAL("g"),
+                                                             .topics = &topic,
+                                                             .topics_count = 1});
         cr_assert(span_equal(response->topics[0].name, SPAN_LITERAL("jobs")));
         cr_assert_eq(response->topics[0].partitions_count, 2);
         cr_assert_eq(response->topics[0].partitions[1].partition_index, 5);
@@ -147,10 +147,10 @@ static const struct describe_configs_response *
 describe(int16_t version, struct describe_configs_request_resource resource, bool all_about_it)
 {
     return fixture_call(&f, API_DescribeConfigs, version,
-                       &(struct describe_configs_request){.resources = &resource,
-                                                          .resources_count = 1,
-                                                          .include_synonyms = all_about_it,
-                                                          .include_documentation = all_about_it});
+                        &(struct describe_configs_request){.resources = &resource,
+                                                           .resources_count = 1,
+                                                           .include_synonyms = all_about_it,
+                                                           .include_documentation = all_about_it});
 }
 
 static const struct describe_configs_response_result *describe_all(int8_t type, const char *name)
@@ -208,7 +208,7 @@ Test(rejections, a_group_has_no_settings_and_other_resources_are_none)
     cr_assert_eq(describe_all(LOGGER, "1")->error_code, KAFKA_INVALID_REQUEST);
 }
 
-Test(rejections, configs_are_filtered_and_explained_where_asked_for)
+Test(rejections, configs_are_filtered_and_explained_where_requested)
 {
     struct span key = SPAN_LITERAL("retention.ms");
     struct describe_configs_request_resource resource = {.resource_type = TOPIC,
@@ -228,7 +228,7 @@ Test(rejections, configs_are_filtered_and_explained_where_asked_for)
     cr_assert_eq(describe(4, resource, false)->results[0].configs_count, 0);
 }
 
-Test(rejections, a_resource_asked_for_twice_is_described_once)
+Test(rejections, a_resource_requested_twice_is_described_once)
 {
     struct describe_configs_request_resource resources[3];
     for (int i = 0; i < 3; i++) {
@@ -255,8 +255,8 @@ Test(rejections, so_many_resources_are_described)
     }
     const struct describe_configs_response *response =
         fixture_call(&f, API_DescribeConfigs, 4,
-                    &(struct describe_configs_request){.resources = resources,
-                                                       .resources_count = LOCAL_RESOURCES_MAX + 1});
+                     &(struct describe_configs_request){
+                         .resources = resources, .resources_count = LOCAL_RESOURCES_MAX + 1});
     cr_assert_eq(response->results[LOCAL_RESOURCES_MAX - 1].error_code, 0);
     cr_assert_eq(response->results[LOCAL_RESOURCES_MAX].error_code, KAFKA_INVALID_REQUEST);
 }

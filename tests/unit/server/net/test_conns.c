@@ -55,7 +55,8 @@ Test(conns, commits_run_together_and_all_else_waits)
     fixture_end();
 }
 
-/* The first of many commits is answered last. A connection that ends sends all of them at once. */
+/* The first of many commits gets a response last. A connection that ends sends all of them at once.
+ */
 static void respond_in_reverse(bool ends)
 {
     enum { COMMITS = 600 };

@@ -212,7 +212,7 @@ Test(conns_loop_budget, late_unauthenticated_are_closed_while_the_iteration_has_
 }
 
 /* Sixteen clients ask for all topics, which takes long. */
-Test(conns_loop_budget, an_iteration_answers_one_costly_request)
+Test(conns_loop_budget, an_iteration_handles_one_costly_request)
 {
     enum { CLIENTS = 16 };
     int fds[CLIENTS];

@@ -1,6 +1,6 @@
-/* No connection is forgotten. Requests arrive in pieces of any size, and are answered in any order;
- * some responses are held, and some connections are cut. Clients read when they like, and the
- * iterations of the loop have little time. Whenever the loop would sleep, there must be nothing
+/* No connection is forgotten. Requests arrive in pieces of any size, and get responses in any
+ * order; some responses are held, and some connections are cut. Clients read when they like, and
+ * the iterations of the loop have little time. Whenever the loop would sleep, there must be nothing
  * that it could do. In the end each client has all its responses. */
 #include <criterion/criterion.h>
 #include <errno.h>

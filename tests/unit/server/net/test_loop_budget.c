@@ -65,7 +65,7 @@ Test(loop_budget, all_kinds_of_work_share_one_time_limit)
     }
 }
 
-Test(loop_budget, asks_for_the_processor_time_only_if_it_may_be_up)
+Test(loop_budget, asks_for_the_cpu_time_only_if_it_may_be_up)
 {
     loop_budget_init(&budget, clocks);
     requested = 0;

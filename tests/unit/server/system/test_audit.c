@@ -33,7 +33,7 @@ static bool passes(int address, int name, int64_t now_ms)
     return audit_dedup_pass(&dedup, &event, now_ms);
 }
 
-Test(audit, repeats_are_told_after_a_minute)
+Test(audit, repeats_are_reported_after_a_minute)
 {
     cr_assert(passes(1, 1, 0));
     cr_assert(!passes(1, 1, 10) && !passes(1, 1, 20));
@@ -55,7 +55,7 @@ Test(audit, a_flood_uses_up_only_the_part_of_its_source)
     cr_assert_eq(omitted, 7);
 }
 
-Test(audit, the_strangers_of_an_ipv6_network_are_one_source)
+Test(audit, unauthenticated_peers_of_an_ipv6_network_are_one_source)
 {
     struct principal who = {.name = SPAN_LITERAL(PRINCIPAL_ANONYMOUS), .address = {0xfd}};
     struct audit_event event = {.outcome = AUDIT_FAILED, .who = &who};

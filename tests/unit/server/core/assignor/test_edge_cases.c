@@ -139,7 +139,7 @@ static void check_order(const char *const *ids, int32_t n)
     arena_close(&arena);
 }
 
-Test(edges, ids_that_are_hard_to_tell_apart)
+Test(edges, ids_that_are_hard_to_distinguish)
 {
     check_order((const char *const[]){"b", "", "a", "ab", "aa", "aab"}, 6);
     /* Keys whose leading bytes have few values, with many equal keys and differences far behind. */

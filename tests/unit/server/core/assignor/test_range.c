@@ -79,7 +79,7 @@ static void expect_blocks(const struct instance *instance, const int32_t *order)
     }
 }
 
-Test(range, blocks_are_what_the_rule_says)
+Test(range, blocks_are_what_the_rule_specifies)
 {
     uint64_t state = 7;
     for (int i = 0; i < 500; i++) {

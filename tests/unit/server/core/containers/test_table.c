@@ -193,7 +193,7 @@ Test(hash, is_the_same_everywhere)
     cr_assert_eq(hash_of_span(SPAN_LITERAL("a consumer group")), UINT64_C(0x80b2bd7bd1fa5bc8));
 }
 
-Test(hash, tells_similar_bytes_apart)
+Test(hash, distinguishes_similar_bytes)
 {
     cr_assert_neq(hash_of_span(SPAN_NULL), hash_of_span(SPAN_EMPTY));
     cr_assert_neq(hash_of_span(span_of("a\0", 2)), hash_of_span(span_of("a", 1)));

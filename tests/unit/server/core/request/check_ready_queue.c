@@ -1,5 +1,5 @@
-/* The ready queue answers each waiting request exactly once and in order, and no input exceeds its
- * budget. */
+/* The ready queue responds to each waiting request exactly once and in order, and no input exceeds
+ * its budget. */
 #include <stdio.h>
 
 #include "rpc/base/ensure.h"
@@ -72,7 +72,7 @@ static void begin(void)
     decided = 0;
 }
 
-/* Carries out the effects of an input. Returns how many requests it has answered. */
+/* Carries out the effects of an input. Returns how many requests it has completed. */
 static int32_t count_responses(void)
 {
     int32_t before = rejected + served;

@@ -148,7 +148,7 @@ Test(committed, a_frozen_version_keeps_kafka_and_so_does_a_restore)
     buf_close(&bytes);
 }
 
-Test(committed, a_registration_tells_ports_and_unserved_brokers)
+Test(committed, a_registration_reports_ports_and_unserved_brokers)
 {
     static int32_t ids[LIMIT_KAFKA_BROKERS + 1];
     struct node_listener listener = {text("L"), text("h"), 9092, 19200, 2};

@@ -76,7 +76,7 @@ static void refresh(const char *view)
 }
 
 static struct metadata_response_topic topic_response(const struct metadata_request_topic *requested,
-                                              const char *view)
+                                                     const char *view)
 {
     struct metadata_response_topic none = {
         .name = requested->name,
@@ -88,7 +88,8 @@ static struct metadata_response_topic topic_response(const struct metadata_reque
     }
     for (size_t i = 0; i < strlen(view); i += 3) {
         struct metadata_response_topic has = topic_at(view + i);
-        if (by_id ? uuid_equal(has.topic_id, requested->topic_id) : span_equal(has.name, requested->name)) {
+        if (by_id ? uuid_equal(has.topic_id, requested->topic_id)
+                  : span_equal(has.name, requested->name)) {
             return has;
         }
     }
@@ -191,7 +192,7 @@ Test(topics, another_cluster_and_an_unknown_broker_drop_nothing)
     cr_assert_eq(round_at(20000, "", "", "") + round_at(29000, "", "", ""), 0);
 }
 
-Test(topics, an_answer_without_brokers_or_with_an_error_drops_nothing)
+Test(topics, a_response_without_brokers_or_with_an_error_drops_nothing)
 {
     refresh("a1");
     response.brokers_count = 0;

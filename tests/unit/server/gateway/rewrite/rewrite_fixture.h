@@ -32,7 +32,7 @@ void rewrite_fixture_close(struct rewrite_fixture *fixture);
 /* [frame] and [response] have their prefix. */
 enum rewrite_step rewrite_fixture_begin_frame(struct rewrite_fixture *fixture, struct span frame);
 enum rewrite_step rewrite_fixture_end_frame(struct rewrite_fixture *fixture, struct span response);
-/* The same with structs. The response NULL: Kafka does not answer. */
+/* The same with structs. The response NULL: Kafka does not respond. */
 enum rewrite_step rewrite_fixture_begin(struct rewrite_fixture *fixture,
                                         int key,
                                         int version,

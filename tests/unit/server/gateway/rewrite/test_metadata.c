@@ -92,13 +92,15 @@ Test(metadata, both_clusters_in_every_version)
         cr_assert_eq(response->brokers[1].port, FIXTURE_FIRST_PORT + 1);
         cr_assert_eq(response->brokers[2].node_id, FIXTURE_BASE + 1);
         cr_assert_eq(response->brokers[2].port, FIXTURE_PORT);
-        cr_assert(version < 1 || (response->controller_id == 2 && is(response->brokers[0].rack, "r")));
+        cr_assert(version < 1 ||
+                  (response->controller_id == 2 && is(response->brokers[0].rack, "r")));
         cr_assert(version < 2 || is(response->cluster_id, "kafka"));
         cr_assert(version < 3 || response->throttle_time_ms == 4);
         cr_assert(version < 8 || version > 10 || response->cluster_authorized_operations == 6);
 
         cr_assert_eq(response->topics_count, 3);
-        const struct metadata_response_topic *fresh = &response->topics[1], *own = &response->topics[2];
+        const struct metadata_response_topic *fresh = &response->topics[1],
+                                             *own = &response->topics[2];
         cr_assert(is(response->topics[0].name, "orders") && is(fresh->name, "new"));
         cr_assert(version < 8 || fresh->topic_authorized_operations == 8);
         cr_assert(fresh->partitions[1].leader_id == 2 && fresh->partitions[1].error_code == 0);
@@ -111,7 +113,7 @@ Test(metadata, both_clusters_in_every_version)
     }
 }
 
-Test(metadata, kafka_is_not_asked_for_an_own_topic)
+Test(metadata, kafka_is_not_requested_an_own_topic)
 {
     upstream.topics_count = 1;
     for (int version = 0; version <= 13; version++) {
@@ -168,7 +170,8 @@ Test(metadata, without_kafka_no_topic_is_missing)
     request_for(12, "jobs", "unknown");
     rewrite_fixture_end(&s, NULL);
     const struct metadata_response *response = rewrite_fixture_response(&s);
-    cr_assert(response->topics_count == 2 && response->topics[0].error_code == KAFKA_LEADER_NOT_AVAILABLE);
+    cr_assert(response->topics_count == 2 &&
+              response->topics[0].error_code == KAFKA_LEADER_NOT_AVAILABLE);
 }
 
 Test(metadata, only_kafka_lists_what_its_rules_may_hide)
@@ -253,8 +256,8 @@ Test(metadata, more_partitions_than_the_codec_takes_pass_in_slices)
 Test(metadata, another_listener_shows_nothing_of_kafka)
 {
     s.committed.ctx.id_base = 0;
-    const struct metadata_response *response =
-        fixture_call(&s.committed, API_Metadata, 12, &(struct metadata_request){.topics_count = -1});
+    const struct metadata_response *response = fixture_call(
+        &s.committed, API_Metadata, 12, &(struct metadata_request){.topics_count = -1});
     cr_assert(response->topics_count == 1 && is(response->topics[0].name, "jobs"));
     cr_assert_eq(response->brokers[0].node_id, 1);
 }

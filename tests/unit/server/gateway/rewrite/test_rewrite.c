@@ -99,7 +99,9 @@ static void assert_cut(const struct api_versions_response *response)
     cr_assert_eq(range_of(response, API_Fetch), -1);
 }
 
-static const struct api_versions_response *request_versions(int version, const char *cluster, int node)
+static const struct api_versions_response *request_versions(int version,
+                                                            const char *cluster,
+                                                            int node)
 {
     rewrite_fixture_begin(&s, API_ApiVersions, version,
                           &(struct api_versions_request){SPAN_LITERAL("a"), SPAN_LITERAL("1"),
@@ -107,7 +109,7 @@ static const struct api_versions_response *request_versions(int version, const c
     return s.step == REWRITE_RESPOND ? rewrite_fixture_response(&s) : NULL;
 }
 
-Test(rewrites, a_listener_tells_versions_from_the_state)
+Test(rewrites, a_listener_reports_versions_from_the_state)
 {
     const struct api_versions_response *response = request_versions(5, "kafka", FIXTURE_BASE + 1);
     assert_cut(response);
@@ -118,7 +120,7 @@ Test(rewrites, a_listener_tells_versions_from_the_state)
     cr_assert_eq(request_versions(5, "kafka", 1)->error_code, KAFKA_REBOOTSTRAP_REQUIRED);
 }
 
-Test(rewrites, an_endpoint_tells_the_versions_of_its_broker)
+Test(rewrites, an_endpoint_reports_the_versions_of_its_broker)
 {
     struct api_versions_response_api_key keys[] = {
         {0, 3, 99}, {3, 0, 12}, {11, 2, 5}, {55, 0, 2}, {78, 1, 2}};
@@ -204,7 +206,8 @@ Test(rewrites, settings_are_split_and_addresses_withheld)
         &s, API_DescribeConfigs, 4,
         &(struct describe_configs_request){.resources = resources, .resources_count = 5});
     const struct describe_configs_request *requested = rewrite_fixture_forwarded(&s);
-    cr_assert(requested->resources_count == 3 && is(requested->resources[2].resource_name, "orders"));
+    cr_assert(requested->resources_count == 3 &&
+              is(requested->resources[2].resource_name, "orders"));
 
     struct describe_configs_response_synonym synonym = {.value = ADDRESS};
     struct describe_configs_response_config configs[] = {
@@ -268,7 +271,7 @@ Test(rewrites, a_node_does_not_lead_upstream_partitions)
         .partitions_count = 1};
     const struct list_offsets_response *ends =
         fixture_call(&s.committed, API_ListOffsets, 5,
-                    &(struct list_offsets_request){.topics = &listed, .topics_count = 1});
+                     &(struct list_offsets_request){.topics = &listed, .topics_count = 1});
     cr_assert_eq(ends->topics[0].partitions[0].error_code, KAFKA_NOT_LEADER_OR_FOLLOWER);
 
     struct produce_request_topic sent = {.name = orders,
@@ -298,7 +301,7 @@ static enum rewrite_step alter(bool is_incremental, uint8_t type)
     return rewrite_fixture_begin_frame(&s, buf_span(&s.frame));
 }
 
-Test(rewrites, errors_of_altered_settings_tell_no_address)
+Test(rewrites, errors_of_altered_settings_report_no_address)
 {
     const struct buf *out = &s.rewrite.out;
     cr_assert_eq(alter(false, 2), REWRITE_FORWARD);

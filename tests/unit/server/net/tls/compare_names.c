@@ -4,10 +4,10 @@
  *
  * Each line has fields between tabs, in which %XX stands for a byte:
  *
- *   subject  DER    (empty)  answer
- *   rules    RULES  SUBJECT  answer
+ *   subject  DER    (empty)  result
+ *   rules    RULES  SUBJECT  result
  *
- * An answer is '=' and a text, or '!' for a rejection. */
+ * A result is '=' and a text, or '!' for a rejection. */
 #include <openssl/x509.h>
 #include <stdio.h>
 #include <stdlib.h>

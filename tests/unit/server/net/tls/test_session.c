@@ -46,7 +46,7 @@ Test(session, records_cut_at_every_byte)
     }
 }
 
-Test(session, a_side_that_is_shut_is_still_answered)
+Test(session, a_side_that_is_shut_still_gets_responses)
 {
     for (int version = TLS1_2_VERSION; version <= TLS1_3_VERSION; version++) {
         open_both(version);

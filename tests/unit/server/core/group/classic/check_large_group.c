@@ -1,4 +1,4 @@
-/* Rebalances of a classic group with more members than one loop iteration answers. */
+/* Rebalances of a classic group with more members than one loop iteration handles. */
 #include <stdio.h>
 
 #include "rpc/base/ensure.h"
@@ -124,7 +124,7 @@ static void leave(const char *group, int32_t count)
 static void sync_one(const char *group, int32_t i)
 {
     static struct sync_group_request_assignment shares[MEMBERS];
-    bool is_leader = i == 0; /* it was answered first */
+    bool is_leader = i == 0; /* it got a response first */
     for (int32_t k = 0; is_leader && k < MEMBERS; k++) {
         shares[k] = (struct sync_group_request_assignment){ids[k], ids[k]};
     }

@@ -427,7 +427,8 @@ static struct worker_heartbeat_request *worker;
 
 static const struct worker_heartbeat_response *work(void)
 {
-    const struct worker_heartbeat_response *response = round_trip(WORKER_REQUEST_WorkerHeartbeat, 0, worker);
+    const struct worker_heartbeat_response *response =
+        round_trip(WORKER_REQUEST_WorkerHeartbeat, 0, worker);
     ensure(response->error_code == KAFKA_NONE);
     worker->version = response->version;
     worker->released_count = 0;

@@ -1,4 +1,4 @@
-/* Measures one consumer group with many members: the processor time of its steps, and the
+/* Measures one consumer group with many members: the CPU time of its steps, and the
  * longest time that a single input of the coordinator takes, including the encoding of its
  * responses. Jobs run beside it, as in the server's pool. Heartbeats that change nothing must not
  * allocate or propose anything; with few members this program is the test of that.

@@ -268,7 +268,7 @@ Test(reconcile, a_new_incarnation_takes_its_target_and_frees_nothing)
     expect(outcome, CONSUMER_UNREVOKED, NEW, "14", "23");
 }
 
-Test(reconcile, the_rest_is_let_go_when_it_has_answered)
+Test(reconcile, the_rest_is_let_go_when_it_has_responded)
 {
     struct reconcile_input input = {
         .epoch = NEW,

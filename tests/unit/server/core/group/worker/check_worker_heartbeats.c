@@ -169,7 +169,8 @@ static void gain_all(struct worker *worker)
     for (int i = 0; i < LIMIT_PARTITIONS / LIMIT_HEARTBEAT_SHARDS; i++) {
         int64_t since = worker->request.version;
         const struct worker_heartbeat_response *last_response = send_heartbeat(worker);
-        ensure(last_response->since == since && last_response->shards_count == LIMIT_HEARTBEAT_SHARDS);
+        ensure(last_response->since == since &&
+               last_response->shards_count == LIMIT_HEARTBEAT_SHARDS);
         for (int32_t k = 0; k < last_response->shards_count; k++) {
             int number = 0;
             for (size_t at = strlen("t/"); at < last_response->shards[k].shard.len; at++) {
@@ -201,7 +202,8 @@ static void check_many_shards(void)
     gain_all(a);
 
     /* One change is one shard in the response. */
-    a->request.released = &(struct worker_shard){SPAN_LITERAL("t/99999"), a->last_response->version};
+    a->request.released =
+        &(struct worker_shard){SPAN_LITERAL("t/99999"), a->last_response->version};
     a->request.released_count = 1;
     ensure(send_heartbeat(a)->shards_count == 0);
     ensure(send_heartbeat(a)->shards_count == 1);
@@ -366,7 +368,8 @@ static void check_full_lists(int32_t count)
     request->released = released;
     request->offsets_count = request->load_count = request->released_count = count;
     send_heartbeat(workers);
-    ensure(workers->last_response->error_code == KAFKA_NONE && workers->last_response->rejected_count == count - 1);
+    ensure(workers->last_response->error_code == KAFKA_NONE &&
+           workers->last_response->rejected_count == count - 1);
     const struct group_slot *slot = state_group(coordinator_state(harness.core), request->group_id);
     ensure(slot->committed->offsets.count == 1 &&
            slot->runtime->consumer->balance.loads_valid_until_ms > 0);

@@ -55,7 +55,8 @@ const void **fixture_begin(int16_t key, int16_t version, const void *request)
                                  .client_id = SPAN_LITERAL("fixture"),
                                  .client_host = SPAN_LITERAL("/127.0.0.1"),
                                  .arena = &fixture.arena};
-    memcpy(made->req.entropy, &fixture.responses, sizeof fixture.responses); /* distinct topic ids */
+    memcpy(made->req.entropy, &fixture.responses,
+           sizeof fixture.responses); /* distinct topic ids */
     harness_request(&fixture.harness, &made->req);
     return &made->response;
 }

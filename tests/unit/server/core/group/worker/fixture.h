@@ -24,7 +24,7 @@ extern struct fixture {
     struct arena arena; /* for requests; reset by each round of heartbeats */
     int32_t responses;
     struct fixture_worker workers[FIXTURE_WORKERS];
-    int owner[FIXTURE_SHARDS]; /* the last worker that was told to have it; -1: none */
+    int owner[FIXTURE_SHARDS]; /* the last worker that was assigned it; -1: none */
     int64_t owner_epoch[FIXTURE_SHARDS];
     int64_t moved_ms[FIXTURE_SHARDS];
     int32_t moves;               /* from one worker to another */

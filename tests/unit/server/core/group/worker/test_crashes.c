@@ -194,7 +194,8 @@ static int32_t step(struct fleet *fleet, struct process *process, enum fault fau
 {
     const struct worker_heartbeat_response *response =
         process->response == NULL ? NULL : *process->response;
-    if (fixture.harness.now_ms < process->start_ms || (process->response != NULL && response == NULL)) {
+    if (fixture.harness.now_ms < process->start_ms ||
+        (process->response != NULL && response == NULL)) {
         return 0;
     }
     if (response != NULL && response->error_code == 0) {

@@ -109,7 +109,8 @@ static int32_t choose_members(struct random_log *h,
 static void put_generation(struct random_log *h, const struct group *group, struct buf *out)
 {
     struct texts texts = {.used = 0};
-    struct record_member_protocol protocol = {SPAN_LITERAL("range"), make_text(&texts, "meta", h->index)};
+    struct record_member_protocol protocol = {SPAN_LITERAL("range"),
+                                              make_text(&texts, "meta", h->index)};
     struct record_member members[30];
     int32_t generation = group->generation + (int32_t)random_log_random(h, 6);
     bool is_emptied = random_log_random(h, 8) == 0;
@@ -183,7 +184,8 @@ static void put_offsets(struct random_log *h,
             .offset = (int64_t)random_log_random(h, 1000) - 1,
             .leader_epoch = (int64_t)random_log_random(h, 4) - 1,
             .commit_ms = random_log_random(h, 9) == 0 ? 77 : -1,
-            .metadata = random_log_random(h, 2) == 0 ? SPAN_EMPTY : make_text(&texts, "note", h->index),
+            .metadata =
+                random_log_random(h, 2) == 0 ? SPAN_EMPTY : make_text(&texts, "note", h->index),
         };
     }
     uint64_t member = 0;

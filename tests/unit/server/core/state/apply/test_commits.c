@@ -315,7 +315,7 @@ static struct apply_result put_node(uint64_t id, struct span registration)
     return state_fixture_put(&t, RECORD_NODE, &record);
 }
 
-Test(nodes, say_where_clients_reach_them)
+Test(nodes, report_where_clients_reach_them)
 {
     struct buf registration = BUF_EMPTY;
     struct node_listener listeners[2] = {

@@ -371,7 +371,7 @@ Test(consumer_current, an_empty_group_accepts_only_commits_without_a_member)
     cr_assert_eq(commit(a, 3, 0), KAFKA_UNKNOWN_MEMBER_ID);
 }
 
-Test(consumer_current, a_classic_member_hears_of_its_generation)
+Test(consumer_current, a_classic_member_learns_of_its_generation)
 {
     struct record_consumer_member record = consumers_member_record(g, 4, "c");
     record.is_classic = true;
