@@ -26,8 +26,8 @@ def operations(api):
 
 
 def needs_security(method, status):
-    """Only a secured cluster gives these responses. tests/integration/security/test_http_rights.py
-    has them."""
+    """Only a secured cluster gives these responses.
+    tests/integration/security/test_http_permissions.py has them."""
     return int(status) == 401 or (method, int(status)) == ("GET", 403)
 
 

@@ -78,14 +78,14 @@ class Migration:
         group = self.kafkas("OffsetFetch", 8, {"Groups": [{"GroupId": self.group, "Topics": None}]})
         return sum(part["CommittedOffset"] for t in group["Topics"] for part in t["Partitions"])
 
-    def logged(self, *args):
+    def logged(self, *phrases):
         nodes = self.testbed.roster
         return self.testbed.until(
             lambda: [
                 line
                 for i in nodes.ids
                 for line in nodes.log(i).read_text().splitlines()
-                if all(word in line for word in (self.group, *args))
+                if all(phrase in line for phrase in (self.group, *phrases))
             ],
             f"a node logs {args}",
         )

@@ -343,13 +343,14 @@ class Visibility(https_api.Case):
         self.send("GET", "/v1/backup", who=basic("root"))
         self.cluster.stop()
         text = (self.files / "audit").read_text()
-        for args in (
+        for phrases in (
             ("Basic", "bob", "wrong-password"),
             ("bob", "alter", "kafka-cluster"),
             ("root", "GET /v1/backup", "Success"),
         ):
             lines = [json.dumps(json.loads(line)).lower() for line in text.splitlines()]
             self.assertTrue(
-                any(all(word.lower() in line for word in args) for line in lines), (args, text)
+                any(all(phrase.lower() in line for phrase in phrases) for line in lines),
+                (phrases, text),
             )
         self.assertNotRegex(text + self.cluster.log(1).read_text(), "hunter2|a secret|a colon")
