@@ -32,7 +32,7 @@ BUGS = {
         {"calm", "settled"},
     ),
     13: (
-        "SyncGroup answers with another assignment than the member's of this generation",
+        "SyncGroup responds with another assignment than the member's of this generation",
         {"scenarios": ["churn"], "no_failover": True},
         {"settled", "exclusive"},
     ),

@@ -1,6 +1,6 @@
 """Writes any request and reads any response, by the definitions in Kafka's own jar.
 
-    ask("127.0.0.1:9092", "Metadata", 12, {"Topics": [{"Name": "jobs"}]})["Brokers"]
+    send_request("127.0.0.1:9092", "Metadata", 12, {"Topics": [{"Name": "jobs"}]})["Brokers"]
 
 Fields have Kafka's names. One that is left out has its default. Requests have no tagged fields.
 """
