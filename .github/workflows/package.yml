@@ -22,7 +22,8 @@ jobs:
         with:
           persist-credentials: false
       - run: deploy/package
-      - run: deploy/need python3-pytest python3-pytest-xdist && pytest -m slow tests/compatibility/test_architectures.py
+      - run: deploy/need python3-{pytest,pytest-xdist,prometheus-client}
+      - run: pytest -m slow tests/compatibility/test_architectures.py
       - run: deploy/site/build
       - uses: actions/upload-artifact@v4
         with:

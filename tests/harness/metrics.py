@@ -3,24 +3,31 @@
 import re
 import urllib.request
 
-SERIES = re.compile(r'(\w+)(?:\{((?:\w+="[^"\\]*",?)+)\})? (\d+(?:\.\d+)?)')
+from prometheus_client.parser import text_string_to_metric_families
+
+# The library also accepts what a node never writes, such as NaN, negative values and timestamps.
+LINE = re.compile(r'# .*|\w+(\{(\w+="[^"\\]*",?)+\})? \d+(\.\d+)?')
+
+
+def parse(text):
+    """Returns {name: {((label, value), ...): number}}. Fails on malformed and repeated series."""
+    for line in text.split("\n")[:-1]:
+        assert LINE.fullmatch(line), line
+    series = {}
+    for family in text_string_to_metric_families(text):
+        for sample in family.samples:
+            labels = tuple(sample.labels.items())
+            assert labels not in series.setdefault(sample.name, {}), sample
+            series[sample.name][labels] = sample.value
+    return series
 
 
 class Metrics:
-    """Fails on a line that has another form, and on a series that comes twice."""
-
     def __init__(self, cluster, node):
         url = f"http://127.0.0.1:{cluster.admin_ports[node]}/metrics"
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url) as response:
             self.text = response.read().decode()
-        self.series = {}  # {name: {((label, value), ...): number}}
-        for line in self.text.split("\n")[:-1]:
-            if not line.startswith("# "):
-                found = SERIES.fullmatch(line)
-                assert found, line
-                labels = tuple(re.findall(r'(\w+)="([^"]*)"', found[2] or ""))
-                assert labels not in self.series.setdefault(found[1], {}), line
-                self.series[found[1]][labels] = float(found[3])
+        self.series = parse(self.text)
 
     def by(self, name, *labels, **having):
         """The series that have these labels, summed by the values of [labels]."""

@@ -23,7 +23,13 @@ HERE = pathlib.Path(__file__).resolve().parent
 from tests.benchmarks.compare.systems import CACHE, DATA, SHARDS, SYSTEMS, Roster, need, output
 from tests.benchmarks.generator import ROOT, Generator, Programs, pairs
 
-need("python3-psutil", "python3-matplotlib", "golang-go", "ca-certificates")
+need(
+    "python3-psutil",
+    "python3-prometheus-client",
+    "python3-matplotlib",
+    "golang-go",
+    "ca-certificates",
+)
 
 import psutil
 

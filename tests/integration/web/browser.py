@@ -1,77 +1,57 @@
-"""A headless Chromium with one tab, which is driven through its debugging pipe."""
+"""A headless Chromium with one tab, driven by Selenium."""
 
-import base64
 import json
 import subprocess
-import tempfile
 import time
 
+from tests.harness.programs import need
+
 WAIT_S = 60
+FLAGS = "headless no-sandbox disable-gpu no-proxy-server hide-scrollbars"
 
 
 class Browser:
     def __enter__(self):
-        self.profile = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
-        self.process = subprocess.Popen(
-            [
-                "sh",
-                "-c",
-                'exec chromium "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1',
-                "sh",
-                "--headless",
-                "--no-sandbox",
-                "--disable-gpu",
-                "--disable-background-networking",
-                "--no-proxy-server",
-                "--hide-scrollbars",
-                "--remote-debugging-pipe",
-                f"--user-data-dir={self.profile.name}",
-            ],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-        )
-        self.unread, self.session, self.events = b"", {}, []
-        tab = self.call("Target.createTarget", url="about:blank")
-        self.session = self.call("Target.attachToTarget", flatten=True, **tab)
-        for domain in "Runtime", "Log", "Network":
-            self.call(f"{domain}.enable")
+        need("chromium", "chromium-driver", "python3-selenium", "fonts-inter", "pngquant")
+        from selenium import webdriver  # only now it is installed
+
+        options = webdriver.ChromeOptions()
+        for flag in FLAGS.split():
+            options.add_argument(f"--{flag}")
+        options.accept_insecure_certs = True
+        options.ignore_local_proxy_environment_variables()
+        options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
+        service = webdriver.chrome.service.Service("/usr/bin/chromedriver")
+        self.driver = webdriver.Chrome(options=options, service=service)
         return self
 
     def __exit__(self, *_):
-        self.process.communicate()  # it ends when its pipe closes
-        self.profile.cleanup()
+        self.driver.quit()
+
+    def open(self, url):
+        self.driver.get(url)
 
     def call(self, method, **params):
-        request = {
-            "id": 1,
-            "method": method,
-            "params": params,
-            **({} if method.startswith("SystemInfo") else self.session),
-        }
-        self.process.stdin.write(json.dumps(request).encode() + b"\0")
-        self.process.stdin.flush()
-        while True:
-            while b"\0" not in self.unread:
-                more = self.process.stdout.read1()
-                assert more, "Chromium has ended"
-                self.unread += more
-            text, self.unread = self.unread.split(b"\0", 1)
-            message = json.loads(text)
-            if "id" in message:
-                assert "result" in message, (request, message)
-                return message["result"]
-            self.events.append(message)
+        """Calls the DevTools protocol, for what WebDriver lacks."""
+        return self.driver.execute_cdp_cmd(method, params)
 
-    def cpu_s(self):
-        return sum(one["cpuTime"] for one in self.call("SystemInfo.getProcessInfo")["processInfo"])
+    def errors(self):
+        """Uncaught exceptions and violations of the security policy since the last call."""
+        log = self.driver.get_log("browser")
+        return [entry for entry in log if entry["source"] in ("javascript", "security")]
 
-    def captured(self, method):
-        return [event["params"] for event in self.events if event["method"] == method]
+    def requested_urls(self):
+        """Since the last call."""
+        log = self.driver.get_log("performance")
+        events = (json.loads(entry["message"])["message"] for entry in log)
+        sent = (event for event in events if event["method"] == "Network.requestWillBeSent")
+        return {event["params"]["request"]["url"] for event in sent} - {"data:,"}  # the empty tab
 
-    def value(self, script):
-        """None if the script throws."""
-        done = self.call("Runtime.evaluate", expression=script, returnByValue=True)
-        return None if "exceptionDetails" in done else done["result"].get("value")
+    def value(self, expression):
+        return self.driver.execute_script(f"return {expression}")
+
+    def text(self):
+        return self.value("document.body?.innerText ?? ''")
 
     def texts(self, selector):
         return self.value(f"[...document.querySelectorAll({selector!r})].map(e => e.textContent)")
@@ -79,23 +59,20 @@ class Browser:
     def until(self, holds):
         deadline = time.monotonic() + WAIT_S
         while not holds():
-            assert time.monotonic() < deadline, (
-                self.value("document.body.innerText"),
-                self.captured("Runtime.consoleAPICalled")[-1:],
-            )
+            assert time.monotonic() < deadline, (self.text(), self.driver.get_log("browser")[-3:])
             time.sleep(0.02)
 
     def click(self, selector):
         self.until(lambda: self.texts(selector))
         # In one script, because a refresh can move the element at any time.
-        assert self.value(f"""{{
+        assert self.driver.execute_script(f"""
             const element = document.querySelector({selector!r})
             element.scrollIntoView({{block: 'center'}})
             const box = element.getBoundingClientRect()
             const top = document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2)
             element.focus()
             element.click()
-            element.contains(top)}}"""), f"{selector} is hidden"
+            return element.contains(top)"""), f"{selector} is hidden"
 
     def confirm(self, button, **fields):
         """Presses a button of the view, fills in its dialog, and confirms."""
@@ -111,10 +88,10 @@ class Browser:
         self.call("Input.insertText", text=text)
 
     def choose(self, name, value):
-        self.value(f"""{{
+        self.driver.execute_script(f"""
             const element = document.querySelector('select[name={name}]')
             element.value = {value!r}
-            element.dispatchEvent(new Event('input', {{bubbles: true}}))}}""")
+            element.dispatchEvent(new Event('input', {{bubbles: true}}))""")
 
     def screen(self, width, height, scheme="light"):
         self.call(
@@ -134,5 +111,5 @@ class Browser:
 
     def picture(self, path):
         self.value("scrollTo(0, 0)")
-        png = base64.b64decode(self.call("Page.captureScreenshot")["data"])
+        png = self.driver.get_screenshot_as_png()
         path.write_bytes(subprocess.check_output(["pngquant", "--nofs", "128", "-"], input=png))

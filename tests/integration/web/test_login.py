@@ -20,13 +20,12 @@ class Login(https_api.Case):
             )
         self.grant(("bob", "describe", "group", "mine"), ("bob", "all", "topic", "t"))
         tab = self.enterContext(Browser())
-        tab.call("Security.setIgnoreCertificateErrors", ignore=True)
         site = f"127.0.0.1:{self.port()}"
 
         def visit(url, text):
-            tab.call("Page.navigate", url=url)
-            tab.until(lambda: text in (tab.value("document.body.innerText") or ""))
-            return tab.value("document.body.innerText")
+            tab.open(url)
+            tab.until(lambda: text in tab.text())
+            return tab.text()
 
         # The browser keeps this password, as it keeps one from its dialog.
         visit(f"https://bob:{http_api.quote(https_api.PASSWORDS['bob'])}@{site}/node", "cluster_id")
@@ -45,10 +44,10 @@ class Login(https_api.Case):
         self.assertEqual(tab.texts(".groups a.name"), ["mine"])
         visit(f"https://{site}/#view=group&group=theirs", "Permission denied")
         visit(f"https://{site}/#view=nodes", "serves this page")
-        self.assertEqual(tab.captured("Runtime.exceptionThrown"), [])
+        self.assertEqual(tab.errors(), [])
         visit(f"http://localhost:{self.port('workers')}/readyz", "ready")
-        tab.value(f"""{{
+        tab.driver.execute_script(f"""
             const form = document.body.appendChild(document.createElement('form'))
             Object.assign(form, {{method: 'POST', action: 'https://{site}/v1/topics/t/shards'}})
-            form.submit()}}""")
-        tab.until(lambda: "Cross-site request" in (tab.value("document.body.innerText") or ""))
+            form.submit()""")
+        tab.until(lambda: "Cross-site request" in tab.text())

@@ -68,9 +68,7 @@ class Visit:
         self.node = min(set(self.cluster.ids) - {self.cluster.wait_agreed()})
 
     def open(self, place=""):
-        self.tab.call(
-            "Page.navigate", url=f"http://127.0.0.1:{self.cluster.admin_ports[self.node]}/#{place}"
-        )
+        self.tab.open(f"http://127.0.0.1:{self.cluster.admin_ports[self.node]}/#{place}")
 
     def wait_for_text(self, selector, text):
         self.tab.until(lambda: any(text in found for found in self.tab.texts(selector)))
@@ -335,13 +333,13 @@ class Visit:
         large_state.at_once(join, [joins[i::200] for i in range(200)])
 
     def cpu_s(self):
-        """The time of the browser and of the node's loop, which a busy machine changes little."""
+        """The time of the node's loop, which a busy machine changes little."""
         used = pathlib.Path(f"/proc/{self.cluster.pid(self.node)}/schedstat").read_text()
-        return self.tab.cpu_s() + int(used.split()[0]) / 1e9
+        return int(used.split()[0]) / 1e9
 
     def views_work_with_many_groups(self):
         self.tab.call("Network.disable")
-        self.tab.call("Page.navigate", url="about:blank")
+        self.tab.open("about:blank")
         self.fill()
         tab, last = self.tab, f"group-{self.group_count - 1}"
         for what, act, selector, text in (
@@ -374,14 +372,12 @@ class Visit:
             self.wait_for_text(selector, text)
             took = time.monotonic() - began
             used = self.cpu_s() - used
-            print(f"   {took * 1000:5.0f} ms, {used * 1000:4.0f} ms of CPU time: {what}")
+            print(f"   {took * 1000:5.0f} ms, {used * 1000:4.0f} ms of the node's CPU: {what}")
 
     def nothing_comes_from_outside_and_no_script_fails(self):
-        for sent in self.tab.captured("Network.requestWillBeSent"):
-            assert sent["request"]["url"].startswith("http://127.0.0.1:2711"), sent
-        assert self.tab.captured("Runtime.exceptionThrown") == []
-        for logged in self.tab.captured("Log.entryAdded"):
-            assert logged["entry"]["source"] != "security", logged
+        urls = self.tab.requested_urls()
+        assert urls and all(url.startswith("http://127.0.0.1:2711") for url in urls), urls
+        assert self.tab.errors() == []
 
 
 def test_all_views():
@@ -402,3 +398,18 @@ def test_all_views():
             visit.views_work_with_many_groups,
         ):
             step()
+
+
+@pytest.mark.parametrize(
+    "page",
+    [
+        "<script>null.x</script>",
+        "<script>Promise.reject(new Error())</script>",
+        """<meta http-equiv=Content-Security-Policy content="img-src 'none'"><img src=http://x>""",
+    ],
+    ids=["exception", "rejection", "policy"],
+)
+def test_the_browser_reports_errors(page):
+    with Browser() as tab:
+        tab.open(f"data:text/html,{page}")
+        tab.until(tab.errors)
