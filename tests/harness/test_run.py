@@ -39,7 +39,6 @@ test(cluster.longer integration true)
 FAKED = (
     "deploy/need",
     "deploy/raft",
-    "tests/compatibility/clients/runner.py",
     "tests/simulation/cluster/agree.py",
     ".build/dev/tests/simulation/core/sim_random",
     ".build/shipped/tests/simulation/core/sim_random",
@@ -54,6 +53,8 @@ def run(tmp_path):
         shutil.copy(ROOT / name, tmp_path / name)
     for name in FAKED:
         (tmp_path / name).symlink_to("/bin/echo" if name.endswith("sim_random") else "/bin/true")
+    with open(tmp_path / "tests/harness/builds.sh", "a") as builds:
+        builds.write("pytest_slow() { true; }\n")
 
     def run(*arguments, tests=""):
         (tmp_path / "CMakeLists.txt").write_text(PROJECT + tests)
