@@ -295,7 +295,7 @@ class Visit:
 
     def the_page_of_a_dead_node_leads_to_another(self):
         self.cluster.kill(self.node)
-        self.wait_for_text("#banner", "does not answer")
+        self.wait_for_text("#banner", "is not responding")
         self.tab.click("#banner a")
         self.sees_only(NAMES, f"Node {self.node}")
         self.cluster.restart(self.node)
