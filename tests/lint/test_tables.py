@@ -94,7 +94,8 @@ class Invariants(unittest.TestCase):
             if re.match(r"(core|raftlog|cluster|lint|server)\.\w", word) and "/" not in word
         }
         self.assertGreater(len(named), 5)
-        for prefix, folder in ("cluster", "cluster"), ("server", "node"):  # integration_tests()
+        # integration_tests() registers these.
+        for prefix, folder in ("cluster", "cluster"), ("server", "node"), ("raftlog", "raftlog"):
             named -= {
                 f"{prefix}.{path.stem.removeprefix('test_')}"
                 for path in (ROOT / "tests/integration" / folder).glob("test_*.py")

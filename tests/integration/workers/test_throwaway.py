@@ -8,9 +8,10 @@ import sys
 import time
 
 from tests.harness import http_api, timing, worker_api
-from tests.harness.programs import ROSTERD
+from tests.harness.programs import ROOT, ROSTERD
 
-A_TEST = """import json, sys, worker_api
+A_TEST = """import json, sys
+from tests.harness import worker_api
 node = worker_api.Throwaway()
 print(json.dumps(node.info), flush=True)
 sys.stdin.read()"""
@@ -53,7 +54,7 @@ class Throwaway(worker_api.Case):
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.PIPE,
-                cwd=os.path.dirname(__file__),
+                cwd=ROOT,
             ) as test:
                 info = json.loads(test.stdout.readline())
                 kill(test.pid, signal.SIGKILL)
