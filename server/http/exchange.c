@@ -37,6 +37,7 @@ struct exchange *exchange_new(struct http_conn *conn, const struct parser_part *
     exchange->port = conn->port;
     exchange->conn = conn;
     exchange->client_host = conn->source->host;
+    exchange->kafka_host = conn->source->kafka_host;
     exchange->principal = principal_hold(conn->anonymous);
     arena_init(&exchange->json_arena, SIZE_MAX);
     exchange->target = span_of(copy_text(exchange, head->target, SIZE_MAX), head->target.len);
@@ -217,7 +218,7 @@ struct request exchange_new_call(struct exchange *exchange, int16_t key, const v
         .body = request,
         .client_id = exchange->agent[0] != '\0' ? span_from_cstr(exchange->agent)
                                                 : span_from_cstr(exchange->port->options.name),
-        .client_host = span_from_cstr(exchange->client_host),
+        .client_host = span_from_cstr(exchange->kafka_host),
         .principal = exchange->principal,
         .arena = &exchange->arena,
         .about = exchange->route->needs.scope == ROUTE_GROUP ? exchange->parts[0] : SPAN_NULL,

@@ -57,6 +57,7 @@ struct exchange {
     bool has_backup; /* it has set backup_status.is_in_transit; backup.c responds to it */
     struct request req;
     const char *client_host;
+    const char *kafka_host; /* the same with a leading slash */
     struct forward forward;
 
     /* Authentication (authn.h). */

@@ -171,14 +171,15 @@ static void reject(struct conn_request *request,
 static void set_up_request(struct conn_request *request, const struct request_header *header)
 {
     const struct conn *conn = request->conn;
-    memcpy(request->client_host, conn->client_host, conn->client_host_len);
+    request->client_host[0] = '/'; /* see rpc/kafka/client_host.h */
+    memcpy(request->client_host + 1, conn->client_host, conn->client_host_len);
     request->shares = (struct request_quotas){0};
     request->correlation_id = header->correlation_id;
     request->req = (struct request){
         .api_key = header->api_key,
         .api_version = header->api_version,
         .client_id = header->client_id,
-        .client_host = span_of(request->client_host, conn->client_host_len),
+        .client_host = span_of(request->client_host, (size_t)conn->client_host_len + 1),
         .principal = principal_hold(conn->principal),
         .arena = &request->arena,
         .is_sliced = true,

@@ -36,8 +36,7 @@ struct address address_of(const struct sockaddr *from)
 
 void address_format(const struct address *address, char text[ADDRESS_TEXT_BYTES])
 {
-    text[0] = '/';
-    ip_text(text + 1, address->bytes);
+    ip_text(text, address->bytes);
 }
 
 void addresses_init(struct addresses *addresses)

@@ -15,7 +15,7 @@ struct address {
 /* Returns zeroes for an address that is neither IPv4 nor IPv6. */
 struct address address_of(const struct sockaddr *from);
 
-/* Writes the address as Kafka does: "/10.0.0.5", "/fd00::1". */
+/* Writes the address as "10.0.0.5" or "fd00::1". */
 enum { ADDRESS_TEXT_BYTES = 48 };
 void address_format(const struct address *address, char text[ADDRESS_TEXT_BYTES]);
 

@@ -18,7 +18,7 @@ static const char *reject(struct log_rate *lines, const char *limit, const struc
 {
     struct log_text user;
     char host[IP_TEXT_BYTES];
-    log_limited(lines, LOG_LEVEL_WARN, "limit key=%s effect=closed user=\"%s\" client=/%s", limit,
+    log_limited(lines, LOG_LEVEL_WARN, "limit key=%s effect=closed user=\"%s\" client=%s", limit,
                 log_text(&user, who->name), ip_text(host, who->address));
     return limit;
 }

@@ -43,6 +43,8 @@ struct source *sources_add(struct sources *sources, struct address address)
         source = memory_alloc(sizeof *source);
         *source = (struct source){.address = address, .network = network_of(sources, address)};
         address_format(&address, source->host);
+        source->kafka_host[0] = '/';
+        address_format(&address, source->kafka_host + 1);
         table_put(&sources->addresses, hash_of(&address), source);
     }
     source->conns_count++;

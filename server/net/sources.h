@@ -28,6 +28,7 @@ struct source_network {
 struct source {
     struct address address;
     char host[ADDRESS_TEXT_BYTES];
+    char kafka_host[1 + ADDRESS_TEXT_BYTES]; /* with a leading slash, for request.client_host */
     struct source_network *network;
     size_t conns_count;
 

@@ -1,5 +1,6 @@
 /* GET /v1/groups/{group}/history: the group's last rebalances, the newest first. */
 #include "rpc/base/minmax.h"
+#include "rpc/kafka/client_host.h"
 #include "rpc/kafka/codec.h"
 #include "server/admin/handlers.h"
 #include "server/admin/routes/group_summary.h"
@@ -62,7 +63,7 @@ static void write_member(struct buf *out, const char *name, const struct rebalan
     json_writer_set_text(out, "member_id", r->member_id);
     json_writer_set_text(out, "instance_id", r->instance_id);
     json_writer_set_text(out, "client_id", r->client_id);
-    json_writer_set_text(out, "host", r->client_host);
+    json_writer_set_text(out, "host", client_host_address(r->client_host));
     json_writer_set_optional(out, "session_timeout_ms", r->session_timeout_ms);
     if (!span_is_null(r->process)) {
         json_writer_set_text(out, "process", r->process);

@@ -1,5 +1,6 @@
 #include "server/admin/routes/member.h"
 
+#include "rpc/kafka/client_host.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/group/consumer/placement/placement.h"
 #include "server/core/state/consumer/consumer_protocol.h"
@@ -153,7 +154,7 @@ const struct member_copy *member_copy(struct arena *arena,
         .member_id = arena_copy(arena, member->member_id),
         .instance_id = arena_copy(arena, member->instance_id),
         .client_id = arena_copy(arena, member->client_id),
-        .host = arena_copy(arena, member->client_host),
+        .host = arena_copy(arena, client_host_address(member->client_host)),
         .session_timeout_ms = member->session_timeout_ms,
         .rebalance_timeout_ms = member->rebalance_timeout_ms,
         .epoch = group->generation,

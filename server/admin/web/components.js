@@ -119,4 +119,4 @@ export const memberLink = (name, member = name) =>
   h('a.member', { href: groupLink('member', { member }) }, who(name))
 
 export const clientOf = member =>
-  [member.client_id, member.host?.replace(/^\//, '')].filter(Boolean).join(' at ')
+  [member.client_id, member.host].filter(Boolean).join(' at ')

@@ -65,7 +65,7 @@ void commit_check_log_limit(struct coordinator *c, const struct request *req, co
     effects_log(&c->effects, EFFECT_WARN, "commit_rejected group=%s limit=%s client_id=%s host=%s",
                 effect_text(&c->effects, request->group_id), limit,
                 effect_text(&c->effects, req->client_id),
-                effect_text(&c->effects, req->client_host));
+                effect_host(&c->effects, req->client_host));
 }
 
 /* Admin tools commit without a member id, which is rejected while members may hold a partition. */
@@ -79,8 +79,8 @@ static void log_non_member(struct coordinator *c,
                 "commit_rejected group=%s members=%d used_by=%s used_at=%s by=%s host=%s "
                 "hint=\"pause the partitions with rosterctl group pause, or stop the members\"",
                 effect_text(effects, group->name), group->members_count,
-                effect_text(effects, member->member_id), effect_text(effects, member->client_host),
-                effect_text(effects, req->client_id), effect_text(effects, req->client_host));
+                effect_text(effects, member->member_id), effect_host(effects, member->client_host),
+                effect_text(effects, req->client_id), effect_host(effects, req->client_host));
 }
 
 void commit_check_log_fenced(struct coordinator *c, const struct request *req, int16_t error)
@@ -101,7 +101,7 @@ void commit_check_log_fenced(struct coordinator *c, const struct request *req, i
                 effect_text(&c->effects, request->group_id),
                 effect_text(&c->effects, request->member_id),
                 request->generation_id_or_member_epoch, effect_text(&c->effects, req->client_id),
-                effect_text(&c->effects, req->client_host), kafka_error_name(error));
+                effect_host(&c->effects, req->client_host), kafka_error_name(error));
 }
 
 int16_t commit_check_missing_group(struct coordinator *c, const struct request *req)

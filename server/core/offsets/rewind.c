@@ -19,7 +19,7 @@ static void log_rewind(struct coordinator *c, const struct overwrite *r)
                 " client_id=%s host=%s hint=\"if this is unintended, set the client's "
                 "enable.auto.commit=false, or the nodes' offsets.rewind.policy=reject\"",
                 group, topic, r->partition, r->old_offset, r->new_offset,
-                effect_text(effects, member->client_id), effect_text(effects, member->client_host));
+                effect_text(effects, member->client_id), effect_host(effects, member->client_host));
 }
 
 void rewind_report(struct coordinator *c, const struct overwrite *overwrite)

@@ -109,7 +109,7 @@ static void log_change(const struct audit *audit, int32_t i, enum audit_outcome 
     char line[LINE_BYTES];
     snprintf(line, sizeof line, "%s client=%s host=%s", audit->changes[i].line,
              effect_text(audit->effects, buf_span(&audit->client_id)),
-             effect_text(audit->effects, buf_span(&audit->client_host)));
+             effect_host(audit->effects, buf_span(&audit->client_host)));
     effects_log(audit->effects, EFFECT_INFO, "%s%s", line,
                 outcome == AUDIT_UNKNOWN ? " outcome=unknown" : "");
     const char *key = strchr(line, ' ') + 1;

@@ -5,6 +5,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
+#include "rpc/kafka/client_host.h"
 
 enum {
     KEPT_BYTES = 1 << 20, /* retained by the arena between inputs */
@@ -178,4 +179,9 @@ const char *effect_text(struct effects *effects, struct span text)
     }
     *at = '\0';
     return out;
+}
+
+const char *effect_host(struct effects *effects, struct span client_host)
+{
+    return effect_text(effects, client_host_address(client_host));
 }

@@ -78,4 +78,7 @@ void effects_reset(struct effects *effects);
  * writes \xNN for bytes that are not printable ASCII. The result is valid until effects_reset(). */
 const char *effect_text(struct effects *effects, struct span text);
 
+/* The same for a client's host, which loses its leading slash. */
+const char *effect_host(struct effects *effects, struct span client_host);
+
 #endif

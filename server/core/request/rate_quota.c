@@ -12,7 +12,7 @@ static void log_excess(struct coordinator *c, const struct request *req, const c
                 "or raise the limit\"",
                 limit, effect_text(&c->effects, req->principal->name),
                 effect_text(&c->effects, req->client_id),
-                effect_text(&c->effects, req->client_host));
+                effect_host(&c->effects, req->client_host));
 }
 
 /* ---- Mutations ---- */

@@ -29,7 +29,7 @@ void response_log_too_large(struct coordinator *c, const struct request *req, co
     effects_log(&c->effects, EFFECT_WARN,
                 "response_rejected api=%s limit_bytes=%d client_id=%s host=%s", api,
                 LIMIT_RESPONSE_BYTES, effect_text(&c->effects, req->client_id),
-                effect_text(&c->effects, req->client_host));
+                effect_host(&c->effects, req->client_host));
 }
 
 static struct span print(struct request *req, const char *format, va_list args)

@@ -51,7 +51,7 @@ static struct request_error check_state(struct coordinator *c,
                 use_names[claim->use], effect_text(&c->effects, claim->name),
                 claim->more.stored_size, taken, ceiling_of(limit, claim->use),
                 req == NULL ? "-" : effect_text(&c->effects, req->client_id),
-                req == NULL ? "-" : effect_text(&c->effects, req->client_host));
+                req == NULL ? "-" : effect_host(&c->effects, req->client_host));
     return (struct request_error){
         KAFKA_POLICY_VIOLATION,
         SPAN_LITERAL("The cluster's state is full: delete groups, offsets or "
@@ -158,7 +158,7 @@ static struct request_error check_quota(struct coordinator *c,
                 "state_quota_exceeded limit=%s of=%s name=%s client_id=%s host=%s%s%s", excess->key,
                 limit, effect_text(&c->effects, claim->name),
                 req == NULL ? "-" : effect_text(&c->effects, req->client_id),
-                req == NULL ? "-" : effect_text(&c->effects, req->client_host),
+                req == NULL ? "-" : effect_host(&c->effects, req->client_host),
                 has_user ? " user=" : "",
                 has_user ? effect_text(&c->effects, req->principal->name) : "");
     return (struct request_error){KAFKA_POLICY_VIOLATION, span_from_cstr(excess->text)};

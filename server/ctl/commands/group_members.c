@@ -29,7 +29,6 @@ static json_t *own_name(const json_t *member)
 /* Returns a new reference. */
 static json_t *name_of(const json_t *member)
 {
-    const char *host = ctl_text(member, "host");
     if (own_name(member) != NULL) {
         return json_incref(own_name(member));
     }
@@ -37,7 +36,7 @@ static json_t *name_of(const json_t *member)
         strcmp(ctl_text(member, "protocol"), "worker") == 0) {
         return json_incref(json_object_get(member, "member_id"));
     }
-    return json_sprintf("%s@%s", ctl_text(member, "client_id"), host + (host[0] == '/'));
+    return json_sprintf("%s@%s", ctl_text(member, "client_id"), ctl_text(member, "host"));
 }
 
 static const char *end_of_id(const json_t *member)

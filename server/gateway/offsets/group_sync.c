@@ -4,6 +4,7 @@
 
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
+#include "rpc/kafka/client_host.h"
 #include "server/core/containers/key_hash.h"
 #include "server/gateway/offsets/offset_sync_state.h"
 
@@ -144,7 +145,7 @@ void group_sync_set_direct_members(struct offset_sync *sync,
     group_sync->direct_members = count;
     group_sync->direct_members_ms = sync_tasks_now_ms(sync);
     set_text(&group_sync->client_id, client_id);
-    set_text(&group_sync->client_host, client_host);
+    set_text(&group_sync->client_host, client_host_address(client_host));
 }
 
 bool group_sync_warn(struct sync_task *task,

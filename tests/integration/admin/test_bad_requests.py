@@ -344,7 +344,7 @@ class Bad(http_api.AdminTest):
         self.assertRegex(
             line,
             r'INFO admin_request method=DELETE target=/v1/cluster body="" status=405 '
-            r"error=INVALID_REQUEST client=/127\.0\.0\.1 "
+            r"error=INVALID_REQUEST client=127\.0\.0\.1 "
             r'agent="a\\x20\\x22b\\x22\\x5c" ms=\d+$',
         )
         http_api.send(self.port, "GET", "/v1/cluster")

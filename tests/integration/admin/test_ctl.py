@@ -297,7 +297,7 @@ class Ctl(http_api.AdminTest):
             offset = ["7", "40", "33"] if owner is members[0] else ["-", "40", "-"]
             self.assertEqual(
                 table[1 + p][:-2],
-                ["team", "jobs", str(p), *offset, owner.id, "/127.0.0.1", owner.name, "-", "-"],
+                ["team", "jobs", str(p), *offset, owner.id, "127.0.0.1", owner.name, "-", "-"],
             )
             self.assertRegex(table[1 + p][-2], r"^\d+\.\ds$" if owner is members[0] else "^-$")
         idle = next(m for m in members if not m.owned)
@@ -305,7 +305,7 @@ class Ctl(http_api.AdminTest):
             table[3:],
             [
                 *(["team", "jobs", p, *"-" * 10] for p in "234"),
-                ["team", *"-" * 5, idle.id, "/127.0.0.1", idle.name, *"----"],
+                ["team", *"-" * 5, idle.id, "127.0.0.1", idle.name, *"----"],
             ],
         )
         found = self.json("group", "describe", "team")
@@ -352,7 +352,7 @@ class Ctl(http_api.AdminTest):
                     str(p),
                     *offsets,
                     owner.id,
-                    "/127.0.0.1",
+                    "127.0.0.1",
                     owner.name,
                     str(number),
                     "-",

@@ -379,7 +379,7 @@ class Offsets(http_api.AdminTest):
         self.assertRegex(
             line,
             "WARN offset_went_back group=g topic=jobs partition=0 from=1700 "
-            "to=100 client_id=worker host=/127.0.0.1 .*enable.auto.commit=false",
+            "to=100 client_id=worker host=127.0.0.1 .*enable.auto.commit=false",
         )
 
     def test_it_can_be_rejected_also_right_behind_the_higher_commit(self):

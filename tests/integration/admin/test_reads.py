@@ -101,7 +101,7 @@ class Reads(http_api.AdminTest):
         self.assertGreater(found["epoch"], 0)
         owned = []
         for member in found["members"]:
-            self.assertRegex(member["host"], r"^/127\.0\.0\.1$")
+            self.assertRegex(member["host"], r"^127\.0\.0\.1$")
             self.assertIn(member["client_id"], ("worker-0", "worker-1"))
             self.assertEqual(
                 (member["subscribed_topics"], member["subscribed_regex"], member["rack"]),

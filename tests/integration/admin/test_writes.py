@@ -67,11 +67,11 @@ class Writes(http_api.AdminTest):
         for pattern in (
             r'admin_request method=POST target=/v1/topics body="{\\x22topic\\x22:\\x20'
             r'\\x22jobs\\x22,\\x20\\x22partitions\\x22:\\x203}" status=201 error=NONE '
-            r'client=/127\.0\.0\.1 agent="the-test" ms=\d+\n',
+            r'client=127\.0\.0\.1 agent="the-test" ms=\d+\n',
             r"admin_request method=POST target=/v1/topics .* status=409 "
             r"error=TOPIC_ALREADY_EXISTS ",
-            r"topic_created topic=jobs .*client=the-test host=/127\.0\.0\.1",
-            r"topic_deleted topic=jobs .*client=the-test host=/127\.0\.0\.1",
+            r"topic_created topic=jobs .*client=the-test host=127\.0\.0\.1",
+            r"topic_deleted topic=jobs .*client=the-test host=127\.0\.0\.1",
             r"admin_request method=DELETE target=/v1/topics/jobs body=\"\" "
             r"status=204 ",
         ):
@@ -190,7 +190,7 @@ class Writes(http_api.AdminTest):
             self.send("GET", f"/v1/topics/jobs/shards/{number}/holders", 400)
         self.assertEqual(self.shards("jobs"), shown)
         log = base.log_text(self.cluster, self.leader)
-        self.assertRegex(log, r"shard_split topic=jobs .*client=the-test host=/127\.0\.0\.1")
+        self.assertRegex(log, r"shard_split topic=jobs .*client=the-test host=127\.0\.0\.1")
 
     def test_groups(self):
         self.send("POST", "/v1/topics", 201, {"topic": "jobs"})
@@ -203,7 +203,7 @@ class Writes(http_api.AdminTest):
         self.send("GET", "/v1/groups/live%2Fone", 404)
         self.assertRegex(
             base.log_text(self.cluster, self.leader),
-            r"group_deleted group=live/one .*client=the-test host=/127\.0\.0\.1",
+            r"group_deleted group=live/one .*client=the-test host=127\.0\.0\.1",
         )
 
     def test_where_a_group_starts(self):
@@ -224,7 +224,7 @@ class Writes(http_api.AdminTest):
         self.assertRegex(
             base.log_text(self.cluster, self.leader),
             r'group_start group="?to.*come"? at=latest .*client=the-test '
-            r"host=/127\.0\.0\.1",
+            r"host=127\.0\.0\.1",
         )
 
     def test_followers_forward(self):

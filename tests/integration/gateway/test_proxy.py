@@ -506,8 +506,8 @@ class Limited(Case):
     def test_connections(self):
         served = [self.is_served_from(f"127.0.0.{i}") for i in (5, 5, 5, 5, 6, 6, 7)]
         self.assertEqual(served, [True, True, True, False, True, True, False])
-        self.node.wait_logged(1, "endpoint_connection_rejected client=/127.0.0.5", '.per.ip"')
-        self.node.wait_logged(1, "client=/127.0.0.7", 'limit="gateway.max.connections"')
+        self.node.wait_logged(1, "endpoint_connection_rejected client=127.0.0.5", '.per.ip"')
+        self.node.wait_logged(1, "client=127.0.0.7", 'limit="gateway.max.connections"')
         self.doCleanups()
         wait(lambda: self.is_served_from("127.0.0.5"), "closed connections still count")
 
@@ -792,7 +792,7 @@ class Secured(Case):
         other = self.enterContext(wire.Connection.__new__(wire.Connection))
         other.socket = socket.create_connection(("127.0.0.1", self.port(1)), 20, ("127.0.0.9", 0))
         flood = [Case.connect(self) for _ in range(self.UNAUTHENTICATED)]
-        self.assert_closed(flood[0], "client=/127.0.0.1 ", "evicted because")
+        self.assert_closed(flood[0], "client=127.0.0.1 ", "evicted because")
         self.logged_in()
         self.ca.context().wrap_socket(other.socket, server_hostname="localhost").close()
         self.assert_carries(member, [10])
@@ -858,7 +858,7 @@ class RateLimit(Case):
         self.assertTrue(self.is_served_from("127.0.0.5"))
         wait(lambda: not self.is_served_from("127.0.0.5"), "the quota does not hold")
         self.assertTrue(self.is_served_from("127.0.0.6"))
-        self.node.wait_logged(1, "client=/127.0.0.5", 'limit="connection_creation_rate"')
+        self.node.wait_logged(1, "client=127.0.0.5", 'limit="connection_creation_rate"')
 
 
 class LoginTimeout(Case):

@@ -53,7 +53,7 @@ class Limits(NodeTest):
         self.heartbeats(node)
         self.assertEqual(node.metric("conn_limit_request_bytes"), 1000)
         self.assertIn(
-            "limit key=socket.request.max.bytes effect=closed client=/127.0.0.1 claimed=2000000000",
+            "limit key=socket.request.max.bytes effect=closed client=127.0.0.1 claimed=2000000000",
             node.text(),
         )
         self.assertLess(node.text().count("limit key=socket.request.max.bytes"), 20)
@@ -106,7 +106,7 @@ class Limits(NodeTest):
         self.assertTrue(node.dial().is_closed())
         self.assertEqual(node.metric("conn_limit_per_ip"), 1)
         self.assertIn(
-            "limit key=max.connections.per.ip effect=rejected client=/127.0.0.1", node.text()
+            "limit key=max.connections.per.ip effect=rejected client=127.0.0.1", node.text()
         )
         other = socket.create_connection(("127.0.0.1", port), source_address=("127.0.0.2", 0))
         other.sendall(heartbeat_v1(1))

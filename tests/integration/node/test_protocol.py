@@ -123,7 +123,7 @@ class Protocol(NodeTest):
                 raw.put(data)
                 self.assertTrue(raw.is_closed())
         self.assertGreaterEqual(node.metric("conn_bad_requests"), 9)
-        self.assertIn("bad_request effect=closed client=/127.0.0.1", node.text())
+        self.assertIn("bad_request effect=closed client=127.0.0.1", node.text())
 
     def test_row_5_bytes_behind_a_body_are_ignored(self):
         node = self.start()

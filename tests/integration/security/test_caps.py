@@ -74,7 +74,7 @@ class Caps(TlsTest):
         self.assertEqual(self.metric("roster_quota_used_ratio", limit="coordinator.max.groups"), 1)
         self.node.wait_for(
             "state_quota_exceeded limit=coordinator.max.groups.per.user "
-            "of=coordinator.max.groups name=i client_id=test host=/127.0.0.1 "
+            "of=coordinator.max.groups name=i client_id=test host=127.0.0.1 "
             'user="CN=alice"'
         )
         alice.delete_groups(["h"])

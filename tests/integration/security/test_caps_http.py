@@ -19,7 +19,7 @@ class Caps(https_api.Case):
         self.assertIn(f"{key} allows", response.json["message"])
         self.assertIsNone(link.sock)  # the response has said that the connection ends
         self.assertIn(
-            f'limit key={key} effect=closed user="{user}" client=/127.0.0.1',
+            f'limit key={key} effect=closed user="{user}" client=127.0.0.1',
             self.cluster.log(1).read_text(),
         )
 

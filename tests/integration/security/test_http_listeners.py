@@ -431,7 +431,7 @@ class Connections(https_api.Case):
         sock = self.enterContext(socket.create_connection(("127.0.0.1", self.port("workers"))))
         sock.sendall(b"\x16\x03\x01\x02\x00")
         self.cluster.kill(1, signal.SIGCONT)
-        self.wait_log(self.cluster, 1, "tls_unexpected listener=workers client=/127.0.0.1")
+        self.wait_log(self.cluster, 1, "tls_unexpected listener=workers client=127.0.0.1")
 
     def test_logins_that_wait_get_only_a_part_of_the_port(self):
         self.begin(

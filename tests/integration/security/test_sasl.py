@@ -24,7 +24,7 @@ class States(sasl.SaslTest):
         self.after_the_login()
         self.small_frames()
         self.assertIn(
-            "login_missing effect=closed client=/127.0.0.1 listener=LOGIN api=Metadata", self.log()
+            "login_missing effect=closed client=127.0.0.1 listener=LOGIN api=Metadata", self.log()
         )
 
     def test_only_tls_carries_a_password_unless_the_operator_allows_it(self):
@@ -297,7 +297,7 @@ class Mechanisms(sasl.SaslTest):
             self.assertGreater(time.monotonic() - began, 0.09)
             timing.at_most(self, "a rejection", time.monotonic() - began, 0.3)
             self.assertIn(
-                f'login_rejected client=/127.0.0.1 listener=LOGIN user="alice" '
+                f'login_rejected client=127.0.0.1 listener=LOGIN user="alice" '
                 f"mechanism={mechanism} why=wrong-password",
                 self.log(),
             )

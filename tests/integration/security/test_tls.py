@@ -29,7 +29,7 @@ class Traffic(TlsTest):
         context.set_ciphers("ALL:@SECLEVEL=0")
         context.minimum_version = context.maximum_version = ssl.TLSVersion.TLSv1_1
         self.assertRaisesRegex(ssl.SSLError, "ALERT_PROTOCOL_VERSION", self.client, context)
-        self.node.wait_for('handshake_failed listener=SSL client=/127.0.0.1 reason="unsupported')
+        self.node.wait_for('handshake_failed listener=SSL client=127.0.0.1 reason="unsupported')
         self.assertEqual(self.metric("roster_tls_handshakes_total", listener="SSL"), 2)
         self.assertEqual(self.metric("roster_tls_handshakes_failed_total"), 2)
 
@@ -124,7 +124,7 @@ class Traffic(TlsTest):
         record = manual.take()
         manual.socket.sendall(record[:-1] + bytes([record[-1] ^ 1]))
         self.assertRaisesRegex(ssl.SSLError, "BAD_RECORD_MAC", manual.response)
-        self.node.wait_for("tls_broken listener=SSL client=/127.0.0.1 effect=closed")
+        self.node.wait_for("tls_broken listener=SSL client=127.0.0.1 effect=closed")
 
     def test_no_renegotiation(self):
         self.start()
@@ -146,18 +146,18 @@ class Traffic(TlsTest):
             raw = self.node.dial()
             raw.put(data)
             self.assertTrue(raw.is_closed(), data)
-        self.node.wait_for("tls_expected listener=SSL client=/127.0.0.1 effect=closed", 4)
+        self.node.wait_for("tls_expected listener=SSL client=127.0.0.1 effect=closed", 4)
         with node.Raw(self.port + 2) as raw:
             raw.put(self.manual().hello())
             self.assertTrue(raw.is_closed())
         self.node.wait_for(
-            "tls_unexpected listener=PLAINTEXT client=/127.0.0.1 effect=closed "
+            "tls_unexpected listener=PLAINTEXT client=127.0.0.1 effect=closed "
             'reason="the client uses TLS'
         )
         with node.Raw(self.port + 2) as raw:
             raw.put(b"PUT /v1/groups/g/members/m HTTP/1.1\r\n\r\n")
             self.assertTrue(raw.is_closed())
-        self.node.wait_for("http_unexpected listener=PLAINTEXT client=/127.0.0.1 effect=closed")
+        self.node.wait_for("http_unexpected listener=PLAINTEXT client=127.0.0.1 effect=closed")
         self.node.wait_for("workers.listen (9095 by default) or admin.listen (9094)")
 
     def test_rosterctl_knows_a_port_for_kafka_behind_tls(self):

@@ -69,7 +69,7 @@ class Removal(worker_api.Case):
         table = rosterctl(
             "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "describe", "g"
         ).stdout
-        self.assertRegex(table, r" ADDRESS\n.* n +/127")
+        self.assertRegex(table, r" ADDRESS\n.* n +127")
         for given in "n", owner.id:
             self.assertIn(
                 f"{owner.id} may still own", self.remove(given, "--timeout", 4, status=UNKNOWN)

@@ -51,7 +51,7 @@ static int16_t check_request(struct coordinator *c, const struct request *req)
             "join_rejected group=%s limit=group.max.member.metadata.bytes bytes=%lld client_id=%s "
             "host=%s",
             effect_text(&c->effects, request->group_id), (long long)join_request_bytes(request),
-            effect_text(&c->effects, req->client_id), effect_text(&c->effects, req->client_host));
+            effect_text(&c->effects, req->client_id), effect_host(&c->effects, req->client_host));
         return KAFKA_GROUP_MAX_SIZE_REACHED;
     }
     return KAFKA_NONE;

@@ -168,7 +168,7 @@ static void log_left(struct coordinator *c,
                 effect_text(&c->effects, session->runtime->slot->committed->name),
                 effect_text(&c->effects, session_id(session)), effect_text(&c->effects, client_id),
                 effect_text(&c->effects, req->client_id),
-                effect_text(&c->effects, req->client_host), effect_text(&c->effects, reason));
+                effect_host(&c->effects, req->client_host), effect_text(&c->effects, reason));
 }
 
 /* Returns true if the member is committed, so that the response must wait for its removal. */
@@ -264,7 +264,7 @@ void leave_group(struct coordinator *c, struct group_slot *slot, struct request 
         effects_log(&c->effects, EFFECT_INFO, "members_left group=%s more=%d by=%s host=%s",
                     effect_text(&c->effects, slot->committed->name),
                     result.removed - LOGGED_MEMBERS, effect_text(&c->effects, req->client_id),
-                    effect_text(&c->effects, req->client_host));
+                    effect_host(&c->effects, req->client_host));
     }
     if (result.is_deferred && runtime->removals != NULL) {
         pending_leaves_add(runtime, req, result.response);

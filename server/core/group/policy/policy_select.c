@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/minmax.h"
+#include "rpc/kafka/client_host.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/group/policy/policy_request.h"
 #include "server/core/group/runtime/member_principal.h"
@@ -265,11 +266,9 @@ static struct request_error select_pins(struct selection *s)
 /* [host] is the client's address, or the host name in a worker's "HOST:PID". */
 static bool is_on_host(const struct member *member, struct span host)
 {
-    struct span address = member->client_host; /* with a leading "/" */
     struct span process =
         consumer_is_worker(member) ? consumer_worker_of(member)->process : SPAN_NULL;
-    return span_equal(address, host) ||
-           (address.len > 0 && span_equal(span_of(address.data + 1, address.len - 1), host)) ||
+    return span_equal(client_host_address(member->client_host), client_host_address(host)) ||
            (process.len > host.len && process.data[host.len] == ':' &&
             span_equal(span_of(process.data, host.len), host));
 }

@@ -180,7 +180,7 @@ static void propose_waiting(struct coordinator *c,
                         effect_text(&c->effects, owner->member_id),
                         effect_text(&c->effects, owner->client_id),
                         effect_text(&c->effects, req->client_id),
-                        effect_text(&c->effects, req->client_host));
+                        effect_host(&c->effects, req->client_host));
             session_schedule_removal(c, session_of(runtime, owner), CAUSE_OPERATOR);
         }
     }

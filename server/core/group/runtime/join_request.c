@@ -130,7 +130,7 @@ void join_request_log_rejected(struct coordinator *c,
     (*counter)++;
     effects_log(&c->effects, EFFECT_WARN, "join_rejected group=%s limit=%s client_id=%s host=%s",
                 effect_text(&c->effects, group), limit, effect_text(&c->effects, req->client_id),
-                effect_text(&c->effects, req->client_host));
+                effect_host(&c->effects, req->client_host));
 }
 
 void join_request_log_invalid(struct coordinator *c,
@@ -142,7 +142,7 @@ void join_request_log_invalid(struct coordinator *c,
     effects_log(
         &c->effects, EFFECT_WARN, "join_rejected group=%s client_id=%s host=%s reason=\"%s\"%s%s",
         effect_text(&c->effects, request->group_id), effect_text(&c->effects, req->client_id),
-        effect_text(&c->effects, req->client_host), reason,
+        effect_host(&c->effects, req->client_host), reason,
         blockers[0] == '\0' ? "" : " blocked_by=", blockers);
 }
 

@@ -232,7 +232,7 @@ static void log_backoff(struct coordinator *c,
                 effect_text(&c->effects, runtime->slot->committed->name),
                 effect_text(&c->effects, member == NULL ? SPAN_EMPTY : member->member_id),
                 effect_text(&c->effects, req->client_id),
-                effect_text(&c->effects, req->client_host), backoff_ms,
+                effect_host(&c->effects, req->client_host), backoff_ms,
                 member == NULL ? "members from this host leave soon after they have joined"
                                : "this member keeps rejoining or changing its subscription");
 }

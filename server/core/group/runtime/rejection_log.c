@@ -13,7 +13,7 @@ void rejection_log_sync(struct coordinator *c, const struct request *req, int16_
                 "sync_rejected group=%s member=%s client_id=%s host=%s type=%s protocol=%s "
                 "reason=\"The protocol type and name must match the JoinGroup response.\"",
                 effect_text(effects, request->group_id), effect_text(effects, request->member_id),
-                effect_text(effects, req->client_id), effect_text(effects, req->client_host),
+                effect_text(effects, req->client_id), effect_host(effects, req->client_host),
                 effect_text(effects, request->protocol_type),
                 effect_text(effects, request->protocol_name));
 }
@@ -29,7 +29,7 @@ void rejection_log_fetch(struct coordinator *c,
                 "hint=\"" REJECTION_LOG_FENCED_HINT "\"",
                 effect_text(effects, asked->group_id), effect_text(effects, asked->member_id),
                 asked->member_epoch, effect_text(effects, req->client_id),
-                effect_text(effects, req->client_host), kafka_error_name(error));
+                effect_host(effects, req->client_host), kafka_error_name(error));
 }
 
 void rejection_log_leave(struct coordinator *c,
@@ -44,7 +44,7 @@ void rejection_log_leave(struct coordinator *c,
                 "leave_rejected group=%s member=%s instance=%s by=%s host=%s error=%s hint=\"%s\"",
                 effect_text(effects, request->group_id), effect_text(effects, member_id),
                 effect_text(effects, instance_id), effect_text(effects, req->client_id),
-                effect_text(effects, req->client_host), kafka_error_name(error),
+                effect_host(effects, req->client_host), kafka_error_name(error),
                 state_group(c->state, request->group_id) == NULL
                     ? "group not found; see rosterctl group list"
                     : "rosterctl group describe shows the members");

@@ -229,8 +229,8 @@ void runtime_log_in_use(struct coordinator *c,
         "delete_rejected group=%s members=%d used_by=%s used_at=%s by=%s host=%s hint=\"stop the "
         "members, or wait until their sessions expire\"",
         effect_text(&c->effects, group->name), group->members_count, effect_text(&c->effects, user),
-        effect_text(&c->effects, member == NULL ? SPAN_EMPTY : member->client_host),
-        effect_text(&c->effects, req->client_id), effect_text(&c->effects, req->client_host));
+        effect_host(&c->effects, member == NULL ? SPAN_EMPTY : member->client_host),
+        effect_text(&c->effects, req->client_id), effect_host(&c->effects, req->client_host));
 }
 
 bool runtime_waits_for_removal(struct coordinator *c,

@@ -22,7 +22,7 @@ static void log_fenced(struct coordinator *c,
                 effect_text(&c->effects, slot->committed->name),
                 effect_text(&c->effects, instance_id), effect_text(&c->effects, member_id),
                 effect_text(&c->effects, session == NULL ? SPAN_EMPTY : session_id(session)),
-                effect_text(&c->effects, holder == NULL ? SPAN_EMPTY : holder->client_host),
+                effect_host(&c->effects, holder == NULL ? SPAN_EMPTY : holder->client_host),
                 (long long)heartbeat_ms);
 }
 

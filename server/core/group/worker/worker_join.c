@@ -51,8 +51,8 @@ static void fence_holder(const struct worker_heartbeat *hb,
         "worker_replaced group=%s name=%s member=%s host=%s from=%s from_host=%s hint=\"if both "
         "should run, give each a unique name\"",
         effect_text(effects, hb->request->group_id), effect_text(effects, holder->instance_id),
-        effect_text(effects, hb->request->member_id), effect_text(effects, hb->req->client_host),
-        effect_text(effects, holder->member_id), effect_text(effects, holder->client_host));
+        effect_text(effects, hb->request->member_id), effect_host(effects, hb->req->client_host),
+        effect_text(effects, holder->member_id), effect_host(effects, holder->client_host));
     session_schedule_removal(c, session, CAUSE_JOIN);
     pending_write_wait(c, hb->runtime, hb->req);
 }

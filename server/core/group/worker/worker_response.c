@@ -187,7 +187,7 @@ static void log_rejected(const struct worker_heartbeat *hb)
     effects_log(effects, EFFECT_WARN,
                 "offset_rejected group=%s member=%s host=%s count=%d shard=%s reason=%s",
                 effect_text(effects, hb->group->name), effect_text(effects, hb->member->member_id),
-                effect_text(effects, hb->req->client_host), hb->response->rejected_count,
+                effect_host(effects, hb->req->client_host), hb->response->rejected_count,
                 effect_text(effects, first->shard), effect_text(effects, first->reason));
 }
 

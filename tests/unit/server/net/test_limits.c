@@ -48,16 +48,16 @@ Test(addresses, text)
     char text[ADDRESS_TEXT_BYTES];
     struct address address = v4("10.0.0.5");
     address_format(&address, text);
-    cr_assert_str_eq(text, "/10.0.0.5");
+    cr_assert_str_eq(text, "10.0.0.5");
     address = v6("fd00::1");
     address_format(&address, text);
-    cr_assert_str_eq(text, "/fd00::1");
+    cr_assert_str_eq(text, "fd00::1");
     address = v6("::ffff:10.0.0.5");
     address_format(&address, text);
-    cr_assert_str_eq(text, "/10.0.0.5");
+    cr_assert_str_eq(text, "10.0.0.5");
     address = v6("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff");
     address_format(&address, text);
-    cr_assert_eq(strlen(text), 40);
+    cr_assert_eq(strlen(text), 39);
 }
 
 Test(addresses, one_address_in_both_families)

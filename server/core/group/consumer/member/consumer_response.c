@@ -173,7 +173,7 @@ static void log_error(struct coordinator *c,
         &c->effects, EFFECT_WARN,
         "heartbeat_rejected group=%s member=%s client_id=%s host=%s error=%s reason=%s",
         effect_text(&c->effects, requester.group_id), effect_text(&c->effects, requester.member_id),
-        effect_text(&c->effects, req->client_id), effect_text(&c->effects, req->client_host),
+        effect_text(&c->effects, req->client_id), effect_host(&c->effects, req->client_host),
         kafka_error_name(error), effect_text(&c->effects, text));
 }
 
