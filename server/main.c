@@ -31,7 +31,7 @@
 #include "server/system/tasks/thread_pool.h"
 #include "server/workers/workers.h"
 
-/* config_help_print() documents them. */
+/* config_help_print_all() documents them. */
 enum { EXIT_USAGE = 64, EXIT_CONFIG = 78 };
 
 /* The log's files, snapshots, jobs and name lookups share libuv's thread pool. Lookups may use half
@@ -66,6 +66,8 @@ static int run_action(enum config_action action, const struct buf *errors)
 {
     if (action == CONFIG_HELP) {
         config_help_print(stdout);
+    } else if (action == CONFIG_HELP_ALL) {
+        config_help_print_all(stdout);
     } else if (action == CONFIG_VERSION) {
         printf("rosterd %s\n", ROSTER_VERSION);
     } else if (action == CONFIG_DOCS) {
@@ -74,7 +76,7 @@ static int run_action(enum config_action action, const struct buf *errors)
         fprintf(stderr, "%.*s", (int)errors->len,
                 errors->len == 0 ? "" : (const char *)errors->data);
         if (action == CONFIG_USAGE) {
-            fputs("rosterd --help lists all options\n", stderr);
+            fputs("rosterd --help-all lists all options\n", stderr);
             return EXIT_USAGE;
         }
         if (errors->len > 0) {

@@ -109,6 +109,7 @@ enum config_action {
     CONFIG_THROWAWAY, /* --throwaway: config_load() sets no key */
     CONFIG_CHECK,     /* --check-config */
     CONFIG_HELP,      /* --help */
+    CONFIG_HELP_ALL,  /* --help-all */
     CONFIG_VERSION,   /* --version */
     CONFIG_DOCS,      /* --docs: prints the tables of docs/reference/configuration.md */
     CONFIG_USAGE,     /* the command line is wrong */
@@ -167,8 +168,9 @@ struct coordinator_limits config_limits(const struct config *config);
  * not. The text is static. */
 const char *config_gateway_wider_access(const struct config *config);
 
-/* Print what --help and --docs show. */
+/* Print what --help, --help-all and --docs show. */
 void config_help_print(FILE *out);
+void config_help_print_all(FILE *out);
 void config_help_print_docs(FILE *out);
 
 /* The rows of config.def, as a table. */

@@ -45,35 +45,79 @@ static void print_lists(FILE *out, const char *heading, const char *before, cons
     }
 }
 
-void config_help_print(FILE *out)
+static void print_usage(FILE *out)
 {
-    fprintf(
-        out,
+    fputs(
         "rosterd: a replicated coordinator for consumer groups.\n"
         "\n"
-        "  rosterd [--config FILE] [--key=value ...]\n"
+        "Usage: rosterd [--config FILE] [--KEY=VALUE...]\n"
         "\n"
-        "  --config FILE    key=value lines; " CONFIG_DEFAULT_FILE
-        " if that exists\n"
-        "  --check-config   check the configuration and exit\n"
-        "  --throwaway      run a node for a test: free ports, a temporary directory, both "
-        "printed\n"
-        "                   as a line of JSON; it ends when its standard input closes\n"
-        "  --version        print the version and exit\n"
-        "  --help           print this and exit\n"
+        "  --config FILE   file of KEY=VALUE lines (" CONFIG_DEFAULT_FILE
+        ")\n"
+        "  --check-config  validate the configuration and exit\n"
+        "  --throwaway     run a test node until standard input closes, and print its\n"
+        "                  ports and temporary directory as JSON\n"
+        "  --version       print the version\n"
+        "  --help          print the common settings\n"
+        "  --help-all      print all settings, signals and exit statuses\n"
         "\n"
-        "A key can be set by a flag (--node.id=1), by an environment variable\n"
-        "(ROSTER_NODE_ID=1) or by a line of the file (node.id=1). A flag wins over a variable,\n"
-        "and a variable over the file. listener.name.NAME.KEY sets some keys for one listener, or\n"
-        "for the port admin or workers.\n"
+        "A flag (--node.id=1) overrides an environment variable (ROSTER_NODE_ID=1),\n"
+        "which overrides the file (node.id=1).\n",
+        out);
+}
+
+void config_help_print(FILE *out)
+{
+    static const struct {
+        const char *key, *summary;
+    } common[] = {
+        {"node.id", "id of this node"},
+        {"cluster.id", "name of the cluster"},
+        {"cluster.nodes", "all nodes, as ID@HOST:PORT,..."},
+        {"peer.secret.file", "shared secret of the nodes"},
+        {"data.dir", "data directory"},
+        {"backup.dir", "directory for periodic backups"},
+        {"listeners", "listeners for Kafka clients"},
+        {"advertised.listeners", "addresses advertised to Kafka clients"},
+        {"workers.listen", "address of the worker API"},
+        {"admin.listen", "address of the admin API and web UI"},
+        {"ssl.keystore.location", "TLS certificate and key"},
+        {"ssl.truststore.location", "CAs for client certificates"},
+        {"scram.bootstrap.file", "initial users and passwords"},
+        {"authorizer.class.name", "StandardAuthorizer enforces ACLs"},
+        {"super.users", "users that bypass ACLs"},
+        {"gateway.bootstrap.servers", "Kafka brokers behind the gateway"},
+        {"offsets.retention.minutes", "retention of unused offsets"},
+        {"log.level", "minimum severity to log"},
+        {"audit.log.file", "path of the audit log"},
+    };
+    print_usage(out);
+    fputs("\nCommon settings (--help-all has their defaults):\n\n", out);
+    for (size_t i = 0; i < sizeof common / sizeof common[0]; i++) {
+        fprintf(out, "  %-27s %s\n", common[i].key, common[i].summary);
+    }
+}
+
+void config_help_print_all(FILE *out)
+{
+    print_usage(out);
+    fputs(
         "\n"
-        "Signals: on TERM or INT the node transfers leadership and exits; a second such signal\n"
-        "ends it at once. On USR1 it writes a status line to the log. On HUP it reads the\n"
-        "file again, and applies the reloadable keys listed below.\n"
+        "listener.name.NAME.KEY overrides a per-listener key for one listener, or for\n"
+        "the port admin or workers.\n"
         "\n"
-        "Exit status: 0 the node ended as asked; 1 it could not start; 64 the command line is\n"
-        "wrong; 70 the replicated log or a disk failed, start the node again; 78 the\n"
-        "configuration is wrong.\n");
+        "Signals:\n"
+        "  TERM, INT  transfer leadership and exit; a second signal exits immediately\n"
+        "  HUP        reread the file, and apply the reloadable keys listed below\n"
+        "  USR1       log a status line\n"
+        "\n"
+        "Exit status:\n"
+        "  0   clean shutdown\n"
+        "  1   failed to start\n"
+        "  64  invalid command line\n"
+        "  70  the replicated log or a disk failed; restart the node\n"
+        "  78  invalid configuration\n",
+        out);
     for (size_t i = 0; i < config_rows_count; i++) {
         const struct config_row *row = &config_rows[i];
         if (row->section != NULL) {

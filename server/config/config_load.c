@@ -217,8 +217,8 @@ static bool find_action(struct span name, enum config_action *action)
         const char *name;
         enum config_action action;
     } actions[] = {
-        {"help", CONFIG_HELP},          {"version", CONFIG_VERSION},     {"docs", CONFIG_DOCS},
-        {"check-config", CONFIG_CHECK}, {"throwaway", CONFIG_THROWAWAY},
+        {"help", CONFIG_HELP}, {"help-all", CONFIG_HELP_ALL},  {"version", CONFIG_VERSION},
+        {"docs", CONFIG_DOCS}, {"check-config", CONFIG_CHECK}, {"throwaway", CONFIG_THROWAWAY},
     };
     for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
         if (span_equal(name, span_from_cstr(actions[i].name))) {

@@ -75,7 +75,7 @@ static void write_properties(struct writer *w, int index, const char *directory)
 {
     const struct cluster_files *cluster = w->cluster;
     const char *etc = cluster->is_local ? directory : "/etc/roster";
-    BIO_printf(w->text, "# `rosterd --help` explains all keys.\nnode.id=%d\ncluster.id=%s\n",
+    BIO_printf(w->text, "# `rosterd --help-all` explains all keys.\nnode.id=%d\ncluster.id=%s\n",
                index + 1, cluster->id);
     put_network(w->text, cluster, &cluster->nodes[index]);
     BIO_printf(w->text, "peer.secret.file=%s/peer.secret\npeer.tls=require\n", etc);

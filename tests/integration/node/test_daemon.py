@@ -42,10 +42,19 @@ class CommandLine(NodeTest):
         status, text = rosterd("--version")
         self.assertEqual(status, 0)
         self.assertRegex(text, r"^rosterd \d+\.\d+\.\d+\n$")
-        status, text = rosterd("--help")
+        status, text = rosterd("--help-all")
         self.assertEqual(status, 0)
         for word in ("--check-config", "group.min.session.timeout.ms", "Exit status"):
             self.assertIn(word, text)
+
+    def test_help_fits_two_screens_and_names_real_settings(self):
+        status, text = rosterd("--help")
+        self.assertEqual(status, 0)
+        self.assertLessEqual(len(text.splitlines()), 48)
+        self.assertLessEqual(max(map(len, text.splitlines())), 80)
+        _, everything = rosterd("--help-all")
+        for line in text.split("\n\n")[-1].splitlines():
+            self.assertIn(f"\n    {line.split()[0]}=", everything)
 
     def test_docs(self):
         status, text = rosterd("--docs")

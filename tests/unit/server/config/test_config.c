@@ -222,7 +222,7 @@ Test(config, limits_reach_the_core)
 
 Test(config, help_and_docs_name_every_key)
 {
-    static void (*const printers[])(FILE *) = {config_help_print, config_help_print_docs};
+    static void (*const printers[])(FILE *) = {config_help_print_all, config_help_print_docs};
     for (size_t p = 0; p < 2; p++) {
         char *text;
         size_t len;
