@@ -11,7 +11,7 @@ x-node: &node
   depends_on:
     secret: {condition: service_completed_successfully}
   healthcheck:  # the node reaches a leader
-    test: [CMD, rosterctl, topic, list, --timeout=3]
+    test: [CMD, rosterctl, topic, list, --timeout=3s]
     interval: 5s
     start_period: 60s
   read_only: true
@@ -83,7 +83,7 @@ services:
     depends_on: [roster-1, roster-2, roster-3]
     environment:
       ROSTER_BOOTSTRAP: roster-1,roster-2,roster-3
-    command: [shard, create, --timeout=60, bots, alice, bob, carol, dave]
+    command: [shard, create, --timeout=60s, bots, alice, bob, carol, dave]
 
   worker-1:
     <<: *worker

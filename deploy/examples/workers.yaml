@@ -23,7 +23,7 @@ spec:
             - --group=crew
             - --topic=bots
             - --name=$(POD_NAME)
-            - --drain=80000  # more than the rebalance delay
+            - --drain=80s  # more than the rebalance delay
             - --
             - /app/run-bot
           env:

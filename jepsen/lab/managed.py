@@ -55,7 +55,7 @@ class ManagedLab(Lab):
         applies to it, so it also asks a leader that is cut off."""
         nodes = ",".join(random.sample(list(self.nodes), len(self.nodes)))
         return subprocess.Popen(
-            [self.programs.rosterctl, "-b", nodes, f"--timeout={timeout_s}", *map(str, words)],
+            [self.programs.rosterctl, "-b", nodes, f"--timeout={timeout_s}s", *map(str, words)],
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,

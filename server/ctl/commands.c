@@ -52,7 +52,7 @@ const struct command_option commands_global_options[] = {
     {"bootstrap", "HOST[:PORT],...",
      "nodes to ask ($ROSTER_BOOTSTRAP, or localhost); the default port is 9094", 0, 'b'},
     {"output", "table|json", "the format of results and errors (table)", 0, 'o'},
-    {"timeout", "SECONDS", "gives up after this time (15)", 0, 0},
+    {"timeout", "DURATION", "timeout of the command, such as 30s or 5m (15s)", 0, 0},
 #include "server/ctl/client/credentials.def"
     {"help", "", "explains the command", 0, 'h'},
     {0},

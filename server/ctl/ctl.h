@@ -22,7 +22,7 @@ enum ctl_status {
 struct ctl {
     struct client *client;
     bool is_json;
-    int64_t timeout_s; /* 0: --timeout was not given */
+    int64_t timeout_ms; /* 0: --timeout was not given */
     /* Options that only some commands have. NULL or 0: not given. */
     const char *prefix;
     const char *state;
@@ -130,8 +130,8 @@ ctl_command upgrade_finish_run;
 
 /* False: [text] is not a number from 1 to [max]. */
 bool ctl_parse_number(const char *text, int64_t max, int64_t *out);
-/* False: [text] is not a whole number with the unit ms, s, m or h. */
-bool ctl_parse_duration(const char *text, int64_t *ms);
+/* Reports [error] for the value of an option and returns false, unless [error] is NULL. */
+bool ctl_check_option(const char *name, const char *value, const char *error);
 
 /* Splits TOPIC/NAME. Returns the topic, which the caller frees, or reports an error and returns
  * NULL. */

@@ -1,5 +1,4 @@
 /* rosterctl: reads the command line and runs one command. */
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,6 +7,7 @@
 
 #include "rpc/base/ensure.h"
 #include "server/ctl/cli/completion.h"
+#include "server/ctl/cli/duration.h"
 #include "server/ctl/cli/help.h"
 #include "server/ctl/cli/line.h"
 #include "server/ctl/cli/suggestion.h"
@@ -19,7 +19,7 @@
 #include "server/ctl/work/watchdog.h"
 #include "server/ctl/work/work.h"
 
-enum { TIMEOUT_S_MAX = 3600, WATCH_INTERVAL_S = 2 };
+enum { TIMEOUT_MS_MIN = 1000, TIMEOUT_MS_MAX = 3600 * 1000, WATCH_INTERVAL_S = 2 };
 
 bool ctl_parse_number(const char *text, int64_t max, int64_t *out)
 {
@@ -30,29 +30,12 @@ bool ctl_parse_number(const char *text, int64_t max, int64_t *out)
     return errno == 0 && end != text && *end == '\0' && value >= 1 && value <= max;
 }
 
-bool ctl_parse_duration(const char *text, int64_t *ms)
+bool ctl_check_option(const char *name, const char *value, const char *error)
 {
-    char *unit;
-    long long count = strtoll(text, &unit, 10);
-    int unit_ms = strcmp(unit, "ms") == 0  ? 1
-                  : strcmp(unit, "s") == 0 ? 1000
-                  : strcmp(unit, "m") == 0 ? 60 * 1000
-                  : strcmp(unit, "h") == 0 ? 3600 * 1000
-                                           : 0;
-    bool is_valid = isdigit((unsigned char)text[0]) && count <= INT32_MAX && unit_ms > 0;
-    *ms = is_valid ? count * unit_ms : 0;
-    return is_valid;
-}
-
-/* Accepts whole seconds, with or without a unit. */
-static bool parse_timeout(const char *text, int64_t *seconds)
-{
-    int64_t ms;
-    if (!ctl_parse_duration(text, &ms)) {
-        return ctl_parse_number(text, TIMEOUT_S_MAX, seconds);
+    if (error != NULL) {
+        ctl_error("invalid value '%s' for --%s: %s", value, name, error);
     }
-    *seconds = ms / 1000;
-    return ms % 1000 == 0 && *seconds >= 1 && *seconds <= TIMEOUT_S_MAX;
+    return error == NULL;
 }
 
 char *ctl_split_shard(const char *text, const char **name)
@@ -80,15 +63,15 @@ static bool take_global_options(struct ctl *ctl, const struct line *line)
     }
     if (output != NULL && !ctl->is_json && strcmp(output, "table") != 0) {
         ctl_error("--output must be table or json, not %s", output);
-    } else if (timeout != NULL && !parse_timeout(timeout, &ctl->timeout_s)) {
-        ctl_error("--timeout must be from 1 to %d seconds, such as 30, 30s or 5m; not %s",
-                  TIMEOUT_S_MAX, timeout);
     } else if (line->unknown != NULL) {
         ctl_error("unexpected option %s; --help lists a command's options", line->unknown);
     } else if (line->unfinished != NULL) {
         ctl_error("--%s needs a value", line->unfinished);
     } else {
-        return true;
+        return timeout == NULL ||
+               ctl_check_option(
+                   "timeout", timeout,
+                   duration_parse(timeout, TIMEOUT_MS_MIN, TIMEOUT_MS_MAX, &ctl->timeout_ms));
     }
     return false;
 }
@@ -158,7 +141,7 @@ static bool open_client(struct ctl *ctl, const struct line *line)
         return false;
     }
     ctl->client =
-        client_new(nodes, ctl->timeout_s > 0 ? ctl->timeout_s : CLIENT_TIMEOUT_S, &problem);
+        client_new(nodes, ctl->timeout_ms > 0 ? ctl->timeout_ms : CLIENT_TIMEOUT_MS, &problem);
     if (ctl->client == NULL) {
         ctl_error("--bootstrap %s: %s", nodes, problem);
     }

@@ -146,6 +146,6 @@ class Case(http_api.AdminTest):
     def ctl(self, *args, status=OK, nodes=None, **environment):
         """Returns all output."""
         nodes = nodes or f"127.0.0.1:{self.port()}"
-        done = rosterctl("-b", nodes, "--timeout", 150, *args, timeout=400, **environment)
+        done = rosterctl("-b", nodes, "--timeout", "150s", *args, timeout=400, **environment)
         self.assertEqual(done.returncode, status, done)
         return done.stdout + done.stderr

@@ -27,7 +27,7 @@ class LifecycleTest(http_api.AdminTest):
         """Returns all output. The command is repeated if a change of leader hides its outcome."""
 
         def run():
-            done = rosterctl("-b", self.bootstrap(nodes), "--timeout", 150, *args, timeout=400)
+            done = rosterctl("-b", self.bootstrap(nodes), "--timeout", "150s", *args, timeout=400)
             return done.returncode != UNKNOWN and done
 
         done = self.wait(run, 10, "the outcome stays unknown")

@@ -49,7 +49,7 @@ class DynamicCluster(Cluster):
                 "-b",
                 nodes,
                 "--timeout",
-                str(int(timeout_s)),
+                f"{int(timeout_s)}s",
                 "cluster",
                 *map(str, args),
             ],

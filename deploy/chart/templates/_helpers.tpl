@@ -123,7 +123,7 @@ spec:
 {{- define "roster.change" -}}
 - name: {{ index . 1 }}
   {{- include "roster.container" (first .) | nindent 2 }}
-  command: [rosterctl, --bootstrap, {{ include "roster.service" (first .) }}, --timeout, "240", cluster, {{ index . 1 }}]
+  command: [rosterctl, --bootstrap, {{ include "roster.service" (first .) }}, --timeout, "240s", cluster, {{ index . 1 }}]
   args: {{ last . | toStrings | toJson }}
   {{- with include "roster.credentials" (first .) }}
   env: {{- trim . | nindent 4 }}

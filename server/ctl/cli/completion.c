@@ -9,7 +9,7 @@
 #include "server/ctl/client/client.h"
 #include "server/ctl/client/credentials.h"
 
-enum { LOOKUP_TIMEOUT_S = 2 };
+enum { LOOKUP_TIMEOUT_MS = 2000 };
 
 static bool begins(const char *text, const char *prefix)
 {
@@ -54,7 +54,7 @@ static void offer_options(const char *typed, const struct command_option *option
 static void offer_names(const char *typed, const struct line *line, bool are_groups)
 {
     const char *problem;
-    struct client *client = client_new(line_apply_connection(line), LOOKUP_TIMEOUT_S, &problem);
+    struct client *client = client_new(line_apply_connection(line), LOOKUP_TIMEOUT_MS, &problem);
     char *path = client_path(are_groups ? "/v1/groups?prefix=" : "/v1/topics?prefix=", typed, "");
     json_t *page =
         client != NULL && credentials_check() == NULL ? client_probe(client, path) : NULL;

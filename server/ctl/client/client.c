@@ -11,6 +11,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "rpc/build.h"
+#include "server/ctl/cli/duration.h"
 #include "server/ctl/client/addresses.h"
 #include "server/ctl/client/credentials.h"
 #include "server/ctl/client/kafka_port.h"
@@ -65,10 +66,10 @@ static size_t on_data(char *data, size_t size, size_t count, void *ctx)
     return len;
 }
 
-struct client *client_new(const char *nodes, int64_t timeout_s, const char **problem)
+struct client *client_new(const char *nodes, int64_t timeout_ms, const char **problem)
 {
     struct client *client = memory_new(sizeof *client);
-    client->timeout_ms = timeout_s * 1000;
+    client->timeout_ms = timeout_ms;
     *problem = nodes_parse(&client->nodes, nodes, CLIENT_PORT);
     if (*problem != NULL) {
         client_free(client);
@@ -394,14 +395,14 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
             return CTL_UNKNOWN;
         default:
             if (client->has_response) {
-                ctl_error("gave up after %lld s: %s", (long long)(client->timeout_ms / 1000),
+                ctl_error("gave up after %s: %s", duration_format(client->timeout_ms).text,
                           client->message);
             } else {
                 ctl_error(
-                    "no node answered within %lld s; the last one tried: %s\nName the nodes with "
+                    "no node answered within %s; the last one tried: %s\nName the nodes with "
                     "--bootstrap or ROSTER_BOOTSTRAP. Other machines reach an admin port only if "
                     "the node's admin.listen allows it.",
-                    (long long)(client->timeout_ms / 1000), client->message);
+                    duration_format(client->timeout_ms).text, client->message);
             }
             return CTL_UNREACHABLE;
     }
@@ -509,9 +510,9 @@ static enum ctl_status post_repeatedly(struct client *client,
     *response = NULL;
     if (polls && outcome == TRY_NEXT && pending[0] != '\0') {
         ctl_error(
-            "not complete after %lld s: %s\n"
+            "not complete after %s: %s\n"
             "Run the command again to continue, if necessary with a longer --timeout.",
-            (long long)(client->timeout_ms / 1000), pending);
+            duration_format(client->timeout_ms).text, pending);
         return CTL_UNKNOWN;
     }
     return outcome == DONE ? read_response(client, true, response) : report(client, outcome);
@@ -549,7 +550,7 @@ json_t *client_get_from(struct client *client, const char *host, int port, const
 json_t *client_probe_at(struct client *client, size_t node, const char *path)
 {
     const struct request request = {.method = "GET", .path = path};
-    int64_t max_ms = 1000 * CLIENT_TIMEOUT_S; /* a hung node must not use up a long --timeout */
+    int64_t max_ms = CLIENT_TIMEOUT_MS; /* a hung node must not use up a long --timeout */
     int64_t timeout_ms = min(client->timeout_ms, max_ms);
     long status = 0;
     client->tls_failures = 0;

@@ -16,12 +16,12 @@
 
 enum {
     CLIENT_PORT = 9094,
-    CLIENT_TIMEOUT_S = 15,
+    CLIENT_TIMEOUT_MS = 15000,
     CLIENT_PROBES_MS = 7000, /* longer than a node takes to detect a dead peer */
 };
 
 /* [nodes] is as for nodes_parse(). Returns NULL if it is invalid, with a message in [*problem]. */
-struct client *client_new(const char *nodes, int64_t timeout_s, const char **problem);
+struct client *client_new(const char *nodes, int64_t timeout_ms, const char **problem);
 void client_free(struct client *client);
 
 /* Sends one request; [body] may be NULL. With CTL_OK, [*response] is the JSON body or NULL, and the

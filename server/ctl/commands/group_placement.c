@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/ctl/cli/duration.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/system/clock.h"
@@ -27,24 +28,30 @@ static enum ctl_status change(struct ctl *ctl,
     return status;
 }
 
-/* ---- Settings. A parser returns NULL if the text is wrong; the server checks the ranges. ---- */
+/* ---- Settings. A parser returns an error message, or NULL. The server checks the ranges. ---- */
 
-static json_t *parse_count(const char *text)
+static const char *parse_count(const char *text, json_t **value)
 {
     int64_t count = 0;
-    return strcmp(text, "0") == 0 || ctl_parse_number(text, INT32_MAX, &count) ? json_integer(count)
-                                                                               : NULL;
+    if (strcmp(text, "0") != 0 && !ctl_parse_number(text, INT32_MAX, &count)) {
+        return "must be a non-negative integer or default";
+    }
+    *value = json_integer(count);
+    return NULL;
 }
 
-static json_t *parse_duration(const char *text)
+static const char *parse_duration(const char *text, json_t **value)
 {
     int64_t ms = 0;
-    return strcmp(text, "0") == 0 || ctl_parse_duration(text, &ms) ? json_integer(ms) : NULL;
+    const char *error = duration_parse(text, 0, INT32_MAX, &ms);
+    *value = error == NULL ? json_integer(ms) : NULL;
+    return error;
 }
 
-static json_t *parse_switch(const char *text)
+static const char *parse_switch(const char *text, json_t **value)
 {
-    return strcmp(text, "on") == 0 ? json_true() : strcmp(text, "off") == 0 ? json_false() : NULL;
+    *value = json_boolean(strcmp(text, "on") == 0);
+    return json_is_true(*value) || strcmp(text, "off") == 0 ? NULL : "must be on, off or default";
 }
 
 /* A setting creates its group, so a mistyped name is no error. */
@@ -62,18 +69,14 @@ static void warn_if_empty(struct ctl *ctl, const char *name)
 enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
 {
     const struct {
-        const char *text, *field;
-        json_t *(*parse)(const char *);
-        const char *rule;
+        const char *text, *option, *field;
+        const char *(*parse)(const char *, json_t **);
     } settings[] = {
-        {ctl->rebalance_delay, "rebalance_delay_ms", parse_duration,
-         "--rebalance-delay must be a time such as 500ms, 30s or 5m"},
-        {ctl->max_shards, "max_shards", parse_count, "--max-shards must be a number"},
-        {ctl->crash_backoff, "crash_backoff", parse_switch, "--crash-backoff must be on, off"},
-        {ctl->session_timeout, "session_timeout_ms", parse_duration,
-         "--session-timeout must be a time such as 50s"},
-        {ctl->heartbeat_interval, "heartbeat_interval_ms", parse_duration,
-         "--heartbeat-interval must be a time such as 10s"},
+        {ctl->rebalance_delay, "rebalance-delay", "rebalance_delay_ms", parse_duration},
+        {ctl->max_shards, "max-shards", "max_shards", parse_count},
+        {ctl->crash_backoff, "crash-backoff", "crash_backoff", parse_switch},
+        {ctl->session_timeout, "session-timeout", "session_timeout_ms", parse_duration},
+        {ctl->heartbeat_interval, "heartbeat-interval", "heartbeat_interval_ms", parse_duration},
     };
     enum ctl_status status = CTL_OK;
     json_t *body = json_object();
@@ -83,9 +86,11 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
         if (text == NULL) {
             continue;
         }
-        json_t *value = strcmp(text, "default") == 0 ? json_null() : settings[i].parse(text);
-        if (json_object_set_new(body, settings[i].field, value) != 0) {
-            ctl_error("%s, or default; not %s", settings[i].rule, text);
+        json_t *value = json_null();
+        const char *error = strcmp(text, "default") == 0 ? NULL : settings[i].parse(text, &value);
+        if (ctl_check_option(settings[i].option, text, error)) {
+            json_object_set_new(body, settings[i].field, value);
+        } else {
             status = CTL_USAGE;
         }
     }
@@ -151,8 +156,7 @@ static void describe_busy(const json_t *member, char *line, size_t size)
  */
 static enum ctl_status wait_for_drain(struct ctl *ctl, const char *name, const json_t *drained)
 {
-    int64_t until_ms =
-        ctl->timeout_s == 0 ? INT64_MAX : clock_monotonic_ms() + ctl->timeout_s * 1000;
+    int64_t until_ms = ctl->timeout_ms == 0 ? INT64_MAX : clock_monotonic_ms() + ctl->timeout_ms;
     json_t *ids = json_object();
     json_t *group;
     char shown[256] = "";

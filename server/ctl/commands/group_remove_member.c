@@ -25,8 +25,7 @@ static bool is_fenced(const json_t *members, const char *id)
  * id. */
 static enum ctl_status wait_for_lease(struct ctl *ctl, const char *group, const char *id)
 {
-    int64_t until_ms =
-        ctl->timeout_s == 0 ? INT64_MAX : clock_monotonic_ms() + ctl->timeout_s * 1000;
+    int64_t until_ms = ctl->timeout_ms == 0 ? INT64_MAX : clock_monotonic_ms() + ctl->timeout_ms;
     char *path = client_path("/v1/groups/", group, "");
     bool is_done = false;
     ctl_error("waiting until member %s has stopped or its lease has ended", id);

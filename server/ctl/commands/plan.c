@@ -206,7 +206,7 @@ static json_t *request_of(const struct ctl *ctl, json_t *part, bool is_dry_run)
         json_pack("{so so sb sb sb sb}", "offsets", part, "id", json_sprintf("%016llx", id),
                   "dry_run", is_dry_run, "remove_owner", ctl->removes_owner, "allow_out_of_range",
                   ctl->allows_out_of_range, "force", ctl->is_forced);
-    int64_t timeout_ms = ctl->timeout_s * 1000;
+    int64_t timeout_ms = ctl->timeout_ms;
     if (timeout_ms > 0) {
         json_object_set_new(body, "timeout_ms", json_integer(min(timeout_ms, LIMIT_SEEK_MS)));
     }

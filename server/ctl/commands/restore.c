@@ -9,7 +9,7 @@
 #include "server/system/clock.h"
 
 /* Without --timeout the operator has this long to start the nodes. */
-enum { WAIT_S = 3600, PAUSE_US = 500000 };
+enum { WAIT_MS = 3600 * 1000, PAUSE_US = 500000 };
 enum { FRESH_MS = 2 * 24 * 3600 * 1000 }; /* an id is of today or yesterday */
 
 struct restore {
@@ -118,7 +118,7 @@ static enum ctl_status execute(struct restore *r)
 {
     char next[CLUSTER_ID_BYTES_MAX + 1];
     int64_t until_ms =
-        clock_monotonic_ms() + 1000 * (r->ctl->timeout_s > 0 ? r->ctl->timeout_s : WAIT_S);
+        clock_monotonic_ms() + (r->ctl->timeout_ms > 0 ? r->ctl->timeout_ms : WAIT_MS);
     enum ctl_status status = serve_all(r);
     restore_suggest(r->ctl->client, &r->file, next);
     if (status == CTL_OK && r->missing > 0) {

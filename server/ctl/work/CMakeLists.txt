@@ -27,6 +27,7 @@ add_library(ctlwork STATIC
     ../../system/entropy.c
     ../../system/worker_id.c
     ../../system/log/log.c
+    ../cli/duration.c
     ../client/addresses.c
     ../client/credentials.c
     ../client/kafka_port.c

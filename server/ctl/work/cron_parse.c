@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "rpc/base/ensure.h"
+#include "server/ctl/cli/duration.h"
 #include "server/ctl/work/cron.h"
 
 enum { NAME_LEN = 3, WEEK = 7, SUNDAY = 7, NTH_MAX = 5, ALL_HOURS = (1 << 24) - 1 };
@@ -141,18 +142,10 @@ static const char *parse_fields(struct cron *cron, const char *text)
 
 static const char *parse_duration(struct cron *cron, const char *text)
 {
-    do {
-        long count = read_value(&text, &fields[CRON_SECOND]);
-        int64_t unit_s = skip(&text, 'd')   ? 86400
-                         : skip(&text, 'h') ? 3600
-                         : skip(&text, 'm') ? 60
-                                            : skip(&text, 's');
-        if (count < 0 || unit_s == 0 || count > (INT32_MAX - cron->every_s) / unit_s) {
-            return "its duration is not like 45s, 10m, 1h30m or 1d";
-        }
-        cron->every_s += count * unit_s;
-    } while (count_words(text) > 0);
-    return cron->every_s == 0 ? "its duration is zero" : NULL;
+    int64_t ms = 0;
+    const char *error = duration_parse(text, 1000, INT32_MAX * INT64_C(1000), &ms);
+    cron->every_s = ms / 1000;
+    return error == NULL && ms % 1000 != 0 ? "the interval must be a multiple of 1s" : error;
 }
 
 /* Checks the zone's file, because tzset() silently takes an unknown zone for UTC. */

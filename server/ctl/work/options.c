@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/ctl/cli/duration.h"
 #include "server/ctl/client/credentials.h"
 
 enum {
@@ -22,15 +23,13 @@ enum {
 
 /* The parsers return an error message, or NULL on success. */
 
-static const char *parse_number(int64_t min, int64_t *out)
+static const char *parse_capacity(int64_t *out)
 {
     char *end;
     errno = 0;
     *out = strtoll(optarg, &end, 10);
-    if (errno != 0 || end == optarg || *end != '\0') {
-        return "it is not a whole number";
-    }
-    return *out < min ? "it is too small" : *out > DAY_MS ? "it is above 86400000" : NULL;
+    bool is_valid = errno == 0 && end != optarg && *end == '\0' && *out >= 0 && *out <= INT32_MAX;
+    return is_valid ? NULL : "must be a non-negative 32-bit integer";
 }
 
 static const char *parse_text(const char **out)
@@ -93,33 +92,33 @@ static const char *parse_option(struct options *options, int option)
         case 'n':
             return parse_text(&options->name);
         case 'B':
-            return parse_number(0, &options->back_ms);
+            return duration_parse(optarg, 0, DAY_MS, &options->back_ms);
         case 'w':
-            return parse_number(0, &options->capacity);
+            return parse_capacity(&options->capacity);
         case 'd':
-            return parse_number(0, &options->drain_ms);
+            return duration_parse(optarg, 0, DAY_MS, &options->drain_ms);
         case 'u':
             return parse_text(&options->prepare);
         case 'U':
-            return parse_number(1, &options->prepare_ms);
+            return duration_parse(optarg, 1, DAY_MS, &options->prepare_ms);
         case 'r':
             return parse_text(&options->rack);
         case 's':
             options->start = optarg;
             return is("earliest") || is("latest") ? NULL : "it is neither earliest nor latest";
         case 'T':
-            return parse_number(0, &options->stop_timeout_ms);
+            return duration_parse(optarg, 0, DAY_MS, &options->stop_timeout_ms);
         case 'k':
             options->kill_mode = is("mixed") ? SHIM_KILL_MIXED : SHIM_KILL_CONTROL_GROUP;
             return is("control-group") || is("mixed") ? NULL : "it is not control-group or mixed";
         case 'p':
-            return parse_number(1, &options->restart_pause_max_ms);
+            return duration_parse(optarg, 1, DAY_MS, &options->restart_pause_max_ms);
         case 'c':
-            return parse_number(0, &options->commit_interval_ms);
+            return duration_parse(optarg, 0, DAY_MS, &options->commit_interval_ms);
         case 'S':
-            return parse_number(1, &options->session_ms);
+            return duration_parse(optarg, 1, DAY_MS, &options->session_ms);
         case 'R':
-            return parse_number(1, &options->run_timeout_ms);
+            return duration_parse(optarg, 1, DAY_MS, &options->run_timeout_ms);
         case 'P':
             options->omits_prefix = true;
             return NULL;
@@ -163,7 +162,7 @@ static const char *complete(struct options *options)
 
 static enum options_result invalid_option(const char *option, const char *value, const char *error)
 {
-    fprintf(stderr, "rosterctl work: --%s '%s': %s\n", option, value, error);
+    fprintf(stderr, "rosterctl work: invalid value '%s' for --%s: %s\n", value, option, error);
     return OPTIONS_INVALID;
 }
 

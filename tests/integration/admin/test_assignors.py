@@ -45,7 +45,7 @@ class Assignors(http_api.AdminTest):
                 "g",
                 *args,
                 "--timeout",
-                WAIT_S,
+                f"{WAIT_S}s",
             )
             self.poll_until(call.done, f"{verb} does not end")
         self.assertEqual(call.result().returncode, status, call.result())

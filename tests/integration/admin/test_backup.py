@@ -104,7 +104,7 @@ class Backup(BackupTest):
             resource.setrlimit(resource.RLIMIT_FSIZE, (100, 100))
 
         self.begin(1)
-        command = [ROSTERCTL, "-b", self.bootstrap(), "--timeout", "150", "backup", "create"]
+        command = [ROSTERCTL, "-b", self.bootstrap(), "--timeout", "150s", "backup", "create"]
         done = subprocess.run(
             [*command, self.cluster.directory / "full"],
             preexec_fn=limit,
@@ -218,7 +218,7 @@ class Restore(BackupTest):
 
         self.begin(1, {"admin.request.timeout.ms": 300_000})
         self.commit("g", {JOB: 5})
-        command = [ROSTERCTL, "-b", self.bootstrap(), "--timeout", "150"]
+        command = [ROSTERCTL, "-b", self.bootstrap(), "--timeout", "150s"]
         data = subprocess.run(
             [*command, "backup", "create", "-"], capture_output=True, check=True
         ).stdout

@@ -74,7 +74,7 @@ class Lost(unittest.TestCase):
                 "-b",
                 f"{port.address},127.0.0.1:1",
                 "--timeout",
-                "3",
+                "3s",
                 "topic",
                 "delete",
                 "t",
@@ -82,7 +82,7 @@ class Lost(unittest.TestCase):
             )
             port.shutdown()
         self.assertEqual(done.returncode, UNREACHABLE, done)
-        self.assertIn("gave up after 3 s: nobody leads", done.stderr)
+        self.assertIn("gave up after 3s: nobody leads", done.stderr)
         self.assertGreater(port.requested.count("DELETE"), 1)
 
     def test_output_that_cannot_be_written(self):
@@ -114,7 +114,7 @@ class Isolated(Responder):
 class LostMajority(unittest.TestCase):
     def cluster(self, status):
         with Port(status, Isolated) as port:
-            done = rosterctl("-b", port.address, "--timeout", "3600", "cluster", "status")
+            done = rosterctl("-b", port.address, "--timeout", "3600s", "cluster", "status")
             port.shutdown()
         return done, port.requested.count("/node")
 
@@ -165,12 +165,12 @@ class Nodes(http_api.AdminTest):
         left, *dead = self.cluster.ids
         for node in dead:
             self.cluster.kill(node)
-        done = rosterctl("-b", self.bootstrap(left), "--timeout", "10", "topic", "list")
+        done = rosterctl("-b", self.bootstrap(left), "--timeout", "10s", "topic", "list")
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertRegex(
-            done.stderr, "gave up after 10 s: (This node has no leader|This node could not confirm)"
+            done.stderr, "gave up after 10s: (This node has no leader|This node could not confirm)"
         )
-        done = rosterctl("-b", self.bootstrap(left), "--timeout", "3600", "cluster", "status")
+        done = rosterctl("-b", self.bootstrap(left), "--timeout", "3600s", "cluster", "status")
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertIn("node 1 hears no majority", done.stderr)
         self.assertRegex(done.stdout, r"\n1 +- +yes .*\n2 +- +no .*\n3 +- +no ")

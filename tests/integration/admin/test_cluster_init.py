@@ -50,7 +50,9 @@ class Init(base.ClusterTest):
         return self.spawn("sh", "-c", '. "$0"; exec "$@"', self.files / "admin.env", *command)
 
     def admin(self, *args):
-        return self.with_environment(ROSTERCTL, "--timeout", 15 * timing.TIMEOUT_FACTOR, *args)
+        return self.with_environment(
+            ROSTERCTL, "--timeout", f"{15 * timing.TIMEOUT_FACTOR}s", *args
+        )
 
     def finish(self, process, status=OK):
         text = process.stdout.read()

@@ -51,6 +51,19 @@ class Help(unittest.TestCase):
             self.assertNotIn(hidden, text)
         self.assertEqual(rosterctl("help", "nonsense").returncode, USAGE)
 
+    def test_every_duration_requires_a_unit(self):
+        for topic, command, count in (
+            ("", "group list", 1),
+            ("group set", "group set g", 3),
+            ("work", "work", 8),
+        ):
+            options = re.findall(r"(--\S+) DURATION", rosterctl("help", *topic.split()).stdout)
+            self.assertEqual(len(options), count)
+            for option in options:
+                done = rosterctl(*command.split(), option, "80")
+                self.assertEqual(done.returncode, USAGE, done)
+                self.assertIn(f"{option}: missing unit; use 80s for seconds or 80ms", done.stderr)
+
     def test_version(self):
         for word in "version", "--version":
             self.assertRegex(rosterctl(word).stdout, r"^rosterctl \d+\.\d+\.\d+")
@@ -134,7 +147,7 @@ class WithCluster(http_api.AdminTest):
             ("groups", USAGE, "USAGE"),
             ("\udcff", USAGE, "USAGE"),
             ("group list --wrong", USAGE, "USAGE"),
-            ("group list -b 127.0.0.1:1 --timeout 1", UNREACHABLE, "UNREACHABLE"),
+            ("group list -b 127.0.0.1:1 --timeout 1s", UNREACHABLE, "UNREACHABLE"),
         ):
             done = self.ctl(*line.split(), "-o", "json")
             self.assertEqual(

@@ -29,7 +29,7 @@ class Alone(unittest.TestCase):
             (("-b", "a", "work", "--group", "g"), "after that word"),
             (("group", "list", "--wrong"), "--wrong"),
             (("-o", "xml", "cluster", "status"), "xml"),
-            (("--timeout", "0", "cluster", "status"), "from 1"),
+            (("--timeout", "0s", "cluster", "status"), "from 1"),
             (("-b", "a b", "cluster", "status"), "separated by commas"),
             (("-b", "a,,b", "cluster", "status"), "separated by commas"),
             (("-b", "http://a/v1", "cluster", "status"), "separated by commas"),
@@ -80,15 +80,15 @@ class Alone(unittest.TestCase):
 
     def test_nobody_there(self):
         began = time.monotonic()
-        done = rosterctl("-b", "127.0.0.1:1,127.0.0.1:2", "--timeout", "2", "cluster", "status")
+        done = rosterctl("-b", "127.0.0.1:1,127.0.0.1:2", "--timeout", "2s", "cluster", "status")
         self.assertEqual(done.returncode, UNREACHABLE, done)
-        self.assertIn("no node answered within 2 s", done.stderr)
+        self.assertIn("no node answered within 2s", done.stderr)
         took_s = time.monotonic() - began
         self.assertGreater(took_s, 1.5)
         timing.at_most(self, "nobody there", took_s, 6)
         self.assertEqual(
             rosterctl(
-                "-b", "127.0.0.1:1", "--timeout", "1", "topic", "delete", "--execute", "t"
+                "-b", "127.0.0.1:1", "--timeout", "1s", "topic", "delete", "--execute", "t"
             ).returncode,
             UNREACHABLE,
         )
@@ -403,7 +403,7 @@ class Ctl(http_api.AdminTest):
             "it still leads",
         )
         for args in (("topic", "create", "t"), ("topic", "list")):
-            done = rosterctl("-b", where, *args, "--timeout", "2")
+            done = rosterctl("-b", where, *args, "--timeout", "2s")
             self.assertEqual(done.returncode, UNREACHABLE, done)
         self.cluster.kill(other, signal.SIGCONT)
         self.cluster.wait_leader()

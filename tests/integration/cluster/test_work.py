@@ -144,7 +144,7 @@ class Work(Copies, base.ClusterTest):
         progress counts."""
         self.cluster = self.start(3)
         self.prepare(SHARDS)
-        removed = self.start_copy("--name", "i", "--stop-timeout", "200000")
+        removed = self.start_copy("--name", "i", "--stop-timeout", "200s")
         other, linger = self.start_copy(), self.place / f"linger.{removed}"
         for count in (1, 2):
             self.wait(lambda: self.output(removed).count(" joined ") == count, 10, "no join")
@@ -183,7 +183,7 @@ class Work(Copies, base.ClusterTest):
         return name
 
     def test_failing_work_moves(self):
-        self.start_single("[ $NAME = w2 ] && exec sleep 600; /none", "--max-restart-pause=100")
+        self.start_single("[ $NAME = w2 ] && exec sleep 600; /none", "--max-restart-pause=100ms")
         healthy = self.start_copy(work=("--single", "one"))
         self.wait(lambda: self.running(healthy), 30, "the failing worker keeps the job")
 

@@ -16,7 +16,7 @@ class Members:
     def __init__(self, hosts, login=None):
         """[login] has further settings for librdkafka. rosterctl reads the environment."""
         self.login = login or {}
-        self.ctl = f"rosterctl --bootstrap {','.join(hosts)} --timeout 120 -o json"
+        self.ctl = f"rosterctl --bootstrap {','.join(hosts)} --timeout 120s -o json"
         self.acknowledged = {}  # of the classic group: {partition: offset}
         self.lost = []
         self.stopping = threading.Event()
@@ -25,7 +25,7 @@ class Members:
         self.workers = [
             spawn(
                 f"rosterctl work -b {','.join(hosts)} --group assigned --topic jobs "
-                f"--session-timeout-ms 45000 -- sh -c '{COUNT}'",
+                f"--session-timeout 45s -- sh -c '{COUNT}'",
                 "workers.log",
             )
             for _ in range(MEMBERS)

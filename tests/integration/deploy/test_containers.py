@@ -42,7 +42,7 @@ def addresses(offset=0):
     return ",".join(f"127.0.0.1:{port + offset}" for port in KAFKA_PORTS.values())
 
 
-CTL = f"rosterctl -b {addresses(ADMIN)} --timeout 120 -o json"
+CTL = f"rosterctl -b {addresses(ADMIN)} --timeout 120s -o json"
 
 
 def configure_engine():

@@ -47,7 +47,7 @@ SERVICE = "roster.default.svc.cluster.local"
 NODES = "roster-nodes.default.svc.cluster.local"
 SECURE = {"tlsSecret": "tls", "usersSecret": "users", "peerCertificates": True}
 PASSWORD = os.urandom(12).hex()
-CTL = "kubectl exec -i roster-1 -- rosterctl --timeout 120"
+CTL = "kubectl exec -i roster-1 -- rosterctl --timeout 120s"
 
 
 def prepare(build):
@@ -73,7 +73,7 @@ def uids():
 
 
 def cluster():
-    return json.loads(run(f"rosterctl -b {SERVICE} --timeout 120 -o json cluster status"))
+    return json.loads(run(f"rosterctl -b {SERVICE} --timeout 120s -o json cluster status"))
 
 
 def settle(count=3):

@@ -187,7 +187,7 @@ def tarball_on_old_glibc():
         f"{inside} rosterd --data.dir=/tmp/data --advertised.listeners=PLAINTEXT://localhost:9092",
         "el8.log",
     )
-    run(f"{inside} rosterctl --timeout 120 topic create jobs")
+    run(f"{inside} rosterctl --timeout 120s topic create jobs")
     spawn(
         f"{inside} rosterctl work -b localhost --group g --topic jobs -- echo offset 7", "el8.log"
     )

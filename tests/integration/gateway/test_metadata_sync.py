@@ -327,7 +327,7 @@ class MetadataSync(unittest.TestCase):
         member.leave()
         self.ctl("group", "set", "g", "--max-shards", "3")  # so that Roster keeps a copy
         self.until(lambda: "no_subscriber" in findings())
-        self.ctl("--timeout", "100", "gateway", "move", "g", "--to", "kafka", "--execute")
+        self.ctl("--timeout", "100s", "gateway", "move", "g", "--to", "kafka", "--execute")
         self.until(lambda: not findings())
 
     def test_few_requests_wait_for_upstream_offsets(self):

@@ -54,7 +54,7 @@ class Moves(Case):
     def ctl(self, *args):
         node = f"127.0.0.1:{self.cluster.admin_ports[self.cluster.wait_leader()]}"
         return subprocess.run(
-            [ROSTERCTL, "-b", node, "--timeout", "100", *args],
+            [ROSTERCTL, "-b", node, "--timeout", "100s", *args],
             text=True,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -203,7 +203,7 @@ class SlowKafka(Moves):
                     "-b",
                     f"127.0.0.1:{silent.getsockname()[1]}",
                     "--timeout",
-                    "100",
+                    "100s",
                     "gateway",
                     "move",
                     self.group,

@@ -200,8 +200,8 @@ class Work(Workers, Case):
             "--topic",
             "t",
             "--quiet",
-            "--session-timeout-ms",
-            session_ms,
+            "--session-timeout",
+            f"{session_ms}ms",
             "--",
             "sh",
             "-c",
@@ -236,7 +236,7 @@ class Rosterctl(Case):
         self.wait(
             lambda: (
                 "--ca-file"
-                in self.ctl("topic", "list", "--timeout", 1, nodes=nodes, status=UNREACHABLE)
+                in self.ctl("topic", "list", "--timeout", "1s", nodes=nodes, status=UNREACHABLE)
             ),
             5,
             "no hint at the CA",

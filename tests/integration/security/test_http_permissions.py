@@ -148,7 +148,7 @@ class Visibility(https_api.Case):
             "--token-file",
             self.file("ann", token("ann")),
             "--timeout",
-            5,
+            "5s",
             "group",
             "drain",
             "g",

@@ -125,7 +125,7 @@ class Cron(fixtures.WorkTest):
     def test_a_hung_run_times_out(self):
         worker = self.job(
             PAST[1] * 1000 + OVER,
-            "--run-timeout=200",
+            "--run-timeout=200ms",
             "--missed=all",
             "--interrupted=repeat",
             script="sleep 600",

@@ -126,7 +126,7 @@ class Failures(fixtures.WorkTest):
     def test_shim_is_stopped(self):
         """A shim stalls when it should end its command. The worker does not wait for it, and
         the session ends."""
-        worker, pids = self.family("--stop-timeout", "500")
+        worker, pids = self.family("--stop-timeout", "500ms")
         os.kill(self.shim(worker), signal.SIGSTOP)
         self.coordinator.mute = True
         for pid in pids:
@@ -136,7 +136,7 @@ class Failures(fixtures.WorkTest):
     def test_worker_is_stopped(self):
         """A worker stalls. Its commands end before its session does. When the worker goes on,
         it works again."""
-        worker, pids = self.family("--stop-timeout", "500")
+        worker, pids = self.family("--stop-timeout", "500ms")
         worker.signal(signal.SIGSTOP)
         for pid in pids:
             self.wait_dead(pid)
@@ -165,7 +165,7 @@ class Failures(fixtures.WorkTest):
     def check_lost_contact(self, lose, restore):
         """All commands end before the session can end. Afterwards the work goes on. Progress that
         was reported is committed if the worker is still a member."""
-        worker, pids = self.family("--stop-timeout", "500")
+        worker, pids = self.family("--stop-timeout", "500ms")
         lose()
         for pid in pids:
             self.wait_dead(pid)
@@ -216,7 +216,7 @@ class Failures(fixtures.WorkTest):
     def test_fenced(self):
         """A worker that is no member any more leaves only when its commands have ended, and joins
         with a new id, which a new watchdog knows."""
-        worker, pids = self.family("--stop-timeout", "500")
+        worker, pids = self.family("--stop-timeout", "500ms")
         self.coordinator.deny = 410
         worker.wait_log("fenced group=g")
         self.coordinator.deny = 0
@@ -232,7 +232,7 @@ class Failures(fixtures.WorkTest):
         """The worker ends at once, with all processes below it. A signal that comes within a second
         of the first one is not a second request: timeout(1) signals its child and then the
         group, and a terminal may hang up twice."""
-        worker, pids = self.family("--stop-timeout", "60000")
+        worker, pids = self.family("--stop-timeout", "60s")
         worker.signal(signal.SIGTERM)
         worker.wait_log("ending group=g")
         worker.signal(signal.SIGTERM)

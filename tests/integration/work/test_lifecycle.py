@@ -127,7 +127,7 @@ class Lifecycle(fixtures.WorkTest):
             f"trap 'until [ -e $T/go ]; do sleep 0.05; done; echo offset 7 {text}; "
             "exit' TERM; echo x >$T/started$ROSTER_SHARD; " + FOREVER,
             "--stop-timeout",
-            "30000",
+            "30s",
         )
         for i in range(len(shards)):
             worker.wait_trace(f"started{i}")
@@ -179,7 +179,7 @@ class Lifecycle(fixtures.WorkTest):
             "date +%s.%N >>$T/starts; echo $ROSTER_OFFSET >>$T/offsets; "
             "[ $(wc -l <$T/starts) != 5 ] || echo offset 8; exit 3",
             "--max-restart-pause",
-            "1500",
+            "1500ms",
         )
         worker.wait_log("ended shard=jobs/0 status=3", 7, seconds=20)
         starts = list(map(float, worker.trace("starts").split()))
@@ -242,7 +242,7 @@ class Lifecycle(fixtures.WorkTest):
         """Stopping takes no longer than --stop-timeout, and the worker sends heartbeats
         meanwhile."""
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work("trap '' TERM; echo $$ >$T/pid; " + FOREVER, "--stop-timeout", "3000")
+        worker = self.work("trap '' TERM; echo $$ >$T/pid; " + FOREVER, "--stop-timeout", "3s")
         pid = worker.wait_trace("pid")
         before, heartbeats = time.monotonic(), len(self.coordinator.of("heartbeat"))
         self.coordinator.assign({})

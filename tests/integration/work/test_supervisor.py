@@ -62,7 +62,7 @@ class Supervisor(fixtures.WorkTest):
     def test_mixed_mode_kills_all_at_the_timeout(self):
         worker = self.stop(
             self.work(
-                "sleep 600 & echo $! >$T/ready; wait", "--kill-mode=mixed", "--stop-timeout=200"
+                "sleep 600 & echo $! >$T/ready; wait", "--kill-mode=mixed", "--stop-timeout=200ms"
             )
         )
         self.assertFalse(fixtures.alive(worker.wait_trace("ready")))
@@ -75,7 +75,7 @@ class Supervisor(fixtures.WorkTest):
         self.assertEqual(self.coordinator.offsets, {"jobs/0": 42})
 
     def test_descendant_that_ignores_sigterm_after_the_command_exits(self):
-        worker = self.work("trap '' TERM; sleep 600 & echo $! >>$T/pids", "--stop-timeout=200")
+        worker = self.work("trap '' TERM; sleep 600 & echo $! >>$T/pids", "--stop-timeout=200ms")
         worker.wait_log("ended shard=jobs/0 status=0")
         self.assertFalse(fixtures.alive(worker.wait_trace("pids").split()[0]))
 
@@ -125,7 +125,7 @@ class Supervisor(fixtures.WorkTest):
             ]
 
         worker = self.work(
-            "[ -e $T/ok ] || { echo no disk >&2; exit 3; }", "--max-restart-pause=100"
+            "[ -e $T/ok ] || { echo no disk >&2; exit 3; }", "--max-restart-pause=100ms"
         )
         report = self.wait(lambda: [r for r in reports() if r and r["count"] > 1], "no report")[0]
         self.assertEqual(report["error"], "status=3: no disk")

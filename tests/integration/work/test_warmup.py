@@ -47,7 +47,7 @@ class Warmup(fixtures.WorkTest):
 
     def test_a_fenced_worker_ends_its_drain(self):
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work("echo >$T/started; " + FOREVER, "--drain=3600000")
+        worker = self.work("echo >$T/started; " + FOREVER, "--drain=3600s")
         worker.wait_trace("started")
         worker.signal(signal.SIGTERM)
         self.wait(lambda: self.coordinator.of("heartbeat")[-1].body.get("draining"), "no drain")

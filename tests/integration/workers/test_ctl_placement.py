@@ -75,7 +75,7 @@ class Commands(worker_api.Case):
 
     def test_drain_waits_for_the_release(self):
         self.assertIn(
-            "1 shard of member web:42", self.ctl("group drain g web:42 --timeout 4", UNKNOWN)
+            "1 shard of member web:42", self.ctl("group drain g web:42 --timeout 4s", UNKNOWN)
         )
         self.assertRegex(self.ctl("group members g"), r"big +active.*\nweb:42 +draining")
         self.ctl("group undrain g web:42")
@@ -100,8 +100,8 @@ class Commands(worker_api.Case):
         self.assertIn("has no members", self.ctl("group set typo --max-shards 2"))
         self.assertNotIn("has no members", self.ctl("group set g --max-shards 2"))
 
-    def test_a_timeout_may_have_a_unit(self):
-        for text, status in ("1h", OK), ("3601s", USAGE), ("0s", USAGE), ("1500ms", USAGE):
+    def test_the_range_of_a_timeout(self):
+        for text, status in ("1h", OK), ("3601s", USAGE), ("0s", USAGE), ("999ms", USAGE):
             self.ctl(f"group list --timeout {text}", status)
 
     def test_shards_without_owner_and_offset_are_listed(self):

@@ -17,7 +17,12 @@ class Case(worker_api.Case):
 
     def ctl(self, *args, status=0):
         done = rosterctl(
-            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "--timeout", 150, *args, timeout=400
+            "-b",
+            f"127.0.0.1:{self.cluster.admin_ports[1]}",
+            "--timeout",
+            "150s",
+            *args,
+            timeout=400,
         )
         self.assertEqual(done.returncode, status, done)
         return done.stdout + done.stderr

@@ -72,7 +72,7 @@ class Removal(worker_api.Case):
         self.assertRegex(table, r" ADDRESS\n.* n +127")
         for given in "n", owner.id:
             self.assertIn(
-                f"{owner.id} may still own", self.remove(given, "--timeout", 4, status=UNKNOWN)
+                f"{owner.id} may still own", self.remove(given, "--timeout", "4s", status=UNKNOWN)
             )
         self.assertEqual((owner.send().status, other.send_heartbeat()["shards"]), (410, {}))
         self.assertEqual(self.owners(), [owner.id])

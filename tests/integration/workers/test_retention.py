@@ -37,7 +37,9 @@ class Retention(worker_api.Case):
             self.cluster.start()
 
     def ctl(self, *args):
-        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "--timeout", 60, *args)
+        done = rosterctl(
+            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "--timeout", "60s", *args
+        )
         self.assertEqual(done.returncode, 0, done)
         return done.stdout
 

@@ -79,7 +79,7 @@ class HungOwner(worker_api.Case):
         self.assertEqual(self.pauses(), [])
         self.assertIn("was cancelled", self.seek("--status", status=REJECTED))
 
-        self.interrupt_seek("--remove-owner", "--timeout", "600")
+        self.interrupt_seek("--remove-owner", "--timeout", "600s")
         self.cluster.kill(self.cluster.wait_leader())
         self.assertRegex(self.seek("--status"), r'(?s)jobs +0 +5 +6\n.*"offset": 5}')
         self.assertEqual(self.pauses(), [])

@@ -18,7 +18,7 @@ class Group:
 
     def ctl(self, verb, *args):
         return json.loads(
-            self.testbed.rosterctl("group", verb, self.name, *args, "-o", "json", "--timeout", "60")
+            self.testbed.rosterctl("group", verb, self.name, *args, "-o", "json", "--timeout", "60s")
         )
 
     def read(self):

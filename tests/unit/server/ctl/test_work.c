@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "server/ctl/cli/duration.h"
 #include "server/ctl/work/backoff.h"
 #include "server/ctl/work/lease.h"
 #include "server/ctl/work/lines.h"
@@ -177,6 +178,7 @@ Test(cron, error)
                                  "@daily 1",
                                  "@every 0s",
                                  "@every 5",
+                                 "@every 1500ms",
                                  "@every",
                                  "0 0 * * 1#6",
                                  "0 0 * * 1#0",
@@ -367,6 +369,25 @@ Test(options, whole)
     cr_assert_eq(options.session_ms, 10000);
 }
 
+Test(duration, units_and_range)
+{
+    const struct {
+        const char *text;
+        int64_t ms;
+    } valid[] = {{"1ms", 1}, {"80s", 80000}, {"5m", 300000}, {"1h30m", 5400000}, {"1d", 86400000}};
+    const char *const invalid[] = {"",     "s",    "5",     "0s",
+                                   "-1s",  "+1s",  "1.5s",  "1 s",
+                                   "1m30", "1sec", "1d1ms", "99999999999999999999d1d"};
+    int64_t ms;
+    for (size_t i = 0; i < sizeof valid / sizeof valid[0]; i++) {
+        cr_assert_null(duration_parse(valid[i].text, 1, 86400000, &ms), "%s", valid[i].text);
+        cr_assert_eq(ms, valid[i].ms, "%s", valid[i].text);
+    }
+    for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++) {
+        cr_assert_not_null(duration_parse(invalid[i], 1, 86400000, &ms), "%s", invalid[i]);
+    }
+}
+
 Test(options, error, .init = silence_output)
 {
     const char *const bootstraps[] = {"",         "a,",   ":1",   "a:",    "a:x",
@@ -380,15 +401,15 @@ Test(options, error, .init = silence_output)
     }
     const char *const extras[] = {"--topic=",
                                   "--start=now",
-                                  "--stop-timeout=-1",
-                                  "--stop-timeout=1s",
-                                  "--commit-interval=86400001",
-                                  "--session-timeout-ms=0",
+                                  "--stop-timeout=-1s",
+                                  "--stop-timeout=1",
+                                  "--commit-interval=86400001ms",
+                                  "--session-timeout=0s",
                                   "--single=s",
-                                  "--back=5",
+                                  "--back=5ms",
                                   "--missed=all",
-                                  "--run-timeout=5",
-                                  "--prepare-timeout=5",
+                                  "--run-timeout=5ms",
+                                  "--prepare-timeout=5ms",
                                   "--cron=daily",
                                   "--name=\xff",
                                   "--unheard-of",
