@@ -89,11 +89,11 @@ class Tutorial:
         self.do(rf"printf 'one\ntwo\nthree\n' {WRITE}")
         self.do(f"{READ} --from-beginning --max-messages 3", "one\ntwo\nthree\n")
         self.do(rf"printf 'four\nfive\n' {WRITE}")
-        self.do("rosterctl group describe readers", r"greetings +0 +3 +5 +2\s", is_repeated=True)
+        self.do("rosterctl group describe readers", r"greetings +0 +3 +2\s", is_repeated=True)
         leader = self.cluster.wait_leader()
         self.cluster.kill(leader)
         print(f"\nkill -9 node {leader}, which has coordinated the group. Its offsets are safe:")
-        self.do(f"{GROUP} --describe", r"greetings +0 +3 +5 +2\s")
+        self.do(f"{GROUP} --describe", r"greetings +0 +3 +2\s")
         self.do(
             f"{GROUP} --reset-offsets --topic greetings --to-earliest --execute",
             r"greetings +0 +0\s",

@@ -51,7 +51,7 @@ const struct command commands_all[] = {
 const struct command_option commands_global_options[] = {
     {"bootstrap", "HOST[:PORT],...",
      "nodes to ask ($ROSTER_BOOTSTRAP, or localhost); the default port is 9094", 0, 'b'},
-    {"output", "table|json", "the format of results and errors (table)", 0, 'o'},
+    {"output", "table|wide|json", "output format (table); wide shows all columns in full", 0, 'o'},
     {"timeout", "DURATION", "timeout of the command, such as 30s or 5m (15s)", 0, 0},
 #include "server/ctl/client/credentials.def"
     {"help", "", "explains the command", 0, 'h'},

@@ -11,6 +11,7 @@
 #include "server/ctl/cli/help.h"
 #include "server/ctl/cli/line.h"
 #include "server/ctl/cli/suggestion.h"
+#include "server/ctl/cli/table.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/client/credentials.h"
 #include "server/ctl/ctl.h"
@@ -61,8 +62,12 @@ static bool take_global_options(struct ctl *ctl, const struct line *line)
     if (ctl->is_json) {
         ctl_errors_as_json();
     }
-    if (output != NULL && !ctl->is_json && strcmp(output, "table") != 0) {
-        ctl_error("--output must be table or json, not %s", output);
+    bool is_wide = output != NULL && strcmp(output, "wide") == 0;
+    if (is_wide) {
+        table_set_wide();
+    }
+    if (output != NULL && !ctl->is_json && !is_wide && strcmp(output, "table") != 0) {
+        ctl_error("--output must be table, wide or json, not %s", output);
     } else if (line->unknown != NULL) {
         ctl_error("unexpected option %s; --help lists a command's options", line->unknown);
     } else if (line->unfinished != NULL) {

@@ -4,7 +4,7 @@
 
 #include "server/ctl/ctl.h"
 
-/* [items]: the member of the response that has the list. [head]: the names of the columns.
+/* [items]: the member of the response that has the list. [head]: as for table_open().
  * [members]: the item's member for each column. Both are separated by blanks. The rows are sorted
  * by the first column. */
 enum ctl_status list_run(struct ctl *ctl,

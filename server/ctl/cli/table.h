@@ -1,19 +1,30 @@
-/* A table whose columns are as wide as their longest cell. */
+/* Prints aligned columns. By default a table is fitted to TABLE_WIDTH; with -o wide it has all its
+ * columns at full length. */
 #ifndef SERVER_CTL_CLI_TABLE_H
 #define SERVER_CTL_CLI_TABLE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
-enum { TABLE_COLUMNS_MAX = 16 };
+enum { TABLE_COLUMNS_MAX = 16, TABLE_WIDTH = 100 };
 
 struct table {
     size_t columns;
-    char **cells; /* row by row, beginning with the head */
+    char marks[TABLE_COLUMNS_MAX]; /* see table_open(); 0: none */
+    char **cells;                  /* row by row, beginning with the head */
     size_t count;
     size_t cap;
 };
 
-/* [head]: the names of the columns, separated by blanks. */
+/* Selects -o wide for all later tables. */
+void table_set_wide(void);
+
+/* [head]: the column names, separated by spaces. A name may begin with a mark:
+ *
+ *   +  is shown only with -o wide
+ *   ~  may be abbreviated in the middle: for names, which tend to differ at their end
+ *   >  may be abbreviated at the end: for DNS names
+ *   *  may be wrapped: for free text in the last column */
 void table_open(struct table *table, const char *head);
 void table_close(struct table *table);
 
@@ -22,5 +33,10 @@ void table_cell(struct table *table, const char *text);
 
 /* Prints the table to stdout. */
 void table_print(const struct table *table);
+
+#define TABLE_ELLIPSIS "..."
+
+/* Whether [cell] could be an abbreviation of [text]. */
+bool table_abbreviates(const char *cell, const char *text);
 
 #endif

@@ -70,16 +70,16 @@ static void print(const json_t *cluster)
     const json_t *totals = json_object_get(cluster, "totals");
     const char *others = json_is_null(json_object_get(cluster, "leader")) ? "-" : "follower";
     struct table table;
-    printf("CLUSTER %s  LEADER %s  TERM %s  INDEX %s  FEATURE-LEVEL %s\n",
-           ctl_text(cluster, "cluster_id"), ctl_text(cluster, "leader"), ctl_text(cluster, "term"),
-           ctl_text(cluster, "index"), ctl_text(cluster, "feature_level"));
-    printf("GROUPS %s  MEMBERS %s  OFFSETS %s  TOPICS %s  PARTITIONS %s  BYTES %s of %s\n\n",
+    printf("CLUSTER %s  LEADER %s  TERM %s  INDEX %s\n", ctl_text(cluster, "cluster_id"),
+           ctl_text(cluster, "leader"), ctl_text(cluster, "term"), ctl_text(cluster, "index"));
+    printf("GROUPS %s  MEMBERS %s  OFFSETS %s  TOPICS %s  PARTITIONS %s\n",
            ctl_text(totals, "groups"), ctl_text(totals, "members"), ctl_text(totals, "offsets"),
-           ctl_text(totals, "topics"), ctl_text(totals, "partitions"),
-           ctl_text(totals, "state_bytes"), ctl_text(totals, "state_bytes_max"));
+           ctl_text(totals, "topics"), ctl_text(totals, "partitions"));
+    printf("BYTES %s of %s  FEATURE-LEVEL %s\n\n", ctl_text(totals, "state_bytes"),
+           ctl_text(totals, "state_bytes_max"), ctl_text(cluster, "feature_level"));
     table_open(&table,
-               "NODE ROLE UP VOTES INDEX CLIENTS ADMIN RACK CONFIG-EPOCH DISK-FREE CLOCK "
-               "PEER-TLS CERTIFICATE VERSION");
+               "NODE ROLE UP VOTES INDEX +CLIENTS >ADMIN +RACK +CONFIG-EPOCH DISK-FREE CLOCK "
+               "+PEER-TLS CERTIFICATE +VERSION");
     for (int list = 0; list < 2; list++) {
         const json_t *nodes = json_object_get(cluster, lists[list]);
         for (size_t i = 0; i < json_array_size(nodes); i++) {

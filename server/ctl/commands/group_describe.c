@@ -1,5 +1,4 @@
-/* rosterctl group describe: prints the columns of kafka-consumer-groups.sh --describe, and then
- * Roster's own. For a group of workers the columns have the names of their protocol.
+/* rosterctl group describe: prints each partition's offset, lag and owner, and the group's policy.
  * rosterctl shard owner prints the member of one such row. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -106,11 +105,7 @@ static void time_cell(struct table *table, const json_t *ms)
     table_cell(table, json_is_integer(ms) ? text : "-");
 }
 
-static void print_row(struct table *table,
-                      const char *group,
-                      const struct group_row *row,
-                      bool has_workers,
-                      bool has_only_workers)
+static void print_row(struct table *table, const char *group, const struct group_row *row)
 {
     table_cell(table, group);
     table_cell(table, row->topic == NULL ? "-" : row->topic);
@@ -122,37 +117,31 @@ static void print_row(struct table *table,
     table_cell(table, ctl_text(row->offset, "committed"));
     table_cell(table, ctl_text(row->offset, "end"));
     table_cell(table, ctl_text(row->offset, "lag"));
-    table_cell(table, has_only_workers ? group_members_name(row->member)
-                                       : ctl_text(row->member, "member_id"));
+    table_cell(table, group_members_name(row->member));
     table_cell(table, ctl_text(row->member, "host"));
     table_cell(table, ctl_text(row->member, "client_id"));
     table_cell(table, ctl_text(row->owner, "owner_epoch"));
     time_cell(table, json_object_get(row->offset, "time_lag_ms"));
     time_cell(table, json_object_get(row->offset, "commit_age_ms"));
     table_cell(table, group_members_state(row->member));
-    if (has_only_workers) {
-        table_cell(table, ctl_text(row->member, "address"));
-    } else if (has_workers) {
-        bool has_name = json_is_string(json_object_get(row->member, "instance_id"));
-        table_cell(table, ctl_text(row->member, has_name ? "instance_id" : "process"));
-    }
+    table_cell(table, ctl_text(row->member, "address"));
+    table_cell(table, ctl_text(row->member, "member_id"));
 }
 
-static size_t count_workers(const json_t *members)
+static bool has_only_workers(const json_t *members)
 {
-    size_t count = 0;
     for (size_t i = 0; i < json_array_size(members); i++) {
-        if (strcmp(ctl_text(json_array_get(members, i), "protocol"), "worker") == 0) {
-            count++;
+        if (strcmp(ctl_text(json_array_get(members, i), "protocol"), "worker") != 0) {
+            return false;
         }
     }
-    return count;
+    return json_array_size(members) > 0;
 }
 
-#define KAFKA_COLUMNS \
-    "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID"
-#define WORKER_COLUMNS "GROUP TOPIC SHARD OFFSET END LAG MEMBER HOST CLIENT"
-#define OWN_COLUMNS " OWNER-EPOCH TIME-LAG COMMIT-AGE MEMBER-STATE"
+#define COLUMNS(shard)                                        \
+    "+GROUP ~TOPIC " shard                                    \
+    " OFFSET +END LAG ~MEMBER +HOST +CLIENT-ID +OWNER-EPOCH " \
+    "+TIME-LAG COMMIT-AGE STATE +ADDRESS +MEMBER-ID"
 
 static void print(const json_t *group, const struct group_rows *rows)
 {
@@ -164,14 +153,9 @@ static void print(const json_t *group, const struct group_rows *rows)
     } else if (strcmp(ctl_text(group, "state"), "Stable") != 0) {
         fprintf(stderr, "Group '%s' is rebalancing (%s).\n", name, ctl_text(group, "state"));
     }
-    size_t workers = count_workers(members);
-    table_open(&table, workers == 0                         ? KAFKA_COLUMNS OWN_COLUMNS
-                       : workers < json_array_size(members) ? KAFKA_COLUMNS OWN_COLUMNS " NAME"
-                                                            : WORKER_COLUMNS OWN_COLUMNS
-                           " ADDRESS");
+    table_open(&table, has_only_workers(members) ? COLUMNS("~SHARD") : COLUMNS("~PARTITION"));
     for (size_t i = 0; i < rows->count; i++) {
-        print_row(&table, name, &rows->rows[i], workers > 0,
-                  workers > 0 && workers == json_array_size(members));
+        print_row(&table, name, &rows->rows[i]);
     }
     table_print(&table);
     table_close(&table);
@@ -181,7 +165,7 @@ static void print_failures(const json_t *owners)
 {
     struct table table;
     bool has_any = false;
-    table_open(&table, "TOPIC SHARD FAILURES LAST-ERROR");
+    table_open(&table, "~TOPIC ~SHARD FAILURES *LAST-ERROR");
     for (size_t i = 0; i < json_array_size(owners); i++) {
         const json_t *owner = json_array_get(owners, i);
         if (json_object_get(owner, "failures") != NULL) {
@@ -208,7 +192,7 @@ static void print_section(const json_t *list, const char *head, const char *memb
     }
 }
 
-static void print_policy(const json_t *policy)
+static void print_policy(const json_t *policy, const json_t *members)
 {
     const char *name;
     json_t *value;
@@ -232,8 +216,17 @@ static void print_policy(const json_t *policy)
                                         : topic != NULL ? topic
                                                         : "(all)"));
     }
-    print_section(pauses, "PAUSED SINCE BY REASON", "scope since user reason");
-    print_section(json_object_get(policy, "pins"), "PINNED MEMBER", "shard member");
+    print_section(pauses, "~PAUSED SINCE ~BY *REASON", "scope since user reason");
+
+    const json_t *pins = json_object_get(policy, "pins");
+    json_t *names = group_members_index(members);
+    for (size_t i = 0; i < json_array_size(pins); i++) {
+        json_t *pin = json_array_get(pins, i);
+        json_object_set_new(pin, "member",
+                            json_string(group_members_lookup(names, ctl_text(pin, "member"))));
+    }
+    json_decref(names);
+    print_section(pins, "~PINNED ~MEMBER", "shard member");
 }
 
 static void init_rows(struct group_rows *rows, const json_t *group)
@@ -263,7 +256,7 @@ enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
         init_rows(&rows, group);
         print(group, &rows);
         print_failures(json_object_get(group, "owners"));
-        print_policy(policy);
+        print_policy(policy, json_object_get(group, "members"));
         group_rows_close(&rows);
         fflush(stdout);
         const json_t *findings = json_object_get(group, "findings");
@@ -288,7 +281,7 @@ static void print_owner(const struct ctl *ctl, const char *shard, const struct g
     if (ctl->is_json) {
         ctl_print_json(json_array_get(list, 0));
     } else {
-        list_print(list, "SHARD MEMBER ADDRESS HOST OWNER-EPOCH",
+        list_print(list, "~SHARD ~MEMBER ADDRESS +HOST OWNER-EPOCH",
                    "shard member address host owner_epoch");
     }
     json_decref(list);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
 
 /* Names and errors come from clients, and must not control the terminal. */
 static void print_text(const char *before, const char *text)
@@ -13,28 +14,35 @@ static void print_text(const char *before, const char *text)
     }
 }
 
-static void print_names(const char *title, const json_t *names)
+/* [index] translates member ids, and may be NULL. */
+static void print_names(const char *title, const json_t *names, const json_t *index)
 {
     for (size_t i = 0; i < json_array_size(names); i++) {
         const char *name = json_string_value(json_array_get(names, i));
-        print_text(i == 0 ? title : ", ", name == NULL ? "-" : name);
+        print_text(i == 0 ? title : ", ", name == NULL ? "-" : group_members_lookup(index, name));
     }
 }
 
-static void print_findings(const json_t *group)
+static void print_findings(const struct ctl *ctl, const json_t *group)
 {
+    json_t *index = NULL;
     const json_t *findings = json_object_get(group, "findings");
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *finding = json_array_get(findings, i);
+        const json_t *members = json_object_get(finding, "members");
+        if (index == NULL && json_array_size(members) > 0) {
+            index = group_members_fetch_index(ctl->client, ctl_text(group, "group"));
+        }
         print_text("", ctl_text(group, "group"));
         print_text(": ", ctl_text(finding, "severity"));
         print_text(": ", ctl_text(finding, "code"));
         print_text("\n  ", ctl_text(finding, "message"));
-        print_names("\n  Shards:  ", json_object_get(finding, "shards"));
-        print_names("\n  Members: ", json_object_get(finding, "members"));
+        print_names("\n  Shards:  ", json_object_get(finding, "shards"), NULL);
+        print_names("\n  Members: ", members, index);
         print_text("\n  ", ctl_text(finding, "advice"));
         puts("\n");
     }
+    json_decref(index);
 }
 
 static bool is_healthy(const json_t *group)
@@ -48,7 +56,7 @@ static bool show_one(const struct ctl *ctl, const json_t *group)
     if (ctl->is_json) {
         ctl_print_json(group);
     } else {
-        print_findings(group);
+        print_findings(ctl, group);
         puts(is_healthy(group) ? "The group is healthy." : "The group is unhealthy.");
     }
     return is_healthy(group);
@@ -70,7 +78,7 @@ static bool show_all(const struct ctl *ctl, const json_t *groups)
         printf("No group is unhealthy (%zu checked).\n", json_array_size(groups));
     } else {
         for (size_t i = 0; i < count; i++) {
-            print_findings(json_array_get(unhealthy, i));
+            print_findings(ctl, json_array_get(unhealthy, i));
         }
         printf("%zu of %zu groups %s unhealthy.\n", count, json_array_size(groups),
                count == 1 ? "is" : "are");

@@ -1,4 +1,4 @@
-/* rosterctl group history: the last rebalances, the oldest first, and then what they have moved. */
+/* rosterctl group history: the last rebalances, oldest first, with their waits and moves. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,27 +26,24 @@ static long long number(const json_t *object, const char *name)
     return json_integer_value(json_object_get(object, name));
 }
 
-/* Returns the names of the members that have caused a rebalance, by their ids. */
-static json_t *name_members(const json_t *history)
+/* Indexes the current members, and the former ones that triggered a rebalance. */
+static json_t *name_members(const json_t *history, const json_t *group)
 {
     const json_t *rebalances = json_object_get(history, "rebalances");
     json_t *members = json_array();
-    json_t *names = json_object();
     for (size_t i = 0; i < json_array_size(rebalances); i++) {
         json_array_append(members, json_object_get(json_array_get(rebalances, i), "member"));
     }
+    json_array_extend(members, json_object_get(group, "members"));
     group_members_add_names(members);
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        json_object_set(names, ctl_text(member, "member_id"), json_object_get(member, "name"));
-    }
+    json_t *names = group_members_index(members);
     json_decref(members);
     return names;
 }
 
 static void member_cell(struct table *table, const json_t *names, const char *member)
 {
-    table_cell(table, json_object_get(names, member) == NULL ? member : ctl_text(names, member));
+    table_cell(table, group_members_lookup(names, member));
 }
 
 static void add_rebalance(struct table *table, const json_t *names, const json_t *rebalance)
@@ -64,7 +61,7 @@ static void add_rebalance(struct table *table, const json_t *names, const json_t
     table_cell(table, ctl_text(rebalance, "began_at"));
     table_cell(table, ctl_text(rebalance, "epoch"));
     table_cell(table, ctl_text(rebalance, "cause"));
-    table_cell(table, group_members_name(member));
+    member_cell(table, names, ctl_text(member, "member_id"));
     table_cell(table, ctl_text(member, "client_id"));
     table_cell(table, ctl_text(member, "host"));
     cell(table, "%lld->%lld", number(rebalance, "members_before"),
@@ -73,7 +70,15 @@ static void add_rebalance(struct table *table, const json_t *names, const json_t
     table_cell(table, ctl_text(rebalance, "outcome"));
     table_cell(table, ctl_text(rebalance, "took_ms"));
     table_cell(table, phases);
+}
+
+static void add_wait(struct table *table, const json_t *names, const json_t *rebalance)
+{
     const json_t *awaited = json_object_get(rebalance, "waited_for");
+    if (!json_is_object(awaited) && json_string_length(json_object_get(rebalance, "reason")) == 0) {
+        return;
+    }
+    table_cell(table, ctl_text(rebalance, "epoch"));
     member_cell(table, names, ctl_text(awaited, "member"));
     table_cell(table, ctl_text(awaited, "shard"));
     table_cell(table, ctl_text(rebalance, "reason"));
@@ -108,11 +113,11 @@ static void add_moves(struct table *table, const json_t *names, const json_t *re
 }
 
 static void print(const json_t *history,
+                  const json_t *names,
                   const char *head,
                   void (*add)(struct table *, const json_t *, const json_t *))
 {
     const json_t *rebalances = json_object_get(history, "rebalances");
-    json_t *names = name_members(history);
     struct table table;
     table_open(&table, head);
     for (size_t i = json_array_size(rebalances); i > 0; i--) {
@@ -120,26 +125,32 @@ static void print(const json_t *history,
     }
     table_print(&table);
     table_close(&table);
-    json_decref(names);
 }
 
 enum ctl_status group_history_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *history;
+    json_t *group = NULL;
     char *path = client_path("/v1/groups/", argv[0], "/history");
     enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &history);
     (void)argc;
     free(path);
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(history);
-    } else if (status == CTL_OK) {
-        print(history,
-              "BEGAN EPOCH CAUSE MEMBER CLIENT-ID HOST MEMBERS MOVES OUTCOME TOOK-MS PHASES-MS "
-              "WAITED-FOR TO-RELEASE REASON",
+    } else if (status == CTL_OK &&
+               (status = group_members_fetch(ctl->client, argv[0], &group)) == CTL_OK) {
+        json_t *names = name_members(history, group);
+        print(history, names,
+              "BEGAN EPOCH CAUSE ~MEMBER +CLIENT-ID +HOST MEMBERS +MOVES OUTCOME TOOK-MS "
+              "+PHASES-MS",
               add_rebalance);
         putchar('\n');
-        print(history, "EPOCH SHARDS FROM TO", add_moves);
+        print(history, names, "EPOCH ~WAITED-FOR ~TO-RELEASE *REASON", add_wait);
+        putchar('\n');
+        print(history, names, "EPOCH ~SHARDS ~FROM ~TO", add_moves);
+        json_decref(names);
     }
+    json_decref(group);
     json_decref(history);
     return status;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/ctl/cli/list.h"
+#include "server/ctl/cli/table.h"
 #include "server/ctl/client/client.h"
 
 enum { ID_END_BYTES = 6 };
@@ -72,6 +73,30 @@ const char *group_members_name(const json_t *member)
     return ctl_text(member, "name");
 }
 
+json_t *group_members_index(const json_t *members)
+{
+    json_t *index = json_object();
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        json_object_set(index, ctl_text(member, "member_id"), json_object_get(member, "name"));
+    }
+    return index;
+}
+
+json_t *group_members_fetch_index(struct client *client, const char *group)
+{
+    json_t *response;
+    group_members_fetch(client, group, &response);
+    json_t *index = group_members_index(json_object_get(response, "members"));
+    json_decref(response);
+    return index;
+}
+
+const char *group_members_lookup(const json_t *index, const char *id)
+{
+    return json_object_get(index, id) == NULL ? id : ctl_text(index, id);
+}
+
 static const char *state_of(const json_t *member)
 {
     const char *state = ctl_text(member, "state");
@@ -99,6 +124,21 @@ size_t group_members_held(const json_t *member)
            count_partitions(json_object_get(member, "revoking"));
 }
 
+/* Whether a table shows the name with the end of the id depends on the other members that it lists,
+ * so both forms match. */
+static bool has_name(const json_t *member, const char *given)
+{
+    json_t *plain = name_of(member);
+    json_t *forms[] = {plain, json_sprintf("%s#%s", json_string_value(plain), end_of_id(member))};
+    bool is_match = false;
+    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
+        const char *name = json_string_value(forms[i]);
+        is_match |= name != NULL && (strcmp(given, name) == 0 || table_abbreviates(given, name));
+        json_decref(forms[i]);
+    }
+    return is_match;
+}
+
 enum ctl_status group_members_select(struct client *client,
                                      const char *group,
                                      const char *given,
@@ -110,24 +150,27 @@ enum ctl_status group_members_select(struct client *client,
         return CTL_USAGE;
     }
     json_t *found = NULL;
-    enum ctl_status status =
-        strpbrk(given, ":@") == NULL ? CTL_OK : group_members_fetch(client, group, &found);
+    bool is_abbreviated = strstr(given, TABLE_ELLIPSIS) != NULL;
+    enum ctl_status status = strpbrk(given, ":@") == NULL && !is_abbreviated
+                                 ? CTL_OK
+                                 : group_members_fetch(client, group, &found);
     const json_t *members = json_object_get(found, "members");
     int matches = 0;
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
-        bool is_match = strcmp(group_members_name(member), given) == 0;
-        if (is_match) {
+        if (strcmp(ctl_text(member, "member_id"), given) == 0) {
             matches++;
-        }
-        if (is_match && json_is_null(json_object_get(member, "instance_id"))) {
-            json_object_set(body, field, json_object_get(member, "member_id"));
+        } else if (has_name(member, given)) {
+            bool by_instance = json_is_string(json_object_get(member, "instance_id"));
+            json_object_set(body, field,
+                            json_object_get(member, by_instance ? "instance_id" : "member_id"));
+            matches++;
         }
     }
     json_decref(found);
-    if (matches > 1) {
-        ctl_error("%d members are called %s; give an ID from rosterctl group members", matches,
-                  given);
+    if (matches > 1 || (status == CTL_OK && matches == 0 && is_abbreviated)) {
+        ctl_error("%d members match %s; use a MEMBER-ID from `rosterctl group members %s -o wide`",
+                  matches, given, group);
         return CTL_REJECTED;
     }
     return status;
@@ -148,7 +191,7 @@ enum ctl_status group_members_run(struct ctl *ctl, int argc, char **argv)
             json_object_set_new(member, "held",
                                 json_integer((json_int_t)group_members_held(member)));
         }
-        list_print(members, "MEMBER ROLE STATE SHARDS ADDRESS HOST RACK CLIENT ID",
+        list_print(members, "~MEMBER ROLE STATE SHARDS +ADDRESS HOST RACK +CLIENT-ID +MEMBER-ID",
                    "name role state held address host rack client_id member_id");
     }
     json_decref(group);

@@ -13,13 +13,22 @@ enum ctl_status group_members_fetch(struct client *client, const char *name, jso
 void group_members_add_names(const json_t *members);
 /* That name; "-" for NULL. */
 const char *group_members_name(const json_t *member);
+/* Returns a new object that maps the ids of named [members] to their names. */
+json_t *group_members_index(const json_t *members);
+
+/* Fetches the group's members, and returns their index. After an error it is empty. */
+json_t *group_members_fetch_index(struct client *client, const char *group);
+
+/* Returns the name for a member id. Any other string is returned as it is. */
+const char *group_members_lookup(const json_t *index, const char *id);
+
 /* The member's reconciliation state, or its role if that is not "active". */
 const char *group_members_state(const json_t *member);
 /* The number of shards that the member holds. */
 size_t group_members_held(const json_t *member);
 
 /* Sets [field] of a request's [body] to the member that the user has [given]. That may be any name
- * that rosterctl shows, whereas the server does not know members by their hosts. */
+ * that rosterctl shows, even abbreviated. The server knows only member ids and instance ids. */
 enum ctl_status group_members_select(struct client *client,
                                      const char *group,
                                      const char *given,

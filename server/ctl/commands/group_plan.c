@@ -16,14 +16,9 @@ static void load_cell(struct table *table, const json_t *row, const char *key)
 /* Returns what each member is called, by its id. [listed] has the names. */
 static json_t *print_members(const json_t *members, const json_t *listed)
 {
-    json_t *names = json_object();
-    for (size_t i = 0; i < json_array_size(listed); i++) {
-        const json_t *member = json_array_get(listed, i);
-        json_object_set_new(names, ctl_text(member, "member_id"),
-                            json_string(group_members_name(member)));
-    }
+    json_t *names = group_members_index(listed);
     struct table table;
-    table_open(&table, "MEMBER CAPACITY SHARDS LOAD SHARDS-AFTER LOAD-AFTER");
+    table_open(&table, "~MEMBER CAPACITY SHARDS LOAD SHARDS-AFTER LOAD-AFTER");
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         table_cell(&table, ctl_text(names, ctl_text(member, "member_id")));
@@ -41,7 +36,7 @@ static json_t *print_members(const json_t *members, const json_t *listed)
 static void print_moves(const json_t *moves, const json_t *names)
 {
     struct table table;
-    table_open(&table, "TOPIC SHARD LOAD FROM TO");
+    table_open(&table, "~TOPIC ~SHARD LOAD ~FROM ~TO");
     for (size_t i = 0; i < json_array_size(moves); i++) {
         const json_t *move = json_array_get(moves, i);
         table_cell(&table, ctl_text(move, "topic"));

@@ -11,6 +11,7 @@
 #include "rpc/base/minmax.h"
 #include "server/core/limits.h"
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/seek_report.h"
 #include "server/system/clock.h"
 
@@ -140,7 +141,10 @@ static bool has_status(const json_t *seek, const char *status)
 }
 
 /* Says whom the seek waits for, unless that owner is a key of [reported]. */
-static void report_wait(const struct ctl *ctl, const json_t *seek, json_t *reported)
+static void report_wait(const struct ctl *ctl,
+                        const char *group,
+                        const json_t *seek,
+                        json_t *reported)
 {
     size_t i;
     json_t *row;
@@ -151,13 +155,16 @@ static void report_wait(const struct ctl *ctl, const json_t *seek, json_t *repor
             continue;
         }
         if (json_object_get(reported, owner) == NULL) {
+            json_t *index = group_members_fetch_index(ctl->client, group);
             ctl_error(
-                "waiting for %s to release %s/%s, until %s at the latest. %s", owner,
-                ctl_text(row, "topic"), plan_shard(row), ctl_time(seek, "deadline_ms"),
+                "waiting for %s to release %s/%s, until %s at the latest. %s",
+                group_members_lookup(index, owner), ctl_text(row, "topic"), plan_shard(row),
+                ctl_time(seek, "deadline_ms"),
                 ctl->removes_owner
                     ? "It was removed, and keeps the shard until it stops or its session ends."
                     : "If it hangs, repeat the seek with --remove-owner.");
             json_object_set_new(reported, owner, json_true());
+            json_decref(index);
         }
         return;
     }
@@ -173,7 +180,7 @@ static enum ctl_status await_end(struct ctl *ctl, const char *group, json_t **se
     int64_t quiet_until_ms = clock_monotonic_ms() + QUIET_MS;
     while (status == CTL_OK && has_status(*seek, "waiting")) {
         if (clock_monotonic_ms() >= quiet_until_ms) {
-            report_wait(ctl, *seek, reported);
+            report_wait(ctl, group, *seek, reported);
         }
         usleep(POLL_MS * 1000);
         json_decref(*seek);

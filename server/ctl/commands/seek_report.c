@@ -4,6 +4,7 @@
 
 #include "server/ctl/cli/table.h"
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/plan.h"
 
 /* Returns the replaced offsets as an input for `group import`. */
@@ -48,8 +49,8 @@ static void print_undo(const char *group, const json_t *plan)
 static void print_table(const char *group, const json_t *plan)
 {
     struct table table;
-    table_open(&table, plan_has_names(plan) ? "GROUP TOPIC SHARD OLD-OFFSET NEW-OFFSET"
-                                            : "GROUP TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
+    table_open(&table, plan_has_names(plan) ? "~GROUP ~TOPIC ~SHARD OLD-OFFSET NEW-OFFSET"
+                                            : "~GROUP ~TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
     for (size_t i = 0; i < json_array_size(plan); i++) {
         const json_t *row = json_array_get(plan, i);
         table_cell(&table, group);
@@ -96,19 +97,21 @@ static enum ctl_status find_owners(struct ctl *ctl,
     return status;
 }
 
-static void print_owners(json_t *owners)
+static void print_owners(const struct ctl *ctl, const char *group, json_t *owners)
 {
+    json_t *index = owners == NULL ? NULL : group_members_fetch_index(ctl->client, group);
     const char *name;
     json_t *others;
     json_object_foreach(owners, name, others)
     {
-        printf("This would remove %s, which %s", name,
+        printf("This would remove %s, which %s", group_members_lookup(index, name),
                json_array_size(others) == 0 ? "has no other shard" : "also loses");
         for (size_t i = 0; i < json_array_size(others); i++) {
             printf("%s %s", i == 0 ? "" : ",", json_string_value(json_array_get(others, i)));
         }
         puts(".");
     }
+    json_decref(index);
     if (json_object_size(owners) > 0) {
         puts(
             "A removed member cannot commit, so its work since the last commit is repeated.\n"
@@ -116,7 +119,7 @@ static void print_owners(json_t *owners)
     }
 }
 
-static void print_text(const struct seek_report *report, json_t *owners)
+static void print_text(const struct ctl *ctl, const struct seek_report *report, json_t *owners)
 {
     size_t paused = 0;
     for (size_t i = 0; i < json_array_size(report->rows); i++) {
@@ -143,7 +146,7 @@ static void print_text(const struct seek_report *report, json_t *owners)
     } else if (report->has_members) {
         puts("The group has members, so the shards will be paused for the change.");
     }
-    print_owners(owners);
+    print_owners(ctl, report->group, owners);
     puts("Nothing was changed. Add --execute to set these offsets.");
 }
 
@@ -159,7 +162,7 @@ enum ctl_status seek_report_print(struct ctl *ctl, const struct seek_report *rep
         ctl_print_json(json);
         json_decref(json);
     } else if (status == CTL_OK) {
-        print_text(report, owners);
+        print_text(ctl, report, owners);
     }
     json_decref(owners);
     return status;

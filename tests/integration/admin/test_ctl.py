@@ -113,7 +113,11 @@ class Ctl(http_api.AdminTest):
     def test_cluster(self):
         for i in self.cluster.ids:  # any node will do
             done = self.ctl(
-                "cluster", "status", bootstrap=f"127.0.0.1:{self.cluster.admin_ports[i]}"
+                "cluster",
+                "status",
+                "-o",
+                "wide",
+                bootstrap=f"127.0.0.1:{self.cluster.admin_ports[i]}",
             )
             self.assertRegex(
                 done.stdout, rf"^CLUSTER roster-test  LEADER {self.leader}  TERM \d+  "
@@ -284,28 +288,46 @@ class Ctl(http_api.AdminTest):
         )
 
         self.ctl("topic", "end", "jobs", "0=40", "1=40")
-        done = self.ctl("group", "describe", "team")
+        done = self.ctl("group", "describe", "team", "-o", "wide")
         table = rows(done.stdout)
         self.assertEqual(
             " ".join(table[0]),
-            "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG "
-            "CONSUMER-ID HOST CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE MEMBER-STATE",
+            "GROUP TOPIC PARTITION OFFSET END LAG "
+            "MEMBER HOST CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE STATE ADDRESS MEMBER-ID",
         )
         self.assertEqual(done.stderr, "")
         for p in (0, 1):
             owner = next(m for m in members if ("jobs", p) in m.owned)
             offset = ["7", "40", "33"] if owner is members[0] else ["-", "40", "-"]
             self.assertEqual(
-                table[1 + p][:-2],
-                ["team", "jobs", str(p), *offset, owner.id, "127.0.0.1", owner.name, "-", "-"],
+                table[1 + p][:-4],
+                [
+                    "team",
+                    "jobs",
+                    str(p),
+                    *offset,
+                    f"{owner.name}@127.0.0.1",
+                    "127.0.0.1",
+                    owner.name,
+                    "-",
+                    "-",
+                ],
             )
-            self.assertRegex(table[1 + p][-2], r"^\d+\.\ds$" if owner is members[0] else "^-$")
+            self.assertRegex(table[1 + p][-4], r"^\d+\.\ds$" if owner is members[0] else "^-$")
         idle = next(m for m in members if not m.owned)
         self.assertEqual(
             table[3:],
             [
-                *(["team", "jobs", p, *"-" * 10] for p in "234"),
-                ["team", *"-" * 5, idle.id, "127.0.0.1", idle.name, *"----"],
+                *(["team", "jobs", p, *"-" * 12] for p in "234"),
+                [
+                    "team",
+                    *"-" * 5,
+                    f"{idle.name}@127.0.0.1",
+                    "127.0.0.1",
+                    idle.name,
+                    *"-----",
+                    idle.id,
+                ],
             ],
         )
         found = self.json("group", "describe", "team")
@@ -313,7 +335,7 @@ class Ctl(http_api.AdminTest):
 
         done = self.ctl("group", "describe", "b é/%")
         self.assertIn("has no active members", done.stderr)
-        self.assertRegex(done.stdout.splitlines()[5], r"^b é/%  jobs   4  +3(  +-){7}  +\S+s +-$")
+        self.assertRegex(done.stdout.splitlines()[5], r"^jobs   4  +3(  +-){2}  +\S+s +-$")
         self.ctl("group", "describe", "none", status=REJECTED)
         self.assertEqual(self.json("group", "start", "g", "latest"), {"group": "g", "at": "latest"})
         self.assertEqual(
@@ -339,19 +361,19 @@ class Ctl(http_api.AdminTest):
         consumers.settle(members, 4)
         busy = next(m for m in members if m.owned)
         busy.commit({("jobs", p): 7 for _, p in busy.owned})
-        table = rows(self.ctl("group", "describe", "team").stdout)
+        table = rows(self.ctl("group", "describe", "team", "-o", "wide").stdout)
         for p in range(4):
             owner = next(m for m in members if p in {q for _, q in m.owned})
             (number,) = [n for (_, q), n in owner.numbers.items() if q == p]
             offsets = ["7" if owner is busy else "-", "-", "-"]
             self.assertEqual(
-                table[1 + p][:-2],
+                table[1 + p][:-4],
                 [
                     "team",
                     "jobs",
                     str(p),
                     *offsets,
-                    owner.id,
+                    f"{owner.name}@127.0.0.1",
                     "127.0.0.1",
                     owner.name,
                     str(number),
@@ -359,7 +381,7 @@ class Ctl(http_api.AdminTest):
                 ],
             )
         idle = next(m for m in members if not m.owned)
-        self.assertEqual(table[5][6], idle.id)
+        self.assertEqual(table[5][-1], idle.id)
         self.assertEqual(
             rows(self.ctl("group", "list").stdout)[1][:3], ["team", "consumer", "Stable"]
         )
@@ -377,14 +399,14 @@ class Ctl(http_api.AdminTest):
         with groups.Coordinator(self.cluster) as operator:
             operator.request(lambda client: client.leave("team", [("", "i")]))
         row = rows(self.ctl("group", "describe", "team").stdout)[1]
-        self.assertEqual((row[2], row[6], row[-1]), ("0", member.id, "leaving"))
+        self.assertEqual((row[1], row[4], row[-1]), ("0", "i", "leaving"))
 
     def test_many_pages(self):
         self.cluster.create_topic("jobs", 1500)
         with groups.connect(self.cluster, self.leader) as client:
             client.commit("g", {("jobs", p): p for p in range(1500)})
         found = rows(self.ctl("group", "describe", "g").stdout)
-        self.assertEqual([(r[2], r[3]) for r in found[1:]], [(str(p), str(p)) for p in range(1500)])
+        self.assertEqual([(r[1], r[2]) for r in found[1:]], [(str(p), str(p)) for p in range(1500)])
         self.assertEqual(len(self.json("topic", "describe", "jobs")["shards"]), 1500)
 
     def test_nodes_come_and_go(self):

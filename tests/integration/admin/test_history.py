@@ -136,7 +136,7 @@ class Assigned(LifecycleTest):
         )
         cluster.kill(cluster.wait_leader())
         consumers.settle([a, b], 4)
-        output = self.ctl("group", "history", "g")
+        output = self.ctl("group", "history", "g", "-o", "wide")
         self.assertRegex(output, r"MEMBERS +MOVES +OUTCOME")
         self.assertRegex(output, r"join +second +second +\S+ +1->2 ")
         self.assertRegex(output, r" 2 +done +\d+ +plan=\d+,release=\d+,take=\d+")
@@ -144,4 +144,4 @@ class Assigned(LifecycleTest):
         for i in cluster.alive():
             cluster.kill(i)
         cluster.start()
-        self.assertEqual(self.ctl("group", "history", "g"), output)
+        self.assertEqual(self.ctl("group", "history", "g", "-o", "wide"), output)

@@ -373,7 +373,7 @@ class MetadataSync(unittest.TestCase):
         self.assertRegex(
             self.ctl("gateway", "status", status=None),
             # the last refresh may have met broker 2
-            r"(?s)\n2 +\S+ +- +unserved .* 1,2,3\n.*no-port",
+            r"(?s)\n2 +\S+ +unserved .* 1,2,3\n.*no-port",
         )
         self.kafka.listed.remove(2)
         self.until(lambda: self.brokers()[9]["slot"] == 1)

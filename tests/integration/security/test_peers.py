@@ -103,7 +103,9 @@ class PeersTest(LifecycleTest):
         return mark.encode()
 
     def shown(self, column):
-        rows = [line.split() for line in self.ctl("cluster", "status").splitlines()[3:]]
+        rows = [
+            line.split() for line in self.ctl("cluster", "status", "-o", "wide").splitlines()[4:]
+        ]
         return [row[rows[0].index(column)] for row in rows[1:]]
 
     @contextlib.contextmanager

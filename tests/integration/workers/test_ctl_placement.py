@@ -23,7 +23,7 @@ class Commands(worker_api.Case):
 
     def test_members_and_owners_have_names(self):
         self.assertEqual(
-            [row[:1] + row[3:5] for row in rows(self.ctl("group members g"))[1:]],
+            [row[:1] + row[3:5] for row in rows(self.ctl("group members g -o wide"))[1:]],
             [["big", "1", "10.0.0.7:80"], ["web:42", "1", "-"]],
         )
         self.assertNotIn(self.other.id, self.ctl("group describe g"))
@@ -36,7 +36,7 @@ class Commands(worker_api.Case):
         self.assertIn("has no shard", self.ctl("shard owner g jobs/2", REJECTED))
         self.assertIn("web:42", self.ctl("group plan g --without web:42"))
         worker_api.Member(self.cluster, process="web:42").send_heartbeat()
-        self.assertIn("2 members are called", self.ctl("group drain g web:42", REJECTED))
+        self.assertIn("2 members match", self.ctl("group drain g web:42", REJECTED))
 
     def test_kafka_members_are_named_by_client_id_and_address(self):
         members = [groups.Member(self.cluster, "k", name, session_ms=600_000) for name in "abb"]
@@ -47,6 +47,63 @@ class Commands(worker_api.Case):
         self.assertCountEqual([row[0] for row in rows(self.ctl("group members k"))[1:]], names)
         self.assertIn(rows(self.ctl("shard owner k jobs/0"))[1][1], names)
         self.assertIn(members[2].id, self.ctl(f"group remove-member k {names[2]}"))
+
+    def start_pods(self):
+        """Starts the group `pods` with names as long as those in Kubernetes."""
+        topic = "payments.invoice-events.v2"
+        self.cluster.create_topic(topic, 2)
+        pods = [f"consumer-billing-reconciler-7d9f8c6b54-{end}" for end in ("x2x7k", "q9m4z")]
+        members = [groups.Member(self.cluster, "pods", pod, session_ms=600_000) for pod in pods]
+        for member in members:
+            self.addCleanup(member.open().close)
+        groups.rebalance(members, [(topic, 0), (topic, 1)])
+        self.ctl(f"topic end {topic} 0=12345678901 1=12345678901")
+        for member in members:
+            member.commit({partition: 12340000000 for partition in member.owned})
+        return topic, members
+
+    def test_default_tables_fit_100_columns(self):
+        topic, members = self.start_pods()
+        pause = {"shards": ["jobs/1"], "reason": "défaut " * 25}
+        http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/pause", pause)
+        self.assertEqual(self.ctl("group describe g").count("défaut"), 25)
+        for line in (
+            *(
+                f"group {verb} {g}"
+                for verb in ("describe", "members", "history")
+                for g in ("g", "pods")
+            ),
+            f"shard owner pods {topic}/0",
+            f"topic describe {topic}",
+            "group plan g",
+            "group list",
+            "topic list",
+            "cluster status",
+        ):
+            text = self.ctl(line).partition("rosterctl: ")[0]  # without warnings
+            self.assertLessEqual(max(map(len, text.splitlines())), 100, text)
+        wide = self.ctl("group describe pods -o wide")
+        for member in members:
+            self.assertRegex(wide, f"{topic} .* {member.name}@127.0.0.1 .* {member.id}\n")
+
+    def test_commands_accept_abbreviated_members(self):
+        topic, members = self.start_pods()
+        for given, count in ("consumer...0.1", 2), ("producer...0.1", 0):
+            self.assertRegex(
+                self.ctl(f"group remove-member pods {given}", REJECTED),
+                f"{count} members match .* `rosterctl group members pods -o wide`",
+            )
+        shown = rows(self.ctl("group describe pods"))[1][4]
+        self.assertIn("...", shown)
+        owner = next(member for member in members if (topic, 0) in member.owned)
+        self.assertIn(owner.id, self.ctl(f"group remove-member pods {shown}"))
+
+        name = "ü.x" * 30
+        worker_api.Member(self.cluster, name=name).send_heartbeat()
+        (shown,) = [row[0] for row in rows(self.ctl("group members g")) if "..." in row[0]]
+        self.ctl(f"group pin g jobs/0 {shown}")
+        self.ctl("group pin g jobs/1 web:42")
+        self.assertRegex(self.ctl("group describe g -o wide"), f"jobs/0 +{name}\njobs/1 +web:42\n")
 
     def test_describe_shows_the_policy(self):
         self.ctl("group set g --rebalance-delay 2m --max-shards 7 --crash-backoff off")
@@ -107,7 +164,7 @@ class Commands(worker_api.Case):
     def test_shards_without_owner_and_offset_are_listed(self):
         http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/pause", {"all": True})
         self.settle(self.members, [0, 0])
-        self.assertRegex(self.ctl("group describe g"), r"\ng +jobs +0 .*\ng +jobs +1 ")
+        self.assertRegex(self.ctl("group describe g"), r"\njobs +0 .*\njobs +1 ")
         self.assertIn("has no owner", self.ctl("shard owner g jobs/0", REJECTED))
 
     def test_mistakes(self):

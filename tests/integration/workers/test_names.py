@@ -58,10 +58,10 @@ class Names(Case):
         self.request(202, "DELETE", BOTS + "/alice?wait_ms=0")
         self.assertEqual(member.take(held.read_response().json)["release"], {"bots/alice": epoch})
         member.send_heartbeat(offsets=last, released={})
-        self.assertRegex(self.ctl("group", "describe", "g"), r"g +bots +alice +17 ")
+        self.assertRegex(self.ctl("group", "describe", "g"), r"bots +alice +17 ")
         self.assertRegex(
             self.ctl("group", "describe", "g"),
-            r"^GROUP +TOPIC +SHARD +OFFSET +END +LAG +MEMBER +HOST +CLIENT +OWNER-EP",
+            r"^TOPIC +SHARD +OFFSET +LAG +MEMBER +COMMIT-AGE +STATE\n",
         )
         cluster.kill(1)
         cluster.spawn(1)
@@ -143,7 +143,7 @@ class Names(Case):
         self.ctl("topic", "import", "bots", topic, "--execute")
         self.ctl("group", "import", "g", group, "--execute")
         self.assertEqual(self.shards("bots"), before)
-        self.assertRegex(self.ctl("group", "describe", "g"), r"g +bots +eu +7 ")
+        self.assertRegex(self.ctl("group", "describe", "g"), r"bots +eu +7 ")
 
 
 class Balance(Case):

@@ -67,9 +67,9 @@ class Removal(worker_api.Case):
             "member not found.*not a worker's secret",
         )
         table = rosterctl(
-            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "describe", "g"
+            "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "describe", "g", "-o", "wide"
         ).stdout
-        self.assertRegex(table, r" ADDRESS\n.* n +127")
+        self.assertRegex(table, r" ADDRESS +MEMBER-ID\n.* n +127")
         for given in "n", owner.id:
             self.assertIn(
                 f"{owner.id} may still own", self.remove(given, "--timeout", "4s", status=UNKNOWN)

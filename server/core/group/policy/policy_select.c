@@ -49,9 +49,10 @@ static void sort_unique(struct selection *s)
 /* The name is not quoted, because it may be a worker's secret. */
 static struct request_error no_member(void)
 {
-    return (struct request_error){KAFKA_RESOURCE_NOT_FOUND,
-                                  SPAN_LITERAL("The group has no such member. rosterctl group "
-                                               "members lists their names, ids and hosts.")};
+    return (struct request_error){
+        KAFKA_RESOURCE_NOT_FOUND,
+        SPAN_LITERAL("The group has no such member. rosterctl group "
+                     "members -o wide lists their names, ids and hosts.")};
 }
 
 /* The value that a setting has once the request is applied. */

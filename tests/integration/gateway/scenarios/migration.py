@@ -106,7 +106,8 @@ def play(testbed):
     migration.logged("group_imported", f"offsets={PARTITIONS}")
 
     testbed.until(
-        lambda: "moved" in testbed.rosterctl("group", "describe", migration.group), "it joins"
+        lambda: "moved" in testbed.rosterctl("group", "describe", migration.group, "-o", "wide"),
+        "it joins",
     )
     stray = migration.stays_at_kafka("forgotten")
     testbed.log_progress(migration.logged("group_bypasses_gateway", "forgotten")[0])

@@ -18,7 +18,9 @@ class Group:
 
     def ctl(self, verb, *args):
         return json.loads(
-            self.testbed.rosterctl("group", verb, self.name, *args, "-o", "json", "--timeout", "60s")
+            self.testbed.rosterctl(
+                "group", verb, self.name, *args, "-o", "json", "--timeout", "60s"
+            )
         )
 
     def read(self):

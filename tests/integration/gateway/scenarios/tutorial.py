@@ -38,7 +38,7 @@ def play(testbed):
         if testbed.roster:
             row = rf"{topic}\s+0\s+{offset}\s+{end}\s+{end - offset}\s"
             testbed.until(
-                lambda: re.search(row, testbed.rosterctl("group", "describe", group)),
+                lambda: re.search(row, testbed.rosterctl("group", "describe", group, "-o", "wide")),
                 f"rosterctl shows the group at {offset} of {end}",
             )
 
