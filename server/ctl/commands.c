@@ -12,30 +12,30 @@
 #define FLAG(field, name, help) {name, "", help, FIELD(field, bool), 0}
 #define NO_OPTIONS {0}
 #define WATCH {"watch", "", "repeats the command every two seconds", FIELD(watches, bool), 'w'}
-#define EXECUTE FLAG(executes, "execute", "makes the change, which is otherwise only shown")
+#define EXECUTE FLAG(executes, "execute", "applies the change; the default is a dry run")
 #define FORCE_STANDALONE \
-    FLAG(is_forced, "force", "proceeds despite recent commits without a member")
+    FLAG(is_forced, "force", "proceeds despite recent commits by non-members")
 #define SEEK_OPTIONS EXECUTE, \
     FLAG(removes_owner, "remove-owner", "removes the shards' owners, as remove-member does"), \
     FLAG(allows_out_of_range, "allow-out-of-range", "accepts offsets outside Kafka's log"), \
     FORCE_STANDALONE
 #define FORCE_NODES \
-    FLAG(is_forced, "force", "may leave two nodes, or one that has never connected to the leader")
+    FLAG(is_forced, "force", "allows a two-node cluster, or a node that has never connected")
 #define NEW_PASSWORD \
-    OPTION(new_password_file, "new-password-file", "FILE", "has the password; or stdin has it"), \
+    OPTION(new_password_file, "new-password-file", "FILE", "reads the password from FILE, not stdin"), \
     FLAG(generates, "generate", "generates the password, and prints it once")
 #define RIGHTS \
-    OPTION(role, "role", "worker|operator|monitor", "the rights of this role"), \
-    OPTION(group, "group", "GROUP,...", "the rights are on these groups; 'crawl-*' is a prefix"), \
-    OPTION(topic, "topic", "TOPIC,...", "the rights are on these topics"), \
-    OPTION(host, "host", "ADDRESS[/BITS]", "they hold only for clients with these addresses")
+    OPTION(role, "role", "worker|operator|monitor", "the permissions of this role"), \
+    OPTION(group, "group", "GROUP,...", "applies to these groups; 'crawl-*' is a prefix"), \
+    OPTION(topic, "topic", "TOPIC,...", "applies to these topics"), \
+    OPTION(host, "host", "ADDRESS[/BITS]", "applies only to clients with these addresses")
 #define OPERATIONS \
-    FLAG(is_cluster, "cluster", "the rights are on the cluster"), \
+    FLAG(is_cluster, "cluster", "applies to the cluster"), \
     OPTION(allow, "allow", "OPERATION,...", "allows read, describe, create, alter, all, ..."), \
     OPTION(deny, "deny", "OPERATION,...", "denies these operations")
 #define MEMBERS \
-    OPTION(rack, "rack", "RACK", "in place of MEMBER: all present members in this rack"), \
-    OPTION(host, "host", "HOST", "in place of MEMBER: all present members on this host")
+    OPTION(rack, "rack", "RACK", "instead of MEMBER: all current members in this rack"), \
+    OPTION(host, "host", "HOST", "instead of MEMBER: all current members on this host")
 #define COMMAND(words, operands, min, max, run, summary, example, details, ...) \
     {words, operands, min, max, run, summary, example, details, \
      (const struct command_option[]){__VA_ARGS__, {0}}},
@@ -50,11 +50,11 @@ const struct command commands_all[] = {
 
 const struct command_option commands_global_options[] = {
     {"bootstrap", "HOST[:PORT],...",
-     "nodes to ask ($ROSTER_BOOTSTRAP, or localhost); the default port is 9094", 0, 'b'},
+     "admin endpoints ($ROSTER_BOOTSTRAP, or localhost); the default port is 9094", 0, 'b'},
     {"output", "table|wide|json", "output format (table); wide shows all columns in full", 0, 'o'},
     {"timeout", "DURATION", "timeout of the command, such as 30s or 5m (15s)", 0, 0},
 #include "server/ctl/client/credentials.def"
-    {"help", "", "explains the command", 0, 'h'},
+    {"help", "", "shows help for the command", 0, 'h'},
     {0},
 };
 
@@ -135,8 +135,8 @@ bool commands_split_shards(const struct command *command, int *argc, char ***arg
         if (strncmp(*shard, topic, len) == 0 && (*shard)[len] == '/') {
             *shard += len + 1;
         } else if (is_joined) {
-            ctl_error("%s does not begin with %.*s/; name shards of one topic", *shard, (int)len,
-                      topic);
+            ctl_error("%s does not begin with %.*s/; all shards must be in one topic", *shard,
+                      (int)len, topic);
             return false;
         }
     }

@@ -43,7 +43,7 @@ char *ctl_split_shard(const char *text, const char **name)
 {
     const char *slash = strchr(text, '/');
     if (slash == NULL || slash == text || slash[1] == '\0') {
-        ctl_error("write a shard as TOPIC/NAME or TOPIC/NUMBER, not %s", text);
+        ctl_error("a shard must be TOPIC/NAME or TOPIC/NUMBER, not %s", text);
         return NULL;
     }
     char *topic = strndup(text, (size_t)(slash - text));
@@ -69,9 +69,9 @@ static bool take_global_options(struct ctl *ctl, const struct line *line)
     if (output != NULL && !ctl->is_json && !is_wide && strcmp(output, "table") != 0) {
         ctl_error("--output must be table, wide or json, not %s", output);
     } else if (line->unknown != NULL) {
-        ctl_error("unexpected option %s; --help lists a command's options", line->unknown);
+        ctl_error("unknown option %s; --help lists a command's options", line->unknown);
     } else if (line->unfinished != NULL) {
-        ctl_error("--%s needs a value", line->unfinished);
+        ctl_error("--%s requires a value", line->unfinished);
     } else {
         return timeout == NULL ||
                ctl_check_option(
@@ -100,7 +100,7 @@ static bool take_own_options(struct ctl *ctl, const struct line *line)
         } else if (*(const char **)field == NULL) {
             *(const char **)field = line->options[i].value;
         } else {
-            ctl_error("give --%s only once; where it takes several values, commas separate them",
+            ctl_error("--%s was specified more than once; separate multiple values with commas",
                       name);
             return false;
         }
@@ -113,7 +113,7 @@ static bool take_command(struct line *line)
 {
     const struct command *command = line->command;
     if (line->argc == 0) {
-        ctl_error("a command is missing; rosterctl help lists all commands");
+        ctl_error("no command specified; rosterctl help lists all commands");
         return false;
     }
     if (command == NULL) {
@@ -121,7 +121,7 @@ static bool take_command(struct line *line)
         return false;
     }
     if (command->run == NULL) {
-        ctl_error("write the options of %s after that word", command->words);
+        ctl_error("the options of %s must follow the command name", command->words);
         return false;
     }
     line->argc -= commands_count_words(command);
@@ -200,7 +200,7 @@ static enum ctl_status run(int argc, char **argv)
     client_free(ctl.client);
     if (fflush(stdout) != 0 || ferror(stdout) != 0) {
         ctl_error("cannot write the output: %s%s", strerror(errno),
-                  has_changed ? "\nThe change was made." : "");
+                  has_changed ? "\nThe change was applied." : "");
         status = status != CTL_OK ? status : has_changed ? CTL_UNKNOWN : CTL_UNREACHABLE;
     }
     ctl_errors_flush(status);

@@ -31,11 +31,11 @@ static char *ask(const char *question)
 
 static char *prompt_twice(const char *user)
 {
-    fprintf(stderr, "New password of %s", user);
+    fprintf(stderr, "New password for %s", user);
     char *password = ask(": ");
-    char *again = ask("The same again: ");
+    char *again = ask("Confirm password: ");
     if (strcmp(password, again) != 0) {
-        ctl_error("the two passwords differ");
+        ctl_error("passwords do not match");
         free(password);
         password = NULL;
     }
@@ -66,7 +66,7 @@ static char *read_line(const char *path)
 char *password_get(const struct ctl *ctl, const char *user)
 {
     if (ctl->generates && ctl->new_password_file != NULL) {
-        ctl_error("give either --generate or --new-password-file");
+        ctl_error("--generate and --new-password-file are mutually exclusive");
         return NULL;
     }
     if (ctl->generates) {
@@ -76,8 +76,8 @@ char *password_get(const struct ctl *ctl, const char *user)
     char *password = is_typed ? prompt_twice(user) : read_line(ctl->new_password_file);
     if (password != NULL && password[0] == '\0') {
         ctl_error(
-            "the password is empty; give it on stdin or with --new-password-file, or let "
-            "--generate make one");
+            "the password is empty; provide it on stdin or with --new-password-file, or use "
+            "--generate");
         free(password);
         return NULL;
     }

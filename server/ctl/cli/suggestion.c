@@ -54,6 +54,6 @@ void suggestion_report(const char *first, const char *second)
             best = own;
         }
     }
-    ctl_error("there is no command %s%s%s; rosterctl help lists all commands%s%s", first,
-              second[0] == '\0' ? "" : " ", second, list[0] == '\0' ? "" : "\nYou may mean:", list);
+    ctl_error("unknown command '%s%s%s'; rosterctl help lists all commands%s%s", first,
+              second[0] == '\0' ? "" : " ", second, list[0] == '\0' ? "" : "\nDid you mean:", list);
 }

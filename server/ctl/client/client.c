@@ -191,8 +191,9 @@ static enum outcome explain(struct client *client, long status, bool is_change)
     }
     bool is_redirected = nodes_follow(client->asked, client->curl, json);
     if (status == 307 && !is_redirected) {
-        report_error(client, client->asked,
-                     "its redirection leads from https to http, or is not that of a node");
+        report_error(
+            client, client->asked,
+            "redirect rejected: it leads from https to http, or is not from a Roster node");
     }
     bool is_for_workers = message != NULL && (status == 404 || status == 405) &&
                           strstr(message, "on this port (workers.listen)") != NULL;
@@ -391,15 +392,16 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
                 outcome == KAFKA_PORT ? "Kafka clients" : "workers", CLIENT_PORT);
             return CTL_USAGE;
         case LOST:
-            ctl_error("%s\nIt may have happened: look before you repeat it.", client->message);
+            ctl_error("%s\nOutcome unknown: check whether the change was applied before retrying.",
+                      client->message);
             return CTL_UNKNOWN;
         default:
             if (client->has_response) {
-                ctl_error("gave up after %s: %s", duration_format(client->timeout_ms).text,
+                ctl_error("timed out after %s: %s", duration_format(client->timeout_ms).text,
                           client->message);
             } else {
                 ctl_error(
-                    "no node answered within %s; the last one tried: %s\nName the nodes with "
+                    "no node responded within %s; last error: %s\nSpecify the nodes with "
                     "--bootstrap or ROSTER_BOOTSTRAP. Other machines reach an admin port only if "
                     "the node's admin.listen allows it.",
                     duration_format(client->timeout_ms).text, client->message);

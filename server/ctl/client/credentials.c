@@ -108,11 +108,11 @@ const char *credentials_check(void)
 {
     bool has_password = value_of(PASSWORD_FILE) != NULL || value_of(PASSWORD) != NULL;
     if (value_of(KEY_FILE) != NULL && value_of(CERT_FILE) == NULL) {
-        return "a key needs its certificate: --cert-file or ROSTER_CERT_FILE";
+        return "a key requires a certificate: --cert-file or ROSTER_CERT_FILE";
     }
     if (value_of(TOKEN_FILE) == NULL && has_password != (value_of(USER) != NULL)) {
-        return has_password ? "a password needs its user: --user or ROSTER_USER"
-                            : "the user needs a password: --password-file, ROSTER_PASSWORD_FILE "
+        return has_password ? "a password requires a user: --user or ROSTER_USER"
+                            : "a user requires a password: --password-file, ROSTER_PASSWORD_FILE "
                               "or ROSTER_PASSWORD";
     }
     return check_files();
@@ -142,19 +142,19 @@ const char *credentials_hint_on_failure(CURLcode code, const char *error)
 {
     switch (code) {
         case CURLE_PEER_FAILED_VERIFICATION:
-            return " Name the CA that has signed the node's certificate with --ca-file, and ask "
-                   "the node by a name that the certificate has.";
+            return " Specify the node's CA with --ca-file, and use a host name that is in its "
+                   "certificate.";
         case CURLE_SSL_CACERT_BADFILE:
-            return " The file of --ca-file must have certificates in PEM.";
+            return " --ca-file must contain PEM certificates.";
         case CURLE_SSL_CERTPROBLEM:
-            return " The files of --cert-file and --key-file must have a certificate and its key "
-                   "in PEM, without a passphrase.";
+            return " --cert-file and --key-file must contain a certificate and its key in PEM, "
+                   "without a passphrase.";
         case CURLE_SSL_CONNECT_ERROR:
-            return " If this port has no TLS, write http:// before the node.";
+            return " If this port has no TLS, prefix the address with http://.";
         case CURLE_RECV_ERROR: /* with TLS 1.3 the rejection comes after the client's handshake */
             return value_of(CERT_FILE) != NULL && strstr(error, " alert ") != NULL
-                       ? " The node has rejected the certificate of --cert-file; its log line "
-                         "handshake_failed says why."
+                       ? " The node rejected the certificate of --cert-file; see handshake_failed "
+                         "in its log."
                        : "";
         default:
             return "";
@@ -164,13 +164,13 @@ const char *credentials_hint_on_failure(CURLcode code, const char *error)
 const char *credentials_hint_on_status(long status)
 {
     if (status == 403) {
-        return " A super user grants rights with rosterctl acl add.";
+        return " A super user can grant permissions with rosterctl acl add.";
     }
     if (status != 401 || value_of(USER) != NULL || value_of(TOKEN_FILE) != NULL) {
         return "";
     }
     return value_of(CERT_FILE) == NULL
-               ? " rosterctl takes --user and --password-file, --token-file, or --cert-file."
+               ? " Authenticate with --user and --password-file, --token-file, or --cert-file."
                : " A certificate is enough only if the node has "
                  "listener.name.NAME.ssl.client.auth=requested for this port.";
 }

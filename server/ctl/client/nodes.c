@@ -57,7 +57,7 @@ const char *nodes_parse(struct nodes *nodes, const char *list, int port)
             return "more than 64 nodes";
         }
         if (!make_url(nodes->urls[nodes->count], list, len, port)) {
-            return "not host:port or https://host:port, separated by commas";
+            return "expected host:port or https://host:port, separated by commas";
         }
         list = list[len] == ',' ? list + len + 1 : NULL;
     }

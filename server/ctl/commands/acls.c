@@ -150,7 +150,7 @@ enum ctl_status acls_on_user_added(struct ctl *ctl, const char *user)
     enum ctl_status status = client_request(ctl->client, "GET", "/v1/acls", NULL, &response);
     filter_by_user(json_object_get(response, "acls"), user, user);
     if (count_of(response) > 0) {
-        ctl_error("%zu older ACLs name this user; rosterctl acl list shows them",
+        ctl_error("%zu existing ACLs already apply to this user; rosterctl acl list shows them",
                   count_of(response));
     }
     json_decref(response);
@@ -161,7 +161,7 @@ enum ctl_status acls_on_user_added(struct ctl *ctl, const char *user)
     warn_if_off(response);
     json_decref(response);
     if (status != CTL_OK) {
-        ctl_error("the user exists, but may lack its role; rosterctl acl add gives it one");
+        ctl_error("the user was added, but its role may not be granted; use rosterctl acl add");
     }
     return status;
 }
@@ -172,7 +172,7 @@ enum ctl_status acls_on_user_deleted(struct ctl *ctl, const char *user)
     ctl->allow = "any";
     enum ctl_status status = change(ctl, user, true, &response);
     if (status != CTL_OK) {
-        ctl_error("the user is gone, but may have left ACLs; rosterctl acl remove deletes them");
+        ctl_error("the user was deleted, but its ACLs may remain; use rosterctl acl remove");
     } else if (count_of(response) > 0 && !ctl->is_json) {
         printf("%zu ACLs removed\n", count_of(response));
     }

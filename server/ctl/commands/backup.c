@@ -32,8 +32,8 @@ static void describe(const struct ctl *ctl, const struct backup_file *file, FILE
         return;
     }
     fprintf(out,
-            "backup %s of cluster %s, made %s\n%s topics, %s groups, %s offsets; index %s, state "
-            "hash %s, feature level %s\n",
+            "backup %s of cluster %s, created %s\n%s topics, %s groups, %s offsets; index %s, "
+            "state hash %s, feature level %s\n",
             file->id, ctl_text(about, "cluster_id"), ctl_text(about, "made"),
             ctl_text(about, "topics"), ctl_text(about, "groups"), ctl_text(about, "offsets"),
             ctl_text(about, "index"), ctl_text(about, "state_hash"),
@@ -82,16 +82,16 @@ enum ctl_status backup_fetch(struct ctl *ctl, size_t node, const char *path, con
     bool is_output = strcmp(name, "-") == 0;
     if (is_output && isatty(STDOUT_FILENO)) {
         ctl_error(
-            "a terminal would damage the backup; redirect the output, without ssh -t or kubectl "
+            "cannot write a backup to a terminal; redirect the output, without ssh -t or kubectl "
             "exec -t");
         return CTL_USAGE;
     }
     if (!is_output && access(name, F_OK) == 0) {
-        ctl_error("%s exists, and is not overwritten; name another file", name);
+        ctl_error("%s already exists; choose another file name", name);
         return CTL_USAGE;
     }
     enum ctl_status status = client_transfer(ctl->client, node, path, &bytes);
-    status = status == CTL_OK ? check("what the node has sent", bytes, &file) : status;
+    status = status == CTL_OK ? check("the downloaded file", bytes, &file) : status;
     status = status == CTL_OK ? save(name, bytes) : status;
     if (status == CTL_OK) {
         describe(ctl, &file, is_output ? stderr : stdout);

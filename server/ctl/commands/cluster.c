@@ -168,7 +168,8 @@ static enum ctl_status fetch(struct client *client, json_t **view)
         *view = client_probe(client, "/node");
         if (lacks_majority(*view)) {
             ctl_error(
-                "node %s hears no majority: start the nodes that are not UP, or fix the network",
+                "node %s cannot reach a quorum: start the nodes that are not UP, or fix the "
+                "network",
                 ctl_text(*view, "node"));
             return CTL_UNREACHABLE;
         }
@@ -192,7 +193,7 @@ enum ctl_status cluster_run(struct ctl *ctl, int argc, char **argv)
         return status;
     }
     if (status != CTL_OK) {
-        ctl_error("no leader has answered; this is what node %s sees, and may be out of date",
+        ctl_error("no leader responded; showing the view of node %s, which may be stale",
                   ctl_text(cluster, "node"));
     }
     each_node(cluster, fetch_node_status, ctl->client);
@@ -218,7 +219,7 @@ enum ctl_status cluster_health_run(struct ctl *ctl, int argc, char **argv)
         if (!is_up || json_is_false(json_object_get(node, "may_vote"))) {
             ctl_error(
                 "node %s %s", ctl_text(node, "id"),
-                is_up ? "may not vote until it has caught up" : "is down: start or replace it");
+                is_up ? "cannot vote until it has caught up" : "is down: start or replace it");
             ctl_errors_set_code("UNHEALTHY");
             status = status == CTL_OK ? CTL_REJECTED : status;
         }

@@ -8,7 +8,7 @@ static bool read_id(const char *text, int64_t *id)
 {
     bool is_good = ctl_parse_number(text, INT32_MAX, id);
     if (!is_good) {
-        ctl_error("a node's id is a number from 1 to %d, not %s", INT32_MAX, text);
+        ctl_error("a node id must be an integer from 1 to %d, not %s", INT32_MAX, text);
     }
     return is_good;
 }
@@ -24,9 +24,8 @@ static enum ctl_status post_until_done(struct ctl *ctl, const char *path, json_t
         puts(ctl_text(response, "message"));
         if (json_object_get(body, "add") != NULL) {
             printf(
-                "Any other node may be switched off. Put this into each node's configuration, for "
-                "its next start:\n"
-                "cluster.nodes=%s\n",
+                "Other nodes can be shut down. Update each node's configuration before its next "
+                "start:\ncluster.nodes=%s\n",
                 ctl_text(response, "cluster_nodes"));
         }
     }
@@ -79,7 +78,7 @@ enum ctl_status cluster_change_owner_epoch(struct ctl *ctl, int argc, char **arg
 {
     int64_t epoch = 0;
     if (argc > 0 && !ctl_parse_number(argv[0], INT64_MAX, &epoch)) {
-        ctl_error("an owner epoch is a positive number, not \"%s\"", argv[0]);
+        ctl_error("the owner epoch must be a positive integer, not \"%s\"", argv[0]);
         return CTL_USAGE;
     }
     json_t *body = argc > 0 ? json_pack("{s:I}", "owner_epoch", (json_int_t)epoch) : NULL;

@@ -27,10 +27,10 @@ static const char *parse_node(struct span item, struct endpoint *node)
         return problem;
     }
     if (endpoint_is_any(node)) {
-        return "give the name or address by which clients reach the node";
+        return "specify the name or address at which clients reach the node";
     }
     if (node->port > UINT16_MAX - CLUSTER_PORT_WORKERS) {
-        return "a node needs four consecutive ports; give a lower one";
+        return "a node needs four consecutive ports; use a lower port";
     }
     if (strcmp(node->host, "localhost") == 0) {
         memcpy(node->host, LOOPBACK, sizeof LOOPBACK);
@@ -51,7 +51,7 @@ static const char *add_node(struct cluster_files *cluster, struct span item)
     }
     for (int i = 0; i < cluster->nodes_count; i++) {
         if (!is_local && strcasecmp(cluster->nodes[i].host, node.host) == 0) {
-            return "it is given twice; for several nodes on one machine, write localhost:PORT";
+            return "duplicate host; for several nodes on one machine, use localhost:PORT";
         }
         if (is_local && abs(cluster->nodes[i].port - node.port) <= CLUSTER_PORT_WORKERS) {
             return "each node needs four ports of its own, as in localhost:9092,localhost:9102";
@@ -68,7 +68,8 @@ static bool add_nodes(struct cluster_files *cluster, const char *hosts)
     struct span item;
     while (endpoint_next_item(&list, &item)) {
         if (cluster->nodes_count == CONFIG_PEERS_MAX) {
-            ctl_error("a cluster has at most %d nodes; three or five are usual", CONFIG_PEERS_MAX);
+            ctl_error("a cluster has at most %d nodes; three or five are recommended",
+                      CONFIG_PEERS_MAX);
             return false;
         }
         const char *problem = add_node(cluster, item);
@@ -78,7 +79,7 @@ static bool add_nodes(struct cluster_files *cluster, const char *hosts)
         }
     }
     if (cluster->nodes_count == 0) {
-        ctl_error("give the hosts, as in roster-1,roster-2,roster-3");
+        ctl_error("no hosts specified; for example, use roster-1,roster-2,roster-3");
     }
     return cluster->nodes_count > 0;
 }
@@ -119,10 +120,10 @@ static void print_next_steps(const struct cluster_files *cluster)
         printf("Keep ca.key and recovery.token safe. The nodes' certificates expire in %d days.\n",
                CERTIFICATE_NODE_DAYS);
     } else {
-        puts("Anyone who reaches a node can read and change everything.");
+        puts("Warning: anyone who can connect to a node has full access.");
     }
     if (cluster->nodes_count % 2 == 0) {
-        printf("%d nodes tolerate no more failures than %d; three or five are usual.\n",
+        printf("%d nodes tolerate no more failures than %d; three or five are recommended.\n",
                cluster->nodes_count, cluster->nodes_count - 1);
     }
 }
@@ -157,7 +158,7 @@ enum ctl_status cluster_init_run(struct ctl *ctl, int argc, char **argv)
     }
     char *directory = mkdir(argv[0], 0700) == 0 ? realpath(argv[0], NULL) : NULL;
     if (directory == NULL) {
-        ctl_error("cannot create %s: %s; name a new directory in an existing one", argv[0],
+        ctl_error("cannot create %s: %s; specify a new directory whose parent exists", argv[0],
                   strerror(errno));
         return CTL_USAGE;
     }

@@ -71,8 +71,8 @@ static void print(const json_t *gateway)
     const json_t *groups = json_object_get(gateway, "groups");
     bool is_known = json_is_string(json_object_get(gateway, "cluster_id"));
     if (!json_is_true(json_object_get(gateway, "is_on"))) {
-        printf("The leader is no gateway: gateway.bootstrap.servers is not set.%s\n",
-               is_known ? " rosterctl gateway forget deletes what is left of this Kafka." : "");
+        printf("The gateway is disabled on the leader: gateway.bootstrap.servers is not set.%s\n",
+               is_known ? " rosterctl gateway forget deletes the remaining Kafka metadata." : "");
     }
     if (!is_known) {
         return;
@@ -147,7 +147,7 @@ enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
     if (ctl->to == NULL || (strcmp(ctl->to, "roster") != 0 && strcmp(ctl->to, "kafka") != 0)) {
-        ctl_error("gateway move needs --to roster or --to kafka");
+        ctl_error("gateway move requires --to roster or --to kafka");
         return CTL_USAGE;
     }
     json_t *response;
@@ -178,15 +178,14 @@ static enum ctl_status preview_forget(struct ctl *ctl, const char *cluster_id)
     enum ctl_status status = client_request(ctl->client, "GET", "/v1/gateway", NULL, &gateway);
     const char *known = json_string_value(json_object_get(gateway, "cluster_id"));
     if (status == CTL_OK && (known == NULL || strcmp(known, cluster_id) != 0)) {
-        ctl_error(
-            "Roster knows no Kafka cluster with this id; rosterctl gateway status shows its own");
+        ctl_error("unknown Kafka cluster id; rosterctl gateway status shows the current one");
         status = CTL_REJECTED;
     } else if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(gateway);
     } else if (status == CTL_OK) {
         printf(
             "Roster would forget %s topics of Kafka, and all offsets that groups have in them. "
-            "Kafka itself stays as it is.\n",
+            "Kafka is not modified.\n",
             ctl_text(gateway, "topics"));
     }
     if (status == CTL_OK) {

@@ -20,7 +20,8 @@ static void print(const struct ctl *ctl, json_t *plan)
     }
     if (plan_has_names(plan)) {
         fflush(stdout); /* the remark comes last */
-        ctl_error("this is Kafka's format, in which shards have numbers; -o json has their names");
+        ctl_error(
+            "Kafka's CSV format identifies shards by number; use -o json to export their names");
     }
 }
 

@@ -45,13 +45,13 @@ static const char *add_line(json_t *plan, const char *group, char *line)
     json_int_t partition = plan_number(cut_last(&line));
     const char *topic = cut_last(&line);
     if (topic[0] == '\0') {
-        return "write TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET";
+        return "expected TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET";
     }
     if (partition < 0 || partition > INT32_MAX) {
-        return "the partition must be a number from 0 to 2147483647, also if the shard has a name";
+        return "the partition must be an integer from 0 to 2147483647, even for a named shard";
     }
     if (offset < 0 || offset >= OFFSET_UNBOUNDED) {
-        return "the offset must be a number from 0 to 9223372036854775805";
+        return "the offset must be an integer from 0 to 9223372036854775805";
     }
     if (line != NULL && strcmp(unquote(line), group) != 0) {
         return NULL;

@@ -43,7 +43,7 @@ static enum ctl_status run(struct ctl *ctl,
                            const char *done)
 {
     if (ctl->is_all == (argc > 1)) {
-        ctl_error("name either topics and shards (TOPIC or TOPIC/SHARD), or --all");
+        ctl_error("specify either topics and shards (TOPIC or TOPIC/SHARD), or --all");
         return CTL_USAGE;
     }
     json_t *scope = json_array();

@@ -95,7 +95,7 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
         }
     }
     if (status == CTL_OK && json_object_size(body) == 0) {
-        ctl_error("a setting is missing; rosterctl help group set lists them");
+        ctl_error("no setting specified; rosterctl help group set lists them");
         status = CTL_USAGE;
     }
     if (status == CTL_OK &&
@@ -194,7 +194,7 @@ static enum ctl_status wait_for_drain(struct ctl *ctl, const char *name, const j
 static enum ctl_status change_drain(struct ctl *ctl, int argc, char **argv, bool drains)
 {
     if ((argc > 1) + (ctl->rack != NULL) + (ctl->host != NULL) != 1) {
-        ctl_error("give exactly one of MEMBER, --rack and --host");
+        ctl_error("specify exactly one of MEMBER, --rack and --host");
         return CTL_USAGE;
     }
     const char *field = argc > 1 ? "member" : ctl->rack != NULL ? "rack" : "host";

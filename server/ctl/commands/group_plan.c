@@ -62,10 +62,10 @@ static void print(const struct ctl *ctl, const json_t *plan, const json_t *group
         print_moves(moves, names);
     }
     if ((size_t)count > json_array_size(moves)) {
-        printf("These are the first %zu moves.\n", json_array_size(moves));
+        printf("Showing the first %zu moves.\n", json_array_size(moves));
     }
     if (count > 0 && cooldown_ms > 0 && ctl->without == NULL) {
-        printf("\nAfter a join or a failover, no shard moves for its load for %lld s more.\n",
+        printf("\nLoad balancing resumes in %llds, after the cooldown of a join or failover.\n",
                (cooldown_ms + 999) / 1000);
     }
     json_decref(names);

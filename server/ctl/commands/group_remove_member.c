@@ -28,7 +28,7 @@ static enum ctl_status wait_for_lease(struct ctl *ctl, const char *group, const 
     int64_t until_ms = ctl->timeout_ms == 0 ? INT64_MAX : clock_monotonic_ms() + ctl->timeout_ms;
     char *path = client_path("/v1/groups/", group, "");
     bool is_done = false;
-    ctl_error("waiting until member %s has stopped or its lease has ended", id);
+    ctl_error("waiting until member %s has stopped or its lease has expired", id);
     while (!is_done && clock_monotonic_ms() < until_ms) {
         json_t *response;
         usleep(POLL_MS * 1000);
@@ -66,8 +66,8 @@ enum ctl_status group_remove_member_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK) {
         ctl_print_done(ctl, "member", ctl_text(response, "member_id"), "removed");
         ctl_error(
-            "a worker or consumer that is still running joins again; stop its process to keep it "
-            "out");
+            "a worker or consumer that is still running will rejoin; stop its process to prevent "
+            "that");
     }
     json_decref(response);
     return status;

@@ -137,10 +137,10 @@ static enum ctl_status add_row(struct seek *seek, const json_t *row)
         return CTL_OK; /* the partition stays without an offset */
     }
     ctl_error("%s/%s: %s. Nothing was changed.", ctl_text(row, "topic"), plan_shard(row),
-              seek->to == TO_END ? "no end was reported; report it with rosterctl topic end"
-                                 : "the group had no offset at that time, or the leader does "
-                                   "not remember it; name a later time, a whole minute, or "
-                                   "other partitions");
+              seek->to == TO_END
+                  ? "no end was reported; report it with rosterctl topic end"
+                  : "the group had no offset at that time, or it is no longer retained; specify a "
+                    "later time, a whole minute, or other partitions");
     return CTL_REJECTED;
 }
 
@@ -173,15 +173,15 @@ static void explain_empty(const struct seek *seek,
                           const json_t *rows)
 {
     if (scope == NULL) {
-        ctl_error("the group has no partition to seek in; name TOPIC or TOPIC/SHARD");
+        ctl_error("the group has no partitions; specify TOPIC or TOPIC/SHARD");
     } else if (seek->to == TO_TIME && !is_upstream(json_array_get(rows, 0))) {
         ctl_error("the group has no offset in %s; rosterctl group describe lists its offsets",
                   scope);
     } else if (json_array_size(rows) == 0 ||
                json_object_get(json_array_get(rows, 0), "name") != NULL) {
-        ctl_error("there is no shard %s; rosterctl shard list %s lists their names", scope, topic);
+        ctl_error("shard %s not found; rosterctl shard list %s lists their names", scope, topic);
     } else {
-        ctl_error("there is no partition %s; the topic's partitions are 0 to %zu", scope,
+        ctl_error("partition %s not found; the topic's partitions are 0 to %zu", scope,
                   json_array_size(rows) - 1);
     }
 }
@@ -233,7 +233,7 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
     }
     const char *to = ctl->to_datetime != NULL ? ctl->to_datetime : argv[1];
     if (!parse_to(&seek, to)) {
-        ctl_error("cannot seek to %s: write %s", to,
+        ctl_error("cannot seek to %s: expected %s", to,
                   ctl->to_datetime != NULL
                       ? "a time such as 2026-12-01T04:30:15.250; without a zone it is in UTC"
                       : "an offset, earliest, end, or a time such as 2026-12-01T04:30Z; "
@@ -241,7 +241,8 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
         return CTL_USAGE;
     }
     if (seek.to == TO_TIME && seek.number > clock_wall_ms()) {
-        ctl_error("cannot seek to %s: that is in the future; check the date and the time zone", to);
+        ctl_error("cannot seek to %s: the time is in the future; check the date and the time zone",
+                  to);
         return CTL_USAGE;
     }
     seek.plan = json_array();

@@ -36,7 +36,7 @@ enum ctl_status group_delete_run(struct ctl *ctl, int argc, char **argv)
 
 enum ctl_status group_start_run(struct ctl *ctl, int argc, char **argv)
 {
-    char done[32];
+    char done[48];
     char *name = argv[0];
     json_t *response;
     (void)argc;
@@ -58,7 +58,7 @@ enum ctl_status group_start_run(struct ctl *ctl, int argc, char **argv)
         ctl_print_json(body);
         json_decref(body);
     } else if (status == CTL_OK) {
-        snprintf(done, sizeof done, "starts at the %s", argv[1]);
+        snprintf(done, sizeof done, "starts at the %s position", argv[1]);
         ctl_print_done(ctl, "group", name, done);
     }
     return status;

@@ -49,7 +49,8 @@ static void print(const struct ctl *ctl,
         json_decref(json);
         return;
     }
-    const char *rest = strcmp(verb, "create") == 0 ? "there already" : "unknown or ending";
+    const char *rest =
+        strcmp(verb, "create") == 0 ? "already existed" : "not found or already being deleted";
     printf("topic %s: %lld shard%s %sd", topic, (long long)count, count == 1 ? "" : "s", verb);
     if (count < named) {
         printf(", %lld %s", (long long)(named - count), rest);
@@ -62,8 +63,7 @@ static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, in
     for (int i = 1; i < argc; i++) {
         if (!shard_names_is_legal(span_from_cstr(argv[i]))) {
             ctl_error(
-                "%s cannot be a shard's name, which has 1 to %d characters of a-z, A-Z, 0-9 and "
-                "._:@+=~-",
+                "invalid shard name '%s': must be 1 to %d characters of a-z, A-Z, 0-9 and ._:@+=~-",
                 argv[i], LIMIT_SHARD_NAME_BYTES);
             return CTL_USAGE;
         }
@@ -81,7 +81,7 @@ static enum ctl_status run(struct ctl *ctl, const char *verb, int64_t weight, in
     if (status == CTL_OK) {
         print(ctl, argv[0], verb, count, argc - 1);
     } else if (client_has_changed(ctl->client)) {
-        ctl_error("a part is done; the command can be repeated");
+        ctl_error("the change was partially applied; it is safe to retry");
         status = CTL_UNKNOWN;
     }
     return status;

@@ -85,10 +85,10 @@ static bool drop_repeated(json_t *plan)
             json_object_set(of_kind, key, row);
             json_array_append(plan, row);
         } else if (json_equal(first, row)) {
-            ctl_error("%s is named more than once; it counts once", key);
+            ctl_error("%s is listed more than once; ignoring the duplicate", key);
         } else {
             ctl_error(
-                "%s has two rows that differ (offsets %s and %s); remove one. Nothing was changed.",
+                "%s has conflicting rows (offsets %s and %s); remove one. Nothing was changed.",
                 key, ctl_text(first, "offset"), ctl_text(row, "offset"));
             is_good = false;
         }
@@ -115,10 +115,8 @@ static bool names_each_once(const json_t *plan)
         is_good = json_object_get(seen, key) == NULL;
         json_object_set_new(seen, key, json_true());
         if (!is_good) {
-            ctl_error(
-                "%s has a row with its name and one with its number; remove one. Nothing "
-                "was changed.",
-                key);
+            ctl_error("%s is listed both by name and by number; remove one. Nothing was changed.",
+                      key);
         }
     }
     json_decref(seen);
@@ -194,7 +192,7 @@ static enum ctl_status await_end(struct ctl *ctl, const char *group, json_t **se
     }
     if (status == CTL_OK && !has_status(*seek, "done")) {
         ctl_error("the seek %s. It changed no offset, and its pause has ended.",
-                  has_status(*seek, "expired") ? "was not done by its deadline"
+                  has_status(*seek, "expired") ? "exceeded its deadline"
                                                : "was cancelled, or one of its shards was resumed");
         status = CTL_REJECTED;
     }
@@ -302,8 +300,10 @@ enum ctl_status plan_run_latest(struct ctl *ctl, const char *group)
     if (status == CTL_OK && ctl->cancels) {
         ctl_print_done(ctl, "seek", ctl_text(seek, "id"), ctl_text(seek, "status"));
     } else if (status == CTL_OK) {
-        ctl_error("the latest seek began at %s; of a change in several batches, it is only one",
-                  ctl_time(seek, "began_ms"));
+        ctl_error(
+            "the latest seek began at %s; if the change had several batches, only the last is "
+            "shown",
+            ctl_time(seek, "began_ms"));
         status = await_end(ctl, group, &seek);
     }
     if (status == CTL_OK && !ctl->cancels) {

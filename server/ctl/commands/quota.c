@@ -87,9 +87,9 @@ static enum ctl_status change(struct ctl *ctl, int argc, char **argv, bool remov
     enum ctl_status status = CTL_USAGE;
     if (at < argc || quotas == 0) {
         ctl_error(
-            "%s%sgive user[=NAME], client-id[=NAME] or ip[=ADDRESS], and a quota such as "
+            "%s%sexpected user[=NAME], client-id[=NAME] or ip[=ADDRESS], and a quota such as "
             "request_percentage%s",
-            at < argc ? argv[at] : "", at < argc ? " does not fit: " : "", removes ? "" : "=10");
+            at < argc ? argv[at] : "", at < argc ? " is invalid: " : "", removes ? "" : "=10");
     } else {
         status = client_request(ctl->client, "POST", "/v1/quotas", body, &response);
     }

@@ -21,14 +21,14 @@ static bool is_ahead(const json_t *a, const json_t *b)
 static bool check_node_log(const char *address, const json_t *log, const json_t *best)
 {
     if (number_of(log, "last_index") == 0) {
-        fprintf(stderr, "%s %s\n", address, log == NULL ? "does not answer" : "has no log");
+        fprintf(stderr, "%s %s\n", address, log == NULL ? "is unreachable" : "has no log");
         return true;
     }
     long long term = number_of(log, "last_term"); /* upper half: configuration epoch */
     fprintf(stderr, "%s has a log up to term %lld, index %s, in configuration epoch %lld\n",
             address, term & UINT32_MAX, ctl_text(log, "last_index"), term >> 32);
     if (number_of(log, "leader") != 0) {
-        ctl_error("node %s leads, so the cluster has a majority and needs no recovery",
+        ctl_error("node %s is the leader, so the cluster has a quorum and needs no recovery",
                   ctl_text(log, "leader"));
         return false;
     }
@@ -56,7 +56,7 @@ static bool is_final(const json_t *logs)
         const json_t *heard = json_object_get(log, "hears");
         if (json_is_true(json_object_get(log, "hears_majority"))) {
             ctl_error(
-                "node %s hears a majority, which should elect a leader; wait for that, or add "
+                "node %s can reach a quorum, which should elect a leader; wait for that, or add "
                 "--force",
                 ctl_text(log, "node"));
             return false;
@@ -65,7 +65,7 @@ static bool is_final(const json_t *logs)
             json_int_t id = json_integer_value(json_array_get(heard, k));
             if (!has_node(logs, id)) {
                 ctl_error(
-                    "node %lld runs and may have more; name it in --bootstrap, with an "
+                    "node %lld is running and may have a newer log; add it to --bootstrap, with an "
                     "admin.listen that this machine reaches, or add --force",
                     (long long)id);
                 return false;
@@ -94,7 +94,7 @@ static enum ctl_status choose(const struct ctl *ctl, size_t *chosen)
     }
     if (status == CTL_UNREACHABLE) {
         ctl_error(
-            "no node with a log answers; start those that still have their data, or restore a "
+            "no node with a log is reachable; start those that still have their data, or restore a "
             "backup");
     }
     if (status == CTL_OK && !ctl->is_forced && !is_final(logs)) {
@@ -112,7 +112,7 @@ enum ctl_status recover_run(struct ctl *ctl, int argc, char **argv)
     if (status != CTL_OK) {
         return status;
     }
-    fprintf(stderr, "Taking the log of %s. What only lost nodes had is not in it.\n",
+    fprintf(stderr, "Using the log of %s. Entries stored only on lost nodes are not recovered.\n",
             client_node(ctl->client, node));
     status = backup_fetch(ctl, node, "/node/backup", argv[0]);
     fflush(stdout);

@@ -50,14 +50,14 @@ static enum ctl_status give(struct restore *r, size_t node, const struct cluster
         char next[CLUSTER_ID_BYTES_MAX + 1];
         restore_suggest(r->ctl->client, &r->file, next);
         ctl_error(
-            "%s is an old id. If a cluster has served under it, its generations would be given out "
-            "again; use cluster.id=%s, or add --force",
+            "%s is a stale cluster id. If a cluster has already run with it, its generations would "
+            "be reused; use cluster.id=%s, or add --force",
             r->id, next);
         return CTL_REJECTED;
     }
     enum ctl_status status = client_transfer(r->ctl->client, node, "/node/backup", &bytes);
     fprintf(stderr, "%s has %s the backup\n", client_node(r->ctl->client, node),
-            status == CTL_OK ? "taken" : "not taken");
+            status == CTL_OK ? "accepted" : "not accepted");
     r->sent++;
     return status;
 }
@@ -71,7 +71,7 @@ static enum ctl_status serve(struct restore *r, size_t node, const json_t *log)
     cluster_id_parse(text, &id);
     r->is_served[node] = strcmp(id.backup, r->file.id) == 0;
     if (!r->is_served[node] && r->is_recovery && json_is_integer(json_object_get(log, "leader"))) {
-        ctl_error("%s knows of a leader again, so the file is out of date; keep the old cluster.id",
+        ctl_error("%s has a leader again, so the backup is stale; keep the old cluster.id",
                   address);
         return CTL_REJECTED;
     }
@@ -81,8 +81,8 @@ static enum ctl_status serve(struct restore *r, size_t node, const json_t *log)
     }
     if (r->id[0] != '\0' && strcmp(r->id, text) != 0) {
         ctl_error(
-            "%s has cluster.id=%s, but another node has %s; give all nodes one id with a higher "
-            "count",
+            "%s has cluster.id=%s, but another node has %s; use the same id on all nodes, with a "
+            "higher restore counter",
             address, text, r->id);
         return CTL_REJECTED;
     }
@@ -132,7 +132,7 @@ static enum ctl_status execute(struct restore *r)
         if (clock_monotonic_ms() >= until_ms) {
             print_missing(
                 r,
-                "rosterctl: timed out; run rosterctl backup restore when these run with that id:");
+                "rosterctl: timed out; run rosterctl backup restore when these nodes use that id:");
             return CTL_UNREACHABLE;
         }
         usleep(PAUSE_US);
@@ -141,7 +141,7 @@ static enum ctl_status execute(struct restore *r)
     if (status == CTL_OK && r->sent == 0) {
         restore_suggest(r->ctl->client, &r->file, next); /* the nodes may have other ids by now */
         fprintf(stderr,
-                "All have it already. To go back to this backup once more, use cluster.id=%s\n",
+                "All nodes already have this backup. To restore it again, use cluster.id=%s\n",
                 next);
     } else if (status == CTL_OK) {
         fputs(

@@ -134,14 +134,14 @@ static void print_text(const struct ctl *ctl, const struct seek_report *report, 
     }
     if (report->is_done) {
         if (report->is_new) {
-            printf("The group %s is new.\n", report->group);
+            printf("Group %s was created.\n", report->group);
         }
         puts("The offsets are set.");
         print_undo(report->group, report->rows);
         return;
     }
     if (report->is_new) {
-        printf("There is no group %s yet, so this would make it; rosterctl group list lists all.\n",
+        printf("Group %s does not exist and would be created; see rosterctl group list.\n",
                report->group);
     } else if (report->has_members) {
         puts("The group has members, so the shards will be paused for the change.");

@@ -93,7 +93,7 @@ static void check_names(struct import *im)
         need(im,
              name != NULL && shard_names_is_legal(span_from_cstr(name)) &&
                  json_object_get(seen, name) == NULL,
-             p, "needs a valid name of its own");
+             p, "needs a valid, unique name");
         need(im, weight >= 0 && weight <= LIMIT_SHARD_WEIGHT, p, "has no valid weight");
         json_object_set_new(seen, name, json_true());
     }
@@ -110,7 +110,7 @@ static void check_absent(struct import *im)
     const json_t *topics = json_object_get(found, "topics");
     for (size_t i = 0; i < json_array_size(topics); i++) {
         if (strcmp(ctl_text(json_array_get(topics, i), "topic"), im->topic) == 0) {
-            ctl_error("the topic %s exists already. Nothing was changed.", im->topic);
+            ctl_error("topic %s already exists. Nothing was changed.", im->topic);
             im->status = CTL_REJECTED;
         }
     }
@@ -146,7 +146,8 @@ static void change(struct import *im, const char *route, const json_t *partition
     for (size_t i = 0; i < json_array_size(partitions); i++) {
         size_t p = number_at(partitions, i);
         json_t *end = field(im, p, "end");
-        need(im, json_is_integer(end) && json_integer_value(end) >= 0, p, "needs an end from 0 on");
+        need(im, json_is_integer(end) && json_integer_value(end) >= 0, p,
+             "needs a non-negative end offset");
         json_array_append_new(ends, json_pack("{si sO}", "partition", (int)p, "end", end));
         if (has_state(im, p, "sealed")) {
             json_array_append_new(kept, json_pack("{ss si si}", "topic", im->topic, "partition",
@@ -194,7 +195,7 @@ static size_t add_children(struct import *im, size_t first)
         fits = fits && p < first && !has_state(im, p, "active") &&
                number_at(field(im, p, "children"), 0) == first;
     }
-    need(im, fits, first, "has parents that no split or merge can have given it");
+    need(im, fits, first, "has parents that match no split or merge");
     size_t end = first + (count == 1 ? 2 : 1);
     change(im, count == 1 ? "/shards/split" : "/shards/merge", parents,
            im->is_named ? names_of(im, first, end) : NULL);

@@ -27,8 +27,9 @@ static json_t *read_shard(const char *text, bool needs_end)
     int64_t offset = -1;
     if (!shard_names_is_legal(span_of(text, len)) || (mark == NULL && needs_end) ||
         (mark != NULL && !parse_number(mark + 1, end, INT64_MAX, &offset))) {
-        ctl_error("write PARTITION=END%s, not %s; PARTITION is a number or a name, END a number",
-                  needs_end ? "" : ", or PARTITION if its end was reported", text);
+        ctl_error(
+            "expected PARTITION=END%s, not %s; PARTITION is a number or a name, END an offset",
+            needs_end ? "" : ", or PARTITION if its end was reported", text);
         return NULL;
     }
     json_t *shard = json_object();

@@ -18,7 +18,7 @@ enum ctl_status topic_create_run(struct ctl *ctl, int argc, char **argv)
 {
     int64_t partitions = 1;
     if (ctl->partitions != NULL && !ctl_parse_number(ctl->partitions, INT32_MAX, &partitions)) {
-        ctl_error("--partitions must be a number above 0, not %s", ctl->partitions);
+        ctl_error("--partitions must be a positive integer, not %s", ctl->partitions);
         return CTL_USAGE;
     }
     json_t *response;
@@ -70,7 +70,7 @@ enum ctl_status topic_export_run(struct ctl *ctl, int argc, char **argv)
     enum ctl_status status = client_pages(ctl->client, path, "shards", &topic);
     size_t count = (size_t)json_integer_value(json_object_get(topic, "partition_count"));
     if (count != json_array_size(json_object_get(topic, "shards"))) {
-        ctl_error("the topic has got more partitions during the export; repeat it");
+        ctl_error("partitions were added during the export; try again");
         status = CTL_REJECTED;
     }
     if (status == CTL_OK) {

@@ -51,7 +51,7 @@ static void print(const struct ctl *ctl, const json_t *cluster, struct levels le
            levels.common < levels.highest ? "Some nodes run an older build than others."
            : levels.present < levels.common
                ? "rosterctl upgrade finish raises it; older builds cannot run after that."
-               : "That is the highest which all nodes support.");
+               : "It is the highest that all nodes support.");
 }
 
 enum ctl_status upgrade_status_run(struct ctl *ctl, int argc, char **argv)

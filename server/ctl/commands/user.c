@@ -58,14 +58,14 @@ static const char *check_role(const struct ctl *ctl)
 {
     if (ctl->role == NULL) {
         bool has_names = ctl->group != NULL || ctl->topic != NULL || ctl->host != NULL;
-        return has_names ? "--group, --topic and --host need a --role" : NULL;
+        return has_names ? "--group, --topic and --host require --role" : NULL;
     }
     const struct role *role = roles_find(span_from_cstr(ctl->role));
     if (role == NULL) {
         return "--role must be " ROLES_NAMES;
     }
     return role->needs_names && (ctl->group == NULL || ctl->topic == NULL)
-               ? "this role needs --group and --topic; '*' means all"
+               ? "this role requires --group and --topic; '*' means all"
                : NULL;
 }
 
@@ -93,7 +93,7 @@ enum ctl_status user_delete_run(struct ctl *ctl, int argc, char **argv)
     (void)argc;
     if (!ctl->executes) {
         return preview_deletion(ctl, "user", argv[0], true,
-                                "the user, its password and its rights");
+                                "the user, its password and its permissions");
     }
     char *path = client_path("/v1/users/", argv[0], "");
     enum ctl_status status = client_request(ctl->client, "DELETE", path, NULL, &response);

@@ -60,7 +60,7 @@ static json_t *offset_to_json(const struct task *task)
 {
     json_t *text = json_stringn((const char *)task->metadata.data, task->metadata.len);
     if (text == NULL && task->metadata.len > 0) {
-        log_limited(&error_log, LOG_LEVEL_WARN, "text_dropped shard=%s reason=\"it is not UTF-8\"",
+        log_limited(&error_log, LOG_LEVEL_WARN, "text_dropped shard=%s reason=\"invalid UTF-8\"",
                     task->shard);
     }
     return json_pack("{sI sI so*}", "owner_epoch", (json_int_t)task->owner_epoch, "offset",
@@ -286,7 +286,7 @@ void assignment_clear(struct worker *worker)
 {
     for (struct task *task; (task = worker->tasks) != NULL; task_free(task)) {
         if (task_is_unsaved(task)) {
-            drop_offset(task, "the worker is no member of the group any more");
+            drop_offset(task, "the worker is no longer a group member");
         }
         worker->tasks = task->next;
     }

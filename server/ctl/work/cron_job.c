@@ -116,7 +116,7 @@ static void check_clock(struct task *task, int64_t now_s)
     if (is_behind && !task->job.is_clock_behind) {
         log_event(LOG_LEVEL_WARN, "clock_behind shard=%s last_run=%s hint=\"%s\"", task->shard,
                   date_of(cron_job_time_s(task)).text,
-                  "nothing runs until then; if this clock is right, reset the job with rosterctl "
+                  "nothing runs until then; if this clock is correct, reset the job with rosterctl "
                   "group seek");
     }
     task->job.is_clock_behind = is_behind;

@@ -21,12 +21,12 @@ static const struct field {
     const char *names;
     const char *error;
 } fields[CRON_FIELDS] = {
-    {0, 59, "", "its seconds are wrong (0-59)"},
-    {0, 59, "", "its minutes are wrong (0-59)"},
-    {0, 23, "", "its hours are wrong (0-23)"},
-    {1, 31, "", "its days are wrong (1-31)"},
-    {1, 12, "janfebmaraprmayjunjulaugsepoctnovdec", "its months are wrong (1-12, jan-dec)"},
-    {0, SUNDAY, "sunmontuewedthufrisat", "its weekdays are wrong (0-7, sun-sat)"},
+    {0, 59, "", "invalid second field (0-59)"},
+    {0, 59, "", "invalid minute field (0-59)"},
+    {0, 23, "", "invalid hour field (0-23)"},
+    {1, 31, "", "invalid day field (1-31)"},
+    {1, 12, "janfebmaraprmayjunjulaugsepoctnovdec", "invalid month field (1-12, jan-dec)"},
+    {0, SUNDAY, "sunmontuewedthufrisat", "invalid weekday field (0-7, sun-sat)"},
 };
 
 static const char *const macros[][2] = {
@@ -117,7 +117,7 @@ static const char *parse_fields(struct cron *cron, const char *text)
 {
     int first = CRON_FIELDS - count_words(text);
     if (first != CRON_SECOND && first != CRON_MINUTE) {
-        return "it is not '[SECOND] MINUTE HOUR DAY MONTH WEEKDAY', @hourly, @daily, @weekly, "
+        return "expected '[SECOND] MINUTE HOUR DAY MONTH WEEKDAY', @hourly, @daily, @weekly, "
                "@monthly, @yearly or '@every DURATION'";
     }
     cron->fields[CRON_SECOND] = first == CRON_MINUTE;
@@ -137,7 +137,7 @@ static const char *parse_fields(struct cron *cron, const char *text)
         }
     }
     cron->is_fixed_time &= cron->fields[CRON_HOUR] != ALL_HOURS;
-    return cron_after(cron, 0) == CRON_NEVER ? "no year has such a day" : NULL;
+    return cron_after(cron, 0) == CRON_NEVER ? "the schedule matches no date" : NULL;
 }
 
 static const char *parse_duration(struct cron *cron, const char *text)
@@ -186,7 +186,7 @@ const char *cron_parse(struct cron *cron, const char *text)
         size_t len = strcspn(text, blanks);
         int quotes = len >= 2 && (*text == '"' || *text == '\'') && text[len - 1] == *text;
         if (!set_zone(text + quotes, (int)len - 2 * quotes)) {
-            return "its time zone is unknown; use a name like Europe/Berlin, and install tzdata";
+            return "unknown time zone; use a name like Europe/Berlin, and install tzdata";
         }
         cron->has_zone = true;
         text += len + strspn(text + len, blanks);

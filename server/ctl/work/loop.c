@@ -143,7 +143,7 @@ static int64_t tick_shutdown(struct worker *worker, int64_t now_ms)
     }
     if (now_ms >= worker->stop_deadline_ms) {
         log_event(LOG_LEVEL_ERROR, "shutdown_timeout group=%s effect=\"%s\"", worker->options.group,
-                  "other members get the rest when our session ends");
+                  "the remaining shards are reassigned when the session expires");
         _exit(WORK_UNFINISHED); /* the shims kill what is left, and the watchdog goes on trying */
     }
     return worker->stop_deadline_ms;

@@ -26,7 +26,7 @@ enum {
 };
 
 static const char topic_hint[] =
-    " hint=\"rosterctl topic create and rosterctl shard create make one, too\"";
+    " hint=\"create it with rosterctl topic create or rosterctl shard create\"";
 static struct log_dedup error_log;
 
 void member_init(struct worker *worker)

@@ -38,7 +38,7 @@ static const char *parse_text(const char **out)
     bool is_good = json_string_length(text) > 0;
     json_decref(text);
     *out = optarg;
-    return is_good ? NULL : "it is empty, or not UTF-8";
+    return is_good ? NULL : "must be a non-empty UTF-8 string";
 }
 
 static bool is(const char *word)
@@ -68,10 +68,10 @@ static const char *parse_option(struct options *options, int option)
             return parse_text(&options->group);
         case 't':
             return options->topics_count == OPTIONS_TOPICS_MAX
-                       ? "there are more than 256 topics"
+                       ? "at most 256 topics are allowed"
                        : parse_text(&options->topics[options->topics_count++]);
         case '1':
-            return strlen(optarg) > OPTIONS_SINGLE_BYTES_MAX ? "it is longer than 242 bytes"
+            return strlen(optarg) > OPTIONS_SINGLE_BYTES_MAX ? "must be at most 242 bytes"
                                                              : parse_text(&options->single);
         case 'C':
             options->has_cron = true;
@@ -80,10 +80,10 @@ static const char *parse_option(struct options *options, int option)
             options->missed = is("all")    ? CRON_MISSED_ALL
                               : is("none") ? CRON_MISSED_NONE
                                            : CRON_MISSED_LATEST;
-            return is("latest") || is("all") || is("none") ? NULL : "it is not latest, all or none";
+            return is("latest") || is("all") || is("none") ? NULL : "must be latest, all or none";
         case 'I':
             options->repeats_interrupted = is("repeat");
-            return is("skip") || is("repeat") ? NULL : "it is neither skip nor repeat";
+            return is("skip") || is("repeat") ? NULL : "must be skip or repeat";
         case 'a':
             return parse_text(&options->address);
         case 'i':
@@ -105,12 +105,12 @@ static const char *parse_option(struct options *options, int option)
             return parse_text(&options->rack);
         case 's':
             options->start = optarg;
-            return is("earliest") || is("latest") ? NULL : "it is neither earliest nor latest";
+            return is("earliest") || is("latest") ? NULL : "must be earliest or latest";
         case 'T':
             return duration_parse(optarg, 0, DAY_MS, &options->stop_timeout_ms);
         case 'k':
             options->kill_mode = is("mixed") ? SHIM_KILL_MIXED : SHIM_KILL_CONTROL_GROUP;
-            return is("control-group") || is("mixed") ? NULL : "it is not control-group or mixed";
+            return is("control-group") || is("mixed") ? NULL : "must be control-group or mixed";
         case 'p':
             return duration_parse(optarg, 1, DAY_MS, &options->restart_pause_max_ms);
         case 'c':
@@ -132,7 +132,7 @@ static const char *complete(struct options *options)
 {
     if (options->single != NULL) {
         if (options->group != NULL || options->topics_count > 0) {
-            return "--single stands in place of --group and --topic";
+            return "--single cannot be combined with --group or --topic";
         }
         snprintf(options->single_topic, sizeof options->single_topic, "single.%s", options->single);
         options->group = options->single;
@@ -142,22 +142,22 @@ static const char *complete(struct options *options)
         return "--group and --topic are required, or --single";
     }
     if (options->back_ms > 0 && options->name == NULL) {
-        return "--back needs --name";
+        return "--back requires --name";
     }
     if (options->prepare == NULL && options->prepare_ms > 0) {
-        return "--prepare-timeout needs --prepare";
+        return "--prepare-timeout requires --prepare";
     }
     if (options->prepare != NULL && options->prepare_ms == 0) {
         options->prepare_ms = PREPARE_MS;
     }
     if (!options->has_cron && (options->missed != CRON_MISSED_LATEST ||
                                options->repeats_interrupted || options->run_timeout_ms > 0)) {
-        return "--missed, --interrupted and --run-timeout need --cron";
+        return "--missed, --interrupted and --run-timeout require --cron";
     }
     if (options->has_cron && options->run_timeout_ms == 0) {
         options->run_timeout_ms = RUN_TIMEOUT_MS;
     }
-    return options->argv[0] == NULL ? "a command is missing" : credentials_check();
+    return options->argv[0] == NULL ? "no command specified" : credentials_check();
 }
 
 static enum options_result invalid_option(const char *option, const char *value, const char *error)

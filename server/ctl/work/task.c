@@ -52,7 +52,8 @@ void task_report(struct task *task, int64_t offset, struct span metadata)
     if (offset < task->offset) {
         log_limited(&warning_rate, LOG_LEVEL_WARN,
                     "offset_ignored shard=%s offset=%lld hint=\"%s\"", task->shard,
-                    (long long)offset, "offsets only rise; rosterctl group seek sets one back");
+                    (long long)offset,
+                    "offsets cannot decrease; use rosterctl group seek to rewind");
         return;
     }
     task->offset = offset;
@@ -85,7 +86,7 @@ static void warn_if_no_offset(const struct task *task)
     if (!task->worker->has_checked_offsets) {
         task->worker->has_checked_offsets = true;
         log_event(LOG_LEVEL_WARN, "no_offset shard=%s hint=\"%s\"", task->shard,
-                  "nothing was saved; if the command prints 'offset N', it must flush its "
+                  "no offset was committed; if the command prints 'offset N', it must flush its "
                   "standard output after each line");
     }
 }

@@ -41,7 +41,7 @@ static void on_end(uv_process_t *process, int64_t status, int signal)
     struct watchdog *watchdog = process->data;
     if (watchdog->start_at_ms != 0) {
         log_event(LOG_LEVEL_WARN, "watchdog_lost status=%lld signal=%d effect=\"%s\"",
-                  (long long)status, signal, "another one is started");
+                  (long long)status, signal, "restarting it");
     }
     watchdog->process = NULL;
     uv_close((uv_handle_t *)process, on_closed);
@@ -163,6 +163,6 @@ int watchdog_run(int argc, char **argv)
     bool has_left =
         count == 0 && leave(&nodes, member, strtoll(argv[ARGUMENT_SESSION_MS], NULL, 10));
     log_event(LOG_LEVEL_WARN, "worker_died member=%s effect=\"its shards are free %s\"", id,
-              has_left ? "now" : "when its session has ended");
+              has_left ? "now" : "when its session expires");
     _exit(has_left ? EXIT_SUCCESS : EXIT_FAILURE);
 }

@@ -84,7 +84,7 @@ class Backup(BackupTest):
         self.commit("g", {JOB: 5})
         path = self.cluster.directory / "backup"
         self.assertEqual(*self.wait(at_one_index, 10, "the backup has another index"))
-        self.assertIn("is not overwritten", self.ctl("backup", "create", path, status=USAGE))
+        self.assertIn("already exists", self.ctl("backup", "create", path, status=USAGE))
         whole = path.read_bytes()
         newer = whole[:-32].replace(b"backup 1", b"backup 2", 1)
         for data, problem in (
@@ -303,7 +303,7 @@ class Restore(BackupTest):
         self.assertNotIn("retired", self.ctl("topic", "describe", "jobs"))
         self.assertEqual(self.stored("g"), {JOB: 5})
         self.run_with({"cluster.id": re.sub(r"restore1-\d+", "restore2-20200101", today)}, 1)
-        self.assertIn("is an old id", self.ctl("backup", "restore", path, status=REJECTED))
+        self.assertIn("is a stale cluster id", self.ctl("backup", "restore", path, status=REJECTED))
         self.ctl("backup", "restore", path, "--force")
         self.wait(lambda: "retired" in self.ctl("topic", "describe", "jobs"), 10, "none retires")
         self.wait(lambda: not self.stored("g"), 10, "the offset stays for ever")
@@ -336,7 +336,7 @@ class Restore(BackupTest):
         self.run_with({}, 1, 2)
         self.wait(
             lambda: (
-                b"node 2 runs and may have more"
+                b"node 2 is running and may have a newer log"
                 in subprocess.run(
                     [ROSTERCTL, "-b", self.bootstrap([1]), "cluster", "recover", "-"],
                     capture_output=True,

@@ -58,7 +58,7 @@ class Lost(unittest.TestCase):
 
     def test_responses(self):
         for change, status, phrase in (
-            (None, UNKNOWN, "It may have happened"),
+            (None, UNKNOWN, "Outcome unknown"),
             ((504, b'{"message": "unconfirmed"}'), UNKNOWN, "unconfirmed"),
             ((409, b'{"message": "is there"}'), REJECTED, "is there"),
             ((201, b"<html>"), UNKNOWN, "not JSON"),
@@ -82,7 +82,7 @@ class Lost(unittest.TestCase):
             )
             port.shutdown()
         self.assertEqual(done.returncode, UNREACHABLE, done)
-        self.assertIn("gave up after 3s: nobody leads", done.stderr)
+        self.assertIn("timed out after 3s: nobody leads", done.stderr)
         self.assertGreater(port.requested.count("DELETE"), 1)
 
     def test_output_that_cannot_be_written(self):
@@ -93,7 +93,7 @@ class Lost(unittest.TestCase):
             ):
                 done = rosterctl("-b", port.address, *args, stdout=full)
                 self.assertEqual(done.returncode, status, done)
-                self.assertEqual("The change was made" in done.stderr, status == UNKNOWN)
+                self.assertEqual("The change was applied" in done.stderr, status == UNKNOWN)
             port.shutdown()
 
 
@@ -120,7 +120,7 @@ class LostMajority(unittest.TestCase):
 
     def test_it_is_noticed_during_the_wait_for_a_leader(self):
         done, requested = self.cluster(503)
-        self.assertIn("node 1 hears no majority", done.stderr)
+        self.assertIn("node 1 cannot reach a quorum", done.stderr)
         self.assertEqual((done.returncode, requested), (UNREACHABLE, 2))
 
     def test_a_rejection_is_not_waited_out(self):
@@ -168,11 +168,11 @@ class Nodes(http_api.AdminTest):
         done = rosterctl("-b", self.bootstrap(left), "--timeout", "10s", "topic", "list")
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertRegex(
-            done.stderr, "gave up after 10s: (This node has no leader|This node could not confirm)"
+            done.stderr, "timed out after 10s: (This node has no leader|This node could not confirm)"
         )
         done = rosterctl("-b", self.bootstrap(left), "--timeout", "3600s", "cluster", "status")
         self.assertEqual(done.returncode, UNREACHABLE, done)
-        self.assertIn("node 1 hears no majority", done.stderr)
+        self.assertIn("node 1 cannot reach a quorum", done.stderr)
         self.assertRegex(done.stdout, r"\n1 +- +yes .*\n2 +- +no .*\n3 +- +no ")
 
     def test_a_node_that_has_lost_its_disk_is_shown_without_a_vote(self):

@@ -122,7 +122,7 @@ class Init(base.ClusterTest):
 
     def test_bad_input_leaves_nothing(self):
         for name, hosts, phrase in (
-            ("x", "", "give the hosts"),
+            ("x", "", "no hosts specified"),
             ("x", "a,,b", "clients reach"),
             ("x", "0.0.0.0", "clients reach"),
             ("x", "a b", "neither"),

@@ -43,7 +43,7 @@ class Help(unittest.TestCase):
         for args, shown, hidden in (
             ("user", "user list", "acl"),
             ("user delete", "--execute", "--generate"),
-            ("acl add", "rights are on these topics", "lists only"),
+            ("acl add", "applies to these topics", "lists only"),
             ("work", "--stop-timeout", "--output"),
         ):
             text = rosterctl("help", *args.split()).stdout

@@ -14,19 +14,19 @@ class Alone(unittest.TestCase):
 
     def test_usage(self):
         for args, phrase in (
-            ((), "a command is missing"),
-            (("nothing",), "there is no command nothing;"),
-            (("group",), "there is no command group;"),
+            ((), "no command specified"),
+            (("nothing",), "unknown command 'nothing';"),
+            (("group",), "unknown command 'group';"),
             (("group", "describe"), "usage: rosterctl group describe GROUP"),
             (("cluster", "status", "x"), "usage: rosterctl cluster status\n"),
-            (("cluster", "ad", "4"), "You may mean:\n  rosterctl cluster"),
+            (("cluster", "ad", "4"), "Did you mean:\n  rosterctl cluster"),
             (("cluster", "status", "--prefix", "x"), "status has no option --prefix"),
             (
                 ("group", "list", "--prefix", "x", "--partitions", "3"),
                 "group list has no option --partitions",
             ),
-            (("group", "list", *["--prefix", "x"] * 2), "give --prefix only once"),
-            (("-b", "a", "work", "--group", "g"), "after that word"),
+            (("group", "list", *["--prefix", "x"] * 2), "--prefix was specified more than once"),
+            (("-b", "a", "work", "--group", "g"), "must follow the command name"),
             (("group", "list", "--wrong"), "--wrong"),
             (("-o", "xml", "cluster", "status"), "xml"),
             (("--timeout", "0s", "cluster", "status"), "from 1"),
@@ -35,17 +35,17 @@ class Alone(unittest.TestCase):
             (("-b", "http://a/v1", "cluster", "status"), "separated by commas"),
             (("-b", "http:///", "cluster", "status"), "separated by commas"),
             (("-b", ",".join(["h"] * 65), "cluster", "status"), "more than 64"),
-            (("topic", "create", "t", "--partitions", "0"), "above 0"),
+            (("topic", "create", "t", "--partitions", "0"), "positive integer"),
             (("topic", "split", "t", "x/y"), "PARTITION=END"),
             (("topic", "split", "t", "1="), "PARTITION=END"),
             (("topic", "split", "t", "=1"), "PARTITION=END"),
             (("topic", "merge", "t", "1"), "usage"),
-            (("topic", "end", "t", "1"), "write PARTITION=END, not 1"),
-            (("shard", "create", "t", "a b"), "cannot be a shard's name"),
+            (("topic", "end", "t", "1"), "expected PARTITION=END, not 1"),
+            (("shard", "create", "t", "a b"), "invalid shard name"),
             (("shard", "create", "t", "a", "--weight", "x"), "from 0 to"),
             (("shard", "delete", "t/a", "u/b"), "u/b does not begin with t/"),
             (("shard", "delete", "t/a", "b"), "b does not begin with t/"),
-            (("shard", "delete", "t", "tt/a"), "cannot be a shard's name"),
+            (("shard", "delete", "t", "tt/a"), "invalid shard name"),
             (("topic", "merge", "t/a"), "usage"),
             (("group", "start", "g", "now"), "latest or earliest"),
             (("topic", "holders", "t", "x/y"), "partition must be a number"),
@@ -74,15 +74,15 @@ class Alone(unittest.TestCase):
         ):
             self.assertEqual(
                 rosterctl(*args.split()).stderr.splitlines()[1:],
-                ["You may mean:", f"  rosterctl {meant}"],
+                ["Did you mean:", f"  rosterctl {meant}"],
             )
-        self.assertNotIn("You may mean", rosterctl("nothing").stderr)
+        self.assertNotIn("Did you mean", rosterctl("nothing").stderr)
 
     def test_nobody_there(self):
         began = time.monotonic()
         done = rosterctl("-b", "127.0.0.1:1,127.0.0.1:2", "--timeout", "2s", "cluster", "status")
         self.assertEqual(done.returncode, UNREACHABLE, done)
-        self.assertIn("no node answered within 2s", done.stderr)
+        self.assertIn("no node responded within 2s", done.stderr)
         took_s = time.monotonic() - began
         self.assertGreater(took_s, 1.5)
         timing.at_most(self, "nobody there", took_s, 6)
@@ -340,7 +340,7 @@ class Ctl(http_api.AdminTest):
         self.assertEqual(self.json("group", "start", "g", "latest"), {"group": "g", "at": "latest"})
         self.assertEqual(
             self.ctl("group", "start", "new one", "latest").stdout,
-            "group new one starts at the latest\n",
+            "group new one starts at the latest position\n",
         )
         self.assertIn(
             "has members", self.ctl("group", "delete", "--execute", "team", status=REJECTED).stderr

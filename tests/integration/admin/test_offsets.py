@@ -105,9 +105,9 @@ class Offsets(http_api.AdminTest):
         self.seek(6, "bots/bob")
         csv = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "export", "g")
         self.assertEqual(csv.stdout, "bots,0,5\nbots,1,6\n")
-        self.assertIn("-o json has their names", csv.stderr)
+        self.assertIn("-o json to export their names", csv.stderr)
         self.assertEqual(rows(self.load("csv", csv.stdout))[1], ["csv", "bots", "alice", "-", "5"])
-        self.assertIn("also if the shard has a name", self.load("csv", "bots,alice,5\n", USAGE))
+        self.assertIn("even for a named shard", self.load("csv", "bots,alice,5\n", USAGE))
         full = self.ctl("group", "export", "g", "-o", "json")
         self.ctl("topic", "delete", "--execute", "bots")
         self.assertIn('no topic "bots"', self.load("json", full, REJECTED))
@@ -146,7 +146,7 @@ class Offsets(http_api.AdminTest):
         )
         far_apart = plan(alice, *({"name": name} for name in others), first)
         self.assertIn(
-            "bots/alice has a row with its name and one with its number",
+            "bots/alice is listed both by name and by number",
             self.load("g", far_apart, USAGE),
         )
         self.assertEqual(self.stored(), {})
@@ -222,15 +222,15 @@ class Offsets(http_api.AdminTest):
         self.assertIn("no partition 700", self.load("csv", text + "wide,700,1\n", REJECTED))
         self.assertIn('Topic "none" not found', self.load("csv", text + "none,0,1\n", REJECTED))
         for line, problem in (
-            ("wide,0", "export:700: write"),
+            ("wide,0", "export:700: expected"),
             ("wide,0,-1", "export:700: the offset"),
             (f"wide,0,{UNBOUNDED}", f"from 0 to {UNBOUNDED - 1}"),
             (f"wide,{2**31},1", "export:700: the partition"),
-            ("wide,1,7", "wide/1 has two rows that differ"),
+            ("wide,1,7", "wide/1 has conflicting rows"),
         ):
             self.assertIn(problem, self.load("csv", f"{text}{line}\n", USAGE))
         self.assertIn(
-            "none/0 is named more than once", self.load("csv", "none,0,1\n" * 2, REJECTED)
+            "none/0 is listed more than once", self.load("csv", "none,0,1\n" * 2, REJECTED)
         )
         path = self.cluster.node_dir(1) / "dry"
         path.write_text(text)
@@ -265,7 +265,7 @@ class Offsets(http_api.AdminTest):
         for wrong, problem in (
             ("{}", "not an export"),
             (text.replace('"sealed"', '"active"'), "partition 2 of"),
-            (text.replace('"end": 40,', '"end": null,'), "needs an end"),
+            (text.replace('"end": 40,', '"end": null,'), "needs a non-negative end"),
         ):
             self.assertIn(problem, load(wrong, "--execute", status=USAGE))
         self.assertIn("Add --execute", load(text))

@@ -364,7 +364,7 @@ class Commands(http_api.AdminTest):
         denial = self.acl("add", "ann", "--deny", "delete", "--topic", "t")
         self.assertIn("5 ACLs removed", self.ctl("user", "delete", "--execute", "ann").stdout)
         self.assertEqual(self.acl("list"), denial)
-        self.assertIn("1 older ACLs", self.ctl(*add).stderr)
+        self.assertIn("1 existing ACLs", self.ctl(*add).stderr)
         self.wait_log(self.cluster, 1, "user_leaves_acls name=ann")
 
     def test_super_users_are_separated_by_semicolons(self):

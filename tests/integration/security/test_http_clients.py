@@ -222,8 +222,8 @@ class Rosterctl(Case):
             (bob, at, REJECTED, '"bob" needs "describe" on the topic "t". A super'),
             ((), at, UNREACHABLE, "--ca-file"),
             (bob, f"http://{at}", REJECTED, "use https://"),
-            (bob, self.cluster.workers(1), UNREACHABLE, "write http://"),
-            (("--user", "bob"), at, USAGE, "needs a password"),
+            (bob, self.cluster.workers(1), UNREACHABLE, "with http://"),
+            (("--user", "bob"), at, USAGE, "requires a password"),
             (("--ca-file", "/no/file"), at, USAGE, "/no/file: No such file"),
         ):
             self.assertIn(

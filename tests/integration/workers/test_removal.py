@@ -93,7 +93,7 @@ class Removal(worker_api.Case):
         runner = consumers.Runner(member)
         runner.start()
         self.addCleanup(runner.stop)
-        self.assertIn("still running joins again", self.remove("n"))
+        self.assertIn("still running will rejoin", self.remove("n"))
         self.wait(lambda: member.owned, 10, "it does not rejoin")
         self.assertEqual(member.errors[UNKNOWN_MEMBER_ID], 1)
 
