@@ -40,10 +40,10 @@ add_executable(rosterctl
     commands/group_seek.c
     commands/groups.c
     commands/named_shards.c
-    commands/plan.c
     commands/quota.c
     commands/recover.c
     commands/restore.c
+    commands/seek_plan.c
     commands/seek_report.c
     commands/topic_describe.c
     commands/topic_holders.c

@@ -24,7 +24,7 @@
 #define NEW_PASSWORD \
     OPTION(new_password_file, "new-password-file", "FILE", "reads the password from FILE, not stdin"), \
     FLAG(generates, "generate", "generates the password, and prints it once")
-#define RIGHTS \
+#define PERMISSIONS \
     OPTION(role, "role", "worker|operator|monitor", "the permissions of this role"), \
     OPTION(group, "group", "GROUP,...", "applies to these groups; 'crawl-*' is a prefix"), \
     OPTION(topic, "topic", "TOPIC,...", "applies to these topics"), \
@@ -87,10 +87,10 @@ bool commands_is_noun(const char *word)
 const struct command *commands_find(int argc, char **argv)
 {
     for (const struct command *command = commands_all; command->words != NULL; command++) {
-        const char *blank = strchr(command->words, ' ');
-        if (blank == NULL ? argc > 0 && strcmp(argv[0], command->words) == 0
+        const char *space = strchr(command->words, ' ');
+        if (space == NULL ? argc > 0 && strcmp(argv[0], command->words) == 0
                           : argc > 1 && commands_has_noun(command, argv[0]) &&
-                                strcmp(argv[1], blank + 1) == 0) {
+                                strcmp(argv[1], space + 1) == 0) {
             return command;
         }
     }

@@ -15,7 +15,7 @@ enum ctl_status {
     CTL_OK = 0,
     CTL_REJECTED = 1,    /* the cluster rejected the command */
     CTL_USAGE = 2,       /* the command line is wrong; nothing was changed */
-    CTL_UNREACHABLE = 3, /* no node answered, or there is no leader; nothing was changed */
+    CTL_UNREACHABLE = 3, /* no node responded, or there is no leader; nothing was changed */
     CTL_UNKNOWN = 4,     /* the response to a change was lost; it may have happened */
 };
 

@@ -153,7 +153,7 @@ static bool open_client(struct ctl *ctl, const struct line *line)
     return ctl->client != NULL;
 }
 
-/* Outlasts failures of the cluster, since that is when people watch. */
+/* Continues after failures of the cluster, since that is when people watch. */
 static enum ctl_status watch(struct ctl *ctl, const struct line *line)
 {
     for (;; sleep(WATCH_INTERVAL_S)) {

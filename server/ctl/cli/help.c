@@ -23,7 +23,7 @@ static void print_wrapped(const char *text, int indent)
     putchar('\n');
 }
 
-static const char *blank_before(const char *text)
+static const char *space_before(const char *text)
 {
     return text[0] == '\0' ? "" : " ";
 }
@@ -35,7 +35,7 @@ static void print_options(const char *title, const struct command_option *option
     }
     for (; option->name != NULL; option++) {
         int len = option->letter != '\0' ? printf("  -%c, ", option->letter) : printf("      ");
-        len += printf("--%s%s%s", option->name, blank_before(option->value), option->value);
+        len += printf("--%s%s%s", option->name, space_before(option->value), option->value);
         bool fits = len + 2 <= OPTION_WIDTH;
         printf("%s%*s", fits ? "" : "\n", OPTION_WIDTH - (fits ? len : 0), "");
         print_wrapped(option->help, OPTION_WIDTH);
@@ -46,8 +46,8 @@ void help_print_command(const struct command *command)
 {
     print_wrapped(command->details, 0);
     printf("\nUsage:\n  rosterctl %s [OPTION...]%s%s\n", command->words,
-           blank_before(command->operands), command->operands);
-    printf("\nExample:\n  rosterctl %s%s%s\n", command->words, blank_before(command->example),
+           space_before(command->operands), command->operands);
+    printf("\nExample:\n  rosterctl %s%s%s\n", command->words, space_before(command->example),
            command->example);
     print_options("Options", commands_options(command));
     if (command->run != NULL) {
@@ -113,11 +113,11 @@ static void print_manual(void)
     fputs("\n.SH COMMANDS", stdout);
     for (const struct command *command = commands_all; command->words != NULL; command++) {
         roff("\n.SS ", command->words);
-        roff(blank_before(command->operands), command->operands);
+        roff(space_before(command->operands), command->operands);
         roff("\n", command->details);
         roff_options(commands_options(command));
         roff("\n.PP\nExample: rosterctl ", command->words);
-        roff(blank_before(command->example), command->example);
+        roff(space_before(command->example), command->example);
     }
 #define SECTION(title, text) roff("\n.SH " title "\n", text);
 #include "server/ctl/cli/manual.def"

@@ -8,7 +8,7 @@ enum { LINE_OPTIONS_MAX = 64 };
 
 /* Borrows from the arguments. */
 struct line {
-    int argc; /* the words that are no options */
+    int argc; /* the words that are not options */
     char **argv;
     const struct command *command; /* with which the words begin, or NULL */
     struct {
@@ -26,7 +26,7 @@ void line_parse(struct line *line, int argc, char **argv);
 /* Returns the last value of an option, "" for a flag, or NULL if it is absent. */
 const char *line_value(const struct line *line, const char *name);
 
-/* Sets the credentials, and returns the nodes to ask. */
+/* Sets the credentials, and returns the endpoints. */
 const char *line_apply_connection(const struct line *line);
 
 #endif

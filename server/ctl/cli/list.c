@@ -51,7 +51,7 @@ static struct named *sorted(const json_t *list, const char *name)
 void list_print(const json_t *list, const char *head, const char *members)
 {
     char name[64];
-    struct table table;
+    struct ctl_table table;
     size_t len = strcspn(members, " ");
     snprintf(name, sizeof name, "%.*s", (int)len, members);
     struct named *items = sorted(list, name);
@@ -75,13 +75,13 @@ enum ctl_status list_run(struct ctl *ctl,
                          const char *members)
 {
     json_t *response;
-    char *asked = memory_strdup(path);
-    asked = add_parameter(asked, "prefix", ctl->prefix);
-    asked = add_parameter(asked, "state", ctl->state);
-    asked = add_parameter(asked, "type", ctl->type);
-    asked = add_parameter(asked, "topic", ctl->topic);
-    enum ctl_status status = client_pages(ctl->client, asked, items, &response);
-    free(asked);
+    char *url = memory_strdup(path);
+    url = add_parameter(url, "prefix", ctl->prefix);
+    url = add_parameter(url, "state", ctl->state);
+    url = add_parameter(url, "type", ctl->type);
+    url = add_parameter(url, "topic", ctl->topic);
+    enum ctl_status status = client_pages(ctl->client, url, items, &response);
+    free(url);
     if (status != CTL_OK) {
         return status;
     }

@@ -5,7 +5,7 @@
 #include "server/ctl/ctl.h"
 
 /* [items]: the member of the response that has the list. [head]: as for table_open().
- * [members]: the item's member for each column. Both are separated by blanks. The rows are sorted
+ * [members]: the item's member for each column. Both are separated by spaces. The rows are sorted
  * by the first column. */
 enum ctl_status list_run(struct ctl *ctl,
                          const char *path,

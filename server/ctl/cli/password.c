@@ -22,7 +22,7 @@ char *password_generate(void)
     return (char *)password;
 }
 
-static char *ask(const char *question)
+static char *prompt(const char *question)
 {
     const char *typed = getpass(question);
     char *copy = memory_strdup(typed != NULL ? typed : "");
@@ -32,8 +32,8 @@ static char *ask(const char *question)
 static char *prompt_twice(const char *user)
 {
     fprintf(stderr, "New password for %s", user);
-    char *password = ask(": ");
-    char *again = ask("Confirm password: ");
+    char *password = prompt(": ");
+    char *again = prompt("Confirm password: ");
     if (strcmp(password, again) != 0) {
         ctl_error("passwords do not match");
         free(password);

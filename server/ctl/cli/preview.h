@@ -6,9 +6,9 @@
 
 #include "server/ctl/ctl.h"
 
-/* Says that the command would delete [loss], a phrase about the [kind] of thing with this [name].
- * The kind is "group", "topic" or "user". For a topic it also names the groups that use it. With
- * [must_exist] it fails if the cluster has no such thing. */
+/* Reports that the command would delete [loss], a phrase about the [kind] of thing with this
+ * [name]. The kind is "group", "topic" or "user". For a topic it also names the groups that use it.
+ * With [must_exist] it fails if the cluster has no such thing. */
 enum ctl_status preview_deletion(struct ctl *ctl,
                                  const char *kind,
                                  const char *name,

@@ -30,15 +30,15 @@ static int fits(const char *word, const char *words)
 
 static int score(const struct command *command, const char *first, const char *second)
 {
-    const char *blank = strchr(command->words, ' ');
+    const char *space = strchr(command->words, ' ');
     /* The commands that control shards and members have the noun "group". */
     bool is_part = strcmp(first, "shard") == 0 || strcmp(first, "member") == 0;
-    if (is_part && blank != NULL && fits("group", command->words) == 2 &&
-        fits(second, blank + 1) == 2) {
+    if (is_part && space != NULL && fits("group", command->words) == 2 &&
+        fits(second, space + 1) == 2) {
         return 5; /* more than the noun alone, less than noun and verb */
     }
     return 2 * fits(first, command->words) + fits(second, command->words) +
-           (blank == NULL ? 0 : 2 * fits(first, blank + 1) + fits(second, blank + 1));
+           (space == NULL ? 0 : 2 * fits(first, space + 1) + fits(second, space + 1));
 }
 
 void suggestion_report(const char *first, const char *second)

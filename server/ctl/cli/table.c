@@ -18,7 +18,7 @@ void table_set_wide(void)
     is_wide = true;
 }
 
-static void put(struct table *table, const char *text, size_t len)
+static void put(struct ctl_table *table, const char *text, size_t len)
 {
     if (table->count == table->cap) {
         table->cap = table->cap == 0 ? 64 : 2 * table->cap;
@@ -33,9 +33,9 @@ static void put(struct table *table, const char *text, size_t len)
     table->cells[table->count++] = cell;
 }
 
-void table_open(struct table *table, const char *head)
+void table_open(struct ctl_table *table, const char *head)
 {
-    *table = (struct table){0};
+    *table = (struct ctl_table){0};
     while (*head != '\0') {
         ensure(table->columns < TABLE_COLUMNS_MAX);
         if (strchr("+~>*", *head) != NULL) {
@@ -48,7 +48,7 @@ void table_open(struct table *table, const char *head)
     }
 }
 
-void table_close(struct table *table)
+void table_close(struct ctl_table *table)
 {
     for (size_t i = 0; i < table->count; i++) {
         free(table->cells[i]);
@@ -56,7 +56,7 @@ void table_close(struct table *table)
     free(table->cells);
 }
 
-void table_cell(struct table *table, const char *text)
+void table_cell(struct ctl_table *table, const char *text)
 {
     put(table, text, strlen(text));
 }
@@ -83,7 +83,7 @@ static int width_of(const char *text)
 
 /* Narrows the widest marked column, one character at a time, until the table fits. Hidden columns
  * get the width 0. */
-static void fit(const struct table *table, int *widths)
+static void fit(const struct ctl_table *table, int *widths)
 {
     int total = -GAP;
     for (size_t i = 0; i < table->columns; i++) {
@@ -117,7 +117,7 @@ static void print_wrapped(const char *text, int indent, int width)
     fputs(text, stdout);
 }
 
-static void print_row(const struct table *table, char *const *cells, const int *widths)
+static void print_row(const struct ctl_table *table, char *const *cells, const int *widths)
 {
     int indent = 0;
     int padding = 0;
@@ -143,7 +143,7 @@ static void print_row(const struct table *table, char *const *cells, const int *
     putchar('\n');
 }
 
-void table_print(const struct table *table)
+void table_print(const struct ctl_table *table)
 {
     int widths[TABLE_COLUMNS_MAX] = {0};
     for (size_t i = 0; i < table->count; i++) {

@@ -8,7 +8,7 @@
 
 enum { TABLE_COLUMNS_MAX = 16, TABLE_WIDTH = 100 };
 
-struct table {
+struct ctl_table {
     size_t columns;
     char marks[TABLE_COLUMNS_MAX]; /* see table_open(); 0: none */
     char **cells;                  /* row by row, beginning with the head */
@@ -25,14 +25,14 @@ void table_set_wide(void);
  *   ~  may be abbreviated in the middle: for names, which tend to differ at their end
  *   >  may be abbreviated at the end: for DNS names
  *   *  may be wrapped: for free text in the last column */
-void table_open(struct table *table, const char *head);
-void table_close(struct table *table);
+void table_open(struct ctl_table *table, const char *head);
+void table_close(struct ctl_table *table);
 
 /* Adds a cell. Control characters, which could change the terminal, become '?'. */
-void table_cell(struct table *table, const char *text);
+void table_cell(struct ctl_table *table, const char *text);
 
 /* Prints the table to stdout. */
-void table_print(const struct table *table);
+void table_print(const struct ctl_table *table);
 
 #define TABLE_ELLIPSIS "..."
 

@@ -33,15 +33,15 @@ struct client {
     CURL *curl;
     struct addresses addresses;
     struct nodes nodes;
-    size_t at;                   /* the node that answered last */
-    char asked[NODES_URL_BYTES]; /* the last attempt's node, after redirects */
+    size_t at;                      /* the node that responded last */
+    char endpoint[NODES_URL_BYTES]; /* the last attempt's node, after redirects */
     int64_t timeout_ms;
     int64_t probed_ms; /* what client_probe() has used of the next request's time */
     bool was_probe_rejected;
     struct buf response;
     size_t response_bytes_max;
     bool is_too_long;
-    bool is_late;                 /* a node of this round has not answered in time */
+    bool has_timed_out;           /* a node of this round has not responded in time */
     size_t tls_failures;          /* attempts of this round that have failed in TLS */
     bool has_changed;             /* a change was made */
     bool has_response;            /* the message comes from a node */
@@ -103,7 +103,7 @@ struct request {
     bool is_change;
     bool is_transfer;
     struct span file; /* to send; null: none */
-    bool is_pinned;   /* only the node client->at is asked */
+    bool is_pinned;   /* only the node client->at is queried */
     int64_t wait_ms;  /* how long a healthy node may delay its response */
 };
 
@@ -126,7 +126,7 @@ static int on_progress(void *ctx,
     if (status < 300 && total > 0 && 100 * done / total != client->shown_percent) {
         client->shown_percent = 100 * done / total;
         fprintf(stderr, "\r%s %s: %3d%% of %.1f MiB", to_send > 0 ? "sending to" : "receiving from",
-                nodes_address(client->asked), (int)client->shown_percent,
+                nodes_address(client->endpoint), (int)client->shown_percent,
                 (double)total / (1 << 20));
     }
     return 0;
@@ -173,7 +173,7 @@ static void set_up(struct client *client,
     client->is_too_long = false;
 }
 
-enum outcome { DONE, REJECTED, TRY_NEXT, LOST, KAFKA_PORT, WORKERS_PORT, REDIRECTED, DISTRUSTED };
+enum outcome { DONE, REJECTED, TRY_NEXT, LOST, KAFKA_PORT, WORKERS_PORT, REDIRECTED, TLS_FAILED };
 
 /* Copies the message of a JSON error response, or else the HTTP status. */
 static enum outcome explain(struct client *client, long status, bool is_change)
@@ -187,12 +187,12 @@ static enum outcome explain(struct client *client, long status, bool is_change)
         snprintf(client->message, sizeof client->message, "%s%s", message,
                  credentials_hint_on_status(status));
     } else {
-        report_error(client, client->asked, text);
+        report_error(client, client->endpoint, text);
     }
-    bool is_redirected = nodes_follow(client->asked, client->curl, json);
+    bool is_redirected = nodes_follow(client->endpoint, client->curl, json);
     if (status == 307 && !is_redirected) {
         report_error(
-            client, client->asked,
+            client, client->endpoint,
             "redirect rejected: it leads from https to http, or is not from a Roster node");
     }
     bool is_for_workers = message != NULL && (status == 404 || status == 405) &&
@@ -222,7 +222,7 @@ static enum outcome handle_transport_error(struct client *client,
     curl_easy_getinfo(client->curl, CURLINFO_REQUEST_SIZE, &sent);
     bool is_lost = request->is_change && sent > 0;
     bool was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
-    if (was_closed && !is_lost && kafka_port_answers(node, CONNECT_TIMEOUT_MS)) {
+    if (was_closed && !is_lost && kafka_port_responds(node, CONNECT_TIMEOUT_MS)) {
         return KAFKA_PORT;
     }
     /* An error response is more informative than another node's timeout. */
@@ -234,13 +234,13 @@ static enum outcome handle_transport_error(struct client *client,
     } else if (is_lost || !client->has_response) {
         report_error(client, node, curl_easy_strerror(code));
     }
-    client->is_late |= code == CURLE_OPERATION_TIMEDOUT;
+    client->has_timed_out |= code == CURLE_OPERATION_TIMEDOUT;
     return is_lost ? LOST : TRY_NEXT;
 }
 
-static enum outcome prompt(struct client *client, const struct request *request, int64_t max_ms)
+static enum outcome perform(struct client *client, const struct request *request, int64_t max_ms)
 {
-    const char *node = client->asked;
+    const char *node = client->endpoint;
     struct curl_slist *headers = NULL;
     char *url;
     long status = 0;
@@ -276,9 +276,9 @@ static enum outcome attempt(struct client *client,
 {
     int64_t until_ms = clock_monotonic_ms() + max_ms;
     bool had_response = client->has_response;
-    snprintf(client->asked, sizeof client->asked, "%s", node);
+    snprintf(client->endpoint, sizeof client->endpoint, "%s", node);
     for (int left = request->is_change ? 0 : REDIRECTS_MAX;; left--) {
-        enum outcome outcome = prompt(client, request, max_ms);
+        enum outcome outcome = perform(client, request, max_ms);
         max_ms = until_ms - clock_monotonic_ms();
         if (outcome != REDIRECTED || left == 0 || max_ms <= 0) {
             return outcome == REDIRECTED ? TRY_NEXT : outcome;
@@ -294,14 +294,14 @@ static enum outcome attempt_change(struct client *client,
                                    int64_t max_ms,
                                    int64_t until_ms)
 {
-    const struct request question = {.method = "GET", .path = "/v1/cluster"};
+    const struct request probe = {.method = "GET", .path = "/v1/cluster"};
     char leader[NODES_URL_BYTES];
-    enum outcome outcome = attempt(client, &question, client->nodes.urls[client->at], max_ms);
+    enum outcome outcome = attempt(client, &probe, client->nodes.urls[client->at], max_ms);
     int64_t left_ms = until_ms - clock_monotonic_ms();
     if (outcome != DONE || left_ms <= 0) {
         return outcome == DONE ? TRY_NEXT : outcome;
     }
-    memcpy(leader, client->asked, sizeof leader);
+    memcpy(leader, client->endpoint, sizeof leader);
     outcome = attempt(client, request, leader, max(left_ms, ATTEMPT_MS));
     client->has_changed |= outcome == DONE;
     return outcome;
@@ -315,13 +315,13 @@ static void pause_ms(long ms)
     nanosleep(&wait, NULL);
 }
 
-/* Asks each node [rounds] times at most. */
+/* Queries each node [rounds] times at most. */
 static enum outcome retry(struct client *client, const struct request *request, size_t rounds)
 {
     int64_t until_ms = clock_monotonic_ms() + client->timeout_ms - client->probed_ms;
     int64_t max_ms = ATTEMPT_MS + request->wait_ms;
     client->has_response = false;
-    client->is_late = false;
+    client->has_timed_out = false;
     client->tls_failures = 0;
     for (size_t tried = 1;; tried++) {
         int64_t left_ms = until_ms - clock_monotonic_ms();
@@ -336,15 +336,15 @@ static enum outcome retry(struct client *client, const struct request *request, 
             return outcome;
         }
         if (client->tls_failures == client->nodes.count) {
-            return DISTRUSTED;
+            return TLS_FAILED;
         }
         client->at = (client->at + !request->is_pinned) % client->nodes.count;
         if (tried / client->nodes.count == rounds) {
             return TRY_NEXT;
         }
         if (tried % client->nodes.count == 0) {
-            max_ms *= client->is_late ? 2 : 1; /* the node may just be slow or far away */
-            client->is_late = false;
+            max_ms *= client->has_timed_out ? 2 : 1; /* the node may just be slow or far away */
+            client->has_timed_out = false;
             client->tls_failures = 0;
             pause_ms(ROUND_PAUSE_MS);
         }
@@ -380,7 +380,7 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
             ctl_errors_set_code(client->code);
             ctl_error("%s", client->message);
             return CTL_REJECTED;
-        case DISTRUSTED:
+        case TLS_FAILED:
             ctl_error("%s", client->message);
             return CTL_UNREACHABLE;
         case KAFKA_PORT:
@@ -496,12 +496,12 @@ static enum ctl_status post_repeatedly(struct client *client,
         json_t *step = peek(client, outcome);
         long status = 0;
         curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
-        bool goes_on = outcome == LOST || (polls && outcome == DONE && status == 202);
-        if (goes_on) {
+        bool is_pending = outcome == LOST || (polls && outcome == DONE && status == 202);
+        if (is_pending) {
             describe_pending(step, pending);
         }
         json_decref(step);
-        if (!goes_on) {
+        if (!is_pending) {
             break;
         }
         pause_ms(ms);

@@ -46,11 +46,12 @@ enum ctl_status client_post_idempotent(struct client *client,
                                        const json_t *body,
                                        json_t **response);
 
-/* Asks the one node at [host] and [port], once, and prints nothing. Returns its response, or NULL.
+/* Queries the one node at [host] and [port], once, and prints nothing. Returns its response, or
+ * NULL.
  */
 json_t *client_get_from(struct client *client, const char *host, int port, const char *path);
 
-/* Asks each node only once, and prints nothing. Returns the first response, or NULL. The time
+/* Queries each node only once, and prints nothing. Returns the first response, or NULL. The time
  * counts towards the --timeout of the next client_request(). */
 json_t *client_probe(struct client *client, const char *path);
 /* Sleeps before another probe. Returns false at once if a probe was rejected, or if the probes have

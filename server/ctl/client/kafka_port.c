@@ -43,7 +43,7 @@ static bool gets_response(CURL *curl, int timeout_ms)
     return reader_be32(&reader) == CORRELATION_ID;
 }
 
-bool kafka_port_answers(const char *url, int timeout_ms)
+bool kafka_port_responds(const char *url, int timeout_ms)
 {
     CURL *curl = curl_easy_init();
     ensure(curl != NULL);
@@ -52,8 +52,8 @@ bool kafka_port_answers(const char *url, int timeout_ms)
     curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, 1L);
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)timeout_ms);
     credentials_apply(curl);
-    bool answers = curl_easy_perform(curl) == CURLE_OK && send_request(curl) &&
-                   gets_response(curl, timeout_ms);
+    bool responds = curl_easy_perform(curl) == CURLE_OK && send_request(curl) &&
+                    gets_response(curl, timeout_ms);
     curl_easy_cleanup(curl);
-    return answers;
+    return responds;
 }

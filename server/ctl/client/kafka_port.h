@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-/* Whether the host and port of [url] answer ApiVersions, over TLS if it has https. */
-bool kafka_port_answers(const char *url, int timeout_ms);
+/* Whether the host and port of [url] respond to ApiVersions, over TLS if it has https. */
+bool kafka_port_responds(const char *url, int timeout_ms);
 
 #endif

@@ -74,7 +74,7 @@ static void print(const json_t *response)
     static const char *const members[] = {"principal", "permission", "operation", "resource",
                                           "pattern",   "name",       "host"};
     const json_t *acls = json_object_get(response, "acls");
-    struct table table;
+    struct ctl_table table;
     table_open(&table, "~PRINCIPAL PERMISSION OPERATION RESOURCE PATTERN ~NAME ~HOST");
     for (size_t i = 0; i < json_array_size(acls); i++) {
         for (size_t k = 0; k < sizeof members / sizeof members[0]; k++) {

@@ -9,7 +9,7 @@
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/restore.h"
 
-enum { PIECE_BYTES = 1 << 20 };
+enum { CHUNK_BYTES = 1 << 20 };
 
 static enum ctl_status check(const char *name, struct span bytes, struct backup_file *file)
 {
@@ -46,8 +46,8 @@ enum ctl_status backup_load(const char *name, struct buf *bytes, struct backup_f
     *bytes = BUF_EMPTY;
     file->about = NULL;
     while (in != NULL && feof(in) == 0 && ferror(in) == 0 && bytes->len <= BACKUP_FILE_BYTES_MAX) {
-        uint8_t *to = buf_reserve(bytes, PIECE_BYTES);
-        bytes->len += fread(to, 1, PIECE_BYTES, in);
+        uint8_t *to = buf_reserve(bytes, CHUNK_BYTES);
+        bytes->len += fread(to, 1, CHUNK_BYTES, in);
     }
     bool is_read = in != NULL && ferror(in) == 0;
     if (!is_read) {

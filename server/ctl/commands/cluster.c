@@ -18,7 +18,7 @@ static void endpoint(const json_t *of, char *text, size_t len)
 }
 
 /* Prints the days until the first of the node's certificates expires. */
-static void print_certificate(struct table *table, const json_t *own)
+static void print_certificate(struct ctl_table *table, const json_t *own)
 {
     const json_t *all = json_object_get(own, "certificates");
     json_int_t left_ms = INT64_MAX;
@@ -32,7 +32,7 @@ static void print_certificate(struct table *table, const json_t *own)
     table_cell(table, left_ms == INT64_MAX ? "-" : left_ms < 0 ? "expired" : text);
 }
 
-static void print_own(struct table *table, const json_t *own)
+static void print_own(struct ctl_table *table, const json_t *own)
 {
     const json_t *free_bytes = json_object_get(own, "disk_free_bytes");
     char text[40];
@@ -47,7 +47,7 @@ static void print_own(struct table *table, const json_t *own)
     table_cell(table, ctl_text(own, "version"));
 }
 
-static void print_node(struct table *table, const json_t *node, const char *role)
+static void print_node(struct ctl_table *table, const json_t *node, const char *role)
 {
     const json_t *listener = json_array_get(json_object_get(node, "listeners"), 0);
     const json_t *admin = json_object_get(node, "admin");
@@ -69,7 +69,7 @@ static void print(const json_t *cluster)
 {
     const json_t *totals = json_object_get(cluster, "totals");
     const char *others = json_is_null(json_object_get(cluster, "leader")) ? "-" : "follower";
-    struct table table;
+    struct ctl_table table;
     printf("CLUSTER %s  LEADER %s  TERM %s  INDEX %s\n", ctl_text(cluster, "cluster_id"),
            ctl_text(cluster, "leader"), ctl_text(cluster, "term"), ctl_text(cluster, "index"));
     printf("GROUPS %s  MEMBERS %s  OFFSETS %s  TOPICS %s  PARTITIONS %s\n",
@@ -101,11 +101,11 @@ static void each_node(const json_t *view, void (*fn)(void *ctx, json_t *node), v
     }
 }
 
-static void take_progress(void *node, json_t *said)
+static void take_progress(void *node, json_t *reported)
 {
-    if (json_equal(json_object_get(said, "id"), json_object_get(node, "id"))) {
-        json_object_set(node, "may_vote", json_object_get(said, "may_vote"));
-        json_object_set(node, "index", json_object_get(said, "index"));
+    if (json_equal(json_object_get(reported, "id"), json_object_get(node, "id"))) {
+        json_object_set(node, "may_vote", json_object_get(reported, "may_vote"));
+        json_object_set(node, "index", json_object_get(reported, "index"));
     }
 }
 
@@ -120,7 +120,7 @@ static void keep_weakest(void *own, json_t *other)
     }
 }
 
-/* Asks the node itself, and adds its "own": null if it does not answer at its admin address. */
+/* Queries the node itself, and adds its "own": null if it does not respond at its admin address. */
 static void fetch_node_status(void *client, json_t *node)
 {
     const json_t *admin = json_object_get(node, "admin");
@@ -142,7 +142,7 @@ static void fetch_node_status(void *client, json_t *node)
     json_decref(view);
 }
 
-static bool lacks_majority(const json_t *view)
+static bool lacks_quorum(const json_t *view)
 {
     const json_t *nodes = json_object_get(view, "nodes");
     size_t up = 0;
@@ -156,26 +156,26 @@ static bool lacks_majority(const json_t *view)
 
 /* Gets the leader's view. If that fails, [*view] is that of any node, or NULL. An election is
  * waited for only if enough nodes are up to hold one. A node counts another one as up for five
- * seconds after it has fallen silent, so it is asked again meanwhile. */
+ * seconds after it stops responding, so it is queried again meanwhile. */
 static enum ctl_status fetch(struct client *client, json_t **view)
 {
-    bool has_answered;
+    bool has_responded;
     do {
         *view = client_probe(client, "/v1/cluster");
         if (*view != NULL) {
             return CTL_OK;
         }
         *view = client_probe(client, "/node");
-        if (lacks_majority(*view)) {
+        if (lacks_quorum(*view)) {
             ctl_error(
                 "node %s cannot reach a quorum: start the nodes that are not UP, or fix the "
                 "network",
                 ctl_text(*view, "node"));
             return CTL_UNREACHABLE;
         }
-        has_answered = *view != NULL;
+        has_responded = *view != NULL;
         json_decref(*view);
-    } while (has_answered && client_pause(client));
+    } while (has_responded && client_pause(client));
     enum ctl_status status = client_request(client, "GET", "/v1/cluster", NULL, view);
     if (status == CTL_UNREACHABLE) {
         *view = client_probe(client, "/node");

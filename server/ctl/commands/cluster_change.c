@@ -6,11 +6,11 @@
 
 static bool read_id(const char *text, int64_t *id)
 {
-    bool is_good = ctl_parse_number(text, INT32_MAX, id);
-    if (!is_good) {
+    bool is_valid = ctl_parse_number(text, INT32_MAX, id);
+    if (!is_valid) {
         ctl_error("a node id must be an integer from 1 to %d, not %s", INT32_MAX, text);
     }
-    return is_good;
+    return is_valid;
 }
 
 /* Takes ownership of [body]. */

@@ -13,7 +13,7 @@
 #define LOOPBACK "127.0.0.1"
 #define ID_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
-/* The functions that return a text return NULL, or an error message. */
+/* The functions that return a string return NULL, or an error message. */
 
 static const char *parse_node(struct span item, struct endpoint *node)
 {

@@ -8,14 +8,14 @@
 #include "server/ctl/cli/table.h"
 #include "server/ctl/client/client.h"
 
-static void address_cell(struct table *table, const json_t *at)
+static void address_cell(struct ctl_table *table, const json_t *at)
 {
     char text[320];
     snprintf(text, sizeof text, "%s:%s", ctl_text(at, "host"), ctl_text(at, "port"));
     table_cell(table, at == NULL ? "-" : text);
 }
 
-static void ids_cell(struct table *table, const json_t *ids)
+static void ids_cell(struct ctl_table *table, const json_t *ids)
 {
     char text[200] = "-";
     for (size_t i = 0, len = 0; i < json_array_size(ids) && len < sizeof text; i++) {
@@ -36,7 +36,7 @@ static const char *state_of(const json_t *broker, const json_t *endpoint)
 /* A broker has a row for each listener. */
 static void print_brokers(const json_t *brokers)
 {
-    struct table table;
+    struct ctl_table table;
     table_open(&table, "BROKER >ADDRESS +RACK STATE LISTENER ~ENDPOINT NODE NOT-SERVED-BY");
     for (size_t i = 0; i < json_array_size(brokers); i++) {
         const json_t *broker = json_array_get(brokers, i);

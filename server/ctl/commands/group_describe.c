@@ -82,7 +82,7 @@ static enum ctl_status fetch(struct client *client,
     return status;
 }
 
-static void number_cell(struct table *table, int64_t number)
+static void number_cell(struct ctl_table *table, int64_t number)
 {
     char text[32];
     snprintf(text, sizeof text, "%lld", (long long)number);
@@ -90,7 +90,7 @@ static void number_cell(struct table *table, int64_t number)
 }
 
 /* Shows a number of milliseconds in the largest unit of which it has two. */
-static void time_cell(struct table *table, const json_t *ms)
+static void time_cell(struct ctl_table *table, const json_t *ms)
 {
     static const struct {
         char name;
@@ -105,7 +105,7 @@ static void time_cell(struct table *table, const json_t *ms)
     table_cell(table, json_is_integer(ms) ? text : "-");
 }
 
-static void print_row(struct table *table, const char *group, const struct group_row *row)
+static void print_row(struct ctl_table *table, const char *group, const struct group_row *row)
 {
     table_cell(table, group);
     table_cell(table, row->topic == NULL ? "-" : row->topic);
@@ -147,7 +147,7 @@ static void print(const json_t *group, const struct group_rows *rows)
 {
     const json_t *members = json_object_get(group, "members");
     const char *name = ctl_text(group, "group");
-    struct table table;
+    struct ctl_table table;
     if (json_array_size(members) == 0) {
         fprintf(stderr, "Group '%s' has no active members.\n", name);
     } else if (strcmp(ctl_text(group, "state"), "Stable") != 0) {
@@ -163,7 +163,7 @@ static void print(const json_t *group, const struct group_rows *rows)
 
 static void print_failures(const json_t *owners)
 {
-    struct table table;
+    struct ctl_table table;
     bool has_any = false;
     table_open(&table, "~TOPIC ~SHARD FAILURES *LAST-ERROR");
     for (size_t i = 0; i < json_array_size(owners); i++) {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "server/ctl/client/client.h"
-#include "server/ctl/commands/plan.h"
+#include "server/ctl/commands/seek_plan.h"
 
 static void print(const struct ctl *ctl, json_t *plan)
 {
@@ -18,7 +18,7 @@ static void print(const struct ctl *ctl, json_t *plan)
         printf("%s,%s,%s\n", ctl_text(row, "topic"), ctl_text(row, "partition"),
                ctl_text(row, "offset"));
     }
-    if (plan_has_names(plan)) {
+    if (seek_plan_has_names(plan)) {
         fflush(stdout); /* the remark comes last */
         ctl_error(
             "Kafka's CSV format identifies shards by number; use -o json to export their names");
@@ -37,7 +37,7 @@ enum ctl_status group_export_run(struct ctl *ctl, int argc, char **argv)
         const json_t *row = json_array_get(rows, i);
         const json_t *committed = json_object_get(row, "committed");
         if (json_is_integer(committed)) {
-            json_object_set(plan_add(plan, row, json_integer_value(committed)), "metadata",
+            json_object_set(seek_plan_add(plan, row, json_integer_value(committed)), "metadata",
                             json_object_get(row, "metadata"));
         }
     }

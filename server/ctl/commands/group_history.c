@@ -11,7 +11,9 @@
 
 enum { CELL_BYTES = 512 };
 
-__attribute__((format(printf, 2, 3))) static void cell(struct table *table, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void cell(struct ctl_table *table,
+                                                       const char *format,
+                                                       ...)
 {
     char text[CELL_BYTES];
     va_list arguments;
@@ -41,12 +43,12 @@ static json_t *name_members(const json_t *history, const json_t *group)
     return names;
 }
 
-static void member_cell(struct table *table, const json_t *names, const char *member)
+static void member_cell(struct ctl_table *table, const json_t *names, const char *member)
 {
     table_cell(table, group_members_lookup(names, member));
 }
 
-static void add_rebalance(struct table *table, const json_t *names, const json_t *rebalance)
+static void add_rebalance(struct ctl_table *table, const json_t *names, const json_t *rebalance)
 {
     const json_t *member = json_object_get(rebalance, "member");
     const json_t *phase;
@@ -72,7 +74,7 @@ static void add_rebalance(struct table *table, const json_t *names, const json_t
     table_cell(table, phases);
 }
 
-static void add_wait(struct table *table, const json_t *names, const json_t *rebalance)
+static void add_wait(struct ctl_table *table, const json_t *names, const json_t *rebalance)
 {
     const json_t *awaited = json_object_get(rebalance, "waited_for");
     if (!json_is_object(awaited) && json_string_length(json_object_get(rebalance, "reason")) == 0) {
@@ -84,7 +86,7 @@ static void add_wait(struct table *table, const json_t *names, const json_t *reb
     table_cell(table, ctl_text(rebalance, "reason"));
 }
 
-static void add_moves(struct table *table, const json_t *names, const json_t *rebalance)
+static void add_moves(struct ctl_table *table, const json_t *names, const json_t *rebalance)
 {
     const json_t *move;
     size_t i;
@@ -115,10 +117,10 @@ static void add_moves(struct table *table, const json_t *names, const json_t *re
 static void print(const json_t *history,
                   const json_t *names,
                   const char *head,
-                  void (*add)(struct table *, const json_t *, const json_t *))
+                  void (*add)(struct ctl_table *, const json_t *, const json_t *))
 {
     const json_t *rebalances = json_object_get(history, "rebalances");
-    struct table table;
+    struct ctl_table table;
     table_open(&table, head);
     for (size_t i = json_array_size(rebalances); i > 0; i--) {
         add(&table, names, json_array_get(rebalances, i - 1));

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "server/core/limits.h"
-#include "server/ctl/commands/plan.h"
+#include "server/ctl/commands/seek_plan.h"
 
 /* Removes the quotes around a field, and one of each two inside it. */
 static char *unquote(char *field)
@@ -41,8 +41,8 @@ static const char *cut_last(char **line)
 /* Returns what is wrong with the line, or NULL. A line of another group adds nothing. */
 static const char *add_line(json_t *plan, const char *group, char *line)
 {
-    json_int_t offset = plan_number(cut_last(&line));
-    json_int_t partition = plan_number(cut_last(&line));
+    json_int_t offset = seek_plan_number(cut_last(&line));
+    json_int_t partition = seek_plan_number(cut_last(&line));
     const char *topic = cut_last(&line);
     if (topic[0] == '\0') {
         return "expected TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET";
@@ -64,17 +64,17 @@ static bool read_csv(FILE *file, const char *name, const char *group, json_t *pl
 {
     char *line = NULL;
     size_t size = 0;
-    bool is_good = true;
-    for (size_t number = 1; is_good && getline(&line, &size, file) >= 0; number++) {
+    bool is_valid = true;
+    for (size_t number = 1; is_valid && getline(&line, &size, file) >= 0; number++) {
         line[strcspn(line, "\r\n")] = '\0';
         const char *problem = line[0] == '\0' ? NULL : add_line(plan, group, line);
         if (problem != NULL) {
             ctl_error("%s:%zu: %s", name, number, problem);
-            is_good = false;
+            is_valid = false;
         }
     }
     free(line);
-    return is_good;
+    return is_valid;
 }
 
 /* The leader checks the items. */
@@ -94,22 +94,22 @@ static bool read_json(FILE *file, const char *name, json_t *plan)
 static bool read_file(const char *name, const char *group, json_t *plan)
 {
     FILE *file = strcmp(name, "-") == 0 ? stdin : fopen(name, "r");
-    bool is_good = false;
+    bool is_valid = false;
     if (file != NULL) {
-        is_good = ungetc(getc(file), file) == '{' ? read_json(file, name, plan)
-                                                  : read_csv(file, name, group, plan);
+        is_valid = ungetc(getc(file), file) == '{' ? read_json(file, name, plan)
+                                                   : read_csv(file, name, group, plan);
     }
     if (file == NULL || ferror(file) != 0) {
         ctl_error("cannot read %s: %s", name, strerror(errno));
-        is_good = false;
-    } else if (is_good && json_array_size(plan) == 0) {
+        is_valid = false;
+    } else if (is_valid && json_array_size(plan) == 0) {
         ctl_error("%s has no offsets for the group %s", name, group);
-        is_good = false;
+        is_valid = false;
     }
     if (file != NULL && file != stdin) {
         fclose(file);
     }
-    return is_good;
+    return is_valid;
 }
 
 enum ctl_status group_import_run(struct ctl *ctl, int argc, char **argv)
@@ -117,7 +117,7 @@ enum ctl_status group_import_run(struct ctl *ctl, int argc, char **argv)
     json_t *plan = json_array();
     (void)argc;
     enum ctl_status status =
-        read_file(argv[1], argv[0], plan) ? plan_run(ctl, argv[0], plan) : CTL_USAGE;
+        read_file(argv[1], argv[0], plan) ? seek_plan_run(ctl, argv[0], plan) : CTL_USAGE;
     json_decref(plan);
     return status;
 }

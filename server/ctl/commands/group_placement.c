@@ -54,7 +54,7 @@ static const char *parse_switch(const char *text, json_t **value)
     return json_is_true(*value) || strcmp(text, "off") == 0 ? NULL : "must be on, off or default";
 }
 
-/* A setting creates its group, so a mistyped name is no error. */
+/* A setting creates its group, so a mistyped name is not an error. */
 static void warn_if_empty(struct ctl *ctl, const char *name)
 {
     char *path = client_path("/v1/groups/", name, "?limit=1");

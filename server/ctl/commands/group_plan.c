@@ -5,7 +5,7 @@
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 
-static void load_cell(struct table *table, const json_t *row, const char *key)
+static void load_cell(struct ctl_table *table, const json_t *row, const char *key)
 {
     char text[48];
     double load = json_number_value(json_object_get(row, key));
@@ -17,7 +17,7 @@ static void load_cell(struct table *table, const json_t *row, const char *key)
 static json_t *print_members(const json_t *members, const json_t *listed)
 {
     json_t *names = group_members_index(listed);
-    struct table table;
+    struct ctl_table table;
     table_open(&table, "~MEMBER CAPACITY SHARDS LOAD SHARDS-AFTER LOAD-AFTER");
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
@@ -35,7 +35,7 @@ static json_t *print_members(const json_t *members, const json_t *listed)
 
 static void print_moves(const json_t *moves, const json_t *names)
 {
-    struct table table;
+    struct ctl_table table;
     table_open(&table, "~TOPIC ~SHARD LOAD ~FROM ~TO");
     for (size_t i = 0; i < json_array_size(moves); i++) {
         const json_t *move = json_array_get(moves, i);

@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "server/ctl/client/client.h"
-#include "server/ctl/commands/plan.h"
+#include "server/ctl/commands/seek_plan.h"
 #include "server/system/clock.h"
 
 struct seek {
@@ -69,12 +69,12 @@ static bool parse_to(struct seek *seek, const char *text)
     } else if (strcmp(text, "earliest") == 0) {
         seek->to = TO_START;
     } else {
-        seek->number = plan_number(text);
+        seek->number = seek_plan_number(text);
     }
     return seek->number >= 0;
 }
 
-/* Has the leader ask the brokers for all partitions of the topic, unless it has done so. */
+/* Has the leader query the brokers for all partitions of the topic, unless it has done so. */
 static enum ctl_status fetch_kafka_offsets(struct seek *seek, const char *topic)
 {
     char after[48] = "/offsets";
@@ -108,11 +108,11 @@ static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
             "%s/%s: Kafka did not return the offset (%s); rosterctl gateway status shows its "
             "brokers. "
             "Nothing was changed.",
-            topic, plan_shard(row), ctl_text(reported, "error"));
+            topic, seek_plan_shard(row), ctl_text(reported, "error"));
         return CTL_REJECTED;
     }
     if (status == CTL_OK) {
-        plan_add(seek->plan, row, json_integer_value(found));
+        seek_plan_add(seek->plan, row, json_integer_value(found));
     }
     return status;
 }
@@ -130,13 +130,13 @@ static enum ctl_status add_row(struct seek *seek, const json_t *row)
     const json_t *found = json_object_get(row, seek->to == TO_END ? "end" : "committed_then");
     bool is_given = seek->to == TO_OFFSET || seek->to == TO_START;
     if (is_given || json_is_integer(found)) {
-        plan_add(seek->plan, row, is_given ? seek->number : json_integer_value(found));
+        seek_plan_add(seek->plan, row, is_given ? seek->number : json_integer_value(found));
         return CTL_OK;
     }
     if (seek->to == TO_TIME && json_is_null(json_object_get(row, "committed"))) {
         return CTL_OK; /* the partition stays without an offset */
     }
-    ctl_error("%s/%s: %s. Nothing was changed.", ctl_text(row, "topic"), plan_shard(row),
+    ctl_error("%s/%s: %s. Nothing was changed.", ctl_text(row, "topic"), seek_plan_shard(row),
               seek->to == TO_END
                   ? "no end was reported; report it with rosterctl topic end"
                   : "the group had no offset at that time, or it is no longer retained; specify a "
@@ -203,7 +203,7 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
     for (size_t i = 0; i < json_array_size(rows) && status == CTL_OK; i++) {
         const json_t *row = json_array_get(rows, i);
         if ((topic == NULL || strcmp(ctl_text(row, "topic"), topic) == 0) &&
-            (mark == NULL || strcmp(plan_shard(row), mark + 1) == 0)) {
+            (mark == NULL || strcmp(seek_plan_shard(row), mark + 1) == 0)) {
             status = add_row(seek, row);
         }
     }
@@ -225,7 +225,7 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
             ctl_error("usage: rosterctl group seek GROUP --status|--cancel");
             return CTL_USAGE;
         }
-        return plan_run_latest(ctl, seek.group);
+        return seek_plan_run_latest(ctl, seek.group);
     }
     if (argc < first_scope) {
         ctl_error("usage: rosterctl group seek GROUP TO|--to-datetime TIME [TOPIC[/P]...]");
@@ -252,7 +252,7 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
         status = add_scope(&seek, argv[i]);
     }
     if (status == CTL_OK) {
-        status = plan_run(ctl, seek.group, seek.plan);
+        status = seek_plan_run(ctl, seek.group, seek.plan);
     }
     json_decref(seek.plan);
     json_decref(seek.reported);

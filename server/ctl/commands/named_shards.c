@@ -8,7 +8,7 @@
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/client/client.h"
 
-enum { PART_NAMES = 200 }; /* so many of the longest fit into a request to the admin port */
+enum { BATCH_NAMES = 200 }; /* so many of the longest fit into a request to the admin port */
 
 enum ctl_status named_shards_send(struct ctl *ctl,
                                   const char *topic,
@@ -22,7 +22,7 @@ enum ctl_status named_shards_send(struct ctl *ctl,
     for (size_t at = 0; at < json_array_size(names) && status == CTL_OK;) {
         json_t *part = json_array();
         json_t *response = NULL;
-        while (at < json_array_size(names) && json_array_size(part) < PART_NAMES) {
+        while (at < json_array_size(names) && json_array_size(part) < BATCH_NAMES) {
             json_array_append(part, json_array_get(names, at++));
         }
         json_t *body =

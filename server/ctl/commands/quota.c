@@ -12,7 +12,7 @@
 static const char *const types[][2] = {{"user", "user"}, {"client-id", "client_id"}, {"ip", "ip"}};
 enum { TYPES = sizeof types / sizeof types[0] };
 
-static void add_rows(struct table *table, json_t *item)
+static void add_rows(struct ctl_table *table, json_t *item)
 {
     const char *key;
     json_t *value;
@@ -44,7 +44,7 @@ enum ctl_status quota_list(struct ctl *ctl, int argc, char **argv)
         ctl_print_json(response);
     } else {
         const json_t *list = json_object_get(response, "quotas");
-        struct table table;
+        struct ctl_table table;
         table_open(&table, "~USER ~CLIENT-ID IP QUOTA VALUE");
         for (size_t i = 0; i < json_array_size(list); i++) {
             add_rows(&table, json_array_get(list, i));

@@ -53,7 +53,7 @@ static bool is_final(const json_t *logs)
 {
     for (size_t i = 0; i < json_array_size(logs); i++) {
         const json_t *log = json_array_get(logs, i);
-        const json_t *heard = json_object_get(log, "hears");
+        const json_t *peers = json_object_get(log, "hears");
         if (json_is_true(json_object_get(log, "hears_majority"))) {
             ctl_error(
                 "node %s can reach a quorum, which should elect a leader; wait for that, or add "
@@ -61,8 +61,8 @@ static bool is_final(const json_t *logs)
                 ctl_text(log, "node"));
             return false;
         }
-        for (size_t k = 0; k < json_array_size(heard); k++) {
-            json_int_t id = json_integer_value(json_array_get(heard, k));
+        for (size_t k = 0; k < json_array_size(peers); k++) {
+            json_int_t id = json_integer_value(json_array_get(peers, k));
             if (!has_node(logs, id)) {
                 ctl_error(
                     "node %lld is running and may have a newer log; add it to --bootstrap, with an "

@@ -43,7 +43,7 @@ void restore_suggest(struct client *client,
     cluster_id_format(&id, text);
 }
 
-static enum ctl_status give(struct restore *r, size_t node, const struct cluster_id *id)
+static enum ctl_status upload(struct restore *r, size_t node, const struct cluster_id *id)
 {
     struct span bytes = buf_span(&r->bytes);
     if (clock_wall_ms() - id->day_ms > FRESH_MS && !r->ctl->is_forced) {
@@ -62,7 +62,7 @@ static enum ctl_status give(struct restore *r, size_t node, const struct cluster
     return status;
 }
 
-/* [log]: what the node says of itself, or NULL. */
+/* [log]: the node's log status, or NULL. */
 static enum ctl_status serve(struct restore *r, size_t node, const json_t *log)
 {
     const char *address = client_node(r->ctl->client, node);
@@ -87,10 +87,10 @@ static enum ctl_status serve(struct restore *r, size_t node, const json_t *log)
         return CTL_REJECTED;
     }
     snprintf(r->id, sizeof r->id, "%s", text);
-    return json_is_true(json_object_get(log, "awaits_backup")) ? give(r, node, &id) : CTL_OK;
+    return json_is_true(json_object_get(log, "awaits_backup")) ? upload(r, node, &id) : CTL_OK;
 }
 
-/* All nodes are asked each time, since one that restarts forgets the backup. */
+/* All nodes are queried each time, since one that restarts forgets the backup. */
 static enum ctl_status serve_all(struct restore *r)
 {
     enum ctl_status status = CTL_OK;

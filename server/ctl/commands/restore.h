@@ -1,6 +1,5 @@
 /* rosterctl backup restore: prints the id for the new cluster, and uploads the backup to each node
- * of
- * --bootstrap once it runs with that id. */
+ * of --bootstrap once it runs with that id. */
 #ifndef SERVER_CTL_COMMANDS_RESTORE_H
 #define SERVER_CTL_COMMANDS_RESTORE_H
 

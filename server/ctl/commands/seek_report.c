@@ -5,7 +5,7 @@
 #include "server/ctl/cli/table.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
-#include "server/ctl/commands/plan.h"
+#include "server/ctl/commands/seek_plan.h"
 
 /* Returns the replaced offsets as an input for `group import`. */
 static json_t *undo_of(const json_t *plan)
@@ -16,7 +16,7 @@ static json_t *undo_of(const json_t *plan)
         json_t *metadata = json_object_get(item, "previous_metadata");
         if (json_is_integer(json_object_get(item, "previous"))) {
             json_t *row =
-                plan_add(rows, item, json_integer_value(json_object_get(item, "previous")));
+                seek_plan_add(rows, item, json_integer_value(json_object_get(item, "previous")));
             if (json_string_length(metadata) > 0) {
                 json_object_set(row, "metadata", metadata);
             }
@@ -48,14 +48,14 @@ static void print_undo(const char *group, const json_t *plan)
 
 static void print_table(const char *group, const json_t *plan)
 {
-    struct table table;
-    table_open(&table, plan_has_names(plan) ? "~GROUP ~TOPIC ~SHARD OLD-OFFSET NEW-OFFSET"
-                                            : "~GROUP ~TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
+    struct ctl_table table;
+    table_open(&table, seek_plan_has_names(plan) ? "~GROUP ~TOPIC ~SHARD OLD-OFFSET NEW-OFFSET"
+                                                 : "~GROUP ~TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
     for (size_t i = 0; i < json_array_size(plan); i++) {
         const json_t *row = json_array_get(plan, i);
         table_cell(&table, group);
         table_cell(&table, ctl_text(row, "topic"));
-        table_cell(&table, plan_shard(row));
+        table_cell(&table, seek_plan_shard(row));
         table_cell(&table, ctl_text(row, "previous"));
         table_cell(&table, ctl_text(row, "offset"));
     }
@@ -74,7 +74,7 @@ static enum ctl_status find_owners(struct ctl *ctl,
     enum ctl_status status = client_pages(ctl->client, path, "shards", &response);
     json_array_foreach(report->rows, i, row)
     {
-        json_t *id = json_sprintf("%s/%s", ctl_text(row, "topic"), plan_shard(row));
+        json_t *id = json_sprintf("%s/%s", ctl_text(row, "topic"), seek_plan_shard(row));
         json_object_set_new(sought, json_string_value(id), id);
     }
     json_array_foreach(json_object_get(response, "shards"), i, row)

@@ -11,7 +11,7 @@
 enum { TEXT_BYTES = 2 * (LIMIT_SHARD_NAME_BYTES + 1) };
 
 /* Shows "3,7" or "east,west", or "-" for an empty list. A deleted shard is "#3". */
-static void relatives_cell(struct table *table, const json_t *shards, const json_t *list)
+static void relatives_cell(struct ctl_table *table, const json_t *shards, const json_t *list)
 {
     char text[TEXT_BYTES] = "-";
     for (size_t i = 0, len = 0; i < json_array_size(list); i++, len = strlen(text)) {
@@ -29,7 +29,7 @@ static void print(const json_t *topic)
 {
     const json_t *shards = json_object_get(topic, "shards");
     bool is_named = json_object_get(json_array_get(shards, 0), "phase") != NULL;
-    struct table table;
+    struct ctl_table table;
     printf("TOPIC %s  PARTITIONS %s  ID %s\n\n", ctl_text(topic, "topic"),
            ctl_text(topic, "partition_count"), ctl_text(topic, "id"));
     table_open(&table, is_named ? "~SHARD WEIGHT PARTITION STATE LOG-END-OFFSET ~PARENTS ~CHILDREN"

@@ -11,7 +11,7 @@
 
 static void print(const json_t *found)
 {
-    struct table table;
+    struct ctl_table table;
     size_t i;
     const json_t *group;
     printf("STATE %s  END %s  GROUPS %s\n\n", ctl_text(found, "state"), ctl_text(found, "end"),

@@ -13,7 +13,7 @@
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/named_shards.h"
 
-enum { PART_SHARDS = 100 }; /* in one request */
+enum { BATCH_SHARDS = 100 }; /* in one request */
 
 struct import {
     struct ctl *ctl;
@@ -41,7 +41,7 @@ static size_t number_at(const json_t *list, size_t i)
     return (size_t)json_integer_value(json_array_get(list, i));
 }
 
-static void need(struct import *im, bool is_true, size_t partition, const char *problem)
+static void require(struct import *im, bool is_true, size_t partition, const char *problem)
 {
     if (!is_true && im->status == CTL_OK) {
         ctl_error("partition %zu of the export %s. Nothing was changed.", partition, problem);
@@ -90,11 +90,11 @@ static void check_names(struct import *im)
     for (size_t p = 0; p < json_array_size(names); p++) {
         const char *name = json_string_value(json_array_get(names, p));
         json_int_t weight = json_integer_value(field(im, p, "weight"));
-        need(im,
-             name != NULL && shard_names_is_legal(span_from_cstr(name)) &&
-                 json_object_get(seen, name) == NULL,
-             p, "needs a valid, unique name");
-        need(im, weight >= 0 && weight <= LIMIT_SHARD_WEIGHT, p, "has no valid weight");
+        require(im,
+                name != NULL && shard_names_is_legal(span_from_cstr(name)) &&
+                    json_object_get(seen, name) == NULL,
+                p, "needs a valid, unique name");
+        require(im, weight >= 0 && weight <= LIMIT_SHARD_WEIGHT, p, "has no valid weight");
         json_object_set_new(seen, name, json_true());
     }
     json_decref(seen);
@@ -146,8 +146,8 @@ static void change(struct import *im, const char *route, const json_t *partition
     for (size_t i = 0; i < json_array_size(partitions); i++) {
         size_t p = number_at(partitions, i);
         json_t *end = field(im, p, "end");
-        need(im, json_is_integer(end) && json_integer_value(end) >= 0, p,
-             "needs a non-negative end offset");
+        require(im, json_is_integer(end) && json_integer_value(end) >= 0, p,
+                "needs a non-negative end offset");
         json_array_append_new(ends, json_pack("{si sO}", "partition", (int)p, "end", end));
         if (has_state(im, p, "sealed")) {
             json_array_append_new(kept, json_pack("{ss si si}", "topic", im->topic, "partition",
@@ -195,7 +195,7 @@ static size_t add_children(struct import *im, size_t first)
         fits = fits && p < first && !has_state(im, p, "active") &&
                number_at(field(im, p, "children"), 0) == first;
     }
-    need(im, fits, first, "has parents that match no split or merge");
+    require(im, fits, first, "has parents that match no split or merge");
     size_t end = first + (count == 1 ? 2 : 1);
     change(im, count == 1 ? "/shards/split" : "/shards/merge", parents,
            im->is_named ? names_of(im, first, end) : NULL);
@@ -213,7 +213,7 @@ static void end_leaves(struct import *im, bool is_active)
         if (is_due && has_state(im, p, "active") == is_active) {
             json_array_append_new(part, json_integer((json_int_t)p));
         }
-        if (json_array_size(part) >= (p + 1 == count ? 1 : PART_SHARDS)) {
+        if (json_array_size(part) >= (p + 1 == count ? 1 : BATCH_SHARDS)) {
             change(im, is_active ? "/shards/end" : "/shards/seal", part, NULL);
             json_array_clear(part);
         }
@@ -225,12 +225,14 @@ static void walk(struct import *im)
 {
     size_t count = json_array_size(im->shards);
     for (size_t p = 0; p < count; p++) {
-        need(im, json_integer_value(field(im, p, "partition")) == (json_int_t)p, p, "is missing");
-        need(
+        require(im, json_integer_value(field(im, p, "partition")) == (json_int_t)p, p,
+                "is missing");
+        require(
             im,
             has_state(im, p, "active") || has_state(im, p, "sealed") || has_state(im, p, "retired"),
             p, "is not active, sealed or retired");
-        need(im, number_at(field(im, p, "children"), 0) < count, p, "has a child that is missing");
+        require(im, number_at(field(im, p, "children"), 0) < count, p,
+                "has a child that is missing");
     }
     for (size_t p = 0; p < count;) {
         p = json_array_size(field(im, p, "parents")) == 0 ? add_roots(im, p) : add_children(im, p);

@@ -26,7 +26,7 @@ static struct levels levels_of(const json_t *cluster)
 static void print_nodes(const json_t *nodes)
 {
     static const char *const members[] = {"id", "is_leader", "is_up", "highest_feature_level"};
-    struct table table;
+    struct ctl_table table;
     table_open(&table, "NODE LEADER UP HIGHEST-LEVEL");
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         for (size_t k = 0; k < sizeof members / sizeof members[0]; k++) {

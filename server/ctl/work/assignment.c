@@ -16,7 +16,7 @@ static int64_t number_of(const json_t *object, const char *key)
     return json_integer_value(json_object_get(object, key));
 }
 
-static bool is_to_release(const struct task *task)
+static bool is_to_release(const struct work_task *task)
 {
     return task->is_revoked && task_is_over(task) &&
            (task->metadata.len <= SHORT_TEXT_BYTES || !task_is_unsaved(task));
@@ -27,7 +27,7 @@ static bool is_to_release(const struct task *task)
 enum assignment_urgency assignment_urgency(const struct worker *worker)
 {
     enum assignment_urgency urgency = ASSIGNMENT_UNCHANGED;
-    for (const struct task *task = worker->tasks; task != NULL; task = task->next) {
+    for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         if (task->is_warmup) {
             if (task_is_over(task) && !task->is_end_sent) {
                 return ASSIGNMENT_URGENT;
@@ -47,7 +47,7 @@ enum assignment_urgency assignment_urgency(const struct worker *worker)
 }
 
 /* Returns about how many bytes that adds. */
-static size_t put(json_t *heartbeat, const char *list, const struct task *task, json_t *value)
+static size_t put(json_t *heartbeat, const char *list, const struct work_task *task, json_t *value)
 {
     if (json_object_get(heartbeat, list) == NULL) {
         json_object_set_new(heartbeat, list, json_object());
@@ -56,7 +56,7 @@ static size_t put(json_t *heartbeat, const char *list, const struct task *task, 
     return strlen(task->shard) + json_dumpb(value, NULL, 0, JSON_ENCODE_ANY);
 }
 
-static json_t *offset_to_json(const struct task *task)
+static json_t *offset_to_json(const struct work_task *task)
 {
     json_t *text = json_stringn((const char *)task->metadata.data, task->metadata.len);
     if (text == NULL && task->metadata.len > 0) {
@@ -67,7 +67,7 @@ static json_t *offset_to_json(const struct task *task)
                      (json_int_t)task->offset, "text", text);
 }
 
-static size_t report(struct task *task, json_t *heartbeat)
+static size_t report(struct work_task *task, json_t *heartbeat)
 {
     size_t bytes =
         task_is_unsaved(task) ? put(heartbeat, "offsets", task, offset_to_json(task)) : 0;
@@ -82,7 +82,7 @@ static size_t report(struct task *task, json_t *heartbeat)
     return bytes + (task->load >= 0 ? put(heartbeat, "load", task, json_real(task->load)) : 0);
 }
 
-static size_t report_warmup(struct task *task, json_t *heartbeat)
+static size_t report_warmup(struct work_task *task, json_t *heartbeat)
 {
     task->is_end_sent = task_is_over(task);
     if (!task->is_ready || task->is_revoked) {
@@ -99,9 +99,9 @@ void assignment_report(struct worker *worker, json_t *heartbeat)
 {
     size_t count = 0;
     size_t bytes = 0;
-    struct task **cut = &worker->tasks;
-    struct task **end = &worker->tasks;
-    for (struct task *task; (task = *end) != NULL; end = &task->next) {
+    struct work_task **cut = &worker->tasks;
+    struct work_task **end = &worker->tasks;
+    for (struct work_task *task; (task = *end) != NULL; end = &task->next) {
         task->is_left_out =
             count++ >= ASSIGNMENT_HEARTBEAT_SHARDS || bytes >= ASSIGNMENT_HEARTBEAT_BYTES;
         task->sent = task->is_left_out ? task->saved : task->reported;
@@ -119,7 +119,7 @@ void assignment_report(struct worker *worker, json_t *heartbeat)
 
 /* ---- Responses ---- */
 
-static void drop_offset(struct task *task, const char *reason)
+static void drop_offset(struct work_task *task, const char *reason)
 {
     log_event(LOG_LEVEL_WARN, "not_saved shard=%s offset=%lld reason=\"%s\"", task->shard,
               (long long)task->offset, reason);
@@ -127,7 +127,7 @@ static void drop_offset(struct task *task, const char *reason)
     task->worker->has_lost_offset |= task->worker->is_stopping;
 }
 
-static void handle_commit_result(struct task *task, const json_t *error)
+static void handle_commit_result(struct work_task *task, const json_t *error)
 {
     struct log_sentence reason;
     /* A heartbeat whose response was lost may have committed and released. Its retry is
@@ -151,7 +151,7 @@ static void handle_commit_result(struct task *task, const json_t *error)
     }
 }
 
-static void load_offset(struct task *task, const json_t *entry)
+static void load_offset(struct work_task *task, const json_t *entry)
 {
     const json_t *text = json_object_get(entry, "text");
     task->offset = number_of(entry, "offset");
@@ -165,13 +165,16 @@ static void load_offset(struct task *task, const json_t *entry)
 }
 
 /* Returns NULL if the shard has a task. So a new owner epoch waits for the end of the old one. */
-static struct task *add_task(struct worker *worker, json_t *busy, const char *shard, int64_t epoch)
+static struct work_task *add_task(struct worker *worker,
+                                  json_t *busy,
+                                  const char *shard,
+                                  int64_t epoch)
 {
     if (json_object_get(busy, shard) != NULL || strchr(shard, '/') == NULL) {
         return NULL;
     }
     json_object_set_new(busy, shard, json_true());
-    struct task *task = task_new(worker, shard, epoch);
+    struct work_task *task = task_new(worker, shard, epoch);
     task->next = worker->tasks;
     worker->tasks = task;
     return task;
@@ -181,7 +184,7 @@ static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
 {
     const char *shard;
     json_t *entry;
-    struct task *task;
+    struct work_task *task;
     json_t *release = json_object_get(response, "release");
     json_t *prepare = worker->options.prepare == NULL ? NULL : json_object_get(response, "prepare");
     json_object_foreach(release, shard, entry)
@@ -211,13 +214,13 @@ static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
 }
 
 /* These two return whether the task remains. */
-static bool update_warmup(struct task *task, const json_t *response)
+static bool update_warmup(struct work_task *task, const json_t *response)
 {
     task->is_revoked |= json_object_get(json_object_get(response, "prepare"), task->shard) == NULL;
     return !task->is_revoked || !task_is_over(task);
 }
 
-static bool update_task(struct task *task, const json_t *response)
+static bool update_task(struct work_task *task, const json_t *response)
 {
     const json_t *error = json_object_get(json_object_get(response, "refused"), task->shard);
     handle_commit_result(task, error);
@@ -249,7 +252,7 @@ void assignment_apply(struct worker *worker, json_t *response)
         json_decref(worker->assignment);
         worker->assignment = json_incref(json_object_get(response, "shards"));
     }
-    for (struct task **at = &worker->tasks, *task; (task = *at) != NULL;) {
+    for (struct work_task **at = &worker->tasks, *task; (task = *at) != NULL;) {
         if (!(task->is_warmup ? update_warmup(task, response) : update_task(task, response))) {
             *at = task->next;
             task_free(task);
@@ -267,7 +270,7 @@ void assignment_apply(struct worker *worker, json_t *response)
 bool assignment_ack_final(struct worker *worker)
 {
     bool is_complete = true;
-    for (struct task *task = worker->tasks; task != NULL; task = task->next) {
+    for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         handle_commit_result(task, NULL);
         is_complete &= !task_is_unsaved(task);
     }
@@ -276,7 +279,7 @@ bool assignment_ack_final(struct worker *worker)
 
 void assignment_revoke(struct worker *worker)
 {
-    for (struct task *task = worker->tasks; task != NULL; task = task->next) {
+    for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         task->is_revoked = true;
         task->may_finish = false;
     }
@@ -284,7 +287,7 @@ void assignment_revoke(struct worker *worker)
 
 void assignment_clear(struct worker *worker)
 {
-    for (struct task *task; (task = worker->tasks) != NULL; task_free(task)) {
+    for (struct work_task *task; (task = worker->tasks) != NULL; task_free(task)) {
         if (task_is_unsaved(task)) {
             drop_offset(task, "the worker is no longer a group member");
         }

@@ -15,13 +15,13 @@ enum { STREAMS = 2, READ_BYTES = 64 * 1024, DRAIN_MS = 1000 };
 
 struct stream {
     uv_pipe_t pipe;
-    struct command *command;
+    struct work_command *command;
     struct lines lines;
     int fd; /* the command's: 1 or 2 */
     bool is_open;
 };
 
-struct command {
+struct work_command {
     struct command_spec spec;
     uv_process_t shim;
     uv_pipe_t control;
@@ -39,13 +39,13 @@ struct command {
 
 static char read_bytes[READ_BYTES];
 
-static void drain_report(struct command *command);
+static void drain_report(struct work_command *command);
 
 /* ---- Exit ---- */
 
 static void on_closed(uv_handle_t *handle)
 {
-    struct command *command = handle->data;
+    struct work_command *command = handle->data;
     if (--command->closing == 0) {
         free(command);
     }
@@ -67,7 +67,7 @@ static void close_stream(struct stream *stream)
 }
 
 /* Ends the command if the shim and both streams have ended. */
-static void finish_if_over(struct command *command)
+static void finish_if_over(struct work_command *command)
 {
     if (command->is_over || command->drained_at_ms == 0 || command->is_orphaned ||
         command->streams[0].is_open || command->streams[1].is_open) {
@@ -87,7 +87,7 @@ static void finish_if_over(struct command *command)
 
 static void on_shim_exit(uv_process_t *process, int64_t exit_status, int signal)
 {
-    struct command *command = process->data;
+    struct work_command *command = process->data;
     (void)exit_status;
     (void)signal;
     drain_report(command);
@@ -96,7 +96,7 @@ static void on_shim_exit(uv_process_t *process, int64_t exit_status, int signal)
     finish_if_over(command);
 }
 
-void command_tick(struct command *command, int64_t now_ms)
+void command_tick(struct work_command *command, int64_t now_ms)
 {
     if (command->drained_at_ms != 0 && now_ms >= command->drained_at_ms && !command->is_over) {
         for (int i = 0; i < STREAMS; i++) {
@@ -106,12 +106,12 @@ void command_tick(struct command *command, int64_t now_ms)
     }
 }
 
-bool command_is_orphaned(const struct command *command)
+bool command_is_orphaned(const struct work_command *command)
 {
     return command->is_orphaned;
 }
 
-void command_mark_reaped(struct command *command)
+void command_mark_reaped(struct work_command *command)
 {
     command->is_orphaned = false;
     finish_if_over(command);
@@ -139,13 +139,13 @@ static void on_output(uv_stream_t *pipe, ssize_t count, const uv_buf_t *buf)
 
 static void on_report_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
-    struct command *command = handle->data;
+    struct work_command *command = handle->data;
     (void)suggested;
     *buf = uv_buf_init((char *)&command->report + command->report_len,
                        (unsigned)(sizeof command->report - command->report_len));
 }
 
-static void receive_report(struct command *command, size_t more)
+static void receive_report(struct work_command *command, size_t more)
 {
     command->report_len += more;
     if (command->report_len == sizeof command->report) {
@@ -157,7 +157,7 @@ static void receive_report(struct command *command, size_t more)
 
 static void on_report(uv_stream_t *pipe, ssize_t count, const uv_buf_t *buf)
 {
-    struct command *command = pipe->data;
+    struct work_command *command = pipe->data;
     (void)buf;
     if (count < 0) {
         uv_read_stop(pipe);
@@ -168,7 +168,7 @@ static void on_report(uv_stream_t *pipe, ssize_t count, const uv_buf_t *buf)
 }
 
 /* Reads the shim's report, since the loop may see the shim's end before the report. */
-static void drain_report(struct command *command)
+static void drain_report(struct work_command *command)
 {
     uv_os_fd_t fd;
     if (uv_fileno((uv_handle_t *)&command->control, &fd) == 0) {
@@ -214,7 +214,7 @@ static int open_stream(struct stream *stream, int *write_fd)
     return error;
 }
 
-static int spawn(uv_loop_t *loop, struct command *command, char **argv, const int *write_fds)
+static int spawn(uv_loop_t *loop, struct work_command *command, char **argv, const int *write_fds)
 {
     char self[] = "/proc/self/exe";
     uv_stdio_container_t stdio[1 + STREAMS] = {
@@ -237,7 +237,7 @@ static int spawn(uv_loop_t *loop, struct command *command, char **argv, const in
     return uv_spawn(loop, &command->shim, &options);
 }
 
-static void abandon(struct command *command, bool has_shim_handle)
+static void abandon(struct work_command *command, bool has_shim_handle)
 {
     command->closing = 1 + STREAMS + has_shim_handle;
     if (has_shim_handle) {
@@ -250,12 +250,12 @@ static void abandon(struct command *command, bool has_shim_handle)
     }
 }
 
-struct command *command_start(uv_loop_t *loop,
-                              const struct command_spec *spec,
-                              const struct shim_deadlines *deadlines,
-                              int *error)
+struct work_command *command_start(uv_loop_t *loop,
+                                   const struct command_spec *spec,
+                                   const struct shim_deadlines *deadlines,
+                                   int *error)
 {
-    struct command *command = memory_new(sizeof *command);
+    struct work_command *command = memory_new(sizeof *command);
     command->spec = *spec;
     command->status = SIGKILL;
     command->shim.data = command;
@@ -290,7 +290,7 @@ struct command *command_start(uv_loop_t *loop,
     return command;
 }
 
-void command_set_deadlines(struct command *command, const struct shim_deadlines *deadlines)
+void command_set_deadlines(struct work_command *command, const struct shim_deadlines *deadlines)
 {
     uv_buf_t buf = uv_buf_init((char *)(uintptr_t)deadlines, sizeof *deadlines);
     if (command->drained_at_ms == 0) {
@@ -300,7 +300,7 @@ void command_set_deadlines(struct command *command, const struct shim_deadlines 
     }
 }
 
-void command_set_reading(struct command *command, bool reads)
+void command_set_reading(struct work_command *command, bool reads)
 {
     if (command->is_reading == reads) {
         return;
@@ -316,14 +316,14 @@ void command_set_reading(struct command *command, bool reads)
     }
 }
 
-void command_kill_shim(struct command *command)
+void command_kill_shim(struct work_command *command)
 {
     if (command->drained_at_ms == 0) {
         uv_process_kill(&command->shim, SIGKILL);
     }
 }
 
-pid_t command_shim_pid(const struct command *command)
+pid_t command_shim_pid(const struct work_command *command)
 {
     return command->drained_at_ms == 0 ? command->shim.pid : 0;
 }

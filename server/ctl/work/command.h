@@ -10,7 +10,7 @@
 #include "rpc/base/span.h"
 #include "server/ctl/work/shim.h"
 
-struct command;
+struct work_command;
 
 struct command_spec {
     char **argv;                /* of the command, ends with NULL */
@@ -26,32 +26,32 @@ struct command_spec {
 };
 
 /* [deadlines] must be in the future. Returns NULL on failure, with a libuv code in [*error]. */
-struct command *command_start(uv_loop_t *loop,
-                              const struct command_spec *spec,
-                              const struct shim_deadlines *deadlines,
-                              int *error);
+struct work_command *command_start(uv_loop_t *loop,
+                                   const struct command_spec *spec,
+                                   const struct shim_deadlines *deadlines,
+                                   int *error);
 
 /* Never blocks. If the control socket is full, the shim keeps its previous deadlines. */
-void command_set_deadlines(struct command *command, const struct shim_deadlines *deadlines);
+void command_set_deadlines(struct work_command *command, const struct shim_deadlines *deadlines);
 
 /* Pauses or resumes reading the command's output. While paused, the command blocks once its pipes
  * are full. */
-void command_set_reading(struct command *command, bool reads);
+void command_set_reading(struct work_command *command, bool reads);
 
 /* Kills a shim that has missed its deadline, for example after SIGSTOP. The kernel then kills the
  * command, and the caller kills its descendants: see command_is_orphaned(). */
-void command_kill_shim(struct command *command);
+void command_kill_shim(struct work_command *command);
 
 /* The shim's process id, or 0 if the shim has ended. */
-pid_t command_shim_pid(const struct command *command);
+pid_t command_shim_pid(const struct work_command *command);
 
 /* Whether the shim died before it reported the exit of all descendants. They are then children of
  * this process. The caller must kill them (children.h), then call command_mark_reaped(). */
-bool command_is_orphaned(const struct command *command);
-void command_mark_reaped(struct command *command);
+bool command_is_orphaned(const struct work_command *command);
+void command_mark_reaped(struct work_command *command);
 
 /* Call in each loop iteration. Closes output streams that stay open too long after the shim
  * exits. */
-void command_tick(struct command *command, int64_t now_ms);
+void command_tick(struct work_command *command, int64_t now_ms);
 
 #endif

@@ -24,7 +24,7 @@ static struct date date_of(int64_t time_s)
     return date;
 }
 
-static void copy_text(const struct task *task, char text[TEXT_BYTES])
+static void copy_text(const struct work_task *task, char text[TEXT_BYTES])
 {
     memset(text, 0, TEXT_BYTES);
     if (task->metadata.len > 0) {
@@ -32,7 +32,7 @@ static void copy_text(const struct task *task, char text[TEXT_BYTES])
     }
 }
 
-static void record_run(struct task *task, int64_t time_s, int stage, const char *what)
+static void record_run(struct work_task *task, int64_t time_s, int stage, const char *what)
 {
     char text[TEXT_BYTES];
     char previous[24];
@@ -53,12 +53,12 @@ static void record_run(struct task *task, int64_t time_s, int stage, const char 
     task->has_run = stage == BEGUN;
 }
 
-int64_t cron_job_time_s(const struct task *task)
+int64_t cron_job_time_s(const struct work_task *task)
 {
     return task->offset / SECOND_MS;
 }
 
-void cron_job_end(struct task *task, bool is_interrupted, const char *how)
+void cron_job_end(struct work_task *task, bool is_interrupted, const char *how)
 {
     task->has_run = task->job.is_overdue = task->job.has_timed_out = false;
     if (!is_interrupted) {
@@ -66,7 +66,7 @@ void cron_job_end(struct task *task, bool is_interrupted, const char *how)
     }
 }
 
-int64_t cron_job_check_run(struct task *task, int64_t now_ms, int64_t wall_ms)
+int64_t cron_job_check_run(struct work_task *task, int64_t now_ms, int64_t wall_ms)
 {
     int64_t limit_ms = task->worker->options.run_timeout_ms;
     int64_t running_ms = now_ms - task->started_ms;
@@ -88,7 +88,7 @@ int64_t cron_job_check_run(struct task *task, int64_t now_ms, int64_t wall_ms)
 }
 
 /* Continues from the previous owner's state, which may have had another schedule. */
-static void load_state(struct task *task, int64_t now_s)
+static void load_state(struct work_task *task, int64_t now_s)
 {
     char text[TEXT_BYTES];
     char result[24];
@@ -110,7 +110,7 @@ static void load_state(struct task *task, int64_t now_s)
     }
 }
 
-static void check_clock(struct task *task, int64_t now_s)
+static void check_clock(struct work_task *task, int64_t now_s)
 {
     bool is_behind = now_s + CRON_LATE_S < cron_job_time_s(task);
     if (is_behind && !task->job.is_clock_behind) {
@@ -122,7 +122,7 @@ static void check_clock(struct task *task, int64_t now_s)
     task->job.is_clock_behind = is_behind;
 }
 
-static void recover_interrupted(struct task *task)
+static void recover_interrupted(struct work_task *task)
 {
     bool repeats = task->worker->options.repeats_interrupted;
     log_event(LOG_LEVEL_WARN, "run_interrupted shard=%s time=%s effect=\"it is %s\"", task->shard,
@@ -131,7 +131,7 @@ static void recover_interrupted(struct task *task)
                repeats ? "begun" : "interrupted");
 }
 
-static void begin_run(struct task *task, int64_t now_s)
+static void begin_run(struct work_task *task, int64_t now_s)
 {
     const struct options *options = &task->worker->options;
     int64_t first_s = task->job.next_s;
@@ -147,7 +147,7 @@ static void begin_run(struct task *task, int64_t now_s)
     }
 }
 
-int64_t cron_job_wait_ms(struct task *task, int64_t wall_ms)
+int64_t cron_job_wait_ms(struct work_task *task, int64_t wall_ms)
 {
     int64_t now_s = wall_ms / SECOND_MS;
     int64_t old_next_s = task->job.next_s;

@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct task;
+struct work_task;
 
 /* Initialize with zeros. */
 struct cron_job {
@@ -28,16 +28,16 @@ struct cron_job {
 
 /* For a task without a command. Reports the beginning of a run if one is due. Returns 0 if its
  * command may start now, and otherwise the milliseconds after which to ask again. */
-int64_t cron_job_wait_ms(struct task *task, int64_t wall_ms);
+int64_t cron_job_wait_ms(struct work_task *task, int64_t wall_ms);
 
 /* For a task whose command runs. Warns if it delays the next run, and stops it at --run-timeout.
  * Returns when to call it again; that and [now_ms] are CLOCK_BOOTTIME. */
-int64_t cron_job_check_run(struct task *task, int64_t now_ms, int64_t wall_ms);
+int64_t cron_job_check_run(struct work_task *task, int64_t now_ms, int64_t wall_ms);
 
 /* The time of the run that has begun, in seconds since 1970. */
-int64_t cron_job_time_s(const struct task *task);
+int64_t cron_job_time_s(const struct work_task *task);
 
 /* The command has ended. [how] is stored for operators. */
-void cron_job_end(struct task *task, bool is_interrupted, const char *how);
+void cron_job_end(struct work_task *task, bool is_interrupted, const char *how);
 
 #endif

@@ -13,7 +13,7 @@
 
 enum { NAME_LEN = 3, WEEK = 7, SUNDAY = 7, NTH_MAX = 5, ALL_HOURS = (1 << 24) - 1 };
 
-static const char blanks[] = " \t";
+static const char spaces[] = " \t";
 
 static const struct field {
     long min;
@@ -107,7 +107,7 @@ static bool read_item(const char **at, int index, struct cron *cron)
 static int count_words(const char *text)
 {
     int count = 0;
-    for (; *(text += strspn(text, blanks)) != '\0'; text += strcspn(text, blanks)) {
+    for (; *(text += strspn(text, spaces)) != '\0'; text += strcspn(text, spaces)) {
         count++;
     }
     return count;
@@ -123,7 +123,7 @@ static const char *parse_fields(struct cron *cron, const char *text)
     cron->fields[CRON_SECOND] = first == CRON_MINUTE;
     cron->is_either_day = cron->is_fixed_time = true;
     for (int i = first; i < CRON_FIELDS; i++) {
-        text += strspn(text, blanks);
+        text += strspn(text, spaces);
         if (*text == '*' || *text == '?') {
             cron->is_either_day &= i != CRON_DAY && i != CRON_WEEKDAY;
             cron->is_fixed_time &= i != CRON_MINUTE && i != CRON_HOUR;
@@ -132,7 +132,7 @@ static const char *parse_fields(struct cron *cron, const char *text)
         do {
             is_valid = read_item(&text, i, cron);
         } while (is_valid && skip(&text, ','));
-        if (!is_valid || strcspn(text, blanks) != 0) {
+        if (!is_valid || strcspn(text, spaces) != 0) {
             return fields[i].error;
         }
     }
@@ -169,27 +169,27 @@ static bool set_zone(const char *name, int len)
     return is_zone;
 }
 
-/* Skips [prefix] and the blanks after it. */
+/* Skips [prefix] and the spaces after it. */
 static bool skip_prefix(const char **at, const char *prefix)
 {
     size_t len = strlen(prefix);
     bool is_there = strncasecmp(*at, prefix, len) == 0;
-    *at += is_there ? len + strspn(*at + len, blanks) : 0;
+    *at += is_there ? len + strspn(*at + len, spaces) : 0;
     return is_there;
 }
 
 const char *cron_parse(struct cron *cron, const char *text)
 {
     *cron = (struct cron){0};
-    text += strspn(text, blanks);
+    text += strspn(text, spaces);
     if (skip_prefix(&text, "CRON_TZ=") || skip_prefix(&text, "TZ=")) {
-        size_t len = strcspn(text, blanks);
+        size_t len = strcspn(text, spaces);
         int quotes = len >= 2 && (*text == '"' || *text == '\'') && text[len - 1] == *text;
         if (!set_zone(text + quotes, (int)len - 2 * quotes)) {
             return "unknown time zone; use a name like Europe/Berlin, and install tzdata";
         }
         cron->has_zone = true;
-        text += len + strspn(text + len, blanks);
+        text += len + strspn(text + len, spaces);
     }
     if (skip_prefix(&text, "@every")) {
         return parse_duration(cron, text);

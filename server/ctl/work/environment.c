@@ -76,7 +76,7 @@ void environment_capture(void)
 
 void environment_init(struct environment *environment,
                       const struct options *options,
-                      const struct task *task)
+                      const struct work_task *task)
 {
     size_t at = inherited_count;
     environment->entries = memory_new_array(at + ENVIRONMENT_OWN + 1, sizeof(char *));

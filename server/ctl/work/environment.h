@@ -3,7 +3,7 @@
 #define CTL_WORK_ENVIRONMENT_H
 
 struct options;
-struct task;
+struct work_task;
 
 enum { ENVIRONMENT_OWN = 9 };
 
@@ -17,7 +17,7 @@ void environment_capture(void);
 
 void environment_init(struct environment *environment,
                       const struct options *options,
-                      const struct task *task);
+                      const struct work_task *task);
 void environment_close(struct environment *environment);
 
 #endif

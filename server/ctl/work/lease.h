@@ -1,4 +1,4 @@
-/* Says how long commands may run after the last accepted heartbeat, so that they end before the
+/* Computes how long commands may run after the last accepted heartbeat, so that they end before the
  * lease does. Pure; the caller passes the time (CLOCK_BOOTTIME).
  *
  *     sending of the last accepted heartbeat

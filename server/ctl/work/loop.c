@@ -32,7 +32,7 @@ enum { TIMEOUT_MIN_MS = 250, TIMEOUT_MAX_MS = 2000 };
 static int64_t tick_tasks(struct worker *worker, int64_t now_ms)
 {
     int64_t due_ms = INT64_MAX;
-    for (struct task *task = worker->tasks; task != NULL; task = task->next) {
+    for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         due_ms = min(due_ms, task_tick(task, now_ms));
     }
     return due_ms;
@@ -55,7 +55,7 @@ static void check_lease(struct worker *worker, int64_t now_ms)
 static bool is_ours(void *ctx, pid_t pid)
 {
     const struct worker *worker = ctx;
-    for (const struct task *task = worker->tasks; task != NULL; task = task->next) {
+    for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         if (task->command != NULL && command_shim_pid(task->command) == pid) {
             return true;
         }
@@ -67,7 +67,7 @@ static bool is_ours(void *ctx, pid_t pid)
 static int64_t end_orphans(struct worker *worker, int64_t now_ms)
 {
     bool is_any = false;
-    for (const struct task *task = worker->tasks; task != NULL; task = task->next) {
+    for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         is_any |= task->command != NULL && command_is_orphaned(task->command);
     }
     if (!is_any) {
@@ -76,7 +76,7 @@ static int64_t end_orphans(struct worker *worker, int64_t now_ms)
     if (children_kill(is_ours, worker) > 0) {
         return now_ms + POLL_MS;
     }
-    for (struct task *task = worker->tasks; task != NULL; task = task->next) {
+    for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         if (task->command != NULL && command_is_orphaned(task->command)) {
             log_event(LOG_LEVEL_ERROR, "shim_died shard=%s effect=\"its command was killed\"",
                       task->shard);
@@ -96,7 +96,7 @@ static int64_t tick_output(struct worker *worker, int64_t now_ms)
         is_written &= output_flush(&worker->outputs[i]);
         reads &= !output_is_full(&worker->outputs[i]);
     }
-    for (struct task *task = worker->tasks; task != NULL; task = task->next) {
+    for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         if (task->command != NULL) {
             command_set_reading(task->command, reads || task->state == TASK_STOPPING);
         }

@@ -31,12 +31,12 @@ static struct log_dedup error_log;
 
 void member_init(struct worker *worker)
 {
-    struct member *member = &worker->member;
+    struct work_member *member = &worker->member;
     uint16_t r[8];
     char secret[sizeof WORKER_SECRET_FORM];
     char tail[64];
-    *member =
-        (struct member){.state = worker->options.single != NULL ? MEMBER_CREATING : MEMBER_ACTIVE};
+    *member = (struct work_member){.state = worker->options.single != NULL ? MEMBER_CREATING
+                                                                           : MEMBER_ACTIVE};
     entropy_fill(r, sizeof r);
     snprintf(secret, sizeof secret, "%04x%04x-%04x-4%03x-%04x-%04x%04x%04x", r[0], r[1], r[2],
              r[3] & 0xfff, (r[4] & 0x3fff) | 0x8000, r[5], r[6], r[7]);
@@ -78,7 +78,7 @@ static bool is_wrong_port(const struct transport_response *response)
     if (response->status == STATUS_NOT_FOUND) {
         return !has_error(response, "UNKNOWN_TOPIC_OR_PARTITION");
     }
-    return response->was_closed && kafka_port_answers(response->node, PROBE_MS);
+    return response->was_closed && kafka_port_responds(response->node, PROBE_MS);
 }
 
 static bool is_retriable(const struct worker *worker, long status)
@@ -92,7 +92,7 @@ static bool is_retriable(const struct worker *worker, long status)
 
 static void handle_error(struct worker *worker, const struct transport_response *response)
 {
-    struct member *member = &worker->member;
+    struct work_member *member = &worker->member;
     const char *group = worker->options.group;
     long status = response->status;
     if (is_retriable(worker, status)) {
@@ -120,7 +120,7 @@ static void handle_error(struct worker *worker, const struct transport_response 
 
 static void handle_heartbeat(struct worker *worker, json_t *response)
 {
-    struct member *member = &worker->member;
+    struct work_member *member = &worker->member;
     if (!member->has_joined) {
         log_event(LOG_LEVEL_INFO, "joined group=%s member=%s", worker->options.group, member->id);
     }
@@ -147,7 +147,7 @@ static void handle_final_commit(struct worker *worker, long status)
 
 static void handle_leave(struct worker *worker, const struct transport_response *response)
 {
-    struct member *member = &worker->member;
+    struct work_member *member = &worker->member;
     if (!member->has_failed) {
         log_event(LOG_LEVEL_INFO, "left group=%s member=%s", worker->options.group, member->id);
     } else if (member->has_joined) {
@@ -165,7 +165,7 @@ static void handle_leave(struct worker *worker, const struct transport_response 
 static void on_response(void *ctx, const struct transport_response *response)
 {
     struct worker *worker = ctx;
-    struct member *member = &worker->member;
+    struct work_member *member = &worker->member;
     member->is_in_flight = false;
     member->has_failed = response->status / 100 != 2;
     member->retry_at_ms = clock_boottime_ms() + response->pause_ms;
@@ -248,7 +248,7 @@ static json_t *join_request(const struct options *options)
 
 static void send_heartbeat(struct worker *worker, enum assignment_urgency urgency, int64_t now_ms)
 {
-    struct member *member = &worker->member;
+    struct work_member *member = &worker->member;
     const struct options *options = &worker->options;
     /* Long-poll for a quarter of the remaining lease. That leaves time to detect an unresponsive
      * node and to find the next leader. */
@@ -290,7 +290,7 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
 static bool can_leave(const struct worker *worker)
 {
     bool is_fenced = worker->member.state >= MEMBER_FENCED;
-    for (const struct task *task = worker->tasks; task != NULL; task = task->next) {
+    for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         if (!task_is_over(task) || (task_is_unsaved(task) && !is_fenced)) {
             return false;
         }
@@ -300,7 +300,7 @@ static bool can_leave(const struct worker *worker)
 
 int64_t member_tick(struct worker *worker, int64_t now_ms)
 {
-    struct member *member = &worker->member;
+    struct work_member *member = &worker->member;
     bool leaves = can_leave(worker);
     bool begins_drain = worker->drain_end_ms != 0 && !member->is_draining;
     enum assignment_urgency urgency =

@@ -18,7 +18,7 @@ struct worker;
 
 enum member_state { MEMBER_CREATING, MEMBER_ACTIVE, MEMBER_FENCED, MEMBER_LEAVING };
 
-struct member {
+struct work_member {
     char id[WORKER_ID_LEN + 1];
     char *path; /* contains the member's secret, so it is never logged */
     enum member_state state;

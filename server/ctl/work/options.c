@@ -35,10 +35,10 @@ static const char *parse_capacity(int64_t *out)
 static const char *parse_text(const char **out)
 {
     json_t *text = json_string(optarg);
-    bool is_good = json_string_length(text) > 0;
+    bool is_valid = json_string_length(text) > 0;
     json_decref(text);
     *out = optarg;
-    return is_good ? NULL : "must be a non-empty UTF-8 string";
+    return is_valid ? NULL : "must be a non-empty UTF-8 string";
 }
 
 static bool is(const char *word)
@@ -181,7 +181,8 @@ enum options_result options_parse(struct options *options, int argc, char **argv
     optind = 0; /* getopt_long() may have read the words before these */
     for (int option, row = 0; (option = getopt_long(argc, argv, "+hb:", table, &row)) != -1;) {
         if (option == 'h' || option == '?') {
-            return option == 'h' ? OPTIONS_HELP : OPTIONS_INVALID; /* getopt_long() has said why */
+            return option == 'h' ? OPTIONS_HELP
+                                 : OPTIONS_INVALID; /* getopt_long() has printed the error */
         }
         if (option == CREDENTIALS_OPTION) {
             credentials_set_option(table[row].name, optarg);

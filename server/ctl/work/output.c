@@ -9,7 +9,7 @@
 #include "rpc/base/minmax.h"
 
 /* A pipe that poll() calls writable takes this much without blocking (pipe(7), PIPE_BUF). */
-enum { PIECE_BYTES = 4096 };
+enum { CHUNK_BYTES = 4096 };
 
 void output_init(struct output *output, int fd)
 {
@@ -45,13 +45,13 @@ void output_put(struct output *output, const char *label, struct span line)
 }
 
 /* Returns the number of bytes written, or 0 if nothing can be written now. */
-static size_t write_piece(struct output *output, const uint8_t *bytes, size_t len)
+static size_t write_chunk(struct output *output, const uint8_t *bytes, size_t len)
 {
     struct pollfd ready = {.fd = output->fd, .events = POLLOUT};
     if (poll(&ready, 1, 0) != 1) {
         return 0;
     }
-    ssize_t written = write(output->fd, bytes, min(len, PIECE_BYTES));
+    ssize_t written = write(output->fd, bytes, min(len, CHUNK_BYTES));
     if (written < 0 && errno != EINTR && errno != EAGAIN) {
         output->is_broken = true;
     }
@@ -63,7 +63,7 @@ bool output_flush(struct output *output)
     struct buf *pending = &output->pending;
     size_t at = 0;
     while (at < pending->len && !output->is_broken) {
-        size_t written = write_piece(output, pending->data + at, pending->len - at);
+        size_t written = write_chunk(output, pending->data + at, pending->len - at);
         if (written == 0) {
             break;
         }

@@ -25,10 +25,10 @@ enum { HEALTHY_MS = 60000 };
 
 static struct log_rate warning_rate;
 
-struct task *task_new(struct worker *worker, const char *shard, int64_t owner_epoch)
+struct work_task *task_new(struct worker *worker, const char *shard, int64_t owner_epoch)
 {
-    struct task *task = memory_alloc(sizeof *task);
-    *task = (struct task){
+    struct work_task *task = memory_alloc(sizeof *task);
+    *task = (struct work_task){
         .worker = worker,
         .shard = memory_strdup(shard),
         .owner_epoch = owner_epoch,
@@ -38,7 +38,7 @@ struct task *task_new(struct worker *worker, const char *shard, int64_t owner_ep
     return task;
 }
 
-void task_free(struct task *task)
+void task_free(struct work_task *task)
 {
     ensure(task->command == NULL);
     buf_close(&task->metadata);
@@ -47,7 +47,7 @@ void task_free(struct task *task)
     free(task);
 }
 
-void task_report(struct task *task, int64_t offset, struct span metadata)
+void task_report(struct work_task *task, int64_t offset, struct span metadata)
 {
     if (offset < task->offset) {
         log_limited(&warning_rate, LOG_LEVEL_WARN,
@@ -67,7 +67,7 @@ void task_report(struct task *task, int64_t offset, struct span metadata)
 
 static void on_line(void *ctx, int fd, struct span line, bool is_whole)
 {
-    struct task *task = ctx;
+    struct work_task *task = ctx;
     struct offset_report offset_report;
     bool may_report = fd == STDOUT_FILENO && is_whole && !task->is_warmup;
     if (may_report && !task->worker->options.has_cron && lines_parse_offset(line, &offset_report)) {
@@ -81,7 +81,7 @@ static void on_line(void *ctx, int fd, struct span line, bool is_whole)
     }
 }
 
-static void warn_if_no_offset(const struct task *task)
+static void warn_if_no_offset(const struct work_task *task)
 {
     if (!task->worker->has_checked_offsets) {
         task->worker->has_checked_offsets = true;
@@ -101,14 +101,14 @@ static void describe_status(int status, char *text, size_t size)
     }
 }
 
-static bool is_stopped(const struct task *task, int64_t now_ms)
+static bool is_stopped(const struct work_task *task, int64_t now_ms)
 {
     return task->state == TASK_STOPPING || !lease_is_valid(&task->worker->lease, now_ms);
 }
 
 static void on_warmup_end(void *ctx, int status, int leftovers)
 {
-    struct task *task = ctx;
+    struct work_task *task = ctx;
     char how[24];
     (void)leftovers;
     describe_status(status, how, sizeof how);
@@ -121,7 +121,7 @@ static void on_warmup_end(void *ctx, int status, int leftovers)
 
 static void on_end(void *ctx, int status, int leftovers)
 {
-    struct task *task = ctx;
+    struct work_task *task = ctx;
     bool has_cron = task->worker->options.has_cron;
     int64_t now_ms = clock_boottime_ms();
     bool was_stopped = is_stopped(task, now_ms);
@@ -159,7 +159,7 @@ static void on_end(void *ctx, int status, int leftovers)
     }
 }
 
-static struct shim_deadlines deadlines_of(const struct task *task)
+static struct shim_deadlines deadlines_of(const struct work_task *task)
 {
     const struct lease *lease = &task->worker->lease;
     struct shim_deadlines deadlines = {lease->term_at_ms, lease->kill_at_ms,
@@ -174,7 +174,7 @@ static struct shim_deadlines deadlines_of(const struct task *task)
     return deadlines;
 }
 
-void task_renew(struct task *task)
+void task_renew(struct work_task *task)
 {
     if (task->command != NULL) {
         struct shim_deadlines deadlines = deadlines_of(task);
@@ -182,7 +182,7 @@ void task_renew(struct task *task)
     }
 }
 
-void task_stop(struct task *task, int64_t now_ms)
+void task_stop(struct work_task *task, int64_t now_ms)
 {
     if (task->state == TASK_RUNNING) {
         task->state = TASK_STOPPING;
@@ -191,7 +191,7 @@ void task_stop(struct task *task, int64_t now_ms)
     }
 }
 
-static void start(struct task *task, int64_t now_ms)
+static void start(struct work_task *task, int64_t now_ms)
 {
     struct worker *worker = task->worker;
     struct environment environment;
@@ -233,18 +233,18 @@ static void start(struct task *task, int64_t now_ms)
 
 /* ---- States ---- */
 
-static bool is_wanted(const struct task *task)
+static bool is_wanted(const struct work_task *task)
 {
     return (!task->is_revoked || (task->may_finish && task->has_run)) && !task->is_ready &&
            !task->worker->is_stopping;
 }
 
-bool task_is_over(const struct task *task)
+bool task_is_over(const struct work_task *task)
 {
     return task->state == TASK_IDLE && !is_wanted(task);
 }
 
-static int64_t tick_idle(struct task *task, int64_t now_ms)
+static int64_t tick_idle(struct work_task *task, int64_t now_ms)
 {
     if (!is_wanted(task) || !lease_is_valid(&task->worker->lease, now_ms)) {
         return INT64_MAX;
@@ -261,7 +261,7 @@ static int64_t tick_idle(struct task *task, int64_t now_ms)
 }
 
 /* Returns when to call it again. */
-static int64_t check_health(struct task *task, int64_t now_ms)
+static int64_t check_health(struct work_task *task, int64_t now_ms)
 {
     if (task->worker->options.has_cron) {
         return cron_job_check_run(task, now_ms, clock_wall_ms());
@@ -277,7 +277,7 @@ static int64_t check_health(struct task *task, int64_t now_ms)
 
 /* When the lease ends without being renewed, the shim stops the command by itself. The worker then
  * goes to TASK_STOPPING, too. */
-static int64_t tick_running(struct task *task, int64_t now_ms)
+static int64_t tick_running(struct work_task *task, int64_t now_ms)
 {
     const struct lease *lease = &task->worker->lease;
     if (task->state == TASK_RUNNING) {
@@ -298,7 +298,7 @@ static int64_t tick_running(struct task *task, int64_t now_ms)
     return now_ms + SHIM_LATE_MS;
 }
 
-int64_t task_tick(struct task *task, int64_t now_ms)
+int64_t task_tick(struct work_task *task, int64_t now_ms)
 {
     if (task->command != NULL) {
         command_tick(task->command, now_ms);

@@ -26,11 +26,11 @@ struct worker;
 enum task_state {
     TASK_IDLE,     /* starts the command at restart_at_ms, if assigned and the lease is valid */
     TASK_RUNNING,  /* the command runs */
-    TASK_STOPPING, /* the command has been told to stop */
+    TASK_STOPPING, /* the command has been signalled to stop */
 };
 
-struct task {
-    struct task *next;
+struct work_task {
+    struct work_task *next;
     struct worker *worker;
     char *shard; /* "jobs/3" */
     int64_t owner_epoch;
@@ -53,7 +53,7 @@ struct task {
     bool is_end_sent; /* a heartbeat was sent after the warm-up's end */
     struct buf owner_address;
 
-    struct command *command;
+    struct work_command *command;
     bool has_reported; /* the running command has reported something */
     bool has_run;      /* with --cron: this task has begun the run that [offset] names */
     struct cron_job job;
@@ -64,26 +64,26 @@ struct task {
     struct backoff restarts;
 };
 
-struct task *task_new(struct worker *worker, const char *shard, int64_t owner_epoch);
+struct work_task *task_new(struct worker *worker, const char *shard, int64_t owner_epoch);
 /* No command may be running. */
-void task_free(struct task *task);
+void task_free(struct work_task *task);
 
 /* Sets the offset for the next heartbeat, and copies [metadata]. Ignores a lower offset. */
-void task_report(struct task *task, int64_t offset, struct span metadata);
+void task_report(struct work_task *task, int64_t offset, struct span metadata);
 
 /* Starts, stops or kills the command as needed. Returns when to call it again. */
-int64_t task_tick(struct task *task, int64_t now_ms);
+int64_t task_tick(struct work_task *task, int64_t now_ms);
 
 /* Tells the shim that the lease has changed. */
-void task_renew(struct task *task);
+void task_renew(struct work_task *task);
 
 /* Asks a running command to stop. It is killed after --stop-timeout at the latest. */
-void task_stop(struct task *task, int64_t now_ms);
+void task_stop(struct work_task *task, int64_t now_ms);
 
 /* Whether no command runs, and none will. */
-bool task_is_over(const struct task *task);
+bool task_is_over(const struct work_task *task);
 
-static inline bool task_is_unsaved(const struct task *task)
+static inline bool task_is_unsaved(const struct work_task *task)
 {
     return task->reported > task->saved;
 }

@@ -25,7 +25,7 @@ struct transfer {
     char error[CURL_ERROR_SIZE];
 };
 
-struct transport {
+struct work_transport {
     uv_timer_t timer;
     CURLM *multi;
     struct curl_slist *headers;
@@ -44,7 +44,7 @@ struct transport {
 
 /* ---- Responses ---- */
 
-static void end_transfer(struct transport *transport, struct transfer *transfer)
+static void end_transfer(struct work_transport *transport, struct transfer *transfer)
 {
     if (transfer->curl != NULL) {
         curl_multi_remove_handle(transport->multi, transfer->curl);
@@ -54,7 +54,7 @@ static void end_transfer(struct transport *transport, struct transfer *transfer)
     }
 }
 
-static void choose_node(struct transport *transport, CURL *curl, const json_t *response)
+static void choose_node(struct work_transport *transport, CURL *curl, const json_t *response)
 {
     if (nodes_follow(transport->node, curl, response)) {
         return;
@@ -66,10 +66,10 @@ static void choose_node(struct transport *transport, CURL *curl, const json_t *r
     memcpy(transport->node, transport->nodes->urls[transport->at], sizeof transport->node);
 }
 
-static void adapt_timeout(struct transport *transport, bool is_late)
+static void adapt_timeout(struct work_transport *transport, bool has_timed_out)
 {
     int64_t min_ms = transport->timeout_min_ms;
-    int64_t ms = is_late ? transport->timeout_ms * 3 / 2 : transport->timeout_ms * 7 / 8;
+    int64_t ms = has_timed_out ? transport->timeout_ms * 3 / 2 : transport->timeout_ms * 7 / 8;
     transport->timeout_ms = ms < min_ms ? min_ms : min(ms, 4 * min_ms);
 }
 
@@ -99,7 +99,7 @@ static void describe(char *text,
     }
 }
 
-static void deliver_response(struct transport *transport,
+static void deliver_response(struct work_transport *transport,
                              const struct transfer *transfer,
                              CURLcode code)
 {
@@ -140,7 +140,7 @@ static void deliver_response(struct transport *transport,
 
 /* ---- libcurl in the loop ---- */
 
-static void drive_curl(struct transport *transport, curl_socket_t socket, int events)
+static void drive_curl(struct work_transport *transport, curl_socket_t socket, int events)
 {
     int count;
     curl_multi_socket_action(transport->multi, socket, events, &count);
@@ -183,7 +183,7 @@ static void on_closed(uv_handle_t *handle)
 
 static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, void *assigned)
 {
-    struct transport *transport = ctx;
+    struct work_transport *transport = ctx;
     uv_poll_t *poll = assigned;
     (void)curl;
     if (what == CURL_POLL_REMOVE) {
@@ -206,7 +206,7 @@ static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, v
 
 static int set_timer(CURLM *multi, long ms, void *ctx)
 {
-    struct transport *transport = ctx;
+    struct work_transport *transport = ctx;
     (void)multi;
     uv_update_time(transport->timer.loop);
     /* The loop counts whole milliseconds, and libcurl ignores a timer that comes early. */
@@ -214,11 +214,11 @@ static int set_timer(CURLM *multi, long ms, void *ctx)
                   : uv_timer_start(&transport->timer, on_due, ms == 0 ? 0 : (uint64_t)ms + 2, 0);
 }
 
-struct transport *transport_new(uv_loop_t *loop, const struct nodes *nodes, int64_t timeout_ms)
+struct work_transport *transport_new(uv_loop_t *loop, const struct nodes *nodes, int64_t timeout_ms)
 {
-    struct transport *transport = memory_alloc(sizeof *transport);
+    struct work_transport *transport = memory_alloc(sizeof *transport);
     ensure(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
-    *transport = (struct transport){
+    *transport = (struct work_transport){
         .timer.data = transport,
         .multi = curl_multi_init(),
         .headers = curl_slist_append(NULL, "Content-Type: application/json"),
@@ -237,7 +237,7 @@ struct transport *transport_new(uv_loop_t *loop, const struct nodes *nodes, int6
     return transport;
 }
 
-void transport_free(struct transport *transport)
+void transport_free(struct work_transport *transport)
 {
     end_transfer(transport, &transport->transfers[0]);
     end_transfer(transport, &transport->transfers[1]);
@@ -256,7 +256,7 @@ static size_t on_data(char *data, size_t size, size_t count, void *ctx)
     return response->len > RESPONSE_BYTES_MAX ? 0 : size * count;
 }
 
-void transport_send(struct transport *transport, const struct transport_request *request)
+void transport_send(struct work_transport *transport, const struct transport_request *request)
 {
     char *url;
     transport->request = *request;

@@ -13,13 +13,13 @@
 
 #include "server/ctl/client/nodes.h"
 
-struct transport;
+struct work_transport;
 
 /* Valid during done(). */
 struct transport_response {
     long status;         /* 0: no leader responded; retry after pause_ms */
     json_t *body;        /* NULL: there was no JSON */
-    const char *node;    /* the URL of the node that was asked */
+    const char *node;    /* the URL of the node that was queried */
     const char *message; /* of an error, fit for a log line */
     int64_t pause_ms;
     bool was_closed; /* the node closed the connection without a response */
@@ -39,12 +39,14 @@ struct transport_request {
 };
 
 /* Borrows [nodes]. [timeout_ms] is the request timeout; it grows up to fourfold after timeouts. */
-struct transport *transport_new(uv_loop_t *loop, const struct nodes *nodes, int64_t timeout_ms);
+struct work_transport *transport_new(uv_loop_t *loop,
+                                     const struct nodes *nodes,
+                                     int64_t timeout_ms);
 /* The loop must run once more afterwards. */
-void transport_free(struct transport *transport);
+void transport_free(struct work_transport *transport);
 
 /* Copies [request]. It supersedes a request in flight, whose done() is then never called. */
-void transport_send(struct transport *transport, const struct transport_request *request);
+void transport_send(struct work_transport *transport, const struct transport_request *request);
 
 /* An is_valid() for requests whose success is 204. */
 bool transport_is_no_content(const struct transport_response *response);

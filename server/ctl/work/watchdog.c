@@ -124,7 +124,7 @@ static bool leave(const struct nodes *nodes, const char *member, int64_t session
     bool has_left = false;
     char *path;
     ensure(asprintf(&path, "%s?cause=crash", member) > 0);
-    struct transport *transport = transport_new(uv_default_loop(), nodes, TIMEOUT_MS);
+    struct work_transport *transport = transport_new(uv_default_loop(), nodes, TIMEOUT_MS);
     const struct transport_request request = {.method = "DELETE",
                                               .path = path,
                                               .is_valid = transport_is_no_content,

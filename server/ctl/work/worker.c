@@ -9,7 +9,7 @@ void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms)
 {
     struct lease old = worker->lease;
     worker->lease = lease_of(sent_ms, valid_ms, worker->options.stop_timeout_ms);
-    for (struct task *task = worker->tasks; task != NULL; task = task->next) {
+    for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         task_renew(task);
         /* If the renewal came too late, the shim has already sent SIGTERM. The command's exit then
          * counts as an interruption, and a command that hangs in its shutdown must be killed. */

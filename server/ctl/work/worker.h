@@ -27,14 +27,14 @@ struct worker {
     uv_timer_t timer;
     uv_signal_t signals[WORKER_SIGNALS];
     struct options options;
-    struct transport *transport;
+    struct work_transport *transport;
     struct lease lease;
-    struct member member;
+    struct work_member member;
     struct watchdog watchdog;
     struct output outputs[WORKER_OUTPUTS]; /* our standard output and standard error */
     struct rlimit files;                   /* the limit on open files that the commands get */
     json_t *assignment;                    /* "shards" of the last response */
-    struct task *tasks;
+    struct work_task *tasks;
     bool has_ever_joined;     /* a heartbeat was accepted */
     bool is_stopping;         /* graceful shutdown has begun */
     bool is_over;             /* the loop ends */

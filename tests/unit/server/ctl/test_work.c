@@ -60,7 +60,7 @@ Test(lease, a_late_renewal_does_not_take_a_stop_back)
 {
     enum { DAY_MS = 86400000 };
     static struct worker worker;
-    struct task task = {.worker = &worker, .state = TASK_RUNNING};
+    struct work_task task = {.worker = &worker, .state = TASK_RUNNING};
     int64_t now_ms = clock_boottime_ms();
     worker.tasks = &task;
     worker.lease = lease_of(now_ms, DAY_MS, 0);

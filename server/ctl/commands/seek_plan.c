@@ -1,4 +1,4 @@
-#include "server/ctl/commands/plan.h"
+#include "server/ctl/commands/seek_plan.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -15,11 +15,11 @@
 #include "server/ctl/commands/seek_report.h"
 #include "server/system/clock.h"
 
-enum { PART_BYTES = 60000 }; /* one request fits the default of admin.request.max.bytes */
+enum { BATCH_BYTES = 60000 }; /* one request fits the default of admin.request.max.bytes */
 enum { POLL_MS = 200, QUIET_MS = 1000 /* a shorter wait is not reported */ };
 enum { PLACE_BYTES = LIMIT_TOPIC_NAME_BYTES + LIMIT_SHARD_NAME_BYTES + 2 }; /* of TOPIC/SHARD */
 
-json_int_t plan_number(const char *text)
+json_int_t seek_plan_number(const char *text)
 {
     if (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0') {
         return -1;
@@ -29,12 +29,12 @@ json_int_t plan_number(const char *text)
     return errno == 0 ? number : -1;
 }
 
-const char *plan_shard(const json_t *row)
+const char *seek_plan_shard(const json_t *row)
 {
     return ctl_text(row, json_object_get(row, "name") != NULL ? "name" : "partition");
 }
 
-bool plan_has_names(const json_t *plan)
+bool seek_plan_has_names(const json_t *plan)
 {
     for (size_t i = 0; i < json_array_size(plan); i++) {
         if (json_object_get(json_array_get(plan, i), "name") != NULL) {
@@ -44,7 +44,7 @@ bool plan_has_names(const json_t *plan)
     return false;
 }
 
-json_t *plan_add(json_t *plan, const json_t *row, json_int_t offset)
+json_t *seek_plan_add(json_t *plan, const json_t *row, json_int_t offset)
 {
     json_t *added = json_pack("{sO sO* sO* sI}", "topic", json_object_get(row, "topic"),
                               "partition", json_object_get(row, "partition"), "name",
@@ -54,18 +54,18 @@ json_t *plan_add(json_t *plan, const json_t *row, json_int_t offset)
 }
 
 /* Returns the offsets from [from] on that go into one request. */
-static json_t *part_of(const json_t *plan, size_t from)
+static json_t *batch_of(const json_t *plan, size_t from)
 {
-    json_t *part = json_array();
+    json_t *batch = json_array();
     size_t bytes = 0;
     for (size_t i = from; i < json_array_size(plan) && i - from < LIMIT_SEEK_SHARDS; i++) {
         bytes += json_dumpb(json_array_get(plan, i), NULL, 0, JSON_COMPACT);
-        if (bytes > PART_BYTES && i > from) {
+        if (bytes > BATCH_BYTES && i > from) {
             break;
         }
-        json_array_append(part, json_array_get(plan, i));
+        json_array_append(batch, json_array_get(plan, i));
     }
-    return part;
+    return batch;
 }
 
 /* Takes out rows that repeat an earlier one. False: two rows of one partition differ. */
@@ -73,12 +73,12 @@ static bool drop_repeated(json_t *plan)
 {
     json_t *seen[2] = {json_object(), json_object()}; /* a name may look like another's number */
     json_t *rows = json_copy(plan);
-    bool is_good = true;
+    bool is_valid = true;
     json_array_clear(plan);
-    for (size_t i = 0; i < json_array_size(rows) && is_good; i++) {
+    for (size_t i = 0; i < json_array_size(rows) && is_valid; i++) {
         char key[PLACE_BYTES];
         json_t *row = json_array_get(rows, i);
-        snprintf(key, sizeof key, "%s/%s", ctl_text(row, "topic"), plan_shard(row));
+        snprintf(key, sizeof key, "%s/%s", ctl_text(row, "topic"), seek_plan_shard(row));
         json_t *of_kind = seen[json_object_get(row, "name") != NULL];
         const json_t *first = json_object_get(of_kind, key);
         if (first == NULL) {
@@ -90,37 +90,37 @@ static bool drop_repeated(json_t *plan)
             ctl_error(
                 "%s has conflicting rows (offsets %s and %s); remove one. Nothing was changed.",
                 key, ctl_text(first, "offset"), ctl_text(row, "offset"));
-            is_good = false;
+            is_valid = false;
         }
     }
     json_decref(rows);
     json_decref(seen[0]);
     json_decref(seen[1]);
-    return is_good;
+    return is_valid;
 }
 
 /* One row may have a shard's name, and another its number. The node notices that only if they are
- * in the same part. */
+ * in the same batch. */
 static bool names_each_once(const json_t *plan)
 {
     json_t *seen = json_object();
-    bool is_good = true;
-    for (size_t i = 0; i < json_array_size(plan) && is_good; i++) {
+    bool is_valid = true;
+    for (size_t i = 0; i < json_array_size(plan) && is_valid; i++) {
         char key[PLACE_BYTES];
         const char *name = json_string_value(json_object_get(json_array_get(plan, i), "name"));
         if (name == NULL) {
             continue;
         }
         snprintf(key, sizeof key, "%s/%s", ctl_text(json_array_get(plan, i), "topic"), name);
-        is_good = json_object_get(seen, key) == NULL;
+        is_valid = json_object_get(seen, key) == NULL;
         json_object_set_new(seen, key, json_true());
-        if (!is_good) {
+        if (!is_valid) {
             ctl_error("%s is listed both by name and by number; remove one. Nothing was changed.",
                       key);
         }
     }
     json_decref(seen);
-    return is_good;
+    return is_valid;
 }
 
 /* ---- Running it ---- */
@@ -138,7 +138,7 @@ static bool has_status(const json_t *seek, const char *status)
     return strcmp(ctl_text(seek, "status"), status) == 0;
 }
 
-/* Says whom the seek waits for, unless that owner is a key of [reported]. */
+/* Reports whom the seek waits for, unless that owner is a key of [reported]. */
 static void report_wait(const struct ctl *ctl,
                         const char *group,
                         const json_t *seek,
@@ -156,7 +156,7 @@ static void report_wait(const struct ctl *ctl,
             json_t *index = group_members_fetch_index(ctl->client, group);
             ctl_error(
                 "waiting for %s to release %s/%s, until %s at the latest. %s",
-                group_members_lookup(index, owner), ctl_text(row, "topic"), plan_shard(row),
+                group_members_lookup(index, owner), ctl_text(row, "topic"), seek_plan_shard(row),
                 ctl_time(seek, "deadline_ms"),
                 ctl->removes_owner
                     ? "It was removed, and keeps the shard until it stops or its session ends."
@@ -202,13 +202,13 @@ static enum ctl_status await_end(struct ctl *ctl, const char *group, json_t **se
     return status;
 }
 
-/* Takes the reference to [part]. The id makes the request safe to repeat. */
-static json_t *request_of(const struct ctl *ctl, json_t *part, bool is_dry_run)
+/* Takes the reference to [batch]. The id makes the request safe to repeat. */
+static json_t *request_of(const struct ctl *ctl, json_t *batch, bool is_dry_run)
 {
     unsigned long long id;
     ensure(getrandom(&id, sizeof id, 0) == sizeof id);
     json_t *body =
-        json_pack("{so so sb sb sb sb}", "offsets", part, "id", json_sprintf("%016llx", id),
+        json_pack("{so so sb sb sb sb}", "offsets", batch, "id", json_sprintf("%016llx", id),
                   "dry_run", is_dry_run, "remove_owner", ctl->removes_owner, "allow_out_of_range",
                   ctl->allows_out_of_range, "force", ctl->is_forced);
     int64_t timeout_ms = ctl->timeout_ms;
@@ -218,8 +218,8 @@ static json_t *request_of(const struct ctl *ctl, json_t *part, bool is_dry_run)
     return body;
 }
 
-/* Sends the plan in parts, and fills the report with those that have succeeded. */
-static enum ctl_status send_parts(struct ctl *ctl, const json_t *plan, struct seek_report *report)
+/* Sends the plan in batches, and fills the report with those that have succeeded. */
+static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct seek_report *report)
 {
     char *path = client_path("/v1/groups/", report->group, "/offsets");
     enum ctl_status status = CTL_OK;
@@ -230,8 +230,8 @@ static enum ctl_status send_parts(struct ctl *ctl, const json_t *plan, struct se
             break;
         }
         json_t *seek;
-        json_t *part = part_of(plan, sent);
-        json_t *body = request_of(ctl, part, !report->is_done);
+        json_t *batch = batch_of(plan, sent);
+        json_t *body = request_of(ctl, batch, !report->is_done);
         status = client_post_idempotent(ctl->client, path, body, &seek);
         if (!report->is_done) {
             report->is_new = json_is_true(json_object_get(seek, "is_new"));
@@ -242,7 +242,7 @@ static enum ctl_status send_parts(struct ctl *ctl, const json_t *plan, struct se
         if (status == CTL_OK) {
             json_array_extend(report->rows, json_object_get(seek, "offsets"));
         }
-        sent += json_array_size(part);
+        sent += json_array_size(batch);
         json_decref(seek);
         json_decref(body);
     }
@@ -252,12 +252,12 @@ static enum ctl_status send_parts(struct ctl *ctl, const json_t *plan, struct se
 
 static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_report *report)
 {
-    /* The server keeps only the latest seek, so the undo of earlier parts exists only here. */
+    /* The server keeps only the latest seek, so the undo of earlier batches exists only here. */
     struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
     report->is_done = true;
-    enum ctl_status status = send_parts(ctl, plan, report);
+    enum ctl_status status = send_batches(ctl, plan, report);
     size_t done = json_array_size(report->rows);
     if (done > 0) {
         seek_report_print(ctl, report); /* a second run would no longer see the old offsets */
@@ -277,10 +277,10 @@ static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_
     return status;
 }
 
-enum ctl_status plan_run(struct ctl *ctl, const char *group, json_t *plan)
+enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan)
 {
     struct seek_report report = {.group = group, .rows = json_array()};
-    enum ctl_status status = drop_repeated(plan) ? send_parts(ctl, plan, &report) : CTL_USAGE;
+    enum ctl_status status = drop_repeated(plan) ? send_batches(ctl, plan, &report) : CTL_USAGE;
     if (status == CTL_OK && !names_each_once(report.rows)) {
         status = CTL_USAGE;
     }
@@ -291,7 +291,7 @@ enum ctl_status plan_run(struct ctl *ctl, const char *group, json_t *plan)
     return status;
 }
 
-enum ctl_status plan_run_latest(struct ctl *ctl, const char *group)
+enum ctl_status seek_plan_run_latest(struct ctl *ctl, const char *group)
 {
     json_t *seek;
     char *path = client_path("/v1/groups/", group, "/seek");

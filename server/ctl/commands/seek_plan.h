@@ -1,26 +1,26 @@
 /* The offsets that `group seek` or `group import` is to set. A plan is a JSON array of objects with
  * "topic", "partition", "offset" and perhaps "metadata". The row of a named shard may have its
  * "name", which then counts instead of the partition. */
-#ifndef SERVER_CTL_COMMANDS_PLAN_H
-#define SERVER_CTL_COMMANDS_PLAN_H
+#ifndef SERVER_CTL_COMMANDS_SEEK_PLAN_H
+#define SERVER_CTL_COMMANDS_SEEK_PLAN_H
 
 #include "server/ctl/ctl.h"
 
 /* Reads an offset or a partition. Returns -1 if [text] is not made of digits, or is too large. */
-json_int_t plan_number(const char *text);
+json_int_t seek_plan_number(const char *text);
 
 /* What Roster calls the shard of [row] within its topic: its name, or else its number. */
-const char *plan_shard(const json_t *row);
-bool plan_has_names(const json_t *plan);
+const char *seek_plan_shard(const json_t *row);
+bool seek_plan_has_names(const json_t *plan);
 
 /* Adds an offset for the partition of [row], an item of a list of the admin port. Returns what it
  * has added, which belongs to the plan. */
-json_t *plan_add(json_t *plan, const json_t *row, json_int_t offset);
+json_t *seek_plan_add(json_t *plan, const json_t *row, json_int_t offset);
 
 /* Validates the whole plan with a dry run, applies it if --execute was given, and prints the old
  * and new offsets and the undo. A large plan takes several seeks, each of which is atomic. */
-enum ctl_status plan_run(struct ctl *ctl, const char *group, json_t *plan);
+enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan);
 /* Waits for the group's latest seek and prints it likewise, or with --cancel cancels it. */
-enum ctl_status plan_run_latest(struct ctl *ctl, const char *group);
+enum ctl_status seek_plan_run_latest(struct ctl *ctl, const char *group);
 
 #endif
