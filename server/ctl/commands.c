@@ -22,7 +22,7 @@
 #define FORCE_NODES \
     FLAG(is_forced, "force", "allows a two-node cluster, or a node that has never connected")
 #define NEW_PASSWORD \
-    OPTION(new_password_file, "new-password-file", "FILE", "reads the password from FILE, not stdin"), \
+    OPTION(new_password_file, "new-password-file", "FILE", "the new password (default: stdin)"), \
     FLAG(generates, "generate", "generates the password, and prints it once")
 #define PERMISSIONS \
     OPTION(role, "role", "worker|operator|monitor", "the permissions of this role"), \

@@ -50,10 +50,11 @@ void group_remove_member_respond(struct exchange *exchange, const void *response
     if (left->error_code != KAFKA_NONE) {
         reject_with_error(exchange, left->error_code, SPAN_NULL);
     } else if (left->members->error_code != KAFKA_NONE) {
-        respond_error(exchange, 404, left->members->error_code,
-                      "Group or member not found. Pass the public member id or the name, not a "
-                      "worker's secret UUID. rosterctl group members -o wide or GET /v1/groups/{group} "
-                      "lists the members.");
+        respond_error(
+            exchange, 404, left->members->error_code,
+            "Group or member not found. Pass the public member id or the name, not a "
+            "worker's secret UUID. rosterctl group members -o wide or GET /v1/groups/{group} "
+            "lists the members.");
     } else {
         const struct member *member = find_member(exchange, left->members->member_id);
         bool is_done = member == NULL || !consumer_is_fenced(member);

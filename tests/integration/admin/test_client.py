@@ -168,7 +168,8 @@ class Nodes(http_api.AdminTest):
         done = rosterctl("-b", self.bootstrap(left), "--timeout", "10s", "topic", "list")
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertRegex(
-            done.stderr, "timed out after 10s: (This node has no leader|This node could not confirm)"
+            done.stderr,
+            "timed out after 10s: (This node has no leader|This node could not confirm)",
         )
         done = rosterctl("-b", self.bootstrap(left), "--timeout", "3600s", "cluster", "status")
         self.assertEqual(done.returncode, UNREACHABLE, done)

@@ -59,7 +59,7 @@ class Offsets(http_api.AdminTest):
         self.ctl("topic", "end", "jobs", "0=900")
         self.assertIn("jobs/1: no end was reported", self.seek("end", status=REJECTED))
         self.assertIn(
-            "no partition jobs:2; the topic's partitions are 0 to 1",
+            "partition jobs:2 not found; the topic's partitions are 0 to 1",
             self.seek(5, "jobs:0", "jobs:2", status=REJECTED),
         )
         for wrong in ("5x", 2**63, "2026-02-30T00:00Z", "2026-02-03T00:00", "2999-01-01T00:00Z"):
@@ -93,7 +93,7 @@ class Offsets(http_api.AdminTest):
         )
         self.assertEqual(rows(self.seek(6, "bots:a:b"))[1], ["g", "bots", "a:b", "5", "6"])
         self.assertIn(
-            "no shard bots/1; rosterctl shard list bots lists",
+            "shard bots/1 not found; rosterctl shard list bots lists",
             self.seek(5, "bots/1", status=REJECTED),
         )
         self.assertIn("bots/alice: no end was reported", self.seek("end", "bots", status=REJECTED))
@@ -163,11 +163,11 @@ class Offsets(http_api.AdminTest):
             ("seek", "g", 5),
         ):
             self.assertIn("rosterctl group list", self.ctl("group", *args, status=REJECTED), args)
-        self.assertIn("no group g yet", self.ctl("group", "seek", "g", 5, "jobs"))
+        self.assertIn("Group g does not exist", self.ctl("group", "seek", "g", 5, "jobs"))
         self.assertIs(
             json.loads(self.ctl("group", "seek", "g", 5, "jobs", "-o", "json"))["is_new"], True
         )
-        self.assertIn("The group g is new", self.seek(5, "jobs"))
+        self.assertIn("Group g was created", self.seek(5, "jobs"))
         self.assertNotIn("group g", self.ctl("group", "seek", "g", 6) + self.seek(6))
         self.worker()
         self.assertIn(

@@ -66,7 +66,9 @@ class Commands(worker_api.Case):
         topic, members = self.start_pods()
         pause = {"shards": ["jobs/1"], "reason": "défaut " * 25}
         http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/pause", pause)
-        self.assertEqual(self.ctl("group describe g").count("défaut"), 25)
+        self.assertEqual(
+            self.ctl("group describe g").partition("rosterctl: ")[0].count("défaut"), 25
+        )
         for line in (
             *(
                 f"group {verb} {g}"

@@ -105,7 +105,7 @@ class Names(Case):
                 {"shards": [{"name": name, "end": 1} for name in names[:count]]},
             )
         self.assertIn(
-            "450 shards deleted, 1 unknown",
+            "450 shards deleted, 1 not found",
             self.ctl("shard", "delete", "--execute", "bots", "x", *names[:450]),
         )
         self.assertEqual(self.request(200, "POST", BOTS, {"delete": names})["deleted"], 9550)
@@ -132,7 +132,9 @@ class Names(Case):
         )
         self.ctl("group", "seek", "g", 2, "bots", "--execute")
         self.ctl("group", "seek", "g", 7, "bots:eu", "--execute")
-        self.assertIn("no shard bots:old", self.ctl("group", "seek", "g", 7, "bots:old", status=1))
+        self.assertIn(
+            "shard bots:old not found", self.ctl("group", "seek", "g", 7, "bots:old", status=1)
+        )
         self.assertRegex(self.ctl("topic", "holders", "bots", "eu"), r"g +7")
         self.ctl("topic", "holders", "bots", "old", status=1)
 
