@@ -143,7 +143,7 @@ PER_FIELD void decode_simple(struct decoder *d,
             decode_span(d, f, kind, at);
             break;
         default:
-            ensure(value_size(kind) > 0); /* otherwise a table has a wrong kind in a list */
+            ensure(false); /* a table has a wrong kind in a list */
             break;
     }
 }
