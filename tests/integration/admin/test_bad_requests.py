@@ -96,7 +96,7 @@ class Bad(http_api.AdminTest):
             ("after=-1", "next"),
             ("after=99999999999999999999", "next"),
             ("sort=name", "not a parameter"),
-            ("prefix=%x", "hexadecimal"),
+            ("prefix=%x", "percent-encoding"),
             ("state=bogus", "Empty, PreparingRebalance, "),
             ("type=bogus", "classic, consumer"),
             ("=", "not a parameter"),

@@ -125,7 +125,7 @@ class Init(base.ClusterTest):
             ("x", "", "no hosts specified"),
             ("x", "a,,b", "clients reach"),
             ("x", "0.0.0.0", "clients reach"),
-            ("x", "a b", "neither"),
+            ("x", "a b", "invalid host name"),
             ("x", "a,A:7000", "twice"),
             ("x", "a,localhost", "for none"),
             ("x/y", "a", "cannot create"),

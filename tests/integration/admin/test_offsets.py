@@ -110,7 +110,7 @@ class Offsets(http_api.AdminTest):
         self.assertIn("even for a named shard", self.load("csv", "bots,alice,5\n", USAGE))
         full = self.ctl("group", "export", "g", "-o", "json")
         self.ctl("topic", "delete", "--execute", "bots")
-        self.assertIn('no topic "bots"', self.load("json", full, REJECTED))
+        self.assertIn('Topic "bots" not found', self.load("json", full, REJECTED))
         self.ctl("shard", "create", "bots", "eve", "bob")
         self.assertIn('no shard "alice"', self.load("json", full, REJECTED))
         self.assertEqual(self.stored("json"), {})

@@ -343,7 +343,7 @@ class Commands(http_api.AdminTest):
             ("--role worker", "Specify the groups"),
             ("--allow read", "Specify groups"),
             ("--topic t", "Specify a role"),
-            ("--allow fly --topic t", "unknown"),
+            ("--allow fly --topic t", "Unknown operation"),
             ("--allow read --topic a*b", "at its end"),
             ("--role monitor --deny read", "only with"),
             ("--role monitor --host localhost", "Host names are not supported"),

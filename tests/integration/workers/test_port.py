@@ -60,7 +60,7 @@ class Port(worker_api.Case):
 
         self.assert_rejected(put(body, **{"Content-Type": "text/plain"}), 415, "Content-Type")
         for headers in {"Origin": "http://site.example"}, {"Sec-Fetch-Site": "cross-site"}:
-            self.assert_rejected(put(body, **headers), 403, "browser")
+            self.assert_rejected(put(body, **headers), 403, "Cross-site")
             self.assertEqual(
                 http_api.send(self.port, "DELETE", one.path, None, headers).status, 403
             )
