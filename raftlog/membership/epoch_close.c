@@ -28,7 +28,7 @@ void raftlog_epoch_close_begin(struct raftlog *log, const struct config_epoch *n
 
 /* Whether the node runs, and the disk that it has now holds all that is committed. libraft's match
  * index alone could stem from a process that has since died or lost its disk, so the node must also
- * have answered a status request since the close began. */
+ * have responded to a status request since the close began. */
 static bool is_ready(const struct raftlog *log, uint64_t id)
 {
     const struct peer *peer = raftlog_members_find(log, id);

@@ -284,7 +284,7 @@ static const void *send_write(struct sync_task *task, struct kafka_request *req)
 {
     req->timeout_ms = OFFSET_SYNC_WRITE_MS;
     const void *response = sync_task_is_fresh(task) ? sync_task_send(task, req) : NULL;
-    /* An unanswered write may still take effect, which move_out() has to wait for. */
+    /* A write without a response may still take effect, which move_out() has to wait for. */
     if (response == NULL) {
         task->sync->writes_settle_ms =
             sync_tasks_now_ms(task->sync) + OFFSET_SYNC_FRESH_MS + OFFSET_SYNC_WRITE_MS;

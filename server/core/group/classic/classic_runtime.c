@@ -10,7 +10,7 @@ void classic_runtime_arm_member(struct coordinator *c,
     struct group_runtime *runtime = session->runtime;
     int64_t session_ms = member->session_timeout_ms;
     /* SyncGroups are not replicated. Without an assignment, every member has to repeat its request
-     * to this leader. With one, a member may already have been answered and will send no other. */
+     * to this leader. With one, a member may already have its response and will send no other. */
     session->has_synced = group_phase(runtime->slot->committed) != GROUP_COMPLETING;
     session->is_unconfirmed = member->joined_without_id;
     if (session->is_unconfirmed) {

@@ -127,7 +127,7 @@ static void join_with_id(struct coordinator *c, struct group_slot *slot, struct 
     struct member_session *session = session_find(runtime_of(c, slot), request->member_id);
     bool is_leaving = session != NULL && session->removal != CAUSE_NONE;
     if (is_leaving) {
-        /* Accepting the join would answer a member that is about to be removed, and rejecting it
+        /* Accepting the join would admit a member that is about to be removed, and rejecting it
          * would report a removal that is not committed: R6 (removal in flight). */
         pending_write_wait(c, slot->runtime, req);
     } else if (member != NULL) {

@@ -170,7 +170,7 @@ void session_become_candidate(struct coordinator *c,
 }
 
 /* Called for those members of a new generation that took part in its join phase, before their
- * JoinGroups are answered. The runtime counts sessions and delayed JoinGroups by kind, and decides
+ * JoinGroups complete. The runtime counts sessions and delayed JoinGroups by kind, and decides
  * from these counts when everybody has joined, so they must follow the change of kind. */
 void session_become_member(struct coordinator *c,
                            struct member_session *session,

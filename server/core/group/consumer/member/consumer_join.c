@@ -265,8 +265,8 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct reques
         consumer_response(c, req, session->runtime->slot->committed, old, true);
     } else if (is_unassigned(old) && span_equal(old->member_id, record.member_id) &&
                consumer_member_compare(req, slot->committed, old, &record) == MEMBER_SAME) {
-        /* A retry of a join that was committed but never answered. There is nothing to fence, and a
-         * bump for each retry would make the target that it waits for stale again. */
+        /* A retry of a join that was committed but got no response. There is nothing to fence, and
+         * a bump for each retry would make the target that it waits for stale again. */
         req->done |= STEP_JOINED;
         req->epoch = slot->committed->generation;
         continue_join(c, runtime, req);
