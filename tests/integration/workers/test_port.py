@@ -49,7 +49,10 @@ class Port(worker_api.Case):
         for depth, phrase in (16, '"topics"'), (17, "depth"), (100_000, "depth"):
             nested = b"[" * (depth - 1) + b'"[\\"["' + b"]" * (depth - 1)
             self.assert_rejected(put(b'{"topics": %s}' % nested), 400, phrase)
-        for more, items, text in (0, '"x" here', '"x" here'), (1, "16000 items", "262144 bytes"):
+        for more, items, text in (
+            (0, 'Unknown field "x"', 'Unknown field "x"'),
+            (1, "16000 items", "262144 bytes"),
+        ):
             self.assert_rejected(put({"x": [[1, 2]] * (16_000 + more)}), 400, items)
             self.assert_rejected(put({"x": dict.fromkeys(range(16_000 + more))}), 400, items)
             self.assert_rejected(put({"x": ',"'.ljust((256 << 10) - 1 + more)}), 400, text)
