@@ -60,7 +60,7 @@ class Browser:
         deadline = time.monotonic() + WAIT_S
         while not holds():
             assert time.monotonic() < deadline, (self.text(), self.driver.get_log("browser")[-3:])
-            time.sleep(0.02)
+            time.sleep(0.1)
 
     def click(self, selector):
         self.until(lambda: self.texts(selector))
