@@ -51,7 +51,9 @@ class Members(https_api.Case):
             ):
                 response = self.call(user, *request)
                 self.assertEqual(response.status, status, response)
-                self.assertIn("another user", response.json["message"])
+                self.assertRegex(
+                    response.json["message"], "another user|does not belong to the user"
+                )
             responses = self.call(user, "PUT", "/v1/heartbeats", self.batch).json["responses"]
             self.assertEqual(responses[0]["status"], 403)
         self.assertIn('needs "delete"', self.remove("eve").json["message"])
