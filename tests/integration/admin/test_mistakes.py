@@ -189,10 +189,15 @@ class Volumes(MistakeTest):
             except OSError:
                 return False
 
+        def are_connected():
+            views = [http_api.get(self.cluster, i, "/node").json for i in self.cluster.ids]
+            return all(node["is_up"] for view in views for node in view["nodes"])
+
         volume = self.copy_volume(3)
         self.cluster.spawn(3)
         for leader in (1, 3):
             self.assert_equal_nodes()
+            self.wait(are_connected, 20, "a node still counts node 3 as down")
             self.ctl("cluster", "transfer", leader)
             self.store(10 + leader)
             self.assert_equal_nodes()
