@@ -10,8 +10,7 @@ enum ctl_status topics_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
     (void)argv;
-    return list_run(ctl, "/v1/topics", "topics", "~TOPIC PARTITIONS ID",
-                    "topic partition_count id");
+    return list_run(ctl, "/v1/topics", "topics", "TOPIC PARTITIONS ID", "topic partition_count id");
 }
 
 enum ctl_status topic_create_run(struct ctl *ctl, int argc, char **argv)

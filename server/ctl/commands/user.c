@@ -110,6 +110,6 @@ enum ctl_status user_list_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
     (void)argv;
-    return list_run(ctl, "/v1/users", "users", "~USER SCRAM-SHA-256 SCRAM-SHA-512",
+    return list_run(ctl, "/v1/users", "users", "USER SCRAM-SHA-256 SCRAM-SHA-512",
                     "user sha_256_iterations sha_512_iterations");
 }

@@ -88,6 +88,13 @@ class Commands(worker_api.Case):
         for member in members:
             self.assertRegex(wide, f"{topic} .* {member.name}@127.0.0.1 .* {member.id}\n")
 
+    def test_lists_show_whole_names(self):
+        name = "n" * 120
+        self.ctl(f"topic create {name} 1")
+        self.ctl(f"group set {name} --max-shards 1")
+        for kind in ("topic", "group"):
+            self.assertIn(name, self.ctl(f"{kind} list"))
+
     def test_commands_accept_abbreviated_members(self):
         topic, members = self.start_pods()
         for given, count in ("consumer...0.1", 2), ("producer...0.1", 0):
