@@ -90,7 +90,7 @@ class Commands(worker_api.Case):
 
     def test_lists_show_whole_names(self):
         name = "n" * 120
-        self.ctl(f"topic create {name} 1")
+        self.ctl(f"topic create {name} --partitions 1")
         self.ctl(f"group set {name} --max-shards 1")
         for kind in ("topic", "group"):
             self.assertIn(name, self.ctl(f"{kind} list"))
