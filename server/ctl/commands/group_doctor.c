@@ -15,7 +15,7 @@ static void print_text(const char *before, const char *text)
 }
 
 /* [index] translates member ids, and may be NULL. */
-static void print_names(const char *title, const json_t *names, const json_t *index)
+static void print_names(const char *title, const json_t *names, json_t *index)
 {
     for (size_t i = 0; i < json_array_size(names); i++) {
         const char *name = json_string_value(json_array_get(names, i));

@@ -32,10 +32,16 @@ static long long number(const json_t *object, const char *name)
 static json_t *name_members(const json_t *history, const json_t *group)
 {
     const json_t *rebalances = json_object_get(history, "rebalances");
+    json_t *current = group_members_index(json_object_get(group, "members"));
     json_t *members = json_array();
     for (size_t i = 0; i < json_array_size(rebalances); i++) {
-        json_array_append(members, json_object_get(json_array_get(rebalances, i), "member"));
+        json_t *member = json_object_get(json_array_get(rebalances, i), "member");
+        const char *id = ctl_text(member, "member_id");
+        if (group_members_lookup(current, id) == id) {
+            json_array_append(members, member);
+        }
     }
+    json_decref(current);
     json_array_extend(members, json_object_get(group, "members"));
     group_members_add_names(members);
     json_t *names = group_members_index(members);
@@ -43,12 +49,12 @@ static json_t *name_members(const json_t *history, const json_t *group)
     return names;
 }
 
-static void member_cell(struct ctl_table *table, const json_t *names, const char *member)
+static void member_cell(struct ctl_table *table, json_t *names, const char *member)
 {
     table_cell(table, group_members_lookup(names, member));
 }
 
-static void add_rebalance(struct ctl_table *table, const json_t *names, const json_t *rebalance)
+static void add_rebalance(struct ctl_table *table, json_t *names, const json_t *rebalance)
 {
     const json_t *member = json_object_get(rebalance, "member");
     const json_t *phase;
@@ -74,7 +80,7 @@ static void add_rebalance(struct ctl_table *table, const json_t *names, const js
     table_cell(table, phases);
 }
 
-static void add_wait(struct ctl_table *table, const json_t *names, const json_t *rebalance)
+static void add_wait(struct ctl_table *table, json_t *names, const json_t *rebalance)
 {
     const json_t *awaited = json_object_get(rebalance, "waited_for");
     if (!json_is_object(awaited) && json_string_length(json_object_get(rebalance, "reason")) == 0) {
@@ -86,7 +92,7 @@ static void add_wait(struct ctl_table *table, const json_t *names, const json_t 
     table_cell(table, ctl_text(rebalance, "reason"));
 }
 
-static void add_moves(struct ctl_table *table, const json_t *names, const json_t *rebalance)
+static void add_moves(struct ctl_table *table, json_t *names, const json_t *rebalance)
 {
     const json_t *move;
     size_t i;
@@ -115,9 +121,9 @@ static void add_moves(struct ctl_table *table, const json_t *names, const json_t
 }
 
 static void print(const json_t *history,
-                  const json_t *names,
+                  json_t *names,
                   const char *head,
-                  void (*add)(struct ctl_table *, const json_t *, const json_t *))
+                  void (*add)(struct ctl_table *, json_t *, const json_t *))
 {
     const json_t *rebalances = json_object_get(history, "rebalances");
     struct ctl_table table;

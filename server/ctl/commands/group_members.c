@@ -92,8 +92,18 @@ json_t *group_members_fetch_index(struct client *client, const char *group)
     return index;
 }
 
-const char *group_members_lookup(const json_t *index, const char *id)
+const char *group_members_lookup(json_t *index, const char *id)
 {
+    if (strstr(id, TABLE_ELLIPSIS) != NULL) {
+        const char *full_id;
+        json_t *name;
+        json_object_foreach(index, full_id, name)
+        {
+            if (table_abbreviates(id, full_id)) {
+                return json_string_value(name);
+            }
+        }
+    }
     return json_object_get(index, id) == NULL ? id : ctl_text(index, id);
 }
 

@@ -19,8 +19,9 @@ json_t *group_members_index(const json_t *members);
 /* Fetches the group's members, and returns their index. After an error it is empty. */
 json_t *group_members_fetch_index(struct client *client, const char *group);
 
-/* Returns the name for a member id. Any other string is returned as it is. */
-const char *group_members_lookup(const json_t *index, const char *id);
+/* Returns the name for a member id, which the rebalance history may have abbreviated. Returns [id]
+ * itself if it is unknown. */
+const char *group_members_lookup(json_t *index, const char *id);
 
 /* The member's reconciliation state, or its role if that is not "active". */
 const char *group_members_state(const json_t *member);

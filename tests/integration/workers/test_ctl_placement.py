@@ -85,7 +85,9 @@ class Commands(worker_api.Case):
             text = self.ctl(line).partition("rosterctl: ")[0]  # without warnings
             self.assertLessEqual(max(map(len, text.splitlines())), 100, text)
         wide = self.ctl("group describe pods -o wide")
+        history = self.ctl("group history pods -o wide")
         for member in members:
+            self.assertIn(f" {member.name}@127.0.0.1\n", history)
             self.assertRegex(wide, f"{topic} .* {member.name}@127.0.0.1 .* {member.id}\n")
 
     def test_lists_show_whole_names(self):

@@ -63,6 +63,7 @@ class Consumers(Case):
         found = self.until("stalled", step=lambda: member.commit({JOBS[0]: 7}))
         self.assertEqual((found["shards"], found["members"]), (["jobs/0"], [member.id]))
         self.assertIn("lag of 993", found["message"])
+        self.assertIn("Members: m@127.0.0.1\n", self.doctor().stdout)
         member.commit({JOBS[0]: 7})
         self.assertGreaterEqual(Metrics(self.cluster, 1)("roster_group_stalled_seconds"), 0.24)
         member.commit({JOBS[0]: 1000})
