@@ -126,7 +126,7 @@ class Init(base.ClusterTest):
             ("x", "a,,b", "clients reach"),
             ("x", "0.0.0.0", "clients reach"),
             ("x", "a b", "invalid host name"),
-            ("x", "a,A:7000", "twice"),
+            ("x", "a,A:7000", "duplicate host"),
             ("x", "a,localhost", "for none"),
             ("x/y", "a", "cannot create"),
             ("x y", "a", "cluster.id"),
