@@ -87,7 +87,7 @@ class Migration:
                 for line in nodes.log(i).read_text().splitlines()
                 if all(phrase in line for phrase in (self.group, *phrases))
             ],
-            f"a node logs {args}",
+            f"a node logs {phrases}",
         )
 
 
