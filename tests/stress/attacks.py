@@ -1724,6 +1724,7 @@ def ask_admin(e, method, path, bodies):
         ("/v1/gateway/clusters/none", 404),
         ("/v1/gateway/groups/rich/move", 409),
         ("/v1/groups/crowd/remove-member", 404),
+        ("/v1/groups/rich/seek", 409),  # a completed seek cannot be cancelled
     )
     is_meant |= code == 404 and (path.endswith("drain") or "/pins/" in path)
     if code >= 400 and code != 503 and not is_meant:
