@@ -93,7 +93,7 @@ class Tutorial:
         leader = self.cluster.wait_leader()
         self.cluster.kill(leader)
         print(f"\nkill -9 node {leader}, which has coordinated the group. Its offsets are safe:")
-        self.do(f"{GROUP} --describe", r"greetings +0 +3 +2\s")
+        self.do(f"{GROUP} --describe", r"greetings +0 +3 +5 +2\s")
         self.do(
             f"{GROUP} --reset-offsets --topic greetings --to-earliest --execute",
             r"greetings +0 +0\s",
