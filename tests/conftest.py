@@ -28,7 +28,7 @@ def pytest_addoption(parser):
     add("--kafka", metavar="ADDRESS", help="use this Kafka, unless a scenario needs its own")
     add("--release", choices=brokers.RELEASES, default=brokers.CURRENT, help="of the brokers")
     add("--records", type=int, help="for each variant of the scenarios etl and transactions")
-    add("--rejecting", action="store_true", help="in these, dead nodes reject connections")
+    add("--refusing", action="store_true", help="in these, dead nodes refuse connections")
 
 
 def pytest_configure():
