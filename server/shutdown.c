@@ -63,7 +63,7 @@ static void on_transferred(void *ctx, bool transferred)
 void shutdown_begin(struct server *server)
 {
     if (server->stop_phase != STOP_RUNNING) {
-        log_event(LOG_LEVEL_WARN, "stopped_at_once reason=\"received a second signal\"");
+        log_event(LOG_LEVEL_WARN, "stopped_immediately reason=\"received a second signal\"");
         _exit(1);
     }
     log_event(LOG_LEVEL_INFO, "stopping connections=%zu delayed=%zu", server->conns.count,

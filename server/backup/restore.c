@@ -60,7 +60,7 @@ bool restore_prepare_datadir(const struct config *config, char *message, size_t 
                    datadir_archive(&datadir, config->cluster_id, message, message_len);
     datadir_close(&datadir);
     if (is_done) {
-        log_event(LOG_LEVEL_WARN, "data_put_aside dir=%s/former-%s", config->data_dir, former);
+        log_event(LOG_LEVEL_WARN, "data_dir_archived dir=%s/former-%s", config->data_dir, former);
     }
     return is_done;
 }

@@ -210,7 +210,8 @@ bool conns_listen(struct conns *conns,
         }
         listener_log_open(spec.config, spec.at, &config->advertised[i].at);
     }
-    struct listener_protocol protocol = {on_accept, conns, &conns->counters.descriptors_used_up,
+    struct listener_protocol protocol = {on_accept, conns,
+                                         &conns->counters.file_descriptors_exhausted,
                                          &conns->counters.accept_failed};
     listener_start(&conns->listener, conns->loop, protocol);
     return true;

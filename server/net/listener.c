@@ -180,9 +180,9 @@ static int reject_with_spare(struct listener *listener, const struct listener_so
 static bool handle_error(struct listener *listener, const struct listener_socket *socket, int error)
 {
     if (error == EMFILE || error == ENFILE) {
-        ++*listener->protocol.descriptors_used_up;
+        ++*listener->protocol.file_descriptors_exhausted;
         log_limited(&listener->errors, LOG_LEVEL_ERROR,
-                    "descriptors_used_up listener=%s effect=\"new connections are closed\" "
+                    "file_descriptors_exhausted listener=%s effect=\"new connections are closed\" "
                     "error=\"%s\"",
                     socket->config->name, strerror(error));
         error = reject_with_spare(listener, socket);

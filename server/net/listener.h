@@ -40,8 +40,8 @@ struct listener_protocol {
      * listener_resume() offers the same connection again. */
     bool (*accept)(void *ctx, const struct listener_conn *conn);
     void *ctx;
-    uint64_t *descriptors_used_up; /* counts accepts that failed for lack of a descriptor */
-    uint64_t *accept_failed;       /* counts those that failed for another reason */
+    uint64_t *file_descriptors_exhausted; /* counts accepts that failed for lack of a descriptor */
+    uint64_t *accept_failed;              /* counts those that failed for another reason */
 };
 
 struct listener_socket {

@@ -145,7 +145,7 @@ static void warn_of_acls(struct coordinator *c,
     for (int32_t i = 0; is_deleted && i < acls->count; i++) {
         if (--*scan_budget < 0 || span_equal(acls_row(acls, i)->user, plan->record.name)) {
             effects_log(&c->effects, EFFECT_WARN,
-                        "user_leaves_acls name=%s hint=\"rosterctl acl remove NAME deletes them\"",
+                        "orphaned_acls name=%s hint=\"rosterctl acl remove NAME deletes them\"",
                         effect_text(&c->effects, plan->record.name));
             return;
         }

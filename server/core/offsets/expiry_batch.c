@@ -38,7 +38,7 @@ static const char *reason_name(int reason)
 {
     static const char *const names[EXPIRY_REASONS] = {
         [EXPIRY_RETENTION] = "retention",
-        [EXPIRY_EXPLICIT] = "retention_of_the_commit",
+        [EXPIRY_EXPLICIT] = "commit_retention",
         [EXPIRY_TOPIC_DELETED] = "topic_deleted",
     };
     return names[reason];

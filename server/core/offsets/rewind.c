@@ -9,13 +9,14 @@ static void log_rewind(struct coordinator *c, const struct overwrite *r)
     const char *topic = effect_text(effects, state_topic_by_id(c->state, r->topic)->name);
     if (r->member == 0) {
         effects_log(effects, EFFECT_INFO,
-                    "offset_set_back group=%s topic=%s partition=%d from=%" PRId64 " to=%" PRId64,
+                    "offset_reset_backward group=%s topic=%s partition=%d from=%" PRId64
+                    " to=%" PRId64,
                     group, topic, r->partition, r->old_offset, r->new_offset);
         return;
     }
     const struct member *member = group_member_by_id(r->group, r->member);
     effects_log(effects, EFFECT_WARN,
-                "offset_went_back group=%s topic=%s partition=%d from=%" PRId64 " to=%" PRId64
+                "offset_rewound group=%s topic=%s partition=%d from=%" PRId64 " to=%" PRId64
                 " client_id=%s host=%s hint=\"if this is unintended, set the client's "
                 "enable.auto.commit=false, or the nodes' offsets.rewind.policy=reject\"",
                 group, topic, r->partition, r->old_offset, r->new_offset,

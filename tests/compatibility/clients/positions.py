@@ -75,7 +75,7 @@ async def check_defaults(client, cluster, directory):
     """A new group begins at 0 or at the reported end. When the library commits that position over
     the worker's, the leader says so."""
     group = Positions("defaults", client, cluster, directory)
-    line = f"offset_went_back group={group.tools.group} "
+    line = f"offset_rewound group={group.tools.group} "
     try:
         await group.prepare()
         member = await group.scenario.start("a", auto_commit="true")

@@ -53,7 +53,7 @@ class Offsets(http_api.AdminTest):
         self.seek(1700, "jobs")
         self.assertEqual(rows(self.seek("earliest", "jobs:1"))[1], ["g", "jobs", "1", "1700", "0"])
         self.assertIn(
-            "offset_set_back group=g topic=jobs partition=1 from=1700 to=0",
+            "offset_reset_backward group=g topic=jobs partition=1 from=1700 to=0",
             base.log_text(self.cluster, 1),
         )
         self.ctl("topic", "end", "jobs", "0=900")
@@ -375,10 +375,10 @@ class Offsets(http_api.AdminTest):
             member.commit({("jobs", 0): offset, ("jobs", 1): offset})
         self.assertEqual(self.stored(), {0: 100, 1: 100})
         self.assertEqual(int(base.status(self.cluster, 1)["core_offsets_rewound"]), 2)
-        (line,) = [x for x in base.log_text(self.cluster, 1).splitlines() if "went_back" in x]
+        (line,) = [x for x in base.log_text(self.cluster, 1).splitlines() if "offset_rewound" in x]
         self.assertRegex(
             line,
-            "WARN offset_went_back group=g topic=jobs partition=0 from=1700 "
+            "WARN offset_rewound group=g topic=jobs partition=0 from=1700 "
             "to=100 client_id=worker host=127.0.0.1 .*enable.auto.commit=false",
         )
 

@@ -244,7 +244,7 @@ class Limits(NodeTest):
         def has_noticed():
             raws.append(node.dial())  # takes a descriptor that the log has given back meanwhile
             time.sleep(0.2)
-            return "descriptors_used_up" in node.text()
+            return "file_descriptors_exhausted" in node.text()
 
         node.wait(has_noticed, "the node does not say that it has no descriptors left")
         resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)

@@ -365,7 +365,7 @@ class Commands(http_api.AdminTest):
         self.assertIn("5 ACLs removed", self.ctl("user", "delete", "--execute", "ann").stdout)
         self.assertEqual(self.acl("list"), denial)
         self.assertIn("1 existing ACLs", self.ctl(*add).stderr)
-        self.wait_log(self.cluster, 1, "user_leaves_acls name=ann")
+        self.wait_log(self.cluster, 1, "orphaned_acls name=ann")
 
     def test_super_users_are_separated_by_semicolons(self):
         for users, problem in [

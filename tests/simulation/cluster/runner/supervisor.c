@@ -191,7 +191,7 @@ static void logged(void *ctx, int node, const char *line)
     struct sim *sim = ctx;
     if (strstr(line, " stopping ") != NULL) {
         sim->cluster->pauses_before_end_ms[node - 1] = sim->machines[node - 1].pauses_ms;
-    } else if (strstr(line, " stopped_at_once ") != NULL) { /* second SIGTERM */
+    } else if (strstr(line, " stopped_immediately ") != NULL) { /* second SIGTERM */
         sim->cluster->is_force_stopped[node - 1] = true;
     } else if (strstr(line, " raftlog_config_epoch_closing ") != NULL) {
         time_enter(sim);
