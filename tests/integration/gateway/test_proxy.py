@@ -764,7 +764,7 @@ class Secured(Case):
         client = self.connect()
         client.call(18, 0, bytes(1000 - 10 - len(client.client_id)))
         client.socket.sendall(wire.int32(1001))
-        self.assert_closed(client, "above sasl.server.max.receive.size")
+        self.assert_closed(client, "exceeds sasl.server.max.receive.size")
 
     def test_a_broker_must_have_a_certificate_for_its_host(self):
         good, self.kafka.tls = self.kafka.tls, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

@@ -113,7 +113,7 @@ target_link_libraries(check_budgets PRIVATE core)
 add_test(NAME core.consumer.budgets COMMAND check_budgets)
 
 add_executable(check_large_groups group/consumer/check_large_groups.c)
-target_link_libraries(check_large_groups PRIVATE core core_allocations)
+target_link_libraries(check_large_groups PRIVATE core)
 add_test(NAME core.consumer.large_groups COMMAND check_large_groups)
 add_executable(check_sealed group/consumer/check_sealed.c)
 target_link_libraries(check_sealed PRIVATE core)

@@ -34,7 +34,7 @@ Test(proxy_socket, lets_the_last_packet_go_if_no_more_follows_after_all)
     proxy_socket_open(&sock, dial(&listener));
 
     proxy_socket_write(&sock, SPAN_LITERAL("response"));
-    cr_assert_eq(proxy_socket_send(&sock, true), 5);
+    cr_assert_eq(proxy_socket_send(&sock, true), 8);
     cr_assert_eq(proxy_socket_flush(&sock), 0);
     cr_assert(ioctl(sock.fd, SIOCOUTQNSD, &unsent) == 0);
     cr_assert_eq(unsent, 0);
