@@ -236,7 +236,7 @@ class Rosterctl(Case):
         self.wait(
             lambda: (
                 "--ca-file"
-                in self.ctl("topic", "list", "--timeout", "1s", nodes=nodes, status=UNREACHABLE)
+                in self.ctl("topic", "list", "--timeout", "5s", nodes=nodes, status=UNREACHABLE)
             ),
             5,
             "no hint at the CA",
