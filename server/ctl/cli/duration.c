@@ -23,19 +23,20 @@ static int64_t find_unit_ms(const char *name, size_t len)
     return 0;
 }
 
-/* A sum that would overflow becomes INT64_MAX. */
+/* Rounds to milliseconds. A sum that would overflow becomes INT64_MAX. */
 static bool sum_terms(const char *text, int64_t *ms)
 {
     *ms = 0;
     do {
-        const char *unit = text + strspn(text, DIGITS);
+        char *unit;
+        double count = strtod(text, &unit);
         size_t unit_len = strcspn(unit, DIGITS " \t");
         int64_t unit_ms = find_unit_ms(unit, unit_len);
-        if (unit == text || unit_ms == 0) {
+        if (unit == text || unit != text + strspn(text, DIGITS ".") || unit_ms == 0) {
             return false;
         }
-        int64_t count = strtoll(text, NULL, 10);
-        *ms = count > (INT64_MAX - *ms) / unit_ms ? INT64_MAX : *ms + count * unit_ms;
+        double sum = (double)*ms + count * (double)unit_ms + 0.5;
+        *ms = sum >= (double)INT64_MAX ? INT64_MAX : (int64_t)sum;
         text = unit + unit_len;
     } while (text[strspn(text, " \t")] != '\0');
     return true;

@@ -1,5 +1,5 @@
-/* Durations on the command line: one or more integers, each with the unit ms, s, m, h or d, as in
- * 500ms or 1h30m. */
+/* Durations on the command line: one or more numbers, each with the unit ms, s, m, h or d, as in
+ * 500ms, 1.5s or 1h30m. */
 #ifndef SERVER_CTL_CLI_DURATION_H
 #define SERVER_CTL_CLI_DURATION_H
 

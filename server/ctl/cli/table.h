@@ -22,7 +22,8 @@ void table_set_wide(void);
 /* [head]: the column names, separated by spaces. A name may begin with a mark:
  *
  *   +  is shown only with -o wide
- *   ~  may be abbreviated in the middle: for names, which tend to differ at their end
+ *   ~  may be abbreviated in the middle: for members, whose names tend to differ at their end.
+ *      Not for a name that another command needs in full
  *   >  may be abbreviated at the end: for DNS names
  *   *  may be wrapped: for free text in the last column */
 void table_open(struct ctl_table *table, const char *head);

@@ -75,7 +75,7 @@ static void print(const json_t *response)
                                           "pattern",   "name",       "host"};
     const json_t *acls = json_object_get(response, "acls");
     struct ctl_table table;
-    table_open(&table, "~PRINCIPAL PERMISSION OPERATION RESOURCE PATTERN ~NAME ~HOST");
+    table_open(&table, "PRINCIPAL PERMISSION OPERATION RESOURCE PATTERN NAME ~HOST");
     for (size_t i = 0; i < json_array_size(acls); i++) {
         for (size_t k = 0; k < sizeof members / sizeof members[0]; k++) {
             table_cell(&table, ctl_text(json_array_get(acls, i), members[k]));

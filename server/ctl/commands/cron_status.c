@@ -28,7 +28,7 @@ static void print_table(const json_t *jobs)
     static const char *const keys[] = {"topic",  "shard",    "last_run",
                                        "result", "next_run", "previous_result"};
     struct ctl_table table;
-    table_open(&table, "~TOPIC ~SHARD LAST-RUN RESULT NEXT-RUN PREVIOUS");
+    table_open(&table, "TOPIC SHARD LAST-RUN RESULT NEXT-RUN PREVIOUS");
     for (size_t i = 0; i < json_array_size(jobs); i++) {
         for (size_t k = 0; k < sizeof keys / sizeof keys[0]; k++) {
             table_cell(&table, ctl_text(json_array_get(jobs, i), keys[k]));

@@ -84,10 +84,10 @@ static void print(const json_t *gateway)
            ctl_text(groups, "taken"), ctl_text(groups, "behind"), ctl_text(groups, "mirror_lag_ms"),
            ctl_text(groups, "bypassing"));
     print_brokers(json_object_get(gateway, "brokers"));
-    print_list(json_object_get(gateway, "hidden"), "~HIDDEN-TOPIC REASON *REMEDY",
+    print_list(json_object_get(gateway, "hidden"), "HIDDEN-TOPIC REASON *REMEDY",
                "topic reason remedy");
     print_list(json_object_get(gateway, "mirror"),
-               "~GROUP MIRROR-LAG-MS ERROR MEMBERS-AT-KAFKA +CLIENT-ID ~HOST",
+               "GROUP MIRROR-LAG-MS ERROR MEMBERS-AT-KAFKA +CLIENT-ID ~HOST",
                "group lag_ms error direct_members direct_client_id direct_host");
 }
 
@@ -139,7 +139,7 @@ enum ctl_status gateway_groups(struct ctl *ctl, int argc, char **argv)
     (void)argc;
     (void)argv;
     return list_run(ctl, "/v1/gateway/groups", "groups",
-                    "~GROUP COORDINATOR ROUTE STAGE TRANSACTS MIRRORED +MIRRORED-AT",
+                    "GROUP COORDINATOR ROUTE STAGE TRANSACTS MIRRORED +MIRRORED-AT",
                     "group coordinator route stage transacts is_mirrored mirrored_at");
 }
 

@@ -139,7 +139,7 @@ static bool has_only_workers(const json_t *members)
 }
 
 #define COLUMNS(shard)                                        \
-    "+GROUP ~TOPIC " shard                                    \
+    "+GROUP TOPIC " shard                                     \
     " OFFSET +END LAG ~MEMBER +HOST +CLIENT-ID +OWNER-EPOCH " \
     "+TIME-LAG COMMIT-AGE STATE +ADDRESS +MEMBER-ID"
 
@@ -153,7 +153,7 @@ static void print(const json_t *group, const struct group_rows *rows)
     } else if (strcmp(ctl_text(group, "state"), "Stable") != 0) {
         fprintf(stderr, "Group '%s' is rebalancing (%s).\n", name, ctl_text(group, "state"));
     }
-    table_open(&table, has_only_workers(members) ? COLUMNS("~SHARD") : COLUMNS("~PARTITION"));
+    table_open(&table, has_only_workers(members) ? COLUMNS("SHARD") : COLUMNS("PARTITION"));
     for (size_t i = 0; i < rows->count; i++) {
         print_row(&table, name, &rows->rows[i]);
     }
@@ -165,7 +165,7 @@ static void print_failures(const json_t *owners)
 {
     struct ctl_table table;
     bool has_any = false;
-    table_open(&table, "~TOPIC ~SHARD FAILURES *LAST-ERROR");
+    table_open(&table, "TOPIC SHARD FAILURES *LAST-ERROR");
     for (size_t i = 0; i < json_array_size(owners); i++) {
         const json_t *owner = json_array_get(owners, i);
         if (json_object_get(owner, "failures") != NULL) {
@@ -216,7 +216,7 @@ static void print_policy(const json_t *policy, const json_t *members)
                                         : topic != NULL ? topic
                                                         : "(all)"));
     }
-    print_section(pauses, "~PAUSED SINCE ~BY *REASON", "scope since user reason");
+    print_section(pauses, "PAUSED SINCE ~BY *REASON", "scope since user reason");
 
     const json_t *pins = json_object_get(policy, "pins");
     json_t *names = group_members_index(members);
@@ -226,7 +226,7 @@ static void print_policy(const json_t *policy, const json_t *members)
                             json_string(group_members_lookup(names, ctl_text(pin, "member"))));
     }
     json_decref(names);
-    print_section(pins, "~PINNED ~MEMBER", "shard member");
+    print_section(pins, "PINNED ~MEMBER", "shard member");
 }
 
 static void init_rows(struct group_rows *rows, const json_t *group)
@@ -281,7 +281,7 @@ static void print_owner(const struct ctl *ctl, const char *shard, const struct g
     if (ctl->is_json) {
         ctl_print_json(json_array_get(list, 0));
     } else {
-        list_print(list, "~SHARD ~MEMBER ADDRESS +HOST OWNER-EPOCH",
+        list_print(list, "SHARD ~MEMBER ADDRESS +HOST OWNER-EPOCH",
                    "shard member address host owner_epoch");
     }
     json_decref(list);

@@ -36,7 +36,7 @@ static json_t *print_members(const json_t *members, const json_t *listed)
 static void print_moves(const json_t *moves, const json_t *names)
 {
     struct ctl_table table;
-    table_open(&table, "~TOPIC ~SHARD LOAD ~FROM ~TO");
+    table_open(&table, "TOPIC SHARD LOAD ~FROM ~TO");
     for (size_t i = 0; i < json_array_size(moves); i++) {
         const json_t *move = json_array_get(moves, i);
         table_cell(&table, ctl_text(move, "topic"));

@@ -45,7 +45,7 @@ enum ctl_status quota_list(struct ctl *ctl, int argc, char **argv)
     } else {
         const json_t *list = json_object_get(response, "quotas");
         struct ctl_table table;
-        table_open(&table, "~USER ~CLIENT-ID IP QUOTA VALUE");
+        table_open(&table, "USER ~CLIENT-ID IP QUOTA VALUE");
         for (size_t i = 0; i < json_array_size(list); i++) {
             add_rows(&table, json_array_get(list, i));
         }

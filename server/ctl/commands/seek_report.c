@@ -49,8 +49,8 @@ static void print_undo(const char *group, const json_t *plan)
 static void print_table(const char *group, const json_t *plan)
 {
     struct ctl_table table;
-    table_open(&table, seek_plan_has_names(plan) ? "~GROUP ~TOPIC ~SHARD OLD-OFFSET NEW-OFFSET"
-                                                 : "~GROUP ~TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
+    table_open(&table, seek_plan_has_names(plan) ? "GROUP TOPIC SHARD OLD-OFFSET NEW-OFFSET"
+                                                 : "GROUP TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
     for (size_t i = 0; i < json_array_size(plan); i++) {
         const json_t *row = json_array_get(plan, i);
         table_cell(&table, group);

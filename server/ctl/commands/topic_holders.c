@@ -16,7 +16,7 @@ static void print(const json_t *found)
     const json_t *group;
     printf("STATE %s  END %s  GROUPS %s\n\n", ctl_text(found, "state"), ctl_text(found, "end"),
            ctl_text(found, "group_count"));
-    table_open(&table, "~GROUP CURRENT-OFFSET");
+    table_open(&table, "GROUP CURRENT-OFFSET");
     json_array_foreach(json_object_get(found, "groups"), i, group)
     {
         table_cell(&table, ctl_text(group, "group"));

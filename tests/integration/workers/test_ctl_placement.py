@@ -90,12 +90,14 @@ class Commands(worker_api.Case):
             self.assertIn(f" {member.name}@127.0.0.1\n", history)
             self.assertRegex(wide, f"{topic} .* {member.name}@127.0.0.1 .* {member.id}\n")
 
-    def test_lists_show_whole_names(self):
+    def test_tables_show_whole_names(self):
         name = "n" * 120
         self.ctl(f"topic create {name} --partitions 1")
         self.ctl(f"group set {name} --max-shards 1")
         for kind in ("topic", "group"):
             self.assertIn(name, self.ctl(f"{kind} list"))
+        self.ctl(f"group pause g {name}/0")
+        self.assertIn(f"{name}/0", self.ctl("group describe g").partition("rosterctl: ")[0])
 
     def test_commands_accept_abbreviated_members(self):
         topic, members = self.start_pods()

@@ -374,10 +374,21 @@ Test(duration, units_and_range)
     const struct {
         const char *text;
         int64_t ms;
-    } valid[] = {{"1ms", 1}, {"80s", 80000}, {"5m", 300000}, {"1h30m", 5400000}, {"1d", 86400000}};
-    const char *const invalid[] = {"",     "s",    "5",     "0s",
-                                   "-1s",  "+1s",  "1.5s",  "1 s",
-                                   "1m30", "1sec", "1d1ms", "99999999999999999999d1d"};
+    } valid[] = {{"1ms", 1},     {"80s", 80000},     {"1.001s", 1001},
+                 {"5m", 300000}, {"1h30m", 5400000}, {"1d", 86400000}};
+    const char *const invalid[] = {"",
+                                   "s",
+                                   "5",
+                                   "0s",
+                                   "-1s",
+                                   "+1s",
+                                   "1e3s",
+                                   "1.2.3s",
+                                   "1 s",
+                                   "1m30",
+                                   "1sec",
+                                   "1d1ms",
+                                   "99999999999999999999d1d"};
     int64_t ms;
     for (size_t i = 0; i < sizeof valid / sizeof valid[0]; i++) {
         cr_assert_null(duration_parse(valid[i].text, 1, 86400000, &ms), "%s", valid[i].text);
