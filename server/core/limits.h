@@ -75,7 +75,7 @@ enum {
     LIMIT_PAUSES = 1000,                /* paused shards and topics: POLICY_VIOLATION */
     LIMIT_PINS = 1000,                  /* POLICY_VIOLATION */
     LIMIT_DRAINS = 10000,               /* POLICY_VIOLATION */
-    LIMIT_PAUSE_REASON_BYTES = 256,     /* also a pin's member: INVALID_REQUEST */
+    LIMIT_PAUSE_REASON_BYTES = 256,     /* any text of a policy rule: INVALID_REQUEST */
     LIMIT_REBALANCE_DELAY_MS = 3600000, /* INVALID_REQUEST */
 
     /* Owner epochs can be raised to those of a cluster formed so much later: POLICY_VIOLATION. */

@@ -48,6 +48,8 @@ struct ctl {
     const char *crash_backoff;
     const char *session_timeout;
     const char *heartbeat_interval;
+    const char *health_threshold;
+    const char *disabled_findings;
     bool waits_for_spare;
     bool is_cluster;
     const char *partitions;

@@ -198,21 +198,25 @@ static void describe_group(const struct builder *builder,
             builder->ctx->limits->consumer_heartbeat_interval_ms,
     };
     struct row rows[GROUP_SETTINGS];
+    int32_t count = 0;
     for (enum group_setting key = 0; key < GROUP_SETTINGS; key++) {
         const struct group_setting_info *info = &GROUP_SETTING_INFO[key];
+        if (info->config_key == NULL) {
+            continue;
+        }
         int32_t set = slot == NULL ? -1 : group_policy_setting(slot->committed, key, -1);
         int32_t value = set < 0 ? defaults[key] : set;
         char *number = arena_alloc(builder->arena, sizeof "-2147483648");
         snprintf(number, sizeof "-2147483648", "%d", value);
-        rows[key] =
+        rows[count++] =
             (struct row){info->config_key,
-                         !info->is_boolean ? number
-                         : value           ? "true"
-                                           : "false",
-                         info->is_boolean ? TYPE_BOOL : TYPE_INT,
+                         info->type != SETTING_BOOLEAN ? number
+                         : value                       ? "true"
+                                                       : "false",
+                         info->type == SETTING_BOOLEAN ? TYPE_BOOL : TYPE_INT,
                          set < 0 ? SOURCE_DEFAULT : SOURCE_GROUP, "See rosterctl help group set."};
     }
-    fill_table(builder, resource, (struct config_table){rows, GROUP_SETTINGS}, out);
+    fill_table(builder, resource, (struct config_table){rows, count}, out);
     for (int32_t i = 0; i < out->configs_count; i++) {
         out->configs[i].read_only = builder->ctx->id_base == 0; /* only a gateway alters them */
     }

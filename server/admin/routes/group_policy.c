@@ -5,6 +5,7 @@
 #include "server/http/respond.h"
 
 #include "server/admin/handlers.h"
+#include "server/admin/health/finding.h"
 #include "server/admin/routes/group_summary.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/http/auth/authz.h"
@@ -17,8 +18,16 @@ static void write_settings(struct buf *out, const char *name, const struct group
     for (enum group_setting key = 0; key < GROUP_SETTINGS; key++) {
         const struct group_setting_info *info = &GROUP_SETTING_INFO[key];
         int32_t value = group_policy_setting(group, key, -1);
-        if (value >= 0 && info->is_boolean) {
+        if (value >= 0 && info->type == SETTING_BOOLEAN) {
             json_writer_set_bool(out, info->name, value != 0);
+        } else if (value >= 0 && info->type == SETTING_FINDINGS) {
+            json_writer_set_array(out, info->name);
+            for (enum finding_code code = 0; code < FINDING_CODES; code++) {
+                if (group_policy_disables(group, finding_kinds[code].code)) {
+                    json_writer_text(out, span_from_cstr(finding_kinds[code].code));
+                }
+            }
+            json_writer_end_array(out);
         } else {
             json_writer_set_optional(out, info->name, value);
         }

@@ -1,6 +1,9 @@
 /* The routes that change a group's settings, pauses, pins and drains. */
+#include <stdio.h>
+
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
+#include "server/admin/health/finding.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/limits.h"
 #include "server/core/state/group/group_policy.h"
@@ -30,6 +33,72 @@ static bool is_given(const struct exchange *exchange, const char *name)
     return value != NULL && !json_is_null(value);
 }
 
+enum { FINDINGS_BYTES = LIMIT_PAUSE_REASON_BYTES };
+#define FINDING(id_, code_, ...) "," code_
+_Static_assert(FINDINGS_BYTES >= sizeof
+#include "server/admin/health/findings.def"
+               ,
+               "a rule's text holds all codes");
+#undef FINDING
+
+/* Without these two, a group that was not checked would be healthy. */
+static bool can_disable(const char *code)
+{
+    return strcmp(code, "not_observed") != 0 && strcmp(code, "not_monitored") != 0;
+}
+
+/* Joins the valid codes among [given], or all valid ones if it is NULL. Subtracts the matches from
+ * [*count]. */
+static char *join_findings(struct arena *arena, const struct span *given, int32_t *count)
+{
+    char *list = arena_alloc(arena, FINDINGS_BYTES);
+    int32_t given_count = given == NULL ? 0 : *count;
+    for (enum finding_code i = 0; i < FINDING_CODES; i++) {
+        const char *code = finding_kinds[i].code;
+        int32_t matches = 0;
+        for (int32_t k = 0; k < given_count; k++) {
+            matches += span_equal(given[k], span_from_cstr(code));
+        }
+        if (can_disable(code) && (given == NULL || matches > 0)) {
+            size_t len = strlen(list);
+            snprintf(list + len, FINDINGS_BYTES - len, "%s%s", len > 0 ? "," : "", code);
+            *count -= matches;
+        }
+    }
+    return list;
+}
+
+static bool read_setting(struct exchange *exchange,
+                         const struct group_setting_info *info,
+                         struct group_policy_request *request,
+                         int64_t *value)
+{
+    if (info->type == SETTING_NUMBER) {
+        return body_number(exchange, exchange->json, info->name, info->min, info->max, NULL, value);
+    }
+    if (info->type == SETTING_BOOLEAN) {
+        bool is_on = false;
+        bool is_valid = body_flag(exchange, exchange->json, info->name, &is_on);
+        *value = is_on;
+        return is_valid;
+    }
+    struct span *codes;
+    int32_t left;
+    if (!body_texts(exchange, exchange->json, info->name, FINDING_CODES, &codes, &left)) {
+        return false;
+    }
+    if (left > 0) {
+        request->disabled_findings = span_from_cstr(join_findings(&exchange->arena, codes, &left));
+        *value = 0;
+    }
+    if (left > 0) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "Only these findings can be disabled: %s.",
+                      join_findings(&exchange->arena, NULL, &left));
+    }
+    return left == 0;
+}
+
 void group_settings_begin(struct exchange *exchange)
 {
     static const char names[] =
@@ -45,14 +114,8 @@ void group_settings_begin(struct exchange *exchange)
     for (int32_t key = 0; key < GROUP_SETTINGS; key++) {
         const struct group_setting_info *info = &GROUP_SETTING_INFO[key];
         int64_t value = -1;
-        bool is_on = false;
-        if (is_given(exchange, info->name)) {
-            if (info->is_boolean ? !body_flag(exchange, exchange->json, info->name, &is_on)
-                                 : !body_number(exchange, exchange->json, info->name, 0, info->max,
-                                                NULL, &value)) {
-                return;
-            }
-            value = info->is_boolean ? is_on : value;
+        if (is_given(exchange, info->name) && !read_setting(exchange, info, request, &value)) {
+            return;
         }
         if (json_object_get(exchange->json, info->name) != NULL) {
             request->settings[request->settings_count++] =

@@ -54,6 +54,19 @@ static const char *parse_switch(const char *text, json_t **value)
     return json_is_true(*value) || strcmp(text, "off") == 0 ? NULL : "must be on, off or default";
 }
 
+static const char *parse_codes(const char *text, json_t **value)
+{
+    if (text[strspn(text, "abcdefghijklmnopqrstuvwxyz_,")] != '\0') {
+        return "must be codes of findings, separated by commas, or default";
+    }
+    *value = json_array();
+    for (size_t len; *text != '\0'; text += len + (text[len] == ',')) {
+        len = strcspn(text, ",");
+        json_array_append_new(*value, json_stringn(text, len));
+    }
+    return NULL;
+}
+
 /* A setting creates its group, so a mistyped name is not an error. */
 static void warn_if_empty(struct ctl *ctl, const char *name)
 {
@@ -77,6 +90,8 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
         {ctl->crash_backoff, "crash-backoff", "crash_backoff", parse_switch},
         {ctl->session_timeout, "session-timeout", "session_timeout_ms", parse_duration},
         {ctl->heartbeat_interval, "heartbeat-interval", "heartbeat_interval_ms", parse_duration},
+        {ctl->health_threshold, "health-threshold", "health_threshold_ms", parse_duration},
+        {ctl->disabled_findings, "disable-findings", "disabled_findings", parse_codes},
     };
     enum ctl_status status = CTL_OK;
     json_t *body = json_object();

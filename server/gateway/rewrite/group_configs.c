@@ -31,7 +31,7 @@ bool group_configs_is_rejected(const struct rewrite *a, int16_t upstream_error)
 /* Returns -1 if [text] is not a value of the setting. */
 static int32_t parse_value(const struct group_setting_info *info, struct span text)
 {
-    if (info->is_boolean) {
+    if (info->type == SETTING_BOOLEAN) {
         return span_equal(text, SPAN_LITERAL("true"))    ? 1
                : span_equal(text, SPAN_LITERAL("false")) ? 0
                                                          : -1;
@@ -42,17 +42,12 @@ static int32_t parse_value(const struct group_setting_info *info, struct span te
 
 void group_configs_add(struct rewrite *a, struct group_change *change, struct group_config config)
 {
-    static const char keys[] =
-#define SETTING(id_, name_, key_, ...) ", " key_
-#include "server/core/state/group/group_settings.def"
-#undef SETTING
-        ;
     if (!span_is_null(change->invalid)) {
         return;
     }
     for (enum group_setting key = 0; key < GROUP_SETTINGS; key++) {
         const struct group_setting_info *info = &GROUP_SETTING_INFO[key];
-        if (!span_equal(config.key, span_from_cstr(info->config_key))) {
+        if (info->config_key == NULL || !span_equal(config.key, span_from_cstr(info->config_key))) {
             continue;
         }
         change->is_given[key] = true;
@@ -60,18 +55,26 @@ void group_configs_add(struct rewrite *a, struct group_change *change, struct gr
             config.operation == GROUP_CONFIG_SET ? parse_value(info, config.value) : -1;
         if (change->values[key] < 0 && config.operation != GROUP_CONFIG_DELETE) {
             change->invalid =
-                info->is_boolean
+                info->type == SETTING_BOOLEAN
                     ? response_text(&a->req, "Set %s to true or false.", info->config_key)
                     : response_text(&a->req, "Set %s to a number from 0 to %d.", info->config_key,
                                     info->max);
         }
         return;
     }
+    struct span keys = SPAN_EMPTY;
+    for (enum group_setting key = 0; key < GROUP_SETTINGS; key++) {
+        const char *name = GROUP_SETTING_INFO[key].config_key;
+        if (name != NULL) {
+            keys = response_text(&a->req, "%.*s%s%s", (int)keys.len, (const char *)keys.data,
+                                 key > 0 ? ", " : "", name);
+        }
+    }
     change->invalid = response_text(
         &a->req,
         "Roster coordinates this group, and has no setting \"%.*s\". Valid settings are "
-        "%s.",
-        RESPONSE_SPAN(config.key), &keys[2]);
+        "%.*s.",
+        RESPONSE_SPAN(config.key), (int)keys.len, (const char *)keys.data);
 }
 
 struct request_error group_configs_prepare(struct rewrite *a,
@@ -93,7 +96,8 @@ struct request_error group_configs_prepare(struct rewrite *a,
     request->validate_only = validate_only;
     request->settings = arena_alloc(a->arena, GROUP_SETTINGS * sizeof *request->settings);
     for (int32_t key = 0; key < GROUP_SETTINGS; key++) {
-        if (change->is_given[key] || a->header.api_key == REWRITE_ALTER_CONFIGS) {
+        if (change->is_given[key] || (a->header.api_key == REWRITE_ALTER_CONFIGS &&
+                                      GROUP_SETTING_INFO[key].config_key != NULL)) {
             request->settings[request->settings_count++] = (struct group_policy_request_setting){
                 key, change->is_given[key] ? change->values[key] : -1};
         }

@@ -64,8 +64,9 @@ static void describe_rule(struct coordinator *c,
     struct shard_digits digits;
     if (rule->kind == POLICY_SETTING) {
         put_field(c, line, GROUP_SETTING_INFO[rule->subject].name,
-                  rule->is_removed ? SPAN_LITERAL("default")
-                                   : shard_names_number((int32_t)rule->value, &digits));
+                  rule->is_removed     ? SPAN_LITERAL("default")
+                  : rule->text.len > 0 ? rule->text
+                                       : shard_names_number((int32_t)rule->value, &digits));
     } else if (rule->kind == POLICY_DRAIN) {
         put_field(c, line, "member", group_member_by_id(group, rule->subject)->member_id);
     } else if (rule->partition < 0) {
@@ -83,10 +84,11 @@ static struct audit *audit_of(struct coordinator *c,
     const struct policy_rule *first = record->rules;
     struct audit *audit = audit_new(c, req, NULL);
     struct buf line = BUF_EMPTY;
-    for (int32_t i = 0; i < record->rules_count && i < AUDITED_RULES_MAX; i++) {
+    for (int32_t i = 0;
+         i < record->rules_count && (i < AUDITED_RULES_MAX || first->kind == POLICY_SETTING); i++) {
         describe_rule(c, group, &record->rules[i], &line);
     }
-    if (first->text.len > 0) {
+    if (first->text.len > 0 && first->kind != POLICY_SETTING) {
         put_field(c, &line, first->kind == POLICY_PIN ? "member" : "reason", first->text);
     }
     audit_add(audit, 0, RECORD_GROUP_POLICY, record, "group_%s group=%s changes=%d%.*s",

@@ -117,6 +117,9 @@ static struct request_error select_settings(struct selection *s)
         }
         s->common.is_removed = setting->value < 0;
         s->common.value = max(setting->value, 0);
+        s->common.text = setting->key == GROUP_SETTING_DISABLED_FINDINGS
+                             ? s->request->disabled_findings
+                             : SPAN_NULL;
         add(s, (uint64_t)setting->key, -1);
     }
     return REQUEST_ERROR_NONE;

@@ -98,16 +98,17 @@ bool group_policy_is_live(const struct state *state,
            (rule->partition < 0 || shard_names_phase(topic, rule->partition) == SHARD_LIVE);
 }
 
-static bool is_timing(const struct policy_rule *rule)
+static bool affects_assignment(const struct policy_rule *rule)
 {
-    return rule->kind == POLICY_SETTING && (rule->subject == GROUP_SETTING_SESSION_TIMEOUT_MS ||
-                                            rule->subject == GROUP_SETTING_HEARTBEAT_INTERVAL_MS);
+    return rule->kind != POLICY_SETTING || rule->subject >= GROUP_SETTINGS ||
+           GROUP_SETTING_INFO[rule->subject].affects_assignment;
 }
 
 bool group_policy_rebalances(const struct group *group, struct policy_rules changes)
 {
     for (int32_t i = 0; i < changes.count; i++) {
-        if (!is_timing(&changes.at[i]) && (group->consumer != NULL || !changes.at[i].is_removed)) {
+        if (affects_assignment(&changes.at[i]) &&
+            (group->consumer != NULL || !changes.at[i].is_removed)) {
             return true;
         }
     }
@@ -124,7 +125,7 @@ bool group_policy_affects_assignment(const struct state *state, const struct gro
 {
     struct policy_rules all = group_policy_all(group);
     for (int32_t i = 0; i < all.count; i++) {
-        if (!is_timing(&all.at[i]) && group_policy_is_live(state, group, &all.at[i])) {
+        if (affects_assignment(&all.at[i]) && group_policy_is_live(state, group, &all.at[i])) {
             return true;
         }
     }
@@ -145,6 +146,22 @@ int32_t group_policy_setting(const struct group *group,
     }
     const struct policy_rule *rule = group_policy_find(group, POLICY_SETTING, setting, -1);
     return rule == NULL ? fallback : (int32_t)rule->value;
+}
+
+bool group_policy_disables(const struct group *group, const char *code)
+{
+    const struct policy_rule *rule =
+        group_policy_find(group, POLICY_SETTING, GROUP_SETTING_DISABLED_FINDINGS, -1);
+    struct span list = rule == NULL ? SPAN_EMPTY : rule->text;
+    for (size_t first = 0, end = 0; first < list.len; first = ++end) {
+        while (end < list.len && list.data[end] != ',') {
+            end++;
+        }
+        if (span_equal(span_of(list.data + first, end - first), span_from_cstr(code))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 const struct policy_rule *group_policy_pause(const struct group *group,

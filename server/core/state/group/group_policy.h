@@ -35,11 +35,15 @@ enum group_setting {
     GROUP_SETTINGS,
 };
 
+/* Findings are stored by their codes, in the rule's text, separated by commas. */
+enum setting_type { SETTING_NUMBER, SETTING_BOOLEAN, SETTING_FINDINGS };
+
 struct group_setting_info {
     const char *name;
     const char *config_key;
-    bool is_boolean;
-    int32_t max;
+    enum setting_type type;
+    int32_t min, max;
+    bool affects_assignment;
 };
 extern const struct group_setting_info GROUP_SETTING_INFO[GROUP_SETTINGS];
 
@@ -63,13 +67,13 @@ bool group_policy_is_live(const struct state *state,
                           const struct policy_rule *rule);
 /* Whether any rule is in effect. Such a group does not expire. */
 bool group_policy_exists(const struct state *state, const struct group *group);
-/* The same without the timing settings, which are the session timeout and heartbeat interval of
- * members that use the consumer protocol. Such a group is not downgraded while it has members. */
+/* The same without the timing and health settings. Such a group is not downgraded while it has
+ * members. */
 bool group_policy_affects_assignment(const struct state *state, const struct group *group);
 /* Whether a classic group has such rules. They were set before a client joined whose assignor the
  * server cannot replace, and have no effect until the next upgrade. */
 bool group_policy_is_ignored(const struct state *state, const struct group *group);
-/* Whether [changes] need a consumer group and a new epoch. Timing settings do not, nor does the
+/* Whether [changes] need a consumer group and a new epoch. Those settings do not, nor does the
  * removal of ignored rules. */
 bool group_policy_rebalances(const struct group *group, struct policy_rules changes);
 
@@ -89,6 +93,8 @@ const struct policy_rule *group_policy_find(const struct group *group,
 int32_t group_policy_setting(const struct group *group,
                              enum group_setting setting,
                              int32_t fallback);
+/* Whether the group has disabled the finding with this code. */
+bool group_policy_disables(const struct group *group, const char *code);
 
 /* The widest pause that covers the partition, or with -1 the whole topic. NULL: not paused, as
  * always in a classic group. */

@@ -19,6 +19,7 @@ static bool is_valid(const struct policy_rule *rule)
     switch (rule->kind) {
         case POLICY_SETTING:
             return rule->partition == -1 && rule->subject < GROUP_SETTINGS &&
+                   (rule->is_removed || rule->value >= GROUP_SETTING_INFO[rule->subject].min) &&
                    rule->value <= GROUP_SETTING_INFO[rule->subject].max;
         case POLICY_PAUSE:
             return is_shard || rule->partition == -1;
