@@ -99,7 +99,7 @@ enum {
     /* Load balancing (group/consumer/target/balance.h). */
     LIMIT_CALM_ROUNDS = 2,          /* without moves after a join or a failover */
     LIMIT_PINNED_ROUNDS = 10,       /* before a moved shard may move again */
-    LIMIT_LOAD_MEMORY_MS = 1800000, /* a load expires this long after its last report */
+    LIMIT_LOAD_MEMORY_MS = 1800000, /* a load or lag expires this long after its report */
     LIMIT_PLANNED_MOVES = 1000,     /* listed by a dry run, which counts all */
 
     /* A member's protocols, or its assignment, must fit into one log entry. JoinGroup returns
@@ -193,8 +193,9 @@ enum {
     LIMIT_DEPARTED = 4096,      /* none: ids of departed workers that are kept ... */
     LIMIT_DEPARTED_MS = 60000,  /* ... this long, to reject late duplicates of their joins */
 
-    /* Failing shards (group/consumer/placement/failures.h). */
+    /* Failing and stalled shards (group/consumer/placement/failures.h). */
     LIMIT_FAILURE_ERROR_BYTES = 512,  /* none: truncated */
+    LIMIT_STALL_LOCATION_BYTES = 200, /* none: truncated */
     LIMIT_GROUP_FAILURES = 1000,      /* none: reports of further shards are ignored */
     LIMIT_FAILURES = 20000,           /* the same, over all groups */
     LIMIT_FAILURE_REPORT_MS = 60000,  /* a report that is not repeated is valid this long */

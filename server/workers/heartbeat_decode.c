@@ -11,10 +11,11 @@
 
 #define FIELDS                                                                                \
     "version topics session_ms address name capacity rack release_ms start offsets released " \
-    "finished load leaving draining delta wait_ms process failures rejoin prepare_ms ready"
+    "finished load leaving draining delta wait_ms process failures rejoin prepare_ms ready "  \
+    "stalled lag"
 
 enum { ITEM_STEPS = 4, LOAD_UNITS = 1000 };
-static const double load_max = 1e12;
+static const double report_max = 1e12;
 
 static bool reject_field(struct exchange *exchange, const char *name, const char *expected)
 {
@@ -235,7 +236,7 @@ static bool read_load(struct exchange *exchange,
         double load = json_number_value(items.value);
         items.is_valid = json_is_number(items.value) || json_is_null(items.value);
         if (json_is_number(items.value) && load >= 0) {
-            load = min(load, load_max);
+            load = min(load, report_max);
             req->load[req->load_count++] =
                 (struct worker_load){.shard = items.shard, .load = (int64_t)(load * LOAD_UNITS)};
         }
@@ -271,6 +272,52 @@ static bool read_failures(struct exchange *exchange,
                         "\"error\": \"timed out\"}}");
 }
 
+/* Like a load, a lag is ignored or clamped. The sum over a group then cannot overflow. */
+static bool read_lag(struct exchange *exchange,
+                     const json_t *json,
+                     struct worker_heartbeat_request *req)
+{
+    struct items items = items_of(exchange, json, "lag");
+    req->lag = alloc_items(&items, sizeof *req->lag);
+    while (next_item(&items)) {
+        double lag = json_number_value(items.value);
+        items.is_valid = json_is_number(items.value) || json_is_null(items.value);
+        if (json_is_number(items.value) && lag >= 0) {
+            req->lag[req->lag_count++] =
+                (struct worker_lag){items.shard, (int64_t)min(lag, report_max)};
+        }
+    }
+    return items.is_valid ||
+           reject_field(exchange, "lag",
+                        "an object with a number for each shard, such as {\"jobs/3\": 120}");
+}
+
+static bool read_stalled(struct exchange *exchange,
+                         const json_t *json,
+                         struct worker_heartbeat_request *req)
+{
+    struct items items = items_of(exchange, json, "stalled");
+    req->stalled = alloc_items(&items, sizeof *req->stalled);
+    while (next_item(&items)) {
+        const json_t *epoch = find(items.value, "owner_epoch");
+        const json_t *silence = find(items.value, "silent_ms");
+        const json_t *location = find(items.value, "location");
+        double silent_ms = max(json_number_value(silence), 0.0);
+        items.is_valid = json_is_integer(epoch) && json_is_number(silence) &&
+                         (location == NULL || json_is_string(location));
+        req->stalled[req->stalled_count++] = (struct worker_stall){
+            .shard = items.shard,
+            .owner_epoch = json_integer_value(epoch),
+            .silent_ms = (int64_t)min(silent_ms, report_max),
+            .location = json_is_string(location) ? copy_text(exchange, location) : SPAN_EMPTY,
+        };
+    }
+    return items.is_valid ||
+           reject_field(
+               exchange, "stalled",
+               "an object such as {\"jobs/3\": {\"owner_epoch\": 812, \"silent_ms\": 73000}}");
+}
+
 bool heartbeat_decode(struct exchange *exchange,
                       json_t *json,
                       bool is_listed,
@@ -303,6 +350,7 @@ bool heartbeat_decode(struct exchange *exchange,
            read_epochs(exchange, json, "released", &req->released, &req->released_count) &&
            read_epochs(exchange, json, "finished", &req->finished, &req->finished_count) &&
            read_load(exchange, json, req) && read_failures(exchange, json, req) &&
+           read_lag(exchange, json, req) && read_stalled(exchange, json, req) &&
            read_flag(exchange, json, "rejoin", &req->rejoin) &&
            read_flag(exchange, json, "leaving", &req->leaving) &&
            read_draining(exchange, json, req) && read_flag(exchange, json, "delta", &req->delta) &&

@@ -2,13 +2,14 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 #include "server/server.h"
 
-enum { STEP_BYTES = 8 };
+enum { STEP_BYTES = 8, DEFAULT_STALL_MS = 60000 };
 
 unsigned heartbeat_encode_status(int16_t error)
 {
@@ -132,6 +133,20 @@ static void write_rejected(struct exchange *exchange,
     }
 }
 
+static void write_stall_ms(struct exchange *exchange, struct span group)
+{
+    const struct group_slot *slot = state_group(exchange_state(exchange), group);
+    int32_t ms = (int32_t)exchange->server->config->health_threshold_ms;
+    if (slot != NULL) {
+        ms = group_policy_disables(slot->committed, "stalled")
+                 ? 0
+                 : group_policy_setting(slot->committed, GROUP_SETTING_HEALTH_THRESHOLD, ms);
+    }
+    if (ms != DEFAULT_STALL_MS) {
+        json_writer_set_number(&exchange->text, "stall_ms", ms);
+    }
+}
+
 void heartbeat_encode(struct exchange *exchange,
                       const struct decoded_heartbeat *request,
                       const struct worker_heartbeat_response *response,
@@ -146,6 +161,7 @@ void heartbeat_encode(struct exchange *exchange,
     }
     json_writer_set_number(out, "version", response->version);
     json_writer_set_number(out, "valid_ms", response->valid_ms);
+    write_stall_ms(exchange, request->req.group_id);
     if (request->req.version == 0) {
         json_writer_set_number(out, "max_text_bytes",
                                driver_limits(&exchange->server->driver)->offset_metadata_bytes_max);

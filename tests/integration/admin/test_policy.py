@@ -24,6 +24,11 @@ class Policy(worker_api.Case):
             {"rebalance_delay_ms": 3_600_001},
             {"max_shards": -1},
             {"crash_backoff": 1},
+            {"health_threshold_ms": 119},
+            {"health_threshold_ms": 86_400_001},
+            {"disabled_findings": "stalled"},
+            {"disabled_findings": ["stalled", "stall"]},
+            {"disabled_findings": ["not_monitored"]},
             {"max_shards": 1, "other": 1},
         ):
             self.request("PUT", "settings", body, 400)
@@ -39,8 +44,36 @@ class Policy(worker_api.Case):
                 "crash_backoff": False,
                 "session_timeout_ms": None,
                 "heartbeat_interval_ms": None,
+                "health_threshold_ms": None,
+                "disabled_findings": None,
             },
         )
+
+    def test_heartbeats_carry_the_health_threshold(self):
+        self.begin()
+        self.request("PUT", "settings", {"health_threshold_ms": 120})
+        member = self.join()
+        for body, stall_ms in (
+            ({"disabled_findings": ["paused"]}, 120),
+            ({"disabled_findings": ["paused", "stalled", "failing", "paused"]}, 0),
+            ({"health_threshold_ms": 86_400_000}, 0),
+            ({"disabled_findings": []}, 86_400_000),
+            ({"health_threshold_ms": None}, None),
+        ):
+            self.request("PUT", "settings", body)
+            self.assertEqual(member.send_heartbeat(wait_ms=0).get("stall_ms"), stall_ms)
+
+    def test_health_settings_leave_a_custom_assignor_alone(self):
+        self.begin()
+        self.request("PUT", "settings", {"health_threshold_ms": 600_000})
+        protocols = [("stream", groups.subscription(["jobs"]))]
+        member = self.member(self.cluster, "g", "m", session_ms=600_000, protocols=protocols)
+        groups.rebalance([member], [("jobs", partition) for partition in range(4)])
+        self.request(
+            "PUT", "settings", {"health_threshold_ms": 120, "disabled_findings": ["paused"]}
+        )
+        self.assertEqual(self.request("GET", "policy")["settings"]["disabled_findings"], ["paused"])
+        self.assertEqual(member.send_heartbeat(), 0)
 
     def test_a_rejected_request_changes_nothing(self):
         self.begin()

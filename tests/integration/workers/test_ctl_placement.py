@@ -118,6 +118,16 @@ class Commands(worker_api.Case):
         self.ctl("group pin g jobs/1 web:42")
         self.assertRegex(self.ctl("group describe g -o wide"), f"jobs/0 +{name}\njobs/1 +web:42\n")
 
+    def test_describe_shows_the_health_settings(self):
+        self.ctl("group set g --health-threshold 10m --disable-findings stalled,no_members")
+        self.assertRegex(
+            self.ctl("group describe g"),
+            r"disabled_findings +(stalled,no_members|no_members,stalled)\n"
+            r"health_threshold_ms +600000",
+        )
+        self.ctl("group set g --health-threshold default --disable-findings default")
+        self.assertNotIn("SETTING", self.ctl("group describe g"))
+
     def test_describe_shows_the_policy(self):
         self.ctl("group set g --rebalance-delay 2m --max-shards 7 --crash-backoff off")
         self.ctl("group set g --max-shards default --session-timeout 50s")

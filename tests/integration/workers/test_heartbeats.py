@@ -19,6 +19,19 @@ class Alone(worker_api.Case):
         progress = {name: {**at, "text": name * 500} for name, at in member.shards.items()}
         self.assertEqual(member.send_heartbeat(version=0, offsets=progress)["shards"], progress)
 
+    def test_extreme_stall_and_lag_reports_do_not_cost_the_session(self):
+        for number in (-(2**63), 2**63 - 1, 0.5):
+            stalled = {
+                name: {
+                    "owner_epoch": at["owner_epoch"],
+                    "silent_ms": number,
+                    "location": "\u20ac" * 99,
+                }
+                for name, at in self.one.shards.items()
+            }
+            lag = {f"jobs/{i}": number for i in range(5001)}
+            self.assertIn("valid_ms", self.one.send_heartbeat(wait_ms=0, stalled=stalled, lag=lag))
+
     def test_a_join_returns_the_text_limit(self):
         member = worker_api.Member(self.begin(settings={"offset.metadata.max.bytes": 50}, shards=1))
         self.assertEqual(member.send_heartbeat()["max_text_bytes"], 50)

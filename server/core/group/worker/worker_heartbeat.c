@@ -76,6 +76,47 @@ static void update_release_timeout(struct coordinator *c,
     worker->awaited_version = member->consumer->worker->version;
 }
 
+/* Reports that only serve the health check must not fail a heartbeat, so the excess is ignored. */
+static int32_t limit_reports(const struct worker_heartbeat *hb, int32_t count)
+{
+    if (count > LIMIT_HEARTBEAT_SHARDS) {
+        failures_mark_incomplete(hb->c, &hb->runtime->consumer->failures);
+    }
+    return min(count, LIMIT_HEARTBEAT_SHARDS);
+}
+
+static void report_stalls(const struct worker_heartbeat *hb)
+{
+    for (int32_t i = 0, count = limit_reports(hb, hb->request->stalled_count); i < count; i++) {
+        const struct worker_stall *item = &hb->request->stalled[i];
+        struct shard_id id = shard_id_read(hb->c->state, item->shard);
+        if (shard_id_held(id, hb->member, item->owner_epoch) != NULL) {
+            struct stall_report report = {(uint64_t)item->owner_epoch, hb->req->sequence,
+                                          hb->received_ms - item->silent_ms, item->location};
+            failures_report_stall(hb->c, hb->runtime, id.topic->id, id.partition, &report);
+        }
+    }
+}
+
+/* A lag has no owner epoch. If the heartbeat's version is older than the grant of the shard, the
+ * lag is from an earlier ownership, such as the one before a seek. */
+static void report_lags(const struct worker_heartbeat *hb)
+{
+    uint64_t version = (uint64_t)hb->request->version;
+    for (int32_t i = 0, count = limit_reports(hb, hb->request->lag_count); i < count; i++) {
+        const struct worker_lag *item = &hb->request->lag[i];
+        struct shard_id id = shard_id_read(hb->c->state, item->shard);
+        const struct assigned_range *range =
+            id.topic == NULL
+                ? NULL
+                : assigned_ranges_find(consumer_owned(hb->member), id.topic->id, id.partition);
+        if (range != NULL && (version == 0 || version >= range->owner_epoch)) {
+            loads_set_lag(&hb->runtime->consumer->balance.loads, id.topic, id.partition,
+                          (struct shard_lag){range->owner_epoch, hb->c->now_ms, item->lag});
+        }
+    }
+}
+
 /* A heartbeat renews the session only once, because the lease counts from its sending. A newer
  * heartbeat ends the long poll of an older one. */
 static void renew_session(struct worker_heartbeat *hb)
@@ -92,6 +133,10 @@ static void renew_session(struct worker_heartbeat *hb)
     if (hb->renewed == 0) {
         hb->renewed = hb->member->id;
         consumer_session_touch(hb->c, hb->session, hb->member);
+    }
+    if (hb->req->sequence > consumer->progress.last_request) {
+        report_stalls(hb); /* the previous ones end when last_request changes */
+        report_lags(hb);
     }
     if (hb->req->sequence < consumer->progress.last_request) {
         hb->req->skips_long_poll = true;

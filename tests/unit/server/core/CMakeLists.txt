@@ -48,7 +48,7 @@ core_test(request request test_access.c test_effect.c test_released_groups.c tes
 core_test(offsets offsets test_offset_history.c)
 core_test(runtime group/runtime test_member_id.c)
 core_test(consumer group/consumer test_job.c test_reconcile.c)
-core_test(worker group/worker fixture.c test_balance.c test_failures.c test_names.c
+core_test(worker group/worker fixture.c test_balance.c test_failures.c test_names.c test_stalls.c
     test_crashes.c test_placement.c)
 target_link_libraries(test_worker PRIVATE core_harness)
 core_test(assignor assignor

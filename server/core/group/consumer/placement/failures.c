@@ -5,6 +5,7 @@
 #include "server/core/containers/hash.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/target/target.h"
+#include "server/core/group/runtime/session.h"
 
 enum { SWEEP_MS = 500 };
 
@@ -23,6 +24,21 @@ static bool is_failing(const struct group *group, const struct failure_report *r
         group->consumer == NULL ? NULL
                                 : consumer_assigned_range(group, report->topic, report->partition);
     return report->count > 0 && range != NULL && range->owner_epoch == report->owner_epoch;
+}
+
+static bool is_stalled(const struct group_slot *slot, const struct shard_failure *shard)
+{
+    const struct group *group = slot->committed;
+    uint64_t topic = shard->report.topic;
+    int32_t partition = shard->report.partition;
+    const struct assigned_range *range =
+        group->consumer == NULL ? NULL : consumer_assigned_range(group, topic, partition);
+    if (range == NULL || range->owner_epoch != shard->stall.owner_epoch) {
+        return false;
+    }
+    const struct member_session *session =
+        session_of(slot->runtime, consumer_owner(group, topic, partition));
+    return session != NULL && session->consumer->progress.last_request == shard->stall.request;
 }
 
 bool failures_should_move(const struct group_slot *slot,
@@ -59,16 +75,21 @@ static void sweep(void *ctx, struct deadline *deadline)
             failures->failing_count++;
             failures->is_check_due |= failures_should_move(cg->runtime->slot, shard, c->now_ms);
         } else if (shard->former_owners[0] == 0) {
-            drop(c, failures, shard);
+            if (!is_stalled(cg->runtime->slot, shard)) {
+                drop(c, failures, shard);
+            }
         } else if (age_ms >= LIMIT_FAILURE_MEMORY_MS &&
                    age_ms >= LIMIT_FAILURE_MEMORY_RUNS * shard->interval_ms) {
             /* This ends the ejection of its former owners, which only a new target can give
              * shards. */
             target_request(c, cg->runtime, CAUSE_LOAD);
-            drop(c, failures, shard);
+            memset(shard->former_owners, 0, sizeof shard->former_owners);
         }
     }
-    if (failures->shards.count > 0) {
+    if (c->now_ms >= failures->incomplete_until_ms) {
+        failures->incomplete_until_ms = 0;
+    }
+    if (failures->shards.count > 0 || failures->incomplete_until_ms != 0) {
         deadline_set(&c->deadlines, deadline, c->now_ms + SWEEP_MS);
     }
     if (failures->is_check_due) {
@@ -108,31 +129,43 @@ void failures_reset(struct coordinator *c,
     }
 }
 
+static void schedule_sweep(struct coordinator *c, struct failures *failures)
+{
+    if (!deadline_is_set(&failures->sweep)) {
+        deadline_set(&c->deadlines, &failures->sweep, c->now_ms + SWEEP_MS);
+    }
+}
+
+void failures_mark_incomplete(struct coordinator *c, struct failures *failures)
+{
+    c->counters.limit_failures++;
+    failures->incomplete_until_ms = c->now_ms + LIMIT_FAILURE_REPORT_MS;
+    schedule_sweep(c, failures);
+}
+
 /* Returns NULL if a limit is reached. */
 static struct shard_failure *add(struct coordinator *c, struct failures *failures, uint64_t key)
 {
     if (failures->shards.count >= LIMIT_GROUP_FAILURES || c->failures_count >= LIMIT_FAILURES) {
-        c->counters.limit_failures++;
+        failures_mark_incomplete(c, failures);
         return NULL;
     }
     struct shard_failure *shard = memory_new(sizeof *shard);
     shard->waiting_ms = c->now_ms;
     sorted_array_put(&failures->shards, key, shard);
     c->failures_count++;
-    if (!deadline_is_set(&failures->sweep)) {
-        deadline_set(&c->deadlines, &failures->sweep, c->now_ms + SWEEP_MS);
-    }
+    schedule_sweep(c, failures);
     return shard;
 }
 
 /* Cuts at a UTF-8 character boundary. */
-static struct span truncated(struct span error)
+static struct span truncated(struct span text, size_t len_max)
 {
-    size_t len = min(error.len, LIMIT_FAILURE_ERROR_BYTES);
-    while (len > 0 && len < error.len && (error.data[len] & 0xc0) == 0x80) {
+    size_t len = min(text.len, len_max);
+    while (len > 0 && len < text.len && (text.data[len] & 0xc0) == 0x80) {
         len--;
     }
-    return span_of(error.data, len);
+    return span_of(text.data, len);
 }
 
 void failures_report(struct coordinator *c,
@@ -159,8 +192,27 @@ void failures_report(struct coordinator *c,
     }
     uint8_t *text = shard->text;
     shard->report = *report;
-    shard->report.error = memory_put(&text, truncated(report->error));
+    shard->report.error = memory_put(&text, truncated(report->error, sizeof shard->text));
     shard->reported_ms = report->count > 0 ? c->now_ms : shard->reported_ms;
+}
+
+void failures_report_stall(struct coordinator *c,
+                           struct group_runtime *runtime,
+                           uint64_t topic,
+                           int32_t partition,
+                           const struct stall_report *report)
+{
+    struct failures *failures = &runtime->consumer->failures;
+    uint64_t key = key_of(topic, partition);
+    struct shard_failure *shard = sorted_array_find(&failures->shards, key);
+    if (shard == NULL && (shard = add(c, failures, key)) == NULL) {
+        return;
+    }
+    uint8_t *text = shard->location;
+    shard->report.topic = topic;
+    shard->report.partition = partition;
+    shard->stall = *report;
+    shard->stall.location = memory_put(&text, truncated(report->location, sizeof shard->location));
 }
 
 static const struct failures *table_of(const struct group_slot *slot)
@@ -177,6 +229,20 @@ const struct failure_report *failures_of(const struct group_slot *slot,
     const struct shard_failure *shard =
         sorted_array_find(&table_of(slot)->shards, key_of(topic, partition));
     return shard != NULL && is_failing(slot->committed, &shard->report) ? &shard->report : NULL;
+}
+
+const struct stall_report *failures_stall_of(const struct group_slot *slot,
+                                             uint64_t topic,
+                                             int32_t partition)
+{
+    const struct shard_failure *shard =
+        sorted_array_find(&table_of(slot)->shards, key_of(topic, partition));
+    return shard != NULL && is_stalled(slot, shard) ? &shard->stall : NULL;
+}
+
+bool failures_are_incomplete(const struct group_slot *slot)
+{
+    return table_of(slot)->incomplete_until_ms != 0;
 }
 
 int32_t failures_count(const struct group_slot *slot)

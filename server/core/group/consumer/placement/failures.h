@@ -1,6 +1,7 @@
-/* The shards of a group whose work fails, as reported in worker heartbeats. Operators see the
- * reports, and failure_move.h acts on them. They are not replicated: workers repeat them, so a new
- * leader rebuilds the table. A group without failures has no entries and no timer. */
+/* The shards of a group whose work fails or stalls, as reported in worker heartbeats. Operators see
+ * the reports, and failure_move.h acts on the failures. They are not replicated: workers repeat
+ * them, so a new leader rebuilds the table. A group without failures has no entries and no timer.
+ */
 #ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_FAILURES_H
 #define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_FAILURES_H
 
@@ -17,6 +18,13 @@ struct failure_report {
     struct span error;
 };
 
+struct stall_report {
+    uint64_t owner_epoch; /* 0: none */
+    uint64_t request;     /* the heartbeat's sequence; the owner's next one ends the report */
+    int64_t since_ms;     /* the work's last activity */
+    struct span location; /* may be empty */
+};
+
 struct shard_failure {
     struct failure_report report; /* the latest; its error points into [text] */
     int64_t reported_ms;
@@ -25,13 +33,16 @@ struct shard_failure {
     int64_t waiting_ms;  /* since its first report, or the last attempt to move it */
     uint64_t former_owners[FAILURES_FORMER_OWNERS]; /* member.id, the latest first */
     uint8_t text[LIMIT_FAILURE_ERROR_BYTES];
+    struct stall_report stall; /* its location points into [location] */
+    uint8_t location[LIMIT_STALL_LOCATION_BYTES];
 };
 
 struct failures {
     struct sorted_array shards; /* struct shard_failure, owned, by a hash of the shard */
     struct deadline sweep;
-    int32_t failing_count; /* at the last sweep */
-    bool is_check_due;     /* failure_move_check() has work */
+    int64_t incomplete_until_ms; /* 0: no report was ignored recently */
+    int32_t failing_count;       /* at the last sweep */
+    bool is_check_due;           /* failure_move_check() has work */
 };
 
 void failures_init(struct failures *failures);
@@ -41,6 +52,13 @@ void failures_close(struct coordinator *c, struct failures *failures);
 void failures_report(struct coordinator *c,
                      struct group_runtime *runtime,
                      const struct failure_report *report);
+void failures_report_stall(struct coordinator *c,
+                           struct group_runtime *runtime,
+                           uint64_t topic,
+                           int32_t partition,
+                           const struct stall_report *report);
+/* Records that a report was ignored because of a limit. */
+void failures_mark_incomplete(struct coordinator *c, struct failures *failures);
 /* Forgets on which workers shards have failed. Selects them like strikes_reset(). */
 void failures_reset(struct coordinator *c,
                     struct group_runtime *runtime,
@@ -57,6 +75,12 @@ bool failures_should_move(const struct group_slot *slot,
 const struct failure_report *failures_of(const struct group_slot *slot,
                                          uint64_t topic,
                                          int32_t partition);
+/* The same for a stall. */
+const struct stall_report *failures_stall_of(const struct group_slot *slot,
+                                             uint64_t topic,
+                                             int32_t partition);
+/* Whether a report was ignored within LIMIT_FAILURE_REPORT_MS, so the group's health is unknown. */
+bool failures_are_incomplete(const struct group_slot *slot);
 /* The number of failing shards. O(1). */
 int32_t failures_count(const struct group_slot *slot);
 

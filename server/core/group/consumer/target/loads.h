@@ -1,11 +1,14 @@
 /* Per-shard input for load-based balancing (balance.h): the smoothed load, and whether the shard
- * has moved recently. It is not replicated; a new leader rebuilds it from heartbeats. */
+ * has moved recently. The reported lag is kept with it, but has no effect on balancing. It is not
+ * replicated; a new leader rebuilds it from heartbeats. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_TARGET_LOADS_H
 #define SERVER_CORE_GROUP_CONSUMER_TARGET_LOADS_H
 
 #include "server/core/containers/sorted_array.h"
 #include "server/core/containers/sparse.h"
 #include "server/core/state/topic/topic.h"
+
+struct group_slot;
 
 /* All zero: no load was reported, and the shard may move. */
 struct shard_load {
@@ -14,9 +17,16 @@ struct shard_load {
     uint32_t pinned_until; /* the first round in which the shard may move for its load again */
 };
 
+struct shard_lag {
+    uint64_t owner_epoch; /* 0: none was reported */
+    int64_t reported_ms;
+    int64_t offsets;
+};
+
 struct topic_loads {
     int64_t kept_until_ms;
     struct sparse shards; /* struct shard_load, by partition */
+    struct sparse lags;   /* struct shard_lag, by partition */
 };
 
 /* Zeroed, it is empty. */
@@ -33,6 +43,15 @@ struct shard_load *loads_edit(struct loads *loads,
 /* Updates the exponential moving average. A report is weighted by the time since the previous one,
  * so the result does not depend on the reporting rate. */
 void loads_smooth(struct shard_load *shard, double load, int64_t half_life_ms, int64_t now_ms);
+void loads_set_lag(struct loads *loads,
+                   const struct topic *topic,
+                   int32_t partition,
+                   struct shard_lag lag);
+/* The lag that the shard's current owner has reported, or -1. For any group on any node. */
+int64_t loads_lag_of(const struct group_slot *slot,
+                     uint64_t topic,
+                     int32_t partition,
+                     int64_t now_ms);
 /* Drops the topics that were not edited for LIMIT_LOAD_MEMORY_MS. */
 void loads_expire(struct loads *loads, int64_t now_ms);
 /* Drops all topics but those with these ids, which are sorted. */
