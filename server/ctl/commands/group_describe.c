@@ -192,6 +192,19 @@ static void print_section(const json_t *list, const char *head, const char *memb
     }
 }
 
+/* Returns a new reference. A list is shown as `group set` takes it. */
+static json_t *format_setting(json_t *value)
+{
+    json_t *text = json_is_array(value) ? json_string("") : json_incref(value);
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        json_t *head = text;
+        text = json_sprintf("%s%s%s", json_string_value(head), i > 0 ? "," : "",
+                            json_string_value(json_array_get(value, i)));
+        json_decref(head);
+    }
+    return text;
+}
+
 static void print_policy(const json_t *policy, const json_t *members)
 {
     const char *name;
@@ -200,7 +213,8 @@ static void print_policy(const json_t *policy, const json_t *members)
     json_object_foreach(json_object_get(policy, "settings"), name, value)
     {
         if (!json_is_null(value)) {
-            json_array_append_new(settings, json_pack("{sssO}", "name", name, "value", value));
+            json_array_append_new(
+                settings, json_pack("{ssso}", "name", name, "value", format_setting(value)));
         }
     }
     print_section(settings, "SETTING VALUE", "name value");
