@@ -25,9 +25,9 @@ add_executable(rosterctl
     commands/cluster_files.c
     commands/cluster_init.c
     commands/cron_status.c
+    commands/doctor.c
     commands/gateway.c
     commands/group_describe.c
-    commands/group_doctor.c
     commands/group_export.c
     commands/group_history.c
     commands/group_import.c
