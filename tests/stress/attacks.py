@@ -1822,6 +1822,7 @@ ROUTES = (
         lambda e, i: {"member": "m" * 60000},
     ),
     ("DELETE", "/v1/groups/{group}/pins/{topic}/{name}", "crowd", "", None),
+    ("DELETE", "/v1/groups/{group}/offsets/{topic}", None, "", None),
     ("DELETE", "/v1/groups/{group}", None, "", None),
     ("GET", "/v1/topics", "", "?limit=500&prefix=t19", None),
     ("POST", "/v1/topics", "", "", lambda e, i: {"topic": e.new_name(), "partitions": 100}),

@@ -1,4 +1,8 @@
-/* DELETE /v1/groups/{group}: deletes a group without members, and its offsets. */
+/* DELETE /v1/groups/{group}: deletes a group without members, and its offsets.
+ * DELETE /v1/groups/{group}/offsets/{topic}: deletes its offsets in a page of partitions. */
+#include <stdio.h>
+
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
@@ -7,10 +11,13 @@
 #include "server/core/state/group/group.h"
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
 #include "server/http/port.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 #include "server/server.h"
+
+enum { PAGE_PARTITIONS = 5000 };
 
 /* A gateway also deletes the group in Kafka. That would surprise an operator who cleans up after
  * migrating it back, so it requires force. Returns true if the request was rejected. */
@@ -45,13 +52,9 @@ void group_delete_begin(struct exchange *exchange)
     exchange_call(exchange, API_DeleteGroups, 2, request);
 }
 
-void group_delete_respond(struct exchange *exchange, const void *response)
+static void reject_deletion(struct exchange *exchange, int16_t error)
 {
-    const struct delete_groups_response *deleted = response;
-    int16_t error = deleted->results[0].error_code;
-    if (error == KAFKA_NONE) {
-        respond_no_content(exchange);
-    } else if (error == KAFKA_GROUP_ID_NOT_FOUND) {
+    if (error == KAFKA_GROUP_ID_NOT_FOUND) {
         reject_with_error(exchange, error,
                           SPAN_LITERAL("Group not found. rosterctl group list or GET /v1/groups "
                                        "lists all groups."));
@@ -60,7 +63,66 @@ void group_delete_respond(struct exchange *exchange, const void *response)
             exchange, error,
             SPAN_LITERAL("The group has members. Stop them, or wait until their sessions expire; "
                          "rosterctl group describe or GET /v1/groups/{group} lists them."));
+    } else if (error == KAFKA_GROUP_SUBSCRIBED_TO_TOPIC) {
+        respond_error(exchange, 409, error,
+                      "A member subscribes to this topic. Stop it, or change its subscription.");
+    } else if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+        respond_error(exchange, 404, error,
+                      "Topic not found. rosterctl topic list or GET /v1/topics lists all topics.");
     } else {
         reject_with_error(exchange, error, SPAN_NULL);
+    }
+}
+
+void group_delete_respond(struct exchange *exchange, const void *response)
+{
+    const struct delete_groups_response *deleted = response;
+    if (deleted->results[0].error_code == KAFKA_NONE) {
+        respond_no_content(exchange);
+    } else {
+        reject_deletion(exchange, deleted->results[0].error_code);
+    }
+}
+
+static int32_t count_partitions(const struct exchange *exchange)
+{
+    const struct topic *topic = state_topic(exchange_state(exchange), exchange->parts[1]);
+    return topic == NULL ? 0 : topic->partitions_count;
+}
+
+void group_delete_offsets_begin(struct exchange *exchange)
+{
+    struct offset_delete_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    struct offset_delete_request_topic *topic = arena_alloc(&exchange->arena, sizeof *topic);
+    /* At least one partition, so that the coordinator reports an unknown or denied topic. */
+    int32_t count = max(count_partitions(exchange), 1);
+    int32_t first = (int32_t)min(exchange->query.after[0], (uint64_t)count - 1);
+    topic->name = exchange->parts[1];
+    topic->partitions_count = min(count - first, PAGE_PARTITIONS);
+    topic->partitions = codec_new(&exchange->arena, offset_delete_request_partition_schema(),
+                                  topic->partitions_count);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        topic->partitions[i].partition_index = first + i;
+    }
+    *request = (struct offset_delete_request){
+        .group_id = exchange->parts[0], .topics = topic, .topics_count = 1};
+    exchange_call_large(exchange, API_OffsetDelete, 0, request);
+}
+
+void group_delete_offsets_respond(struct exchange *exchange, const void *response)
+{
+    const struct offset_delete_response *deleted = response;
+    const struct offset_delete_response_topic *topic = deleted->topics;
+    if (deleted->error_code != KAFKA_NONE) {
+        reject_deletion(exchange, deleted->error_code);
+    } else if (topic->partitions[0].error_code != KAFKA_NONE) {
+        reject_deletion(exchange, topic->partitions[0].error_code);
+    } else {
+        char text[16];
+        int32_t next = topic->partitions[0].partition_index + topic->partitions_count;
+        snprintf(text, sizeof text, "%d", next);
+        json_writer_set_string(respond_begin_json(exchange), "next",
+                               next < count_partitions(exchange) ? text : NULL);
+        respond_end_json(exchange, 200);
     }
 }

@@ -340,6 +340,12 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             ("DELETE", "/v1/users/{user}", 204, {"user": "new"}),
             ("POST", "/v1/groups/{group}/offsets", 200, {"group": "gone"}),
             ("PUT", "/v1/topics/{topic}/partitions", 204, {"topic": "new"}),
+            (
+                "DELETE",
+                "/v1/groups/{group}/offsets/{topic}",
+                200,
+                {"group": "idle", "topic": "new"},
+            ),
             ("DELETE", "/v1/topics/{topic}", 204, {"topic": "new"}),
             ("PUT", "/v1/groups/{group}/start", 204, {"group": "to come"}),
             ("DELETE", "/v1/groups/{group}", 204, {"group": "gone"}),

@@ -24,7 +24,7 @@ NEEDS = (
     (r".* /v1/quotas.*", "alter_configs cluster"),
     (r".* /v1/(cluster|gateway)/.*", "cluster_action cluster"),
     (r"GET /v1/groups/.*|POST .*/plan", "describe group"),
-    (r"DELETE /v1/groups/{group}", "delete group"),
+    (r"DELETE /v1/groups/{group}(/offsets/.*)?", "delete group"),
     (r".* /v1/groups/{group}/(pause|resume|undrain|seek|pins/.*)", "alter group"),
     (r"PUT /v1/groups/{group}/(settings|start)", "alter_configs group"),
     (r".* /v1/groups/.*", "read group"),
@@ -68,7 +68,7 @@ class Routes(https_api.Case):
             **NAMES,
             "member": uuid.uuid4(),
             "file": "app.js",
-            **({"topic": "other"} if "/owners/" in path or "/pins/" in path else {}),
+            **({"topic": "other"} if re.search("/(owners|pins|offsets)/", path) else {}),
         }
         target = re.sub(r"{(\w+)}", lambda found: str(names.get(found[1], 0)), path)
         body = body_for(method, path, "other")
