@@ -122,6 +122,8 @@ monitoring:
   # These two need the Prometheus operator.
   podMonitor: false
   rules: false
+  # The URL of your copy of the runbook. Each alert links to its section.
+  runbookUrl: docs/operations/runbook.md
   # With security.usersSecret: an existing secret with the `username` and `password` of a user who
   # has the role monitor. Prometheus logs in with it.
   userSecret: ""

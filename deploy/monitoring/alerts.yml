@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. "Alerts" in docs/operations/operating.md says what to do about each.
+# Alert rules for Prometheus. Replace the path in each runbook_url with the URL of your copy.
 # All targets with the same job and namespace count as one cluster; they need no namespace.
 groups:
   - name: roster
@@ -10,6 +10,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosternoleader
           summary: "{{ $labels.job }} has no leader, so commits and heartbeats fail."
 
       - alert: RosterNodeNotScraped
@@ -17,6 +18,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosternodenotscraped
           summary: "{{ $labels.instance }} does not respond to scrapes."
 
       - alert: RosterPeerUnreachable
@@ -26,6 +28,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterpeerunreachable
           summary: "Other nodes cannot reach node {{ $labels.peer }}."
 
       - alert: RosterNodeNotCaughtUp
@@ -33,12 +36,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosternodenotcaughtup
           summary: "{{ $labels.instance }} is running, but has not caught up or cannot vote."
 
       - alert: RosterLeaderChangesOften
         expr: max by (job, namespace) (increase(roster_leader_changes_total[15m])) > 6
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterleaderchangesoften
           summary: "The leader of {{ $labels.job }} changes frequently."
 
       - alert: RosterClocksDisagree
@@ -46,6 +51,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterclocksdisagree
           summary: "The nodes' clocks are more than a minute apart, or one has jumped."
 
       - alert: RosterDiskFilling
@@ -53,6 +59,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterdiskfilling
           summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space."
 
       - alert: RosterDiskFull
@@ -60,6 +67,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterdiskfull
           summary: "{{ $labels.instance }} accepts no commits, because its disk is nearly full."
 
       - alert: RosterDiskSlow
@@ -67,6 +75,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterdiskslow
           summary: "Writes on {{ $labels.instance }} take up to {{ $value | humanizeDuration }}."
 
       - alert: RosterNodeBusy
@@ -74,6 +83,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosternodebusy
           summary: "The event loop of {{ $labels.instance }} is {{ $value | humanizePercentage }} busy."
 
       - alert: RosterBackupOld
@@ -83,6 +93,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterbackupold
           summary: "{{ $labels.instance }} has missed its scheduled backups."
 
       - alert: RosterCertificateExpiring
@@ -91,6 +102,7 @@ groups:
           or (roster_tls_authority_expiry_timestamp_seconds > 0) - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostercertificateexpiring
           summary: >-
             A certificate of {{ $labels.listener }} on {{ $labels.instance }} expires in
             {{ $value | humanizeDuration }}.
@@ -101,6 +113,7 @@ groups:
           or (roster_tls_authority_expiry_timestamp_seconds > 0) - time() < 3 * 86400
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostercertificateabouttoexpire
           summary: >-
             A certificate of {{ $labels.listener }} on {{ $labels.instance }} expires in
             {{ $value | humanizeDuration }}.
@@ -110,12 +123,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostercertificaterejected
           summary: "{{ $labels.instance }} cannot load the new TLS files of {{ $labels.listener }}."
 
       - alert: RosterAuditLinesLost
         expr: increase(roster_audit_lost_total[10m]) > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterauditlineslost
           summary: "{{ $labels.instance }} is dropping audit log lines."
 
       - alert: RosterLimitNear
@@ -123,6 +138,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterlimitnear
           summary: "{{ $value | humanizePercentage }} of {{ $labels.limit }} is in use."
 
       - alert: RosterQuotaNear
@@ -130,6 +146,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterquotanear
           summary: "One address has used most of its quota of {{ $labels.limit }}."
 
       - alert: RosterLimitReached
@@ -138,6 +155,7 @@ groups:
             limit!~"admin_.*|.*_(idle|unauthenticated_ms|pipeline|unsent|budget_paused|rebalances)"}[10m])) > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterlimitreached
           summary: "{{ $labels.limit }} has rejected clients or left partitions without an owner."
 
       - alert: RosterCommitsFail
@@ -148,6 +166,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostercommitsfail
           summary: "{{ $value | humanizePercentage }} of all commits fail."
 
       - alert: RosterMembersEvicted
@@ -156,6 +175,7 @@ groups:
           > 5 + 0.05 * max by (job, namespace) (roster_members)
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostermembersevicted
           summary: "Many members were removed after session or rebalance timeouts."
 
       - alert: RosterRebalanceStorm
@@ -164,6 +184,7 @@ groups:
           (increase(roster_limit_hits_total{limit="core_limit_rebalances"}[10m])) > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterrebalancestorm
           summary: "A client is rate-limited because it triggers repeated rebalances."
 
       - alert: RosterGroupStuck
@@ -171,6 +192,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostergroupstuck
           summary: "The rebalance of group {{ $labels.group }} is stuck."
 
       # The 2m windows bridge the time that a new leader needs to make a finding again.
@@ -181,8 +203,9 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostergroupstalled
           summary: "Group {{ $labels.group }} has {{ $value }} shards that make no progress."
-          description: "Run: rosterctl group doctor {{ $labels.group }}"
+          description: "Run: rosterctl doctor {{ $labels.group }}"
 
       - alert: RosterShardsFailing
         expr: |-
@@ -191,8 +214,9 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostershardsfailing
           summary: "Group {{ $labels.group }} has {{ $value }} shards whose work keeps failing."
-          description: "Run: rosterctl group doctor {{ $labels.group }}"
+          description: "Run: rosterctl doctor {{ $labels.group }}"
 
       - alert: RosterShardsUnowned
         expr: |-
@@ -201,8 +225,9 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostershardsunowned
           summary: "Group {{ $labels.group }} has shards without an owner."
-          description: "Run: rosterctl group doctor {{ $labels.group }}"
+          description: "Run: rosterctl doctor {{ $labels.group }}"
 
       - alert: RosterGroupDegraded
         expr: |-
@@ -211,14 +236,16 @@ groups:
         for: 30m
         labels: {severity: info}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostergroupdegraded
           summary: "Group {{ $labels.group }} has the finding {{ $labels.code }}."
-          description: "Run: rosterctl group doctor {{ $labels.group }}"
+          description: "Run: rosterctl doctor {{ $labels.group }}"
 
       - alert: RosterKafkaNotSeen
         expr: max by (job, namespace) (roster_kafka_refresh_ok) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterkafkanotseen
           summary: "The leader cannot refresh Kafka's metadata."
 
       - alert: RosterBrokerNotServed
@@ -226,6 +253,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterbrokernotserved
           summary: "Clients cannot reach Kafka's broker {{ $labels.broker }} through any node."
 
       - alert: RosterBrokerNotReached
@@ -233,6 +261,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rosterbrokernotreached
           summary: "{{ $labels.instance }} cannot reach Kafka's broker {{ $labels.broker }}."
 
       - alert: RosterTopicsHidden
@@ -240,6 +269,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostertopicshidden
           summary: "Groups cannot use {{ $value }} of Kafka's topics."
 
       - alert: RosterMirrorBehind
@@ -247,6 +277,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostermirrorbehind
           summary: "Mirroring of offsets to Kafka is lagging."
 
       - alert: RosterGatewayBypassed
@@ -254,4 +285,5 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/operations/runbook.md#rostergatewaybypassed
           summary: "A group has members that bypass the gateway."

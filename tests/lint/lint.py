@@ -235,7 +235,7 @@ def tree(root):
             if not f.startswith(".") and f not in ("__pycache__", "node_modules", "corpus")
         )
         for name in sorted(files):
-            if name.endswith(TEXT):
+            if name.endswith(TEXT) or name == os.path.basename(links.ALERTS):
                 yield os.path.relpath(os.path.join(folder, name), root).replace(os.sep, "/")
 
 

@@ -16,6 +16,17 @@ class Rules(unittest.TestCase):
         self.assertTrue(violations("server/core/a.c", '#include "raftlog/raftlog.h"\n'))
         self.assertFalse(violations("server/core/a.c", '#include "rpc/base/span.h"\n'))
 
+    def test_alerts_and_runbook_correspond(self):
+        rule = f"- alert: RosterA\n  runbook_url: {links.RUNBOOK}#rostera\n"
+        for rules, runbook, count in (
+            (rule, "### RosterA", 0),
+            (rule, "", 1),
+            ("", "### RosterA", 1),
+            ("- alert: RosterB\n" + rule, "### RosterA\n### RosterB", 1),
+        ):
+            texts = {links.ALERTS: rules, links.RUNBOOK: runbook}
+            self.assertEqual(len(list(links.check(".", links.ALERTS, texts))), count)
+
     def test_rpc_must_not_see_core(self):
         self.assertTrue(violations("rpc/a.c", '#include "server/core/request/request.h"\n'))
 

@@ -38,7 +38,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata: {{ toJson $metadata }}
 spec:
-  {{- .Files.Get "monitoring/alerts.yml" | nindent 2 }}
+  {{- .Files.Get "monitoring/alerts.yml" | replace "docs/operations/runbook.md" .Values.monitoring.runbookUrl | nindent 2 }}
 {{- end }}
 {{- if .Values.monitoring.dashboard }}
 ---

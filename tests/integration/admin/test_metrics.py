@@ -65,10 +65,6 @@ class Alone(http_api.SingleNodeTest):
             self.assertEqual(used - {*names, *scraped.series}, set(), path)
         for counter in scraped.by("roster_limit_hits_total", "limit"):
             self.assertTrue(f"`{counter}`" in operating.read_text(), counter)
-        self.assertEqual(
-            re.findall(r"alert: (\w+)", (MONITORING / "alerts.yml").read_text()),
-            re.findall(r"^\| `(Roster\w+)`", operating.read_text(), re.M),
-        )
 
     def test_four_scrapes_at_once(self):
         def statuses(count):

@@ -152,17 +152,18 @@ def wrong_values():
 
 
 def monitoring():
-    """the chart brings the alerts and the dashboard unchanged"""
+    """the chart brings the dashboard, and the alerts with links to the runbook"""
     import yaml  # prepare() has installed it by now
 
     text = run(
         f"helm template {OPEN} -s templates/monitoring.yaml --set monitoring.labels.a=b "
-        "--set=monitoring.{podMonitor,rules,dashboard}=true"
+        "--set=monitoring.{podMonitor,rules,dashboard}=true --set monitoring.runbookUrl=http://r"
     )
     made = {found["kind"]: found for found in yaml.safe_load_all(text)}
     files = ROOT / "deploy/monitoring"
     assert made["PodMonitor"]["metadata"]["labels"]["a"] == "b"
-    assert made["PrometheusRule"]["spec"] == yaml.safe_load((files / "alerts.yml").read_text())
+    rules = (files / "alerts.yml").read_text().replace("docs/operations/runbook.md", "http://r")
+    assert made["PrometheusRule"]["spec"] == yaml.safe_load(rules)
     assert made["ConfigMap"]["data"]["roster.json"] == (files / "dashboard.json").read_text()
 
 

@@ -113,7 +113,10 @@ class Alerts(Watched):
         ]  # of CPU per minute
         firing = {
             "exp_labels": {"instance": "45", "severity": "warning"},
-            "exp_annotations": {"summary": "The event loop of 45 is 75% busy."},
+            "exp_annotations": {
+                "summary": "The event loop of 45 is 75% busy.",
+                "runbook_url": "docs/operations/runbook.md#rosternodebusy",
+            },
         }
         test = {
             "interval": "1m",
