@@ -334,6 +334,7 @@ bool raftlog_progress(const struct raftlog *log,
 {
     if (node_id == log->options.node_id) {
         *progress = (struct raftlog_progress){.may_vote = log->startup.join_state == HELLO_VOTER,
+                                              .is_disk_low = log->is_disk_low,
                                               .applied_index = log->fsm.index};
         return true;
     }
@@ -343,6 +344,8 @@ bool raftlog_progress(const struct raftlog *log,
     }
     *progress = (struct raftlog_progress){.may_vote = peer->join_state == HELLO_VOTER,
                                           .is_down = peer->is_down,
+                                          .is_disk_low = peer->is_disk_low,
+                                          .silent_ms = uv_now(log->loop) - peer->alive_at_ms,
                                           .applied_index = peer->applied_index,
                                           .protection = peer->protection};
     return true;

@@ -271,6 +271,8 @@ bool raftlog_is_peer_active(const struct raftlog *log, uint64_t node_id);
 struct raftlog_progress {
     bool may_vote; /* false: its disk is new or was emptied, and it has not caught up yet */
     bool is_down;  /* the last dial failed, and the node has not connected since */
+    bool is_disk_low;
+    uint64_t silent_ms;                 /* the age of the last request that it has responded to */
     uint64_t applied_index;             /* as in struct raftlog_entry */
     enum raftlog_protection protection; /* of the latest connection with another node */
 };

@@ -1,6 +1,7 @@
 # The admin port. It is a library of its own, because simulated nodes have no HTTP.
 add_library(admin STATIC
     admin.c
+    cluster_findings.c
     gateway_status.c
     group_topics.c
     kafka_offsets.c

@@ -43,6 +43,14 @@ bool gateway_status_is_unserved(const struct server *server, const struct broker
     return any;
 }
 
+const char *gateway_status_remedy(const struct metadata_sync_status *status)
+{
+    bool has_error =
+        status->problem == METADATA_SYNC_NO_RESPONSE && status->error != UPSTREAM_ERROR_NONE;
+    return has_error ? upstream_error_remedy(status->error)
+                     : metadata_sync_problem_remedy(status->problem);
+}
+
 /* ---- Brokers ---- */
 
 static void write_endpoints(struct buf *out,
@@ -110,16 +118,11 @@ static void write_refresh(struct buf *out,
                           const struct metadata_sync_status *status)
 {
     bool is_fine = status->problem == METADATA_SYNC_OK;
-    bool has_error =
-        status->problem == METADATA_SYNC_NO_RESPONSE && status->error != UPSTREAM_ERROR_NONE;
     json_writer_set_object(out, name);
     json_writer_set_time(out, "at", status->refreshed_ms);
     json_writer_set_string(out, "problem",
                            is_fine ? NULL : metadata_sync_problem_name(status->problem));
-    json_writer_set_string(out, "remedy",
-                           is_fine     ? NULL
-                           : has_error ? upstream_error_remedy(status->error)
-                                       : metadata_sync_problem_remedy(status->problem));
+    json_writer_set_string(out, "remedy", is_fine ? NULL : gateway_status_remedy(status));
     json_writer_set_number(out, "hidden_topics", status->hidden.count);
     json_writer_end_object(out);
 }

@@ -11,6 +11,9 @@ const struct metadata_sync_status *gateway_status_refresh(const struct server *s
 const struct offset_sync_counters *gateway_status_sync_counters(const struct server *server);
 const struct frontend *gateway_status_frontend(const struct server *server);
 
+/* What to do about a failed refresh. */
+const char *gateway_status_remedy(const struct metadata_sync_status *status);
+
 /* Whether some listener has no node to which it can send the broker's clients. */
 bool gateway_status_is_unserved(const struct server *server,
                                 const struct broker_map_broker *broker);

@@ -9,18 +9,21 @@
 #include <stdint.h>
 
 struct client;
+struct line;
 
 /* The exit statuses. */
 enum ctl_status {
     CTL_OK = 0,
-    CTL_REJECTED = 1,    /* the cluster rejected the command */
-    CTL_USAGE = 2,       /* the command line is wrong; nothing was changed */
-    CTL_UNREACHABLE = 3, /* no node responded, or there is no leader; nothing was changed */
-    CTL_UNKNOWN = 4,     /* the response to a change was lost; it may have happened */
+    CTL_REJECTED = 1,       /* the cluster rejected the command */
+    CTL_USAGE = 2,          /* the command line is wrong; nothing was changed */
+    CTL_UNREACHABLE = 3,    /* no node responded, or there is no leader; nothing was changed */
+    CTL_UNKNOWN = 4,        /* the response to a change was lost; it may have happened */
+    CTL_HEALTH_UNKNOWN = 5, /* a health check found no fault, but could not check everything */
 };
 
 struct ctl {
     struct client *client;
+    const struct line *line;
     bool is_json;
     int64_t timeout_ms; /* 0: --timeout was not given */
     /* Options that only some commands have. NULL or 0: not given. */
@@ -70,7 +73,8 @@ ctl_command help_version_run;
 ctl_command completion_run;
 ctl_command cluster_init_run;
 ctl_command cluster_run;
-ctl_command cluster_health_run;
+ctl_command doctor_run;
+ctl_command doctor_cluster_run;
 ctl_command cluster_change_add;
 ctl_command cluster_change_remove;
 ctl_command cluster_change_replace;
@@ -83,12 +87,12 @@ ctl_command gateway_forget;
 ctl_command groups_run;
 ctl_command group_describe_run;
 ctl_command group_delete_run;
+ctl_command group_delete_offsets_run;
 ctl_command group_pause_run;
 ctl_command group_resume_run;
 ctl_command group_seek_run;
 ctl_command group_export_run;
 ctl_command group_import_run;
-ctl_command group_doctor_run;
 ctl_command group_history_run;
 ctl_command group_plan_run;
 ctl_command group_remove_member_run;

@@ -183,7 +183,7 @@ static enum ctl_status dispatch(struct ctl *ctl, struct line *line)
     if (!take_command(line) || !take_own_options(ctl, line)) {
         return CTL_USAGE;
     }
-    bool is_local = commands_count_words(line->command) == 1;
+    bool is_local = commands_count_words(line->command) == 1 && line->command->run != doctor_run;
     if (!is_local && !open_client(ctl, line)) {
         return CTL_USAGE;
     }
@@ -192,8 +192,8 @@ static enum ctl_status dispatch(struct ctl *ctl, struct line *line)
 
 static enum ctl_status run(int argc, char **argv)
 {
-    struct ctl ctl = {0};
     struct line line;
+    struct ctl ctl = {.line = &line};
     line_parse(&line, argc, argv);
     enum ctl_status status = dispatch(&ctl, &line);
     bool has_changed = ctl.client != NULL && client_has_changed(ctl.client);

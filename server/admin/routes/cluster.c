@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "rpc/build.h"
+#include "server/admin/cluster_findings.h"
 #include "server/admin/handlers.h"
 #include "server/core/state/state.h"
 #include "server/core/state/state_size.h"
@@ -49,7 +50,8 @@ static void write_node(struct buf *out, const struct driver *driver, const struc
     json_writer_set_unsigned(out, "id", node->id);
     json_writer_set_text(out, "rack", node->rack);
     json_writer_set_bool(out, "is_leader", node->id == driver->leader_id);
-    json_writer_set_bool(out, "is_up", is_self || driver_is_peer_active(driver, node->id));
+    json_writer_set_bool(out, "is_up", cluster_findings_is_up(driver, node->id));
+    json_writer_set_optional(out, "silent_ms", is_known ? (int64_t)progress.silent_ms : -1);
     json_writer_set_bool(out, "may_vote", progress.may_vote);
     json_writer_set_optional(out, "index", is_known ? (int64_t)progress.applied_index : -1);
     json_writer_set_string(out, "peer_tls",
@@ -158,6 +160,7 @@ void cluster_respond(struct exchange *exchange, const void *response)
     write_nodes(out, "nodes", &server->driver, true);
     write_nodes(out, "learners", &server->driver, false);
     write_own(out, "own", server, &stats);
+    cluster_findings_write(out, server, &stats);
     if (authz_may_describe(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
         write_totals(out, "totals", totals, server->config);
     } else {

@@ -59,7 +59,8 @@ static json_t *lossy_string(uint8_t *text, size_t len)
 
 void ctl_errors_flush(enum ctl_status status)
 {
-    static const char *const codes[] = {"", "REJECTED", "USAGE", "UNREACHABLE", "UNKNOWN_OUTCOME"};
+    static const char *const codes[] = {
+        "", "REJECTED", "USAGE", "UNREACHABLE", "UNKNOWN_OUTCOME", "UNKNOWN_HEALTH"};
     if (errors.lines.len == 0) {
         return;
     }

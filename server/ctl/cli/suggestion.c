@@ -37,6 +37,9 @@ static int score(const struct command *command, const char *first, const char *s
         fits(second, space + 1) == 2) {
         return 5; /* more than the noun alone, less than noun and verb */
     }
+    if (command->run == doctor_run && fits(second, command->words) == 2) {
+        return 5; /* it covers every noun */
+    }
     return 2 * fits(first, command->words) + fits(second, command->words) +
            (space == NULL ? 0 : 2 * fits(first, space + 1) + fits(second, space + 1));
 }

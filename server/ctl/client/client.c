@@ -35,6 +35,7 @@ struct client {
     struct nodes nodes;
     size_t at;                      /* the node that responded last */
     char endpoint[NODES_URL_BYTES]; /* the last attempt's node, after redirects */
+    const char *added;              /* by client_add_last_node() */
     int64_t timeout_ms;
     int64_t probed_ms; /* what client_probe() has used of the next request's time */
     bool was_probe_rejected;
@@ -575,15 +576,31 @@ json_t *client_probe(struct client *client, const char *path)
     return peek(client, outcome);
 }
 
-bool client_pause(struct client *client)
+bool client_pause(struct client *client, int64_t began_ms)
 {
-    if (client->was_probe_rejected || 2 * client->probed_ms >= client->timeout_ms ||
-        client->probed_ms >= CLIENT_PROBES_MS) {
+    if (clock_monotonic_ms() - began_ms >= min(client->timeout_ms, CLIENT_PROBES_MS)) {
         return false;
     }
     pause_ms(ROUND_PAUSE_MS);
-    client->probed_ms += ROUND_PAUSE_MS;
     return true;
+}
+
+bool client_was_rejected(const struct client *client)
+{
+    return client->was_probe_rejected;
+}
+
+void client_add_last_node(struct client *client)
+{
+    client->at = min(client->nodes.count, (size_t)NODES_MAX - 1);
+    client->nodes.count = client->at + 1;
+    memcpy(client->nodes.urls[client->at], client->endpoint, sizeof client->endpoint);
+    client->added = client->nodes.urls[client->at];
+}
+
+const char *client_added_node(const struct client *client)
+{
+    return client->added;
 }
 
 void client_reset_probes(struct client *client)

@@ -54,9 +54,15 @@ json_t *client_get_from(struct client *client, const char *host, int port, const
 /* Queries each node only once, and prints nothing. Returns the first response, or NULL. The time
  * counts towards the --timeout of the next client_request(). */
 json_t *client_probe(struct client *client, const char *path);
-/* Sleeps before another probe. Returns false at once if a probe was rejected, or if the probes have
- * used half of --timeout or CLIENT_PROBES_MS. */
-bool client_pause(struct client *client);
+/* Sleeps before another probe. Returns false at once if --timeout or CLIENT_PROBES_MS have
+ * passed since the monotonic time [began_ms]. */
+bool client_pause(struct client *client, int64_t began_ms);
+/* Whether a probe has failed for a reason that a retry does not cure. */
+bool client_was_rejected(const struct client *client);
+/* Adds the node of the last client_get_from() to --bootstrap, and continues there. */
+void client_add_last_node(struct client *client);
+/* The URL of that node, or NULL. */
+const char *client_added_node(const struct client *client);
 /* Forgets the earlier probes, before a command is repeated. */
 void client_reset_probes(struct client *client);
 

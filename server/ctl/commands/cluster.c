@@ -1,10 +1,10 @@
-/* rosterctl cluster status and health: one node's view of the cluster, and each node's own status.
- */
+/* rosterctl cluster status: one node's view of the cluster, and each node's own status. */
+#include "server/ctl/commands/cluster.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include "rpc/base/minmax.h"
-#include "server/ctl/cli/list.h"
 #include "server/ctl/cli/table.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/ctl.h"
@@ -120,15 +120,26 @@ static void keep_weakest(void *own, json_t *other)
     }
 }
 
-/* Queries the node itself, and adds its "own": null if it does not respond at its admin address. */
-static void fetch_node_status(void *client, json_t *node)
+/* Returns the node's own view, or NULL if it does not respond at its admin address. */
+static json_t *fetch_own_view(struct client *client, const json_t *node)
 {
     const json_t *admin = json_object_get(node, "admin");
     int port = (int)json_integer_value(json_object_get(admin, "port"));
     json_t *view =
         port == 0 ? NULL : client_get_from(client, ctl_text(admin, "host"), port, "/node");
+    if (!json_equal(json_object_get(view, "node"), json_object_get(node, "id"))) {
+        json_decref(view);
+        return NULL;
+    }
+    return view;
+}
+
+/* Adds the node's "own", which is null if it does not respond. */
+static void fetch_node_status(void *client, json_t *node)
+{
+    json_t *view = fetch_own_view(client, node);
     json_t *own = json_object_get(view, "own");
-    if (own != NULL && json_equal(json_object_get(view, "node"), json_object_get(node, "id"))) {
+    if (own != NULL) {
         json_int_t ahead_ms =
             json_integer_value(json_object_get(own, "clock_ms")) - clock_wall_ms();
         json_object_set_new(own, "clock_ahead_ms", json_integer(ahead_ms));
@@ -142,43 +153,122 @@ static void fetch_node_status(void *client, json_t *node)
     json_decref(view);
 }
 
-static bool lacks_quorum(const json_t *view)
+/* [name] NULL: any. */
+static json_t *find_finding(const json_t *view, const char *code, const char *name)
 {
-    const json_t *nodes = json_object_get(view, "nodes");
-    size_t up = 0;
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        if (json_is_true(json_object_get(json_array_get(nodes, i), "is_up"))) {
-            up++;
+    const json_t *findings = json_object_get(view, "findings");
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        json_t *finding = json_array_get(findings, i);
+        if (strcmp(ctl_text(finding, "code"), code) == 0 &&
+            (name == NULL || strcmp(ctl_text(finding, "name"), name) == 0)) {
+            return finding;
         }
     }
-    return up > 0 && 2 * up <= json_array_size(nodes);
+    return NULL;
 }
 
-/* Gets the leader's view. If that fails, [*view] is that of any node, or NULL. An election is
- * waited for only if enough nodes are up to hold one. A node counts another one as up for five
- * seconds after it stops responding, so it is queried again meanwhile. */
-static enum ctl_status fetch(struct client *client, json_t **view)
+static void add_finding(json_t *view,
+                        const char *severity,
+                        const char *code,
+                        const char *message,
+                        const char *advice)
 {
-    bool has_responded;
+    json_array_append_new(json_object_get(view, "findings"),
+                          json_pack("{ss ss ss ss ss ss sn}", "scope", "cluster", "name",
+                                    ctl_text(view, "cluster_id"), "code", code, "severity",
+                                    severity, "message", message, "advice", advice, "command"));
+}
+
+/* Whether each node is down, or has responded within [age_ms]. */
+static bool is_fresh(const json_t *view, int64_t age_ms)
+{
+    const json_t *nodes = json_object_get(view, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        if (json_is_true(json_object_get(node, "is_up")) &&
+            json_integer_value(json_object_get(node, "silent_ms")) > age_ms) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Gets a view as cluster_diagnose() does. An election is waited for unless a finding rules it out.
+ * A node counts as up for some seconds after it fails, so [needs_fresh] also waits until each one
+ * has responded again or is down. */
+static enum ctl_status fetch(struct client *client, bool needs_fresh, json_t **view)
+{
+    int64_t began_ms = clock_monotonic_ms();
+    bool has_leader;
+    bool is_stale;
+    *view = NULL;
     do {
-        *view = client_probe(client, "/v1/cluster");
-        if (*view != NULL) {
-            return CTL_OK;
-        }
-        *view = client_probe(client, "/node");
-        if (lacks_quorum(*view)) {
-            ctl_error(
-                "node %s cannot reach a quorum: start the nodes that are not UP, or fix the "
-                "network",
-                ctl_text(*view, "node"));
-            return CTL_UNREACHABLE;
-        }
-        has_responded = *view != NULL;
+        int64_t age_ms = clock_monotonic_ms() - began_ms;
         json_decref(*view);
-    } while (has_responded && client_pause(client));
-    enum ctl_status status = client_request(client, "GET", "/v1/cluster", NULL, view);
-    if (status == CTL_UNREACHABLE) {
-        *view = client_probe(client, "/node");
+        *view = client_probe(client, "/v1/cluster");
+        has_leader = *view != NULL;
+        bool was_rejected = client_was_rejected(client);
+        client_reset_probes(client);
+        if (!has_leader) { /* a rejected request is repeated to report its error */
+            enum ctl_status status =
+                client_request(client, "GET", was_rejected ? "/v1/cluster" : "/node", NULL, view);
+            if (status != CTL_OK) {
+                return status;
+            }
+        }
+        is_stale = needs_fresh && !is_fresh(*view, age_ms);
+    } while ((is_stale || (!has_leader && find_finding(*view, "no_leader", NULL) == NULL)) &&
+             client_pause(client, began_ms));
+    if (is_stale) {
+        add_finding(*view, "unknown", "nodes_not_observed",
+                    "A node has not responded to its peers since this command began",
+                    "Check again, with a --timeout of at least 7s.");
+    }
+    if (!has_leader && find_finding(*view, "no_leader", NULL) == NULL) {
+        add_finding(
+            *view, "error", "no_leader", "No leader has responded",
+            "Look for slow disks, node_paused and raftlog_peer_unreachable in the nodes' logs.");
+    }
+    return has_leader ? CTL_OK : CTL_UNREACHABLE;
+}
+
+/* Queries the nodes that [view] reports as down: one that responds is partitioned instead. With
+ * [seeks_leader], returns true as soon as one has a leader, and the client continues there. */
+static bool find_partition(struct client *client, json_t *view, bool seeks_leader)
+{
+    const json_t *nodes = json_object_get(view, "nodes");
+    bool has_moved = false;
+    for (size_t i = 0; i < json_array_size(nodes) && !has_moved; i++) {
+        const json_t *node = json_array_get(nodes, i);
+        json_t *finding = find_finding(view, "node_down", ctl_text(node, "id"));
+        json_t *own = finding == NULL ? NULL : fetch_own_view(client, node);
+        if (json_equal(json_object_get(own, "cluster_id"), json_object_get(view, "cluster_id"))) {
+            json_object_update_new(
+                finding,
+                json_pack(
+                    "{ss so ss}", "code", "node_partitioned", "message",
+                    json_sprintf("The node is running, but node %s cannot reach its peer port",
+                                 ctl_text(view, "node")),
+                    "advice",
+                    "Repair the network between them, or what raftlog_peer_rejected reports in "
+                    "their logs."));
+            has_moved = seeks_leader && json_is_integer(json_object_get(own, "leader"));
+        }
+        json_decref(own);
+    }
+    if (has_moved) {
+        client_add_last_node(client);
+    }
+    return has_moved;
+}
+
+enum ctl_status cluster_diagnose(struct ctl *ctl, json_t **view)
+{
+    enum ctl_status status = fetch(ctl->client, true, view);
+    if (find_partition(ctl->client, *view, status != CTL_OK)) {
+        json_decref(*view);
+        status = fetch(ctl->client, true, view);
+        find_partition(ctl->client, *view, false);
     }
     return status;
 }
@@ -188,11 +278,13 @@ enum ctl_status cluster_run(struct ctl *ctl, int argc, char **argv)
     json_t *cluster;
     (void)argc;
     (void)argv;
-    enum ctl_status status = fetch(ctl->client, &cluster);
+    enum ctl_status status = fetch(ctl->client, false, &cluster);
     if (cluster == NULL) {
         return status;
     }
     if (status != CTL_OK) {
+        ctl_error("%s; see rosterctl doctor",
+                  ctl_text(find_finding(cluster, "no_leader", NULL), "message"));
         ctl_error("no leader responded; showing the view of node %s, which may be stale",
                   ctl_text(cluster, "node"));
     }
@@ -201,37 +293,6 @@ enum ctl_status cluster_run(struct ctl *ctl, int argc, char **argv)
         ctl_print_json(cluster);
     } else {
         print(cluster);
-    }
-    json_decref(cluster);
-    return status;
-}
-
-enum ctl_status cluster_health_run(struct ctl *ctl, int argc, char **argv)
-{
-    json_t *cluster;
-    (void)argc;
-    (void)argv;
-    enum ctl_status status = fetch(ctl->client, &cluster);
-    json_t *nodes = json_object_get(cluster, "nodes");
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const json_t *node = json_array_get(nodes, i);
-        bool is_up = json_is_true(json_object_get(node, "is_up"));
-        if (!is_up || json_is_false(json_object_get(node, "may_vote"))) {
-            ctl_error(
-                "node %s %s", ctl_text(node, "id"),
-                is_up ? "cannot vote until it has caught up" : "is down: start or replace it");
-            ctl_errors_set_code("UNHEALTHY");
-            status = status == CTL_OK ? CTL_REJECTED : status;
-        }
-    }
-    if (ctl->is_json) {
-        json_t *health = json_pack("{sbsO?}", "healthy", status == CTL_OK, "nodes", nodes);
-        ctl_print_json(health);
-        json_decref(health);
-    } else if (cluster != NULL) {
-        printf("cluster %s is %shealthy\n\n", ctl_text(cluster, "cluster_id"),
-               status == CTL_OK ? "" : "not ");
-        list_print(nodes, "NODE LEADER UP VOTES", "id is_leader is_up may_vote");
     }
     json_decref(cluster);
     return status;

@@ -324,7 +324,7 @@ enum ctl_status group_describe_owner_run(struct ctl *ctl, int argc, char **argv)
     if (is_owned) {
         print_owner(ctl, argv[1], row);
     } else if (row != NULL) {
-        ctl_error("%s has no owner; see rosterctl group doctor %s", argv[1], argv[0]);
+        ctl_error("%s has no owner; see rosterctl doctor %s", argv[1], argv[0]);
     } else {
         ctl_error("group %s has no shard %s; rosterctl group describe lists them", argv[0],
                   argv[1]);

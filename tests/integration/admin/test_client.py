@@ -104,6 +104,9 @@ class Isolated(Responder):
         self.server.requested.append(self.path)
         are_up = self.server.requested.count("/node") == 1
         view = {"node": 1, "nodes": [{"id": i, "is_up": i == 1 or are_up} for i in (1, 2, 3)]}
+        view["findings"] = (
+            [] if are_up else [{"code": "no_leader", "message": "Node 1 has no quorum"}]
+        )
         body = json.dumps(view).encode()
         self.send_response(200 if self.path == "/node" else self.server.change)
         self.send_header("Content-Length", str(len(body)))
@@ -120,12 +123,12 @@ class LostMajority(unittest.TestCase):
 
     def test_it_is_noticed_during_the_wait_for_a_leader(self):
         done, requested = self.cluster(503)
-        self.assertIn("node 1 cannot reach a quorum", done.stderr)
+        self.assertIn("Node 1 has no quorum", done.stderr)
         self.assertEqual((done.returncode, requested), (UNREACHABLE, 2))
 
     def test_a_rejection_is_not_waited_out(self):
         done, requested = self.cluster(403)
-        self.assertEqual((done.returncode, requested), (REJECTED, 1))
+        self.assertEqual((done.returncode, requested), (REJECTED, 0))
 
 
 class Nodes(http_api.AdminTest):
@@ -173,7 +176,7 @@ class Nodes(http_api.AdminTest):
         )
         done = rosterctl("-b", self.bootstrap(left), "--timeout", "3600s", "cluster", "status")
         self.assertEqual(done.returncode, UNREACHABLE, done)
-        self.assertIn("node 1 cannot reach a quorum", done.stderr)
+        self.assertIn("Node 1 has no quorum", done.stderr)
         self.assertRegex(done.stdout, r"\n1 +- +yes .*\n2 +- +no .*\n3 +- +no ")
 
     def test_a_node_that_has_lost_its_disk_is_shown_without_a_vote(self):

@@ -166,17 +166,3 @@ class WithCluster(http_api.AdminTest):
         folder = self.cluster.directory
         self.assertEqual(self.ctl("backup", "create", folder / "a").stderr, "")
         self.terminal(ROSTERCTL, "-b", self.node, "backup", "create", folder / "b")("100% of")
-
-    def test_health_fails_when_a_node_is_down(self):
-        self.begin(3)
-        self.wait(lambda: self.ctl("cluster", "health").returncode == OK, 20, "not healthy")
-        down = self.leader % 3 + 1
-        self.cluster.kill(down)
-        self.wait(
-            lambda: (
-                (done := self.ctl("cluster", "health")).returncode == REJECTED
-                and f"node {down} is down" in done.stderr
-            ),
-            20,
-            "still healthy",
-        )

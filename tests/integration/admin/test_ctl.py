@@ -69,7 +69,7 @@ class Alone(unittest.TestCase):
             ("shard unpin g", "group unpin GROUP TOPIC/SHARD"),
             ("member drain g", "group drain GROUP [MEMBER]"),
             ("shard rm t", "shard delete TOPIC NAME..."),
-            ("group health", "group doctor [GROUP]"),
+            ("group health", "doctor [GROUP]"),
             ("topic rm t", "topic delete TOPIC"),
         ):
             self.assertEqual(

@@ -41,7 +41,7 @@ class Case(worker_api.Case):
         return {reason: count for reason, count in counts.items() if count}
 
     def doctor(self, *args):
-        return rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "doctor", *args)
+        return rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "doctor", *args)
 
     def report_ends(self, end, partitions=(0,)):
         body = {"shards": [{"partition": partition, "end": end} for partition in partitions]}
@@ -92,7 +92,9 @@ class Consumers(Case):
         self.until("at_end")
         output = self.doctor("g")
         self.assertEqual((output.returncode, output.stdout.split("\n")[0]), (0, "g: info: at_end"))
-        self.assertEqual(self.doctor().stdout, "No group is unhealthy (1 checked).\n")
+        self.assertEqual(
+            self.doctor().stdout, "Cluster: healthy. Groups: 1 healthy, 0 unhealthy, 0 unknown.\n"
+        )
         self.assertIn('Group "other" not found', self.doctor("other").stderr)
         self.assertEqual(self.get("/v1/groups?healthy=false")["groups"], [])
         self.report_ends(6)
@@ -210,9 +212,8 @@ class Workers(Case):
             found.clear()
             found.update(
                 {
-                    (group["group"], one["code"]): one["shards"]
-                    for group in json.loads(self.doctor("-o", "json").stdout)["groups"]
-                    for one in group["findings"]
+                    (one["name"], one["code"]): one["shards"]
+                    for one in json.loads(self.doctor("-o", "json").stdout)["findings"]
                 }
             )
             return found == faulty_workers.FINDINGS
@@ -231,7 +232,7 @@ class Workers(Case):
                         "no such bucket",
                         "nightly: error: failing",
                         "mailers: error: no_members",
-                        "4 of 4 groups are unhealthy",
+                        "0 healthy, 4 unhealthy",
                     ),
                 )
             ),

@@ -62,7 +62,7 @@ BLOCKS = {
     "curl": "me=",
     "python": "PYTHONPATH=",
     "topic": "rosterctl topic create",
-    "operations": "rosterctl group doctor",
+    "operations": "rosterctl doctor",
 }
 
 

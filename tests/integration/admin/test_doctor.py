@@ -1,0 +1,185 @@
+"""rosterctl doctor names the cause of a fault of the nodes or the gateway, and its commands
+work."""
+
+import json
+import shlex
+import signal
+
+from tests.harness import base, fake_kafka, groups, http_api, https_api, worker_api
+from tests.harness.programs import OK, REJECTED, rosterctl
+
+HEALTH_UNKNOWN = 5
+NO_LEADER = ("no_leader", "roster-test")
+
+
+class Case(worker_api.Case):
+    def ctl(self, *args, node=1):
+        return rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[node]}", *args)
+
+    def findings(self, *args, node=1):
+        done = self.ctl(*(args or ["doctor"]), "-o", "json", node=node)
+        report = json.loads(done.stdout)
+        statuses = {"healthy": OK, "unhealthy": REJECTED, "unknown": HEALTH_UNKNOWN}
+        self.assertEqual(done.returncode, statuses[report["health"]], done)
+        return [(one["code"], one["name"]) for one in report["findings"]]
+
+    def until(self, *expected, node=1):
+        def is_reached():
+            found[:] = self.findings(node=node)
+            return found == list(expected)
+
+        found = []
+        self.wait(is_reached, 20, (expected, found))
+
+    def restart_with(self, node, settings):
+        self.cluster.kill(node)
+        self.cluster.reconfigure(settings)
+        self.cluster.spawn(node)
+
+
+class Nodes(Case):
+    def test_no_all_clear_just_after_a_node_fails(self):
+        self.begin(3)
+        for command, sig, offset in (
+            ("doctor", signal.SIGKILL, 0),
+            ("cluster health", signal.SIGSTOP, 0),
+            ("doctor", signal.SIGSTOP, 1),
+        ):
+            self.until()
+            victim = (self.cluster.wait_leader() - 1 + offset) % 3 + 1
+            self.cluster.kill(victim, sig)
+            self.assertNotEqual(self.findings(*command.split(), node=victim % 3 + 1), [])
+            self.until(("node_down", str(victim)), node=victim % 3 + 1)
+            self.cluster.kill(victim)
+            self.cluster.restart(victim)
+
+    def test_a_lost_majority(self):
+        self.begin(3)
+        self.cluster.kill(2)
+        self.cluster.kill(3)
+        expected = [("node_down", "2"), ("node_down", "3"), NO_LEADER]
+        self.until(*expected)
+        self.assertEqual(self.findings("doctor", "g", "--timeout", "1h"), expected)
+        self.assertIn("Cluster: unhealthy. Groups: not checked.", self.ctl("doctor").stdout)
+        self.cluster.wipe(2)
+        self.cluster.spawn(2)
+        self.until(("node_not_voting", "2"), *expected[1:])
+
+    def test_full_disks(self):
+        self.begin(3)
+        full = []
+        for node in self.cluster.ids:
+            self.restart_with(node, {"disk.free.min.bytes": 2**62})
+            full.append(("disk_full", str(node)))
+            self.until(*full, *([NO_LEADER] if node == 3 else []))
+        self.assertNotRegex(self.ctl("cluster", "health").stdout, "majority|network")
+
+    def test_a_partition_from_both_sides(self):
+        """Node 3 gets another peer secret. It knows the others' admin ports from its snapshot."""
+        self.begin(3, {"raft.snapshot.threshold.bytes": 65536})
+        with groups.Coordinator(self.cluster) as coordinator:
+            taken = base.status(self.cluster, 3)["snapshots_taken"]
+            rows = {("jobs", p): (1, -1, "x" * 4000) for p in range(4)}
+            self.wait(
+                lambda: (
+                    coordinator.request(lambda client: client.commit("g", rows))
+                    and int(base.status(self.cluster, 3)["snapshots_taken"]) > int(taken) + 1
+                ),
+                20,
+                "no snapshot",
+            )
+        self.ctl("group", "delete", "g", "--execute")
+        secret = self.cluster.directory / "other.secret"
+        secret.touch(mode=0o600)
+        secret.write_text("a secret that the other nodes do not know\n")
+        self.restart_with(3, {"peer.secret.file": secret})
+        for node in 1, 3:
+            self.until(("node_partitioned", "3"), node=node)
+
+    def test_kafka_fails(self):
+        kafka = self.enterContext(fake_kafka.FakeKafka(2, self.ports.base + 60))
+        self.cluster = self.start(
+            1,
+            {
+                "gateway.bootstrap.servers": kafka.bootstrap(),
+                "gateway.ports": f"{self.ports.base + 70}-{self.ports.base + 79}",
+                "gateway.refresh.interval.ms": 100,
+            },
+        )
+        self.until()
+        for broker, code in (2, "broker_unserved"), (1, "kafka_unreachable"):
+            kafka.brokers[broker].stop()
+            self.until((code, "roster-test"))
+        for broker in kafka.brokers.values():
+            broker.start()
+        self.until()
+        http_api.post(self.cluster, 1, "/v1/topics", {"topic": "jobs", "partitions": 1})
+        kafka.create_topic("jobs", 1)
+        self.until(("topics_hidden", "roster-test"))
+
+
+class Groups(Case):
+    def test_many_unknown_groups_take_few_lines(self):
+        self.begin(1, {"health.threshold.ms": 3_600_000})
+        for i in range(30):
+            self.settle([worker_api.Member(self.cluster, f"g{i}")], [4])
+        self.restart_with(1, {})
+        self.cluster.wait_leader()
+        done = self.ctl("doctor")
+        self.assertEqual(done.returncode, HEALTH_UNKNOWN, done)
+        self.assertIn("group g0 and 29 more: unknown: not_observed", done.stdout)
+        self.assertLess(len(done.stdout.splitlines()), 10)
+        self.assertEqual(self.ctl("cluster", "health").returncode, OK)
+
+    def test_disabled_findings_are_named(self):
+        self.begin()
+        self.ctl("group", "set", "g", "--disable-findings", "no_members")
+        for args in [], ["g"]:
+            self.assertIn("Group g has disabled: no_members\n", self.ctl("doctor", *args).stdout)
+
+    def test_delete_offsets(self):
+        self.begin()
+        self.cluster.create_topic("old", 5001)
+        client = self.enterContext(groups.connect(self.cluster, 1))
+        rows = {("jobs", 0): 1, ("old", 0): 2, ("old", 4999): 3, ("old", 5000): 4}
+        client.commit("g", rows)
+        self.settle([worker_api.Member(self.cluster)], [4])
+        for args, phrase in ("g jobs", "subscribes"), ("g x", "not found"), ("x old", "not found"):
+            for flags in [], ["--execute"]:
+                done = self.ctl("group", "delete-offsets", *args.split(), *flags)
+                self.assertEqual(done.returncode, REJECTED, done)
+                self.assertIn(phrase, done.stderr)
+        for flags, left in ([], rows), (["--execute"], {("jobs", 0): 1}):
+            self.assertEqual(self.ctl("group", "delete-offsets", "g", "old", *flags).returncode, OK)
+            self.assertEqual(client.fetch("g"), (0, left))
+
+
+class Secured(https_api.Case):
+    def test_a_user_with_one_group_pastes_the_command(self):
+        self.begin(1, {"health.threshold.ms": 240})
+        self.grant(("bob", "all", "group", "mine"), ("bob", "read", "topic", "jobs"))
+        self.as_root("POST", "/v1/topics", {"topic": "jobs", "partitions": 1})
+        for group in "mine", "theirs":
+            member = worker_api.Member(self.cluster, group)
+            self.as_root("PUT", f"/v1/groups/{group}/settings", {"max_shards": 1})
+            self.as_root("POST", f"/v1/groups/{group}/pause", {"all": True})
+            self.as_root("PUT", member.path, member.body(wait_ms=0), listener="workers")
+        password = https_api.PASSWORDS["bob"]
+        doctor = ["doctor", "-b", f"127.0.0.1:{self.port()}", "--ca-file", self.ca.cert]
+        doctor += ["--user", "bob", "--password-file", self.file("bob's $file", password)]
+        text = self.wait(
+            lambda: "paused" in (out := rosterctl(*doctor).stdout) and out, 20, "no finding"
+        )
+        self.assertIn("Groups that you may describe: 0 healthy, 1 unhealthy", text)
+        self.assertNotRegex(text, f"theirs|{password}")
+        done = rosterctl(*shlex.split(text.split("\n  $ rosterctl ")[1].splitlines()[0]))
+        self.assertEqual(done.returncode, OK, done)
+        self.wait(lambda: rosterctl(*doctor).returncode == OK, 20, "not healthy")
+
+    def test_a_certificate_is_about_to_expire(self):
+        self.prepare()
+        self.cluster.reconfigure(self.ca.node(days=2).settings())
+        self.node = self.cluster.start()
+        token = self.file("token", https_api.token("root"))
+        text = self.ctl("doctor", "--ca-file", self.ca.cert, "--token-file", token, status=REJECTED)
+        self.assertIn("node 1: warning: certificate_expiring", text)
