@@ -21,7 +21,8 @@ RULES = {
     "After joining, also retry a 401 or 403.",
     "gone": "After a 410 stop all work, DELETE the member, and join with a new UUID. After "
     "FENCED_INSTANCE_ID, end with an error instead of joining.",
-    "report": "Send `process`. List failing work in `failures`, and send count 0 after a success.",
+    "report": "Send `process`. List failing work in `failures`, and send count 0 after a success. "
+    "List work in `stalled` while it has been silent for `stall_ms`, and send its `lag`.",
     "leave": "To end, stop all work, send the last offset, and only then DELETE the member.",
     "drain": "To drain, say `draining` and keep working. Leave after `drained`, or at a deadline.",
     "prepare": "Load each shard of `prepare`, then name it in `ready`, also after an error. Start "

@@ -468,6 +468,47 @@ def failing(harness):
 
 
 @scenario
+def stalled(harness):
+    """Work hangs and resumes. Heartbeats report that and its lag, but no work that is idle."""
+    shard, settings = f"{TOPIC}/alice", {"stall_ms": 300}
+
+    def intercept(call):
+        response = call.forward()
+        response.body.update(settings)
+        return response
+
+    def await_heartbeat(is_expected, what):
+        heartbeats = a.members()[0].heartbeats
+        start = len(heartbeats)
+        harness.wait(lambda: any(map(is_expected, heartbeats[start:])), "report", what)
+
+    def await_stall(silent_ms):
+        def is_expected(heartbeat):
+            stalls = heartbeat.get("stalled") or {}
+            return list(stalls) == [shard] and stalls[shard].get("silent_ms", 0) > silent_ms
+
+        await_heartbeat(is_expected, f"A reports {shard} as stalled, and no other shard")
+
+    harness.call("PUT", f"/v1/topics/{TOPIC}/shards/erin")
+    a = harness.worker(intercept).start("hanging")
+    harness.wait(lambda: shard in harness.checker.latest, "assignment", f"A works on {shard}")
+    await_stall(3000)  # By then, the work that has failed runs again.
+    report = [stalls[shard] for stalls in a.sent("stalled") if shard in stalls][-1]
+    ownership = harness.checker.latest[shard]
+    if report.get("owner_epoch") != ownership.epoch or ownership.is_released:
+        raise Violation("report", f"{ownership} was released, or has the wrong epoch in {report}.")
+    await_heartbeat(lambda h: h.get("lag") == {shard: 7}, f"A reports the lag of {shard}")
+    settings["stall_ms"] = 0
+    await_heartbeat(lambda h: "stalled" not in h, "A omits `stalled`, since `stall_ms` is 0")
+    settings["stall_ms"] = 300
+    await_stall(3000)
+    (harness.folder / "resume").touch()
+    await_heartbeat(lambda h: "stalled" not in h, "A omits `stalled`, since the work has resumed")
+    a.stop()
+    return report.get("location")
+
+
+@scenario
 def late(harness):
     """Responses arrive when their lease is over."""
     versions, rejoins = [], []

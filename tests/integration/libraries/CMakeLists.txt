@@ -3,15 +3,16 @@ set(clients ${PROJECT_SOURCE_DIR}/rpc/clients)
 python_test(libraries.python integration ${clients}/python/tests/test_library.py)
 python_test(libraries.processes integration ${clients}/python/tests/test_processes.py)
 python_test(libraries.routing integration ${clients}/python/tests/test_routing.py)
+python_test(libraries.stalls integration ${clients}/python/tests/test_stalls.py)
 # The other scenarios have sessions of two seconds, which a stall of the machine ends.
 set(scenarios alone handover slow finish lossy unseen nodes removed ousted denied proxy failing late
-    killed dns token empty final drain deadline prepare discard pinned)
+    killed dns token empty final drain deadline prepare discard pinned stalled)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.conformance COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}
     -- ${Python3_EXECUTABLE} ${clients}/python/tests/counter.py)
 python_test(libraries.page integration test_page.py)
 set_tests_properties(libraries.page libraries.python libraries.processes libraries.conformance
-    libraries.routing PROPERTIES TIMEOUT 600 LABELS integration
+    libraries.routing libraries.stalls PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")
 # tests/integration/work covers the other rules for `rosterctl work`.
 set(scenarios removed ousted denied proxy failing late killed dns token empty final drain deadline

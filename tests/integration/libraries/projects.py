@@ -39,7 +39,7 @@ class Python:
         )
 
     def test(self):
-        for name in "library", "processes", "routing", "fastapi":
+        for name in "library", "processes", "routing", "stalls", "fastapi":
             shell(f"venv/bin/python -I $LIBRARY_DIR/tests/test_{name}.py")
         if IS_FULL:
             shell("venv/bin/python -I $LIBRARY_DIR/tests/busy.py")

@@ -1,6 +1,6 @@
 """Tests each library of rpc/clients as an installed package. Select a language with -k.
 
-The short form runs three conformance scenarios, and leaves out the longest tests, staticcheck and
+The short form runs four conformance scenarios, and leaves out the longest tests, staticcheck and
 PMD.
 """
 
@@ -83,7 +83,7 @@ def test_unit(project):
 
 
 def test_conformance(project):
-    only = [f"--scenario={name}" for name in ("slow", "lossy", "nodes") if not IS_FULL]
+    only = [f"--scenario={name}" for name in ("slow", "lossy", "nodes", "stalled") if not IS_FULL]
     subprocess.run(
         [ROOT / "rpc/clients/conformance/run", *only, "--", *project.counter], check=True
     )

@@ -19,12 +19,13 @@ COUNTER, TRANSPORT, WATCHDOG, MEMBER, SHARD, WARMUP = (
     "tests/counter.py",
     *(f"roster/{name}.py" for name in ("transport", "watchdog", "member", "shard", "warmup")),
 )
+EXECUTION, HEALTH = "roster/execution.py", "roster/health.py"
 UNSAVED = "for s in self.batch}"
 
 # scenario, rule, words of the verdict, file, old text, new text
 BUGS = [
     ("alone", "contract", "has the line", COUNTER, " {shard.owner_epoch}", ""),
-    ("alone", "contract", "has exited", COUNTER, ").run()", ")"),
+    ("alone", "contract", "has exited", COUNTER, "worker.run()", ""),
     ("alone", "join", "with 400", MEMBER, "uuid.uuid4()", "'host-1'"),
     ("handover", "join", "same UUID", MEMBER, "uuid.uuid4()", "uuid.UUID(int=1, version=4)"),
     ("alone", "assignment", "No response had", COUNTER, "{shard.owner_epoch}", "1"),
@@ -130,6 +131,13 @@ BUGS = [
     ("failing", "report", "has recovered", MEMBER, " or s._recovered_seq > self.acked_seq", ""),
     ("failing", "report", "failed twice", MEMBER, "_error[:size]", "_error[:0]"),
     ("failing", "report", "has pid", MEMBER, '"process": self.process,', ""),
+    ("stalled", "report", "no other", EXECUTION, "_may_run() and", "is_mine() and"),
+    ("stalled", "report", "no other", EXECUTION, "shard._reset_activity()", "pass"),
+    ("stalled", "report", "no other", HEALTH, "bool(shard._waits)", "False"),
+    ("stalled", "report", "no other", HEALTH, "shard._is_routed", "False"),
+    ("stalled", "report", "wrong epoch", HEALTH, "shard.owner_epoch", "1"),
+    ("stalled", "report", "the lag", HEALTH, "bounded(lags)", "{}"),
+    ("stalled", "report", "is 0", HEALTH, "0 < self.stall_ms", "self.stall_ms"),
     ("killed", "watchdog", "not 'crash'", WATCHDOG, "return cause", "return None"),
     ("frozen", "watchdog", "not 'watchdog'", WATCHDOG, 'cause = "watchdog"', "pass"),
     ("alone", "leave", "cause 'crash'", WATCHDOG, "return None", "return cause"),

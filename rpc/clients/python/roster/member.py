@@ -18,6 +18,7 @@ from urllib.parse import quote
 
 from .events import MAX_LOGGED_SHARDS, Events, summary
 from .execution import Execution, spawn
+from .health import DEFAULT_STALL_MS, Health
 from .monitor import monitor
 from .priority import Priority
 from .shard import AsyncShard, BaseShard, Shard
@@ -59,7 +60,7 @@ class Member:
         self.running: dict[str, Execution] = {}
         self.is_leaving = self.is_urgent = False
         self.drain_end = 0.0  # 0 unless it is draining
-        self.warmup = Warmup(self)
+        self.warmup, self.health = Warmup(self), Health(self)
         self.long_poll: queue.SimpleQueue[tuple[int, Json]] | None = None  # gets its response
 
     def run_session(self, has_joined: bool, loop: asyncio.AbstractEventLoop | None) -> None:
@@ -188,6 +189,7 @@ class Member:
                     },
                     "load": {s.id: s._load for s in shards if s._load is not None},
                     "failures": self.failures(),
+                    **self.health.report(),
                     **({"draining": True} if self.drain_end else {}),
                     **({"ready": ready} if (ready := self.warmup.ready()) else {}),
                 }
@@ -261,6 +263,7 @@ class Member:
         self.assignment = {} if self.is_leaving else result.get("shards", self.assignment)
         self.acked_seq, revoked = self.sent_seq, []
         self.max_text_bytes = result.get("max_text_bytes", self.max_text_bytes)
+        self.health.stall_ms = result.get("stall_ms", DEFAULT_STALL_MS)
         for shard in self.batch:
             shard._acked_seq = self.sent_seq
         for shard in list(self.shards.values()):

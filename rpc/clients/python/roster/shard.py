@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
 import math
 import operator
+from collections.abc import Iterator
 from concurrent import futures
 from typing import TYPE_CHECKING
 
@@ -35,6 +37,9 @@ class BaseShard:
         self._member = member
         self._revoked: futures.Future[None] = futures.Future()
         self._load: float | None = None
+        self._lag: int | None = None
+        self._waits: list[None] = []  # an atomic count of the running sleeps and flushes
+        self._reset_activity()
         self._commit: Json = {}
         self._saved_seq, self._rejected_seq, self._recovered_seq = 0, -1, 0  # numbers of heartbeats
         self._acked_seq = 0  # the last acknowledged heartbeat that carried its offset
@@ -43,6 +48,7 @@ class BaseShard:
 
     def is_mine(self) -> bool:
         """Check before each unit of work. If it is false, save and return."""
+        self._called_at = now()
         return self._may_run()
 
     def save(self, offset: int, text: str = "", time_ms: int | None = None) -> None:
@@ -50,6 +56,7 @@ class BaseShard:
 
         Raises TypeError or ValueError, and changes nothing, if a value cannot be sent.
         """
+        self._called_at = now()
         offset = checked_integer("offset", offset)
         time_ms = None if time_ms is None else checked_integer("time_ms", time_ms)
         if not isinstance(text, str):
@@ -75,11 +82,30 @@ class BaseShard:
 
     def finish(self) -> None:
         """Says that this sealed shard has been read to its end. Return afterwards."""
-        self._is_finished = True
+        self._called_at, self._is_finished = now(), True
 
     def report_load(self, load: float) -> None:
         """Reports the shard's load for balancing, in a unit common to the group."""
-        self._load = float(load) if math.isfinite(load) else None
+        self._called_at, self._load = now(), float(load) if math.isfinite(load) else None
+
+    def report_lag(self, lag: int) -> None:
+        """Reports by how many offsets the work is behind. A negative lag counts as 0."""
+        self._called_at, self._lag = now(), checked_integer("lag", max(lag, 0))
+
+    def _reset_activity(self) -> None:
+        self._called_at = 0.0  # 0 until this attempt of the work has called a method
+        # The calls of a routed shard may all come from request handlers, unless one is sleep().
+        self._is_routed = self._has_slept = False
+
+    @contextlib.contextmanager
+    def _waiting(self) -> Iterator[None]:
+        self._called_at = now()
+        self._waits.append(None)
+        try:
+            yield
+        finally:
+            self._called_at = now()
+            self._waits.pop()
 
     def _is_uncommitted(self) -> bool:
         return self._saved_seq > self._acked_seq
@@ -97,21 +123,23 @@ class Shard(BaseShard):
 
     def is_mine(self) -> bool:
         self._member.priority.yield_to_heartbeat(len(self._member.running), self._member.stop_at)
-        return self._may_run()
+        return super().is_mine()
 
     def sleep(self, seconds: float) -> bool:
         """Sleeps, but wakes early when the work must stop. Returns is_mine()."""
-        until = now() + seconds
-        while self._may_run() and now() < until:
-            futures.wait([self._revoked], min(until, self._member.stop_at) - now())
+        until, self._has_slept = now() + seconds, True
+        with self._waiting():
+            while self._may_run() and now() < until:
+                futures.wait([self._revoked], min(until, self._member.stop_at) - now())
         return self.is_mine()
 
     def flush(self) -> bool:
         """Waits until the saved offset is committed. Returns False if unconfirmed."""
         member, seq = self._member, self._saved_seq
         member.wakeup()
-        while ack := member.pending_ack(self, seq):
-            futures.wait([ack], member.stop_at - now())
+        with self._waiting():
+            while ack := member.pending_ack(self, seq):
+                futures.wait([ack], member.stop_at - now())
         return self._rejected_seq < seq <= self._acked_seq
 
 
@@ -120,18 +148,21 @@ class AsyncShard(BaseShard):
 
     async def sleep(self, seconds: float) -> bool:
         """Sleeps, but wakes early when the work must stop. Returns is_mine()."""
-        until = now() + seconds
-        await asyncio.sleep(0)
-        while self._may_run() and now() < until:
-            await asyncio.wait([self._revocation], timeout=min(until, self._member.stop_at) - now())
+        until, self._has_slept = now() + seconds, True
+        with self._waiting():
+            await asyncio.sleep(0)
+            while self._may_run() and now() < until:
+                timeout = min(until, self._member.stop_at) - now()
+                await asyncio.wait([self._revocation], timeout=timeout)
         return self.is_mine()
 
     async def flush(self) -> bool:
         """Waits until the saved offset is committed. Returns False if unconfirmed."""
         member, seq = self._member, self._saved_seq
         member.wakeup()
-        while ack := member.pending_ack(self, seq):
-            await asyncio.wait([asyncio.wrap_future(ack)], timeout=member.stop_at - now())
+        with self._waiting():
+            while ack := member.pending_ack(self, seq):
+                await asyncio.wait([asyncio.wrap_future(ack)], timeout=member.stop_at - now())
         return self._rejected_seq < seq <= self._acked_seq
 
     @functools.cached_property

@@ -121,6 +121,7 @@ class Worker:
         """Returns the shard if its work runs here under that epoch. Otherwise reject the call."""
         execution = self._member.running.get(shard_id)
         if execution and execution.shard.owner_epoch == owner_epoch and execution.shard._may_run():
+            execution.shard._is_routed = True
             return execution.shard
         return None
 

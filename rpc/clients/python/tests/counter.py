@@ -16,7 +16,23 @@ def step(shard):
     time.sleep(0.01)
 
 
+def hang(shard):
+    if shard.name == "erin":
+        step(worker.shard(shard.id, shard.owner_epoch))
+    elif shard.name != "carol" and shard.offset == 0:
+        step(shard)
+        if shard.name == "dave":
+            raise RuntimeError("this step fails")
+        if shard.name == "bob":
+            shard.sleep(3600)
+        shard.report_lag(7)
+    while not Path(os.environ["SCENARIO"], "resume").exists():
+        time.sleep(0.01)
+
+
 def work(shard):
+    if mode == "hanging":
+        hang(shard)
     while shard.is_mine() or mode == "stubborn":
         step(shard)
         if mode == "failing" and shard.offset < 3:
@@ -49,4 +65,5 @@ options = {
     "prepare": {"prepare": prepare, "discard": discard, "prepare_ms": 300000},
 }.get(mode, {})
 client = roster.Client(nodes.split(","))
-roster.Worker(client, group, [topic], work, session_ms=int(session_ms), **options).run()
+worker = roster.Worker(client, group, [topic], work, session_ms=int(session_ms), **options)
+worker.run()
