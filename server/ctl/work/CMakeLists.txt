@@ -19,6 +19,7 @@ add_library(ctlwork STATIC
     options.c
     output.c
     shim.c
+    stall.c
     task.c
     transport.c
     watchdog.c

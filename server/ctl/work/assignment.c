@@ -79,7 +79,20 @@ static size_t report(struct work_task *task, json_t *heartbeat)
         task->releases++;
         return bytes + put(heartbeat, "released", task, json_integer(task->owner_epoch));
     }
+    bytes += task->lag >= 0 ? put(heartbeat, "lag", task, json_integer(task->lag)) : 0;
     return bytes + (task->load >= 0 ? put(heartbeat, "load", task, json_real(task->load)) : 0);
+}
+
+static void report_stall(const struct work_task *task, json_t *heartbeat)
+{
+    if (stall_is_detected(&task->stall, task->worker->stall_ms) &&
+        json_object_size(json_object_get(heartbeat, "stalled")) < ASSIGNMENT_HEARTBEAT_STALLS) {
+        put(heartbeat, "stalled", task,
+            json_pack(
+                "{sI sI ss*}", "owner_epoch", (json_int_t)task->owner_epoch, "silent_ms",
+                (json_int_t)task->stall.silent_ms, "location",
+                task->worker->is_output_blocked ? "the blocked output of rosterctl work" : NULL));
+    }
 }
 
 static size_t report_warmup(struct work_task *task, json_t *heartbeat)
@@ -105,6 +118,7 @@ void assignment_report(struct worker *worker, json_t *heartbeat)
         task->is_left_out =
             count++ >= ASSIGNMENT_HEARTBEAT_SHARDS || bytes >= ASSIGNMENT_HEARTBEAT_BYTES;
         task->sent = task->is_left_out ? task->saved : task->reported;
+        report_stall(task, heartbeat);
         if (!task->is_left_out) {
             bytes += task->is_warmup ? report_warmup(task, heartbeat) : report(task, heartbeat);
             cut = &task->next;
@@ -248,6 +262,8 @@ static bool update_task(struct work_task *task, const json_t *response)
 void assignment_apply(struct worker *worker, json_t *response)
 {
     json_t *busy = json_object(); /* the shards that have a task */
+    const json_t *stall_ms = json_object_get(response, "stall_ms");
+    worker->stall_ms = stall_ms == NULL ? STALL_DEFAULT_MS : json_integer_value(stall_ms);
     if (json_object_get(response, "shards") != NULL) {
         json_decref(worker->assignment);
         worker->assignment = json_incref(json_object_get(response, "shards"));

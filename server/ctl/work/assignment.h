@@ -10,6 +10,8 @@ struct worker;
 
 /* Limits of one heartbeat. The remaining shards go into the next one. */
 enum { ASSIGNMENT_HEARTBEAT_SHARDS = 5000, ASSIGNMENT_HEARTBEAT_BYTES = 256 * 1024 };
+/* Stalls are limited separately, since omitting one clears it. The leader keeps no more. */
+enum { ASSIGNMENT_HEARTBEAT_STALLS = 1000 };
 
 /* How urgent the unsent reports of the tasks are. */
 enum assignment_urgency {
@@ -20,7 +22,7 @@ enum assignment_urgency {
 
 enum assignment_urgency assignment_urgency(const struct worker *worker);
 
-/* Adds offsets, failures, releases and loads to [heartbeat], including unacknowledged ones. */
+/* Adds the tasks' reports and releases to [heartbeat], including unacknowledged ones. */
 void assignment_report(struct worker *worker, json_t *heartbeat);
 
 /* Applies the successful response to the heartbeat of the last assignment_report(). */

@@ -89,3 +89,18 @@ bool lines_parse_load(struct span line, double *load)
     *load = min(value, LINES_LOAD_MAX);
     return true;
 }
+
+bool lines_parse_lag(struct span line, int64_t *lag)
+{
+    struct span word = SPAN_LITERAL("lag ");
+    if (line.len <= word.len || memcmp(line.data, word.data, word.len) != 0) {
+        return false;
+    }
+    struct span rest = span_of(line.data + word.len, line.len - word.len);
+    int64_t value = decimal_take(&rest);
+    if (value < 0 || rest.len > 0) {
+        return false;
+    }
+    *lag = value;
+    return true;
+}

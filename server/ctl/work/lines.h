@@ -1,8 +1,9 @@
-/* Cuts a command's output into lines, and finds the lines that report an offset or a load:
+/* Cuts a command's output into lines, and finds the lines that report an offset, load or lag:
  *
  *     offset 4711
  *     offset 4711 any text: stored with the offset
  *     load 2.5
+ *     lag 120
  *
  * The offset is that at which the next owner goes on: one more than the last that is done.
  * Such a line counts only if its newline has come, because a killed command may have written half
@@ -48,5 +49,7 @@ bool lines_parse_offset(struct span line, struct offset_report *offset_report);
 
 /* Returns false if the line does not report a load, and leaves [*load] alone then. */
 bool lines_parse_load(struct span line, double *load);
+/* The same for a lag. */
+bool lines_parse_lag(struct span line, int64_t *lag);
 
 #endif

@@ -96,6 +96,7 @@ static int64_t tick_output(struct worker *worker, int64_t now_ms)
         is_written &= output_flush(&worker->outputs[i]);
         reads &= !output_is_full(&worker->outputs[i]);
     }
+    worker->is_output_blocked = !reads;
     for (struct work_task *task = worker->tasks; task != NULL; task = task->next) {
         if (task->command != NULL) {
             command_set_reading(task->command, reads || task->state == TASK_STOPPING);

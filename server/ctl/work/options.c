@@ -119,6 +119,9 @@ static const char *parse_option(struct options *options, int option)
             return duration_parse(optarg, 1, DAY_MS, &options->session_ms);
         case 'R':
             return duration_parse(optarg, 1, DAY_MS, &options->run_timeout_ms);
+        case 'x':
+            options->restarts_stalled = true;
+            return NULL;
         case 'P':
             options->omits_prefix = true;
             return NULL;
@@ -153,6 +156,9 @@ static const char *complete(struct options *options)
     if (!options->has_cron && (options->missed != CRON_MISSED_LATEST ||
                                options->repeats_interrupted || options->run_timeout_ms > 0)) {
         return "--missed, --interrupted and --run-timeout require --cron";
+    }
+    if (options->has_cron && options->restarts_stalled) {
+        return "--restart-stalled cannot be combined with --cron; use --run-timeout";
     }
     if (options->has_cron && options->run_timeout_ms == 0) {
         options->run_timeout_ms = RUN_TIMEOUT_MS;

@@ -36,6 +36,7 @@ struct options {
     int64_t commit_interval_ms;
     int64_t session_ms;
     enum shim_kill_mode kill_mode;
+    bool restarts_stalled;
     bool omits_prefix;
     bool is_quiet; /* log only warnings and errors */
 

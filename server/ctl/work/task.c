@@ -33,6 +33,7 @@ struct work_task *task_new(struct worker *worker, const char *shard, int64_t own
         .shard = memory_strdup(shard),
         .owner_epoch = owner_epoch,
         .load = -1,
+        .lag = -1,
         .restarts = {.first_ms = RESTART_FIRST_MS, .max_ms = worker->options.restart_pause_max_ms},
     };
     return task;
@@ -65,14 +66,31 @@ void task_report(struct work_task *task, int64_t offset, struct span metadata)
 
 /* ---- The command ---- */
 
+/* Returns false if the line is not a report. */
+static bool handle_report(struct work_task *task, struct span line)
+{
+    struct offset_report offset_report;
+    int64_t old_offset = task->offset;
+    if (!task->worker->options.has_cron && lines_parse_offset(line, &offset_report)) {
+        task_report(task, offset_report.offset, offset_report.metadata);
+    } else if (!lines_parse_load(line, &task->load) && !lines_parse_lag(line, &task->lag) &&
+               !span_equal(line, SPAN_LITERAL("alive"))) {
+        return false;
+    }
+    if (task->state == TASK_RUNNING) { /* a hung command may still report on SIGTERM */
+        int64_t now_ms = clock_boottime_ms();
+        bool has_recovered =
+            task->offset > old_offset || now_ms - task->started_ms >= task->worker->stall_ms;
+        stall_note_report(&task->stall, has_recovered, now_ms);
+    }
+    return true;
+}
+
 static void on_line(void *ctx, int fd, struct span line, bool is_whole)
 {
     struct work_task *task = ctx;
-    struct offset_report offset_report;
     bool may_report = fd == STDOUT_FILENO && is_whole && !task->is_warmup;
-    if (may_report && !task->worker->options.has_cron && lines_parse_offset(line, &offset_report)) {
-        task_report(task, offset_report.offset, offset_report.metadata);
-    } else if (!may_report || !lines_parse_load(line, &task->load)) {
+    if (!may_report || !handle_report(task, line)) {
         output_put(&task->worker->outputs[fd == STDOUT_FILENO ? 0 : 1],
                    task->worker->options.omits_prefix ? NULL : task->shard, line);
     }
@@ -140,6 +158,9 @@ static void on_end(void *ctx, int status, int leftovers)
     }
     if (status == 0 || task->has_reported) {
         backoff_reset(&task->restarts);
+    }
+    if (!was_stopped || has_cron || !stall_is_detected(&task->stall, task->worker->stall_ms)) {
+        task->stall = (struct stall){0};
     }
     if (leftovers > 0) {
         log_limited(&warning_rate, LOG_LEVEL_WARN, "children_stopped shard=%s count=%d hint=\"%s\"",
@@ -275,6 +296,25 @@ static int64_t check_health(struct work_task *task, int64_t now_ms)
     return INT64_MAX;
 }
 
+static int64_t check_stall(struct work_task *task, int64_t now_ms)
+{
+    const struct worker *worker = task->worker;
+    struct stall *stall = &task->stall;
+    bool was_stalled = stall_is_detected(stall, worker->stall_ms);
+    int64_t due_ms = stall_tick(stall, worker->stall_ms, !worker->is_output_blocked, now_ms);
+    if (!was_stalled && stall_is_detected(stall, worker->stall_ms) && !worker->is_output_blocked) {
+        log_limited(&warning_rate, LOG_LEVEL_WARN, "stalled shard=%s silent_ms=%lld hint=\"%s\"",
+                    task->shard, (long long)stall->silent_ms,
+                    "a command that is only idle must print the line 'alive'");
+    }
+    if (worker->options.restarts_stalled && stall_take_restart(stall, worker->stall_ms)) {
+        log_event(LOG_LEVEL_WARN, "restarting shard=%s silent_ms=%lld", task->shard,
+                  (long long)stall->silent_ms);
+        task_stop(task, now_ms);
+    }
+    return due_ms;
+}
+
 /* When the lease ends without being renewed, the shim stops the command by itself. The worker then
  * goes to TASK_STOPPING, too. */
 static int64_t tick_running(struct work_task *task, int64_t now_ms)
@@ -283,6 +323,7 @@ static int64_t tick_running(struct work_task *task, int64_t now_ms)
     if (task->state == TASK_RUNNING) {
         if (is_wanted(task) && lease_is_valid(lease, now_ms)) {
             int64_t due_ms = task->is_warmup ? INT64_MAX : check_health(task, now_ms);
+            due_ms = min(due_ms, check_stall(task, now_ms));
             return min(due_ms, lease->term_at_ms);
         }
         task_stop(task, now_ms);

@@ -20,6 +20,7 @@
 #include "server/ctl/work/command.h"
 #include "server/ctl/work/cron_job.h"
 #include "server/ctl/work/failures.h"
+#include "server/ctl/work/stall.h"
 
 struct worker;
 
@@ -43,6 +44,7 @@ struct work_task {
     int64_t offset; /* last received or reported */
     struct buf metadata;
     double load; /* negative: none was reported */
+    int64_t lag; /* likewise */
     /* Sequence numbers of offset reports: the latest, the last sent and the last committed. */
     uint64_t reported;
     uint64_t sent;
@@ -58,6 +60,7 @@ struct work_task {
     bool has_run;      /* with --cron: this task has begun the run that [offset] names */
     struct cron_job job;
     struct failures failures;
+    struct stall stall;
     int64_t started_ms;
     int64_t stop_kill_at_ms;
     int64_t restart_at_ms;

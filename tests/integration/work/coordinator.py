@@ -48,6 +48,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
         self.mute = self.closed = False  # requests get no response; their connections end
         self.deny, self.message, self.leader = 0, "no", None
         self.error = None  # Kafka's name for what is denied
+        self.extra = {}  # further fields of responses
         self.rejection = None  # why progress is rejected
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
 
@@ -93,7 +94,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
         ):
             time.sleep(0.01)
         with self.lock:
-            return 200, {**self.update(body["version"]), "refused": rejected}
+            return 200, {**self.update(body["version"]), "refused": rejected, **self.extra}
 
     def store(self, body):
         rejected = {}

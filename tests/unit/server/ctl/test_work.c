@@ -12,6 +12,7 @@
 #include "server/ctl/work/lines.h"
 #include "server/ctl/work/log_dedup.h"
 #include "server/ctl/work/options.h"
+#include "server/ctl/work/stall.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 
@@ -481,4 +482,23 @@ Test(options, single_limit_at_n_and_n_plus_1, .init = silence_output)
         cr_assert_eq(parse(&options, &arguments), more ? OPTIONS_INVALID : OPTIONS_RUN);
         cr_assert(more || strlen(options.topics[0]) == 249);
     }
+}
+
+Test(stall, restarts_back_off_until_the_command_recovers)
+{
+    static const int64_t waits[] = {1, 2, 4, 8, 16, 16};
+    struct stall stall = {0};
+    int64_t now_ms = 1;
+    for (size_t i = 0; i < sizeof waits / sizeof *waits; i++) {
+        int64_t started_ms = now_ms;
+        stall_note_report(&stall, false, now_ms);
+        cr_assert_eq(stall_is_detected(&stall, STALL_DEFAULT_MS), i > 0);
+        while (!stall_take_restart(&stall, STALL_DEFAULT_MS)) {
+            now_ms += 1000;
+            stall_tick(&stall, STALL_DEFAULT_MS, true, now_ms);
+        }
+        cr_assert_eq(now_ms - started_ms, waits[i] * STALL_DEFAULT_MS);
+    }
+    stall_note_report(&stall, true, now_ms);
+    cr_assert_not(stall_is_detected(&stall, STALL_DEFAULT_MS));
 }
