@@ -12,7 +12,7 @@ import (
 
 const maxStopGrace = 5 * time.Second
 const maxLoggedShards = 10
-const shardLabel = "roster_shard" // the pprof label of a shard's goroutines
+const groupLabel, shardLabel = "roster_group", "roster_shard" // pprof labels of a shard's goroutines
 
 // notify runs the callback after all earlier ones, without delaying heartbeats.
 func (m *member) notify(callback func()) {
@@ -69,18 +69,22 @@ func (m *member) warnIfOverdue(id string, ended <-chan struct{}) {
 	defer m.overdue.Add(-1)
 	if m.overdue.Add(1) <= maxLoggedShards {
 		m.log.Warn("the work has not stopped, and must do so before the lease expires",
-			"shard", id, "waited", grace, "stack", stacksOf(id))
+			"shard", id, "waited", grace, "stack", strings.Join(m.stacksByShard()[id], "\n"))
 	}
 	<-ended
 }
 
-func stacksOf(id string) string {
+func (m *member) stacksByShard() map[string][]string {
 	var profile strings.Builder
 	pprof.Lookup("goroutine").WriteTo(&profile, 1)
-	label := fmt.Sprintf("%q:%q", shardLabel, id)
-	stacks := slices.DeleteFunc(strings.Split(profile.String(), "\n\n"),
-		func(stack string) bool { return !strings.Contains(stack, label) })
-	return strings.Join(stacks, "\n")
+	group, stacks := fmt.Sprintf("%q:%q", groupLabel, m.Group), map[string][]string{}
+	for _, stack := range strings.Split(profile.String(), "\n\n") {
+		if _, rest, ok := strings.Cut(stack, shardLabel+`":"`); ok && strings.Contains(stack, group) {
+			id, _, _ := strings.Cut(rest, `"`)
+			stacks[id] = append(stacks[id], stack)
+		}
+	}
+	return stacks
 }
 
 func (m *member) expireLease() {

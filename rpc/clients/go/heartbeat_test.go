@@ -21,6 +21,7 @@ import (
 
 type heartbeat struct {
 	Offsets, Released map[string]any
+	Stalled           map[string]struct{ Location string }
 }
 
 const assignment = `{"version": 1, "valid_ms": 600000, "shards": {"t/a": {"owner_epoch": 1}}`
@@ -48,6 +49,40 @@ func runScripted(t *testing.T, config roster.Config, node func(heartbeat) (int, 
 	worker := roster.Worker{Client: roster.NewClientWithConfig(config), Group: group,
 		Work: func(_ context.Context, shard *roster.Shard) error { work(shard); stop(); return nil }}
 	expect(t, worker.Run(ctx), nil)
+}
+
+func query(database *sync.Mutex) {
+	database.Lock()
+	defer database.Unlock()
+}
+
+func TestAStallNamesTheApplicationsFrameAndIsLoggedOnce(t *testing.T) {
+	var database sync.Mutex
+	var logs strings.Builder
+	var reports []string
+	var isHung atomic.Bool
+	database.Lock()
+	config := roster.Config{Logger: slog.New(slog.NewTextHandler(&logs, nil))}
+	runScripted(t, config, func(h heartbeat) (int, string) {
+		if stall, ok := h.Stalled["t/a"]; ok {
+			if reports = append(reports, stall.Location); len(reports) == 3 {
+				database.Unlock()
+			}
+		}
+		if !isHung.Load() {
+			return 200, assignment + "}"
+		}
+		return 200, assignment + `, "stall_ms": 500}`
+	}, func(shard *roster.Shard) {
+		done := make(chan struct{})
+		defer close(done)
+		go func() { <-done }()
+		isHung.Store(shard.IsMine())
+		query(&database)
+	})
+	expect(t, strings.HasPrefix(reports[0], "heartbeat_test.go:"), true)
+	expect(t, strings.HasSuffix(reports[0], " in roster_test.query"), true)
+	expect(t, strings.Count(logs.String(), "stalled"), 1)
 }
 
 func TestSaveKeepsTheClustersLimit(t *testing.T) {

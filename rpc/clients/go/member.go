@@ -30,6 +30,7 @@ type response struct {
 	Version      int64
 	ValidMs      *int64 `json:"valid_ms"`
 	MaxTextBytes *int   `json:"max_text_bytes"`
+	StallMs      *int64 `json:"stall_ms"`
 	Shards       map[string]shardOffset
 	Release      map[string]int64
 	Refused      map[string]string
@@ -53,6 +54,7 @@ type member struct {
 	hasBacklog        bool          // Some offsets did not fit into the last heartbeat.
 	stopGrace         time.Duration // how long work may take to stop without a warning
 	overdue           atomic.Int32  // how many shards are past that
+	profiledAt        time.Time
 	log               *slog.Logger
 	process           string
 	path              string
@@ -236,6 +238,8 @@ func (m *member) report(wait time.Duration) object {
 		heartbeat["draining"] = true
 	}
 	m.reportWarmups(heartbeat)
+	m.reportStalls(heartbeat)
+	m.reportLag(heartbeat)
 	return heartbeat
 }
 
@@ -328,14 +332,14 @@ func (m *member) startIdleShards() {
 		if m.shards[id] == nil {
 			topic, name, _ := strings.Cut(id, "/")
 			m.shards[id] = &Shard{ID: id, Topic: topic, Name: name, OwnerEpoch: start.OwnerEpoch,
-				member: m, saved: start.OffsetAndMetadata, rejectedSeq: -1, load: -1}
+				member: m, saved: start.OffsetAndMetadata, rejectedSeq: -1, load: -1, lag: -1}
 			assigned = append(assigned, id)
 		}
 		s := m.shards[id]
 		isIdle := m.running[id] == nil && !s.isFinished && now() >= s.restartAt
 		if isIdle && s.OwnerEpoch == start.OwnerEpoch && now() < m.stopAt && m.claimWarmup(id) {
 			s.ctx, m.running[id] = context.WithCancel(m.ctx)
-			s.failures.startedAt = now()
+			s.failures.startedAt, s.activity = now(), activity{}
 			go m.run(s) // It waits for the lock, so the watchdog is told first.
 		}
 	}
@@ -350,8 +354,11 @@ func (m *member) run(s *Shard) {
 		m.onWorkDone(s, err)
 	}()
 	context.AfterFunc(s.ctx, func() { m.warnIfOverdue(s.ID, ended) })
-	if s.IsMine() {
-		pprof.Do(s.ctx, pprof.Labels(shardLabel, s.ID), func(ctx context.Context) {
+	m.Lock()
+	isMine := s.isMine()
+	m.Unlock()
+	if isMine {
+		pprof.Do(s.ctx, pprof.Labels(groupLabel, m.Group, shardLabel, s.ID), func(ctx context.Context) {
 			if err = catchPanic(func() error { return m.Work(ctx, s) }); errors.Is(err, ctx.Err()) {
 				err = nil
 			}

@@ -34,13 +34,16 @@ type Shard struct {
 	isFinished            bool
 	failures              failures
 	restartAt             time.Duration
+	lag                   int64 // -1 until it is reported
+	waits                 int   // running calls of Sleep and Flush
+	activity
 }
 
 // IsMine must be checked before each unit of work. If it is false, save and return. Unlike the
 // context, it notices a suspend at once.
 func (s *Shard) IsMine() bool {
 	s.member.Lock()
-	defer s.member.Unlock()
+	defer s.endCall()
 	return s.isMine()
 }
 
@@ -49,14 +52,18 @@ func (s *Shard) isMine() bool {
 }
 
 // Sleep waits for the duration, but wakes early when the work must stop. It returns IsMine().
+// Idle work should wait here: after its first call, any other long wait is reported as a stall.
 func (s *Shard) Sleep(duration time.Duration) bool {
 	s.member.Lock()
-	isMine, done := s.isMine(), s.ctx.Done()
-	s.member.Unlock()
-	if isMine {
+	defer s.endCall()
+	if done := s.ctx.Done(); s.isMine() {
+		s.waits, s.hasSlept = s.waits+1, true
+		s.member.Unlock()
 		sleep(done, duration)
+		s.member.Lock()
+		s.waits--
 	}
-	return s.IsMine()
+	return s.isMine()
 }
 
 // Saved returns what was saved last, here or by an earlier owner.
@@ -84,7 +91,7 @@ func (s *Shard) Save(p OffsetAndMetadata) error {
 			s.ID, maxTextBytes)
 	}
 	s.member.Lock()
-	defer s.member.Unlock()
+	defer s.endCall()
 	if !s.isUnacked() {
 		s.queuedSeq = s.member.sentSeq + 1
 	}
@@ -98,11 +105,13 @@ func (s *Shard) Save(p OffsetAndMetadata) error {
 // Flush waits until the saved offset is committed. It fails if unconfirmed.
 func (s *Shard) Flush() error {
 	s.member.Lock()
-	defer s.member.Unlock()
+	defer s.endCall()
 	heartbeat := s.savedSeq
 	s.member.wakeup()
 	for max(s.ackedSeq, s.rejectedSeq) < heartbeat && now() < s.member.stopAt {
+		s.waits++
 		s.member.changed.Wait()
+		s.waits--
 	}
 	if s.ackedSeq < heartbeat || s.rejectedSeq >= heartbeat {
 		return errors.New("the offset is not confirmed")
@@ -113,13 +122,20 @@ func (s *Shard) Flush() error {
 // Finish says that this sealed shard has been read to its end. Return afterwards.
 func (s *Shard) Finish() {
 	s.member.Lock()
-	defer s.member.Unlock()
+	defer s.endCall()
 	s.isFinished = true
 }
 
 // ReportLoad reports the shard's load for balancing, in a unit common to the group.
 func (s *Shard) ReportLoad(load float64) {
 	s.member.Lock()
-	defer s.member.Unlock()
+	defer s.endCall()
 	s.load = load
+}
+
+// ReportLag reports by how many offsets the work is behind. A negative lag counts as 0.
+func (s *Shard) ReportLag(lag int64) {
+	s.member.Lock()
+	defer s.endCall()
+	s.lag = max(lag, 0)
 }

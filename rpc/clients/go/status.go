@@ -60,6 +60,7 @@ func (w *Worker) Shard(id string, ownerEpoch int64) *Shard {
 	m.Lock()
 	defer m.Unlock()
 	if s := m.shards[id]; m.running[id] != nil && s.OwnerEpoch == ownerEpoch && s.isMine() {
+		s.isRouted = true
 		return s
 	}
 	return nil

@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -28,8 +29,36 @@ func step(shard *roster.Shard) {
 	time.Sleep(10 * time.Millisecond)
 }
 
+var worker roster.Worker
+
+func hang(shard *roster.Shard) error {
+	if shard.Name == "erin" {
+		step(worker.Shard(shard.ID, shard.OwnerEpoch))
+	} else if shard.Name != "carol" && shard.Saved().Offset == 0 {
+		step(shard)
+		switch shard.Name {
+		case "dave":
+			return errors.New("this step fails")
+		case "bob":
+			shard.Sleep(time.Hour)
+		}
+		shard.ReportLag(7)
+	}
+	for {
+		if _, err := os.Stat(os.Getenv("SCENARIO") + "/resume"); err == nil {
+			return nil
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
 func work(ctx context.Context, shard *roster.Shard) error {
 	mode := os.Args[5]
+	if mode == "hanging" {
+		if err := hang(shard); err != nil {
+			return err
+		}
+	}
 	for ctx.Err() == nil || mode == "stubborn" {
 		step(shard)
 		if offset := shard.Saved().Offset; mode == "failing" && offset < 3 {
@@ -69,7 +98,7 @@ func main() {
 	defer stop()
 	session, err := strconv.Atoi(os.Args[4])
 	must(err)
-	worker := roster.Worker{Client: roster.NewClient(strings.Split(os.Args[1], ",")...),
+	worker = roster.Worker{Client: roster.NewClient(strings.Split(os.Args[1], ",")...),
 		Group: os.Args[2], Topics: os.Args[3:4], Work: work,
 		Session: time.Duration(session) * time.Millisecond}
 	switch os.Args[5] {
