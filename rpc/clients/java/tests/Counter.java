@@ -10,10 +10,27 @@ import roster.Worker;
 
 /** The program that the conformance suite tests. */
 public class Counter {
+    static Worker worker;
+
     static void step(Shard shard) throws InterruptedException {
         System.out.print(shard.id() + " " + shard.ownerEpoch() + " " + (shard.offset() + 1) + "\n");
         shard.save(shard.offset() + 1);
         Thread.sleep(10);
+    }
+
+    static void hang(Shard shard) throws Exception {
+        if (shard.name().equals("erin")) {
+            step(worker.shard(shard.id(), shard.ownerEpoch()).orElseThrow());
+        } else if (!shard.name().equals("carol") && shard.offset() == 0) {
+            step(shard);
+            if (shard.name().equals("dave")) throw new Exception("it fails");
+            if (shard.name().equals("bob")) shard.sleep(3_600_000);
+            shard.reportLag(7);
+        }
+        while (!Files.exists(Path.of(System.getenv("SCENARIO"), "resume"))) {
+            worker.shards(); // as a health check does
+            Thread.sleep(10);
+        }
     }
 
     static void prepare(IncomingShard shard) throws Exception {
@@ -35,7 +52,8 @@ public class Counter {
         if (mode.equals("deadline")) options.put("drain_ms", 500);
         if (mode.equals("pinned")) options.put("capacity", 0);
         if (mode.equals("prepare")) options.put("prepare_ms", 300000);
-        var worker = new Worker(nodes, args[1], List.of(args[2]), options, shard -> {
+        worker = new Worker(nodes, args[1], List.of(args[2]), options, shard -> {
+            if (mode.equals("hanging")) hang(shard);
             while (shard.isMine() || mode.equals("stubborn")) {
                 step(shard);
                 if (mode.equals("failing") && shard.offset() < 3) throw new Exception("it fails");

@@ -35,6 +35,7 @@ final class Member {
     private final String path;
     private final Watchdog watchdog;
     private final Warmup warmup = new Warmup(this);
+    private final Health health = new Health(this);
     private long drainEnd; // 0 unless it is draining
     final Map<String, Shard> shards = new HashMap<>();
     private final Map<String, Thread> running = new HashMap<>();
@@ -114,11 +115,14 @@ final class Member {
     }
 
     synchronized List<String> shardIds() {
-        return shards.values().stream().filter(Shard::isMine).map(Shard::id).sorted().toList();
+        return shards.values().stream().filter(Shard::mayRun).map(Shard::id).sorted().toList();
     }
 
-    synchronized Shard runningShard(String id) {
-        return running.containsKey(id) ? shards.get(id) : null;
+    synchronized Shard routeTo(String id, long ownerEpoch) {
+        var shard = running.containsKey(id) ? shards.get(id) : null;
+        if (shard == null || shard.ownerEpoch() != ownerEpoch || !shard.mayRun()) return null;
+        shard.isRouted = true;
+        return shard;
     }
 
     synchronized Status.State state() {
@@ -233,6 +237,9 @@ final class Member {
         heartbeat.remove("drain_ms");
         if (drainEnd > 0) heartbeat.put("draining", true);
         warmup.report(heartbeat);
+        health.reportLag(heartbeat);
+        health.reportStalls(heartbeat, running,
+                (Long) lastResponse.getOrDefault("stall_ms", Health.DEFAULT_STALL_MS));
         heartbeat.put("rejoin", hasJoined);
         heartbeat.putAll(Map.of("topics", worker.topics, "wait_ms", waitMs,
                 "version", sent < leaseEnd ? lastResponse.get("version") : 0,
@@ -292,9 +299,10 @@ final class Member {
     private void startIfIdle(String id, Object start) {
         shards.putIfAbsent(id, new Shard(this, id, start));
         var shard = shards.get(id);
-        if (!running.containsKey(id) && shard.isMine() && now() >= shard.restartAt
+        if (!running.containsKey(id) && shard.mayRun() && now() >= shard.restartAt
                 && warmup.claim(id)) {
             shard.failures.started();
+            shard.resetActivity();
             running.put(id, spawn(() -> run(shard)));
         }
     }
@@ -304,7 +312,7 @@ final class Member {
         Throwable failure = null;
         try {
             updateWatchdog();
-            if (shard.isMine()) worker.work.on(shard);
+            if (shard.mayRun()) worker.work.on(shard);
         } catch (Throwable error) {
             failure = error;
             events.lastError = error;
@@ -314,8 +322,8 @@ final class Member {
                 running.remove(shard.id());
                 updateWatchdog();
                 long backoffMs = shard.failures.ended(failure);
-                if (shard.isMine() || shard.isFinished) shard.restartAt = now() + backoffMs;
-                if (!shard.isMine() || failure != null) wakeup();
+                if (shard.mayRun() || shard.isFinished) shard.restartAt = now() + backoffMs;
+                if (!shard.mayRun() || failure != null) wakeup();
                 notifyAll();
             }
         }

@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** A shard under one owner epoch. */
 public final class Shard {
@@ -20,6 +21,13 @@ public final class Shard {
     long sentSeq, ackedSeq, rejectedSeq = -1; // the last ones that carried an offset, by outcome
     long restartAt, droppedAt = Long.MAX_VALUE;
     boolean isOverdue;
+    volatile long lag = -1;
+    private final AtomicInteger waits = new AtomicInteger(); // running sleeps and flushes
+    private volatile long calledAtNs; // 0 until this attempt of the work has called a method
+    // The calls of a routed shard may all come from request handlers, unless one is sleep().
+    volatile boolean isRouted, hasSlept;
+    long stalledSinceNs; // of the latest stall
+    String location; // likewise
 
     Shard(Member member, String id, Object start) {
         this.member = member;
@@ -34,6 +42,23 @@ public final class Shard {
     }
 
     boolean hasPendingOffset() { return savedSeq > ackedSeq; }
+
+    boolean mayRun() { return dropped.getCount() > 0 && !isFinished && now() < member.stopAt; }
+
+    void resetActivity() {
+        calledAtNs = 0;
+        isRouted = hasSlept = false;
+    }
+
+    /** Returns 0 if the silence does not count. */
+    long silentSinceNs() { return waits.get() > 0 || isRouted && !hasSlept ? 0 : calledAtNs; }
+
+    private void called() { calledAtNs = System.nanoTime(); }
+
+    private void addWaits(int count) {
+        called();
+        waits.addAndGet(count);
+    }
 
     /** "topic/name" */
     public String id() { return id; }
@@ -54,21 +79,30 @@ public final class Shard {
 
     /** Check before each unit of work. If it is false, save and return. */
     public boolean isMine() {
-        return dropped.getCount() > 0 && !isFinished && now() < member.stopAt;
+        called();
+        return mayRun();
     }
 
     /** Sleeps, but wakes early when the work must stop. Returns isMine(). */
     public boolean sleep(long ms) throws InterruptedException {
-        for (long until = now() + Math.min(ms, Long.MAX_VALUE / 2); isMine() && now() < until; ) {
-            dropped.await(Math.min(until, member.stopAt) - now(), TimeUnit.MILLISECONDS);
+        long until = now() + Math.min(ms, Long.MAX_VALUE / 2);
+        addWaits(1);
+        hasSlept = true;
+        try {
+            while (mayRun() && now() < until) {
+                dropped.await(Math.min(until, member.stopAt) - now(), TimeUnit.MILLISECONDS);
+            }
+        } finally {
+            addWaits(-1);
         }
-        return isMine();
+        return mayRun();
     }
 
     public void save(long offset) { save(offset, "", -1); }
 
     /** Sets the offset to resume from. The next heartbeat commits it, before any handover. */
     public void save(long offset, String text, long timeMs) {
+        called();
         if (offset < 0) throw new IllegalArgumentException("offset must not be negative");
         long maxBytes = member.worker.maxTextBytes;
         if (timeMs >= 0) maxBytes -= ("ts=" + timeMs + " ").length(); // stored before the text
@@ -90,16 +124,33 @@ public final class Shard {
         synchronized (member) {
             long heartbeat = savedSeq;
             member.wakeup();
-            while (ackedSeq < heartbeat && rejectedSeq < heartbeat && now() < member.stopAt) {
-                TimeUnit.MILLISECONDS.timedWait(member, member.stopAt - now());
+            addWaits(1);
+            try {
+                while (ackedSeq < heartbeat && rejectedSeq < heartbeat && now() < member.stopAt) {
+                    TimeUnit.MILLISECONDS.timedWait(member, member.stopAt - now());
+                }
+            } finally {
+                addWaits(-1);
             }
             return ackedSeq >= heartbeat && rejectedSeq < heartbeat;
         }
     }
 
     /** Says that this sealed shard was read to its end. Return afterwards. */
-    public void finish() { isFinished = true; }
+    public void finish() {
+        called();
+        isFinished = true;
+    }
 
     /** Reports the shard's load for balancing, in a unit common to the group. */
-    public void reportLoad(double load) { this.load = Double.isFinite(load) ? load : null; }
+    public void reportLoad(double load) {
+        called();
+        this.load = Double.isFinite(load) ? load : null;
+    }
+
+    /** Reports by how many offsets the work is behind. A negative lag counts as 0. */
+    public void reportLag(long lag) {
+        called();
+        this.lag = Math.max(lag, 0);
+    }
 }

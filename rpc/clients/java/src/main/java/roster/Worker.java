@@ -105,8 +105,7 @@ public final class Worker {
 
     /** The shard, if its work runs here under that epoch. Otherwise reject the call. */
     public Optional<Shard> shard(String id, long ownerEpoch) {
-        return Optional.ofNullable(member).map(current -> current.runningShard(id))
-                .filter(shard -> shard.ownerEpoch() == ownerEpoch && shard.isMine());
+        return Optional.ofNullable(member).map(current -> current.routeTo(id, ownerEpoch));
     }
 
     public Status status() {
