@@ -8,6 +8,7 @@ import contextlib
 import http.server
 import json
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -84,9 +85,12 @@ def test_unit(project):
 
 def test_conformance(project):
     only = [f"--scenario={name}" for name in ("slow", "lossy", "nodes", "stalled") if not IS_FULL]
-    subprocess.run(
-        [ROOT / "rpc/clients/conformance/run", *only, "--", *project.counter], check=True
-    )
+    command = [ROOT / "rpc/clients/conformance/run", *only, "--", *project.counter]
+    result = subprocess.run(command, stdout=subprocess.PIPE, text=True)
+    print(result.stdout)
+    assert result.returncode == 0
+    location = r"(counter\.py|after counter\.mjs|main\.go|Counter\.java):\d+ in "
+    assert re.search(f"stalled +{location}", result.stdout), "a stall names the application's line"
 
 
 @only_full

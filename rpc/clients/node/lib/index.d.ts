@@ -102,6 +102,8 @@ export interface Shard {
   finish(): void;
   /** Reports the shard's load for balancing, in a unit common to the group. */
   reportLoad(load: number): void;
+  /** Reports by how many offsets the work is behind. A negative lag counts as 0. */
+  reportLag(lag: number): void;
 }
 
 /** A shard that is planned to move here. Another worker still owns it, so only read. */

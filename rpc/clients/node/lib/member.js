@@ -8,12 +8,14 @@ const { setTimeout: sleep } = require('node:timers/promises');
 const { inspect } = require('node:util');
 const { RETRY_MS, TIMEOUT_MS, MAX_WAIT_MS, RosterError, pathOf } = require('./client');
 const { BACKOFF_MS } = require('./failures');
+const { Activity, bounded } = require('./health');
 const { OffsetQueue } = require('./offsets');
 const { Watchdog, now } = require('./watchdog');
 const { Shard, TIMER_MS_MAX } = require('./shard');
 const { Warmup } = require('./warmup');
 
 const MAX_FAILURES = 100; // per heartbeat, to bound its size
+const DEFAULT_STALL_MS = 60000;
 const MAX_LOGGED_SHARDS = 10;
 const MAX_STOP_MS = 5000; // With a long session, work is overdue this long after it must stop.
 const ABANDONED = Object.freeze({}); // the result of a long poll that wakeup() has ended
@@ -153,17 +155,20 @@ class Member extends EventEmitter {
     const sent = now(), leftMs = Math.min(Math.max(this.stopAt - sent, 0), 2 * MAX_WAIT_MS);
     const waitMs = this.isUrgent || isPartial ? 0 : Math.floor(leftMs / 2);
     const timeoutMs = waitMs + (leftMs ? Math.max(leftMs / 4, 1000) : TIMEOUT_MS);
-    const finished = {}, load = {}, released = { ...this.latest.release };
+    const finished = {}, load = {}, lags = [], released = { ...this.latest.release };
     for (const [id, shard] of this.shards) {
       const isOffsetDeferred = this.pending.has(shard) && !(id in offsets);
       if (this.running.has(id) || isOffsetDeferred) delete released[id];
       else if (shard.isFinished) finished[id] = shard.ownerEpoch;
       load[id] = shard.load;
+      if (shard.lag !== undefined) lags.push([id, shard.lag]);
     }
     const heartbeat = JSON.stringify({
       ...this.joinFields, offsets, released, finished, load,
       rejoin: this.hasJoined,
       failures: this.failures(),
+      stalled: bounded(this.stalls()),
+      lag: bounded(lags),
       version: sent < this.leaseEnd ? this.latest.version : 0,
       wait_ms: waitMs,
       leaving: this.isLeaving && !this.backMs,
@@ -189,6 +194,20 @@ class Member extends EventEmitter {
     return Object.fromEntries(entries);
   }
 
+  stalls() {
+    const entries = [], started = [], stallMs = this.latest.stallMs ?? DEFAULT_STALL_MS;
+    for (const id of this.running.keys()) {
+      const { activity, ownerEpoch } = this.shards.get(id), silentMs = activity.silentMs();
+      if (stallMs === 0 || silentMs <= stallMs) continue;
+      const location = activity.location();
+      entries.push([id, { owner_epoch: ownerEpoch, silent_ms: silentMs, location }]);
+      if (!activity.isLogged) started.push(`${id} (${location ?? 'location unknown'})`);
+      activity.isLogged = true;
+    }
+    if (started.length > 0) this.warn(`stalled for more than ${stallMs} ms: ${summarize(started)}`);
+    return entries;
+  }
+
   loseLeader(error) {
     this.emit('failure', error);
     if (!this.hasLeader) return;
@@ -210,7 +229,7 @@ class Member extends EventEmitter {
   }
 
   // Work has a third of the lease to stop. The warning comes after half of that.
-  warnIfOverdue({ id, lastCall }, stopper) {
+  warnIfOverdue({ id, activity: { lastCall } }, stopper) {
     if (this.running.get(id) !== stopper) return;
     const graceMs = Math.round(Math.min(this.validMs / 6, MAX_STOP_MS));
     setTimeout(() => {
@@ -228,6 +247,7 @@ class Member extends EventEmitter {
     this.hasLeader = true;
     if (this.drainTimer && response.drained) this.leave();
     this.latest = { version, shards: this.isLeaving ? {} : shards, release };
+    this.latest.stallMs = response.stall_ms;
     this.maxTextBytes = response.max_text_bytes ?? this.maxTextBytes;
     this.pending.acknowledge(batch, refused);
     const revoked = [];
@@ -274,13 +294,14 @@ class Member extends EventEmitter {
 
   async run(shard, stopper = new AbortController()) {
     shard.signal = stopper.signal;
+    shard.activity = new Activity();
     shard.signal.addEventListener('abort', () => this.warnIfOverdue(shard, stopper));
     this.running.set(shard.id, stopper);
     if (this.running.size <= MAX_LOGGED_SHARDS) this.updateWatchdog();
     let failure;
     try {
       shard.failures.started();
-      if (shard.isMine()) await this.work(shard);
+      if (shard.mayRun()) await this.work(shard);
     } catch (thrown) {
       if (!shard.signal.aborted || thrown?.name !== 'AbortError') {
         failure = thrown instanceof Error ? thrown : new Error(inspect(thrown));
@@ -288,8 +309,8 @@ class Member extends EventEmitter {
       }
     }
     const backoffMs = shard.failures.ended(failure);
-    if (shard.isMine() || shard.isFinished) shard.restartAt = now() + backoffMs;
-    if (!shard.isMine() || failure) this.wakeup();
+    if (shard.mayRun() || shard.isFinished) shard.restartAt = now() + backoffMs;
+    if (!shard.mayRun() || failure) this.wakeup();
     this.running.delete(shard.id);
     this.overdue.delete(shard.id);
     stopper.abort();

@@ -16,8 +16,7 @@ exports.Shard = class Shard {
   rejectedSeq = -1;
   restartAt = 0;
   failures = new Failures();
-  // Node cannot show where an async function waits, so its last call of the shard is recorded.
-  lastCall = { name: 'its last call of the shard was' };
+  activity; // of the current attempt
 
   constructor(member, id, { owner_epoch: ownerEpoch, offset, text, time: timeMs }) {
     const [topic, name] = id.split('/');
@@ -26,7 +25,7 @@ exports.Shard = class Shard {
   }
 
   isMine() {
-    Error.captureStackTrace(this.lastCall);
+    this.activity.called(Shard.prototype.isMine);
     return this.mayRun();
   }
 
@@ -35,13 +34,15 @@ exports.Shard = class Shard {
   }
 
   async sleep(ms) {
-    const { signal } = this;
-    if (this.isMine()) await sleep(Math.min(ms, TIMER_MS_MAX), null, { signal }).catch(() => {});
-    return this.isMine();
+    const { signal, activity } = this;
+    activity.called(Shard.prototype.sleep);
+    activity.hasSlept = true;
+    if (this.mayRun()) await activity.waitFor(sleep(Math.min(ms, TIMER_MS_MAX), null, { signal }));
+    return this.mayRun();
   }
 
   save(offset, text = '', timeMs = undefined) {
-    Error.captureStackTrace(this.lastCall);
+    this.activity.called(Shard.prototype.save);
     if (!Number.isSafeInteger(offset) || offset < 0) {
       throw new TypeError('offset must be a non-negative integer below 2^53');
     }
@@ -65,17 +66,28 @@ exports.Shard = class Shard {
 
   async flush() {
     const member = this.#member, seq = this.savedSeq;
+    this.activity.called(Shard.prototype.flush);
     member.wakeup();
-    while (this.ackedSeq < seq && now() < member.stopAt) await once(member, 'change');
+    while (this.ackedSeq < seq && now() < member.stopAt) {
+      await this.activity.waitFor(once(member, 'change'));
+    }
     return this.ackedSeq >= seq && this.rejectedSeq < seq;
   }
 
   finish() {
+    this.activity.called(Shard.prototype.finish);
     this.isFinished = true;
   }
 
   reportLoad(load) {
+    this.activity.called(Shard.prototype.reportLoad);
     if (typeof load !== 'number') throw new TypeError('load must be a number');
     this.load = Number.isFinite(load) ? Math.min(load, Number.MAX_SAFE_INTEGER) : undefined;
+  }
+
+  reportLag(lag) {
+    this.activity.called(Shard.prototype.reportLag);
+    if (!Number.isSafeInteger(lag)) throw new TypeError('lag must be an integer below 2^53');
+    this.lag = Math.max(lag, 0);
   }
 };

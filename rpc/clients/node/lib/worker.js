@@ -40,7 +40,9 @@ exports.Worker = class Worker {
 
   shard(id, ownerEpoch) {
     const shard = this.#member.running.has(id) && this.#member.shards.get(id);
-    return shard && shard.ownerEpoch === ownerEpoch && shard.mayRun() ? shard : undefined;
+    if (!shard || shard.ownerEpoch !== ownerEpoch || !shard.mayRun()) return undefined;
+    shard.activity.isRouted = true;
+    return shard;
   }
 
   shards() {

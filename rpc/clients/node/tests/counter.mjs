@@ -12,6 +12,18 @@ async function step(shard) {
   await sleep(10);
 }
 
+async function hang(shard) {
+  if (shard.name === 'erin') {
+    await step(worker.shard(shard.id, shard.ownerEpoch));
+  } else if (shard.name !== 'carol' && shard.offset === 0) {
+    await step(shard);
+    if (shard.name === 'dave') throw new Error('this step fails');
+    if (shard.name === 'bob') await shard.sleep(3600000);
+    shard.reportLag(7);
+  }
+  while (!existsSync(`${process.env.SCENARIO}/resume`)) await sleep(10);
+}
+
 async function prepare(shard) {
   const marker = `${process.env.SCENARIO}/${shard.name}.preparing`;
   writeFileSync(marker, `${shard.offset} ${shard.ownerAddress}`);
@@ -27,6 +39,7 @@ const options = {
   prepare: { prepare, discard, prepareMs: 300000 },
 }[mode];
 const worker = new Worker(new Client(nodes.split(',')), group, [topic], async (shard) => {
+  if (mode === 'hanging') await hang(shard);
   while (shard.isMine() || mode === 'stubborn') {
     await step(shard);
     if (mode === 'failing' && shard.offset < 3) throw new Error('this step fails');

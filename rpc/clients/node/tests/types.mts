@@ -7,6 +7,7 @@ for await (const owners of client.watch('crew')) console.log(owners['bots/alice'
 const epoch: number = await client.router('crew')
   .call(shardFor('users', 'alice', 8), async (owner) => owner.owner_epoch);
 await new Worker(client, 'crew', ['bots'], async (shard: Shard) => {
+  shard.reportLag(0);
   // @ts-expect-error An offset is a number.
   shard.save(shard.text);
 }, { sessionMs: 2000, drainMs: 50000, prepare: (shard) => shard.ownerAddress }).run();
