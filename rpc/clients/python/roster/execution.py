@@ -22,7 +22,6 @@ if TYPE_CHECKING:
 
 Frames = list[tuple[FrameType, int]]
 LIBRARY_PATHS = ("<frozen ", *(os.path.dirname(p) + os.sep for p in (inspect.__file__, __file__)))
-MAX_LOCATION_BYTES = 200
 
 
 class Execution:
@@ -32,7 +31,7 @@ class Execution:
         self.member, self.shard = member, shard
         self.started_at = self.permitted_at = now()  # The monitor advances permitted_at.
         self.is_overdue = False
-        self.stalled_since, self.location = 0.0, ""  # of the latest stall
+        self.stalled_since, self.located_at, self.location = 0.0, 0.0, ""  # of the latest stall
         self.thread_id = 0
         self.greenlet: object = None  # Under gevent, the thread is a greenlet.
         self.task: asyncio.Task[None] | None = None
@@ -101,7 +100,7 @@ class Execution:
             is_library = path.startswith(LIBRARY_PATHS) or re.search("(site|dist)-packages", path)
             if not is_library or module.partition(".")[0] == package:
                 text = f"{os.path.basename(path)}:{line} in {frame.f_code.co_name}"
-                return text.encode(errors="replace")[:MAX_LOCATION_BYTES].decode(errors="ignore")
+                return text.encode(errors="replace").decode()
         return ""
 
 

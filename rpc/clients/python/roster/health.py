@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
 DEFAULT_STALL_MS = 60000
 MAX_FIELD_BYTES = 128 * 1024
+LOCATE_INTERVAL_S = 1
 
 
 class Health:
@@ -40,11 +41,14 @@ class Health:
                 continue
             silent_ms = blocked_ms if is_waiting else int((time - called_at) * 1000)
             if not 0 < self.stall_ms < silent_ms:
+                execution.stalled_since = 0
                 continue
-            if execution.stalled_since != called_at:
+            is_new = execution.stalled_since != called_at
+            if is_new or time > execution.located_at + LOCATE_INTERVAL_S:
                 threads = threads or sys._current_frames()
-                execution.stalled_since = called_at
+                execution.stalled_since, execution.located_at = called_at, time
                 execution.location = execution.locate(threads, blocked_ms > self.stall_ms / 2)
+            if is_new:
                 started.append(f"{shard_id} ({execution.location or 'location unknown'})")
             stalls[shard_id] = {"owner_epoch": shard.owner_epoch, "silent_ms": silent_ms}
             if execution.location:

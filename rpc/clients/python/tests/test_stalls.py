@@ -72,9 +72,26 @@ class Stalls(unittest.TestCase):
             for _ in range(3):
                 self.await_locations([body_of(query)] * 240)
             self.assertNotIn("stalled", "".join(logs.output[logged:]))
-            self.assertIn(body_of(query), "".join(logs.output))
+            self.assertIn("(test_stalls.py:", "".join(logs.output))
             self.database.set()
             self.await_locations([])
+
+    def test_the_location_follows_the_work(self):
+        def connect():
+            connected.wait()
+
+        def work(shard):
+            shard.is_mine()
+            connect()
+            query(self.database)
+
+        connected = threading.Event()
+        with self.worker(work, 1):
+            try:
+                self.await_locations([body_of(connect)])
+            finally:
+                connected.set()
+            self.await_locations([body_of(query)])
 
     def test_all_greenlets_hang(self):
         test = "Stalls.test_all_threads_hang"
