@@ -14,7 +14,6 @@ import (
 const (
 	defaultStallThreshold = time.Minute
 	profileInterval       = time.Second // A goroutine profile is too slow for each heartbeat.
-	maxLocationBytes      = 200
 	maxFieldBytes         = 128 << 10
 	stallBytes, lagBytes  = 75, 15 // of an entry, without its strings
 )
@@ -106,7 +105,7 @@ func locate(stacks []string) (location string) {
 			}
 		}
 	}
-	return strings.ToValidUTF8(location[:min(len(location), maxLocationBytes)], "")
+	return location
 }
 
 func isApplication(function string) bool {

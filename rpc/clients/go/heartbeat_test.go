@@ -51,7 +51,8 @@ func runScripted(t *testing.T, config roster.Config, node func(heartbeat) (int, 
 	expect(t, worker.Run(ctx), nil)
 }
 
-func query(database *sync.Mutex) {
+func query(database *sync.Mutex, isHung *atomic.Bool) {
+	isHung.Store(true)
 	database.Lock()
 	defer database.Unlock()
 }
@@ -77,8 +78,8 @@ func TestAStallNamesTheApplicationsFrameAndIsLoggedOnce(t *testing.T) {
 		done := make(chan struct{})
 		defer close(done)
 		go func() { <-done }()
-		isHung.Store(shard.IsMine())
-		query(&database)
+		shard.IsMine()
+		query(&database, &isHung)
 	})
 	expect(t, strings.HasPrefix(reports[0], "heartbeat_test.go:"), true)
 	expect(t, strings.HasSuffix(reports[0], " in roster_test.query"), true)

@@ -3,7 +3,7 @@
 
 const { basename } = require('node:path');
 
-const MAX_LOCATION_BYTES = 200, MAX_FIELD_BYTES = 128 * 1024;
+const MAX_FIELD_BYTES = 128 * 1024;
 
 // The calls during one attempt of the work.
 class Activity {
@@ -36,8 +36,7 @@ class Activity {
 
   location() {
     const [, name, line] = /^ +at (?:(.+?) \()?(.+:\d+):\d+\)?$/m.exec(this.lastCall.stack) ?? [];
-    return line && `after ${basename(line)}${name ? ` in ${name}` : ''}`
-      .replace(/[^ -~]/g, '?').slice(0, MAX_LOCATION_BYTES);
+    return line && `after ${basename(line)}${name ? ` in ${name}` : ''}`;
   }
 }
 

@@ -8,7 +8,7 @@ import java.util.Map;
 final class Health {
     static final long DEFAULT_STALL_MS = 60_000;
     private static final long DUMP_INTERVAL_MS = 1000; // A thread dump stops all threads.
-    private static final int MAX_LOCATION_BYTES = 200, MAX_FIELD_BYTES = 128 * 1024;
+    private static final int MAX_FIELD_BYTES = 128 * 1024;
     private static final int STALL_BYTES = 75, LAG_BYTES = 15; // of an entry, without its strings
 
     private final Member member;
@@ -60,10 +60,8 @@ final class Health {
         var application = rootPackage(member.worker.work.getClass().getName());
         for (var frame : stack) {
             if (!application.equals(rootPackage(frame.getClassName()))) continue;
-            var text = frame.getFileName() + ":" + frame.getLineNumber() + " in "
+            return frame.getFileName() + ":" + frame.getLineNumber() + " in "
                     + frame.getMethodName();
-            return text.substring(0, Math.min(text.length(), MAX_LOCATION_BYTES))
-                    .replaceAll("[^ -~]", "?");
         }
         return "";
     }
