@@ -8,9 +8,11 @@ add_library(admin STATIC
     lag.c
     probes.c
     web.c
+    health/backlog.c
     health/check_group.c
     health/check_history.c
     health/check_members.c
+    health/check_progress.c
     health/check_shards.c
     health/finding.c
     health/health.c

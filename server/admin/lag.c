@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "rpc/base/decimal.h"
+#include "server/admin/health/health.h"
+#include "server/core/group/consumer/target/loads.h"
 #include "server/core/state/offsets/offsets.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/gateway/gateway.h"
@@ -49,19 +51,28 @@ int64_t lag_end(const struct server *server, const struct topic *topic, int32_t 
     return bounds_of(server, topic, partition).end;
 }
 
-struct lag lag_of(const struct server *server,
+struct lag lag_of(const struct health *health,
+                  const struct group_slot *slot,
                   const struct topic *topic,
                   int32_t partition,
                   const struct offset_row *row,
                   int64_t wall_ms)
 {
+    const struct server *server = health->server;
+    int64_t reported = loads_lag_of(slot, topic->id, partition, driver_now_ms(&server->driver));
     struct metadata_sync_bounds bounds = bounds_of(server, topic, partition);
-    struct lag lag = {-1, bounds.start, bounds.end, -1, -1, -1};
+    struct lag lag = {-1, bounds.start, bounds.end, reported, -1, -1, reported >= 0};
     if (row != NULL) {
         lag.committed = row->offset;
-        lag.offsets = distance(row->offset, lag.end);
+        lag.offsets = lag.is_reported ? reported : distance(row->offset, lag.end);
         lag.time_ms = distance(marked_ms(offset_row_metadata(row)), wall_ms);
         lag.commit_age_ms = distance(offset_row_commit_ms(row), wall_ms);
+    }
+    if (lag.offsets == 0) {
+        lag.time_ms = 0;
+    } else if (lag.offsets > 0 && lag.committed >= 0 && lag.time_ms < 0) {
+        lag.time_ms =
+            health_lag_ms(health, slot->committed->id, topic->id, partition, lag.committed);
     }
     return lag;
 }

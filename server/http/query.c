@@ -103,9 +103,11 @@ static const char *set(struct query *query, struct span name, struct span value)
     } else if (span_equal(name, SPAN_LITERAL("stale"))) {
         query->is_stale = is_among(value, "true");
         return is_among(value, "true, false") ? NULL : "must be true or false";
-    } else if (span_equal(name, SPAN_LITERAL("healthy"))) {
-        query->healthy = value;
-        return is_among(value, "true, false") ? NULL : "must be true or false";
+    } else if (span_equal(name, SPAN_LITERAL("health"))) {
+        query->health = value;
+        return is_among(value, "healthy, unhealthy, unknown")
+                   ? NULL
+                   : "must be healthy, unhealthy or unknown";
     } else if (span_equal(name, SPAN_LITERAL("force"))) {
         query->is_forced = is_among(value, "true");
         return is_among(value, "true, false") ? NULL : "must be true or false";

@@ -16,7 +16,7 @@ struct query {
     struct span prefix; /* null if not given, like the others */
     struct span state;
     struct span type;
-    struct span healthy;
+    struct span health;
     struct span topic;
     struct span shard;
     struct span cause;

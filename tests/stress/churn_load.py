@@ -264,7 +264,7 @@ class Workload:
             client.fetch(name)
             views = ("health", "history", "shards", "offsets", "policy")
             self.admin("GET", f"{WORKERS}/{views[n % len(views)]}")
-            self.admin("GET", "/v1/groups?healthy=false")
+            self.admin("GET", "/v1/groups?health=unhealthy")
             yield
 
     # Lifecycles of whole groups

@@ -1,10 +1,12 @@
-/* Checks a group as a whole: its size, and the trend of its lag. */
+/* Checks a group as a whole. */
 
-#include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
+#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/state/group/group_cutover.h"
 #include "server/core/state/group/group_policy.h"
-
-enum { LAG_RISES = 5 };
+#include "server/gateway/gateway.h"
+#include "server/gateway/offsets/group_sync.h"
+#include "server/gateway/offsets/limits.h"
 
 static void check_empty(struct check *check)
 {
@@ -12,7 +14,7 @@ static void check_empty(struct check *check)
     int64_t since_ms = group_ext(group)->empty_since_ms;
     bool is_done = check->waiting_count == 0 &&
                    check->finished_count + check->result.unowned[UNOWNED_PAUSED] > 0;
-    if (since_ms < 0 || check->wall_ms - since_ms < check->threshold_ms) {
+    if (since_ms < 0 || check->lacks_ends || check->wall_ms - since_ms < check->threshold_ms) {
         return;
     }
     if (group->had_workers && !is_done) {
@@ -33,30 +35,53 @@ static void check_size(struct check *check)
         members > check->shards_count && check->findings[FINDING_NOT_MONITORED].count == 0) {
         check->findings[FINDING_IDLE_MEMBERS].count = members - check->shards_count;
     }
+    int32_t limit = group_policy_setting(group, GROUP_SETTING_MAX_SHARDS, 0);
+    int32_t needed = members <= 0 ? 0 : (check->shards_count + members - 1) / members;
+    if (check->findings[FINDING_UNOWNED].members_count > 0) {
+        check->findings[FINDING_UNOWNED].remedy = REMEDY_AWAY;
+    } else if (group->consumer != NULL && limit > 0 && needed > limit) {
+        check->findings[FINDING_UNOWNED].remedy = REMEDY_MAX_SHARDS;
+        check->findings[FINDING_UNOWNED].value = needed;
+    }
 }
 
-static void check_lag(struct check *check)
+static void check_split(struct check *check)
 {
-    struct lag_trend *trend = &check->track->trend;
-    trend->low = min(trend->low, check->lag);
-    trend->high = max(trend->high, check->lag);
-    if (check->track->now_ms - trend->window_ms >= check->threshold_ms) {
-        trend->rises = trend->low > trend->previous_low ? trend->rises + 1 : 0;
-        if (trend->rises == 0) {
-            trend->base_low = trend->low;
-            trend->base_high = trend->high;
-        }
-        trend->previous_low = trend->low;
-        trend->low = trend->high = check->lag;
-        trend->window_ms = check->track->now_ms;
+    const struct server *server = check->health->server;
+    const struct group *group = check->slot->committed;
+    if (server->to_kafka == NULL || group->members_count == 0 ||
+        group_cutover_of(group)->stage != CUTOVER_TAKEN) {
+        return;
     }
-    if (trend->rises >= LAG_RISES && min(trend->low, trend->previous_low) > trend->base_high) {
-        double seconds = trend->rises * (double)check->threshold_ms / 1000;
-        check->findings[FINDING_LAG_GROWING].count = 1;
-        finding_set_detail(&check->findings[FINDING_LAG_GROWING],
-                           "the lag of %.0f grows by %.1f per second; members: %d, shards: %d",
-                           check->lag, (trend->previous_low - trend->base_low) / seconds,
-                           check->slot->committed->members_count, check->shards_count);
+    const struct group_sync *sync = group_sync_find(server->to_kafka->offset_sync, group->name);
+    if (sync == NULL || sync->direct_members == 0) {
+        /* A new leader first lists Kafka's groups, and then describes them. */
+        check_lasts(check, FINDING_SPLIT_GROUP, 0,
+                    (OFFSET_SYNC_LIST_INTERVALS + 2) * server->config->gateway_mirror_ms);
+        return;
+    }
+    struct finding *finding = &check->findings[FINDING_SPLIT_GROUP];
+    finding->count = 1;
+    finding_set_detail(finding, "%d in Kafka, such as %.*s@%.*s, and %d in Roster",
+                       sync->direct_members, (int)sync->client_id.len,
+                       (const char *)sync->client_id.bytes, (int)sync->client_host.len,
+                       (const char *)sync->client_host.bytes, group->members_count);
+    for (int32_t i = 0; i < group->members_count && i < FINDING_EXAMPLES; i++) {
+        finding_add_member(finding, group->members[i]->id);
+    }
+}
+
+static void check_policy(struct check *check)
+{
+    const struct group *group = check->slot->committed;
+    struct finding *finding = &check->findings[FINDING_POLICY_IGNORED];
+    struct policy_rules pins = group_policy_rules(group, POLICY_PIN);
+    finding->count = group_policy_is_ignored(check->state, group);
+    if (group_policy_rules(group, POLICY_PAUSE).count > 0) {
+        finding->remedy = REMEDY_IGNORED_PAUSE;
+    } else if (pins.count > 0 && group_policy_is_live(check->state, group, pins.at)) {
+        finding->remedy = REMEDY_IGNORED_PIN;
+        finding_add_shard(finding, pins.at->subject, pins.at->partition);
     }
 }
 
@@ -64,7 +89,15 @@ void check_group(struct check *check)
 {
     check_empty(check);
     check_size(check);
-    check_lag(check);
-    check->findings[FINDING_POLICY_IGNORED].count =
-        group_policy_is_ignored(check->state, check->slot->committed);
+    check_split(check);
+    check_policy(check);
+    /* In an outage, a shard can be one strike ahead by chance. */
+    if (check->strikes > check->most_strikes[1] + 1 &&
+        check->waiting_count + check->finished_count > 1) {
+        check->findings[FINDING_BACKING_OFF].remedy = REMEDY_POISON_SHARD;
+    }
+    if (failures_are_incomplete(check->slot)) {
+        check->findings[FINDING_NOT_MONITORED] =
+            (struct finding){.remedy = REMEDY_DROPPED_REPORTS, .count = 1};
+    }
 }

@@ -40,6 +40,15 @@ static bool is_unique(struct check *check, uint64_t client)
     return count < 2 && !check->slot->committed->had_workers;
 }
 
+/* A killed consumer often restarts before its session expires. The rebalance then begins with a
+ * join, waits for the dead member, and ends without growth. */
+static bool hides_timeout(const struct rebalance *entry)
+{
+    return entry->is_classic && entry->cause == CAUSE_JOIN &&
+           entry->members <= entry->members_before && entry->session_timeout_ms > 0 &&
+           entry->planned_ms - entry->began_ms > entry->session_timeout_ms / 3;
+}
+
 /* A consumer that exceeds max.poll.interval.ms leaves and joins again. So does one that is
  * restarted, so two returns are allowed: a deploy and its rollback. */
 static bool is_dropout(struct check *check, const struct rebalance *entry, struct joins *joins)
@@ -60,28 +69,61 @@ static bool is_dropout(struct check *check, const struct rebalance *entry, struc
            (returns > 2 && is_unique(check, client));
 }
 
+/* [stay_ms]: at most how long the member had been in the group. */
+static enum remedy_id remedy_of(const struct check *check, int8_t cause, int64_t stay_ms)
+{
+    int32_t poll_ms = check->track->poll_ms;
+    if (cause == CAUSE_SESSION || cause == CAUSE_WATCHDOG || cause == CAUSE_SYNC) {
+        return REMEDY_SESSION_TIMEOUT;
+    }
+    if (cause == CAUSE_REJOIN) {
+        return check->slot->committed->had_workers ? REMEDY_SLOW_RELEASE : REMEDY_POLL_INTERVAL;
+    }
+    return cause == CAUSE_LEAVE && poll_ms > 0 && stay_ms >= poll_ms ? REMEDY_POLL_INTERVAL
+                                                                     : REMEDY_FREQUENT_REBALANCES;
+}
+
 void check_history(struct check *check)
 {
     struct arena *arena = &check->health->arena;
     struct finding *finding = &check->findings[FINDING_FREQUENT_REBALANCES];
     struct joins joins = {0};
     int64_t counted_ms = INT64_MAX;
+    struct rebalance latest = {0}; /* dropout */
+    int64_t stay_ms = -1;
+    int64_t left_ms = 0; /* the last leave, which is not yet counted as a dropout */
+    int64_t gap_ms = 0;  /* the longer one between the last three dropouts */
     int32_t count = 0;
     for (int32_t left = ENTRIES, at = INT32_MAX; left > 0; left--) {
         at = min(at, rebalance_history_count(check->slot->committed));
-        if (at == 0 || count + at < DROPOUTS) {
+        if (count + at < 2 || at == 0) {
             break;
         }
         struct rebalance entry;
         struct span bytes = rebalance_history_encoded(check->slot->committed, --at, arena);
         check_step(check, bytes.len * DECODE_COST);
         if (!rebalance_history_decode(bytes, arena, &entry) ||
-            check->wall_ms - entry.began_ms > WINDOW_THRESHOLDS * check->threshold_ms) {
+            check->wall_ms - entry.began_ms > WINDOW_THRESHOLDS * check->brief_ms) {
             break;
         }
+        if (hides_timeout(&entry)) {
+            entry.cause = CAUSE_SESSION;
+        }
+        if (count > 0 && stay_ms < 0 && span_equal(entry.client_id, latest.client_id) &&
+            span_equal(entry.client_host, latest.client_host)) {
+            stay_ms = latest.began_ms - entry.began_ms;
+        }
+        if (entry.cause == CAUSE_LEAVE) {
+            left_ms = max(left_ms, entry.began_ms);
+        }
         if (!is_dropout(check, &entry, &joins) ||
-            entry.began_ms > counted_ms - check->threshold_ms / BURSTS_PER_THRESHOLD) {
+            entry.began_ms > counted_ms - check->brief_ms / BURSTS_PER_THRESHOLD) {
             continue;
+        }
+        if (count == 0) {
+            latest = entry;
+        } else if (count < 3) {
+            gap_ms = max(gap_ms, counted_ms - entry.began_ms);
         }
         counted_ms = entry.began_ms;
         struct span name = entry.instance_id.len > 0 ? entry.instance_id
@@ -93,5 +135,16 @@ void check_history(struct check *check)
                                rebalance_cause_name((enum rebalance_cause)entry.cause));
         }
     }
-    finding->count = count >= DROPOUTS ? count : 0;
+    /* The series is over when two more dropouts would have been due. */
+    int64_t quiet_ms = check->wall_ms - (latest.cause == CAUSE_LEAVE ? left_ms : latest.began_ms);
+    bool explains_stall = count > 1 && !check->slot->committed->had_workers &&
+                          check->findings[FINDING_STALLED].count > 0;
+    finding->count =
+        (count >= DROPOUTS || explains_stall) && quiet_ms < max(check->brief_ms, 2 * gap_ms) ? count
+                                                                                             : 0;
+    finding->remedy = remedy_of(check, latest.cause, stay_ms);
+    /* A new leader has no strikes, and needs two crashes to find a crash loop again. */
+    if (count > 1 && check->slot->committed->consumer != NULL && check->strikes == 0) {
+        check_lasts(check, FINDING_BACKING_OFF, 0, 2 * check->brief_ms);
+    }
 }

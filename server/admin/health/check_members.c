@@ -1,55 +1,15 @@
 /* Checks a group's members, and finds the topics that they subscribe to. */
-#include <ctype.h>
 
 #include "rpc/base/minmax.h"
 #include "rpc/base/reader.h"
 #include "server/admin/health/check.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/admin/group_state.h"
+#include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/runtime/session.h"
 #include "server/core/state/group/group_policy.h"
 
-enum { SETTLED_THRESHOLDS = 5, STEM_BYTES = 64 };
-
-/* The first distinct values of a property, each with a member that has it. */
-struct variants {
-    int32_t count;
-    uint64_t hashes[3], members[3];
-};
-
-static void add_variant(struct variants *variants, uint64_t hash, uint64_t member)
-{
-    for (int32_t i = 0; i < variants->count; i++) {
-        if (variants->hashes[i] == hash) {
-            return;
-        }
-    }
-    if ((size_t)variants->count < sizeof variants->hashes / sizeof hash) {
-        variants->hashes[variants->count] = hash;
-        variants->members[variants->count++] = member;
-    }
-}
-
-static void report_variants(struct finding *finding, const struct variants *variants)
-{
-    finding->count = 1;
-    for (int32_t i = 0; i < variants->count; i++) {
-        finding_add_member(finding, variants->members[i]);
-    }
-}
-
-/* A client id up to its first number, which may be hexadecimal: "billing-" of "billing-f7c9-2". */
-static struct span stem_of(struct span id)
-{
-    size_t len = 0;
-    while (len < min(id.len, STEM_BYTES) && !isdigit(id.data[len])) {
-        len++;
-    }
-    while (len > 0 && len < id.len && isxdigit(id.data[len - 1])) {
-        len--;
-    }
-    return len == 0 ? SPAN_EMPTY : span_of(id.data, len);
-}
+enum { SETTLED_THRESHOLDS = 5 };
 
 static struct topic_track *subscribe(struct check *check, const struct topic *topic)
 {
@@ -138,37 +98,40 @@ static bool is_awaited(const struct group_slot *slot, const struct member *membe
     return session != NULL && session->join == NULL;
 }
 
-/* How long the present rebalance of a classic group has taken. */
-static int64_t rebalancing_ms(struct check *check)
+/* Whether the present rebalance of a classic group takes too long. */
+static bool is_stuck(struct check *check)
 {
     struct group_track *track = check->track;
     const struct group *group = check->slot->committed;
-    if (group->consumer != NULL || group->generation != track->generation ||
-        !group_state_all[group_state_of(check->slot)].is_rebalancing) {
+    bool is_rebalancing =
+        group->consumer == NULL && group_state_all[group_state_of(check->slot)].is_rebalancing;
+    if (!is_rebalancing || group->generation != track->generation) {
         track->generation = group->generation;
         track->stable_ms = track->now_ms;
     }
-    return track->now_ms - track->stable_ms;
+    return is_rebalancing &&
+           check_lasts(check, FINDING_REBALANCE_STUCK, track->stable_ms, check->threshold_ms);
 }
 
-static bool is_settled(struct check *check, uint64_t members_sum)
+/* A new leader learns of hangs and failures from each worker's next heartbeat. */
+static void await_heartbeat(struct check *check, const struct member *member)
 {
-    struct group_track *track = check->track;
-    if (members_sum != track->members_sum) {
-        track->members_sum = members_sum;
-        track->members_ms = track->now_ms;
+    const struct group_runtime *runtime = check->slot->runtime;
+    const struct member_session *session = runtime == NULL ? NULL : session_of(runtime, member);
+    if (check->is_inherited && !member->consumer->is_away &&
+        (session == NULL || (session->consumer->is_inherited && session->consumer->heard_ms < 0))) {
+        check_await(check, FINDING_STALLED);
+        check_await(check, FINDING_FAILING);
     }
-    return track->now_ms - track->members_ms >=
-           SETTLED_THRESHOLDS * check->threshold_ms +
-               group_policy_setting(check->slot->committed, GROUP_SETTING_REBALANCE_DELAY_MS, 0);
 }
 
 void check_members(struct check *check)
 {
-    struct variants stems = {0};
-    struct variants subscriptions = {0};
+    struct finding *mixed = &check->findings[FINDING_MIXED_SUBSCRIPTIONS];
+    uint64_t first_hash = 0;
     struct finding *stuck = &check->findings[FINDING_REBALANCE_STUCK];
-    int64_t waited_ms = rebalancing_ms(check);
+    bool is_late = is_stuck(check);
+    int64_t waited_ms = check->track->now_ms - check->track->stable_ms;
     uint64_t sum = 0;
     /* Backwards, because a removal during a yield only shifts members to lower indexes. */
     for (int32_t at = INT32_MAX; (at = min(at, check->slot->committed->members_count) - 1) >= 0;) {
@@ -177,27 +140,33 @@ void check_members(struct check *check)
         uint64_t id = member->id;
         size_t bytes = member_bytes(member);
         sum += id;
-        if (waited_ms >= check->threshold_ms && is_awaited(check->slot, member)) {
+        if (is_late && is_awaited(check->slot, member)) {
             stuck->count++;
             finding_add_member(stuck, id);
             finding_set_detail(stuck, "for %lld s", (long long)waited_ms / 1000);
         }
         if (consumer_is_worker(member)) {
+            await_heartbeat(check, member);
             read_topics(check, member); /* pools of workers with different topics are normal */
         } else if (span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
-            add_variant(&stems, hash_of_span(stem_of(member->client_id)), id);
-            add_variant(&subscriptions, read_topics(check, member), id);
+            check->track->poll_ms = member->rebalance_timeout_ms;
+            uint64_t hash = read_topics(check, member);
+            first_hash = mixed->members_count == 0 ? hash : first_hash;
+            if (mixed->members_count == 0 || hash != first_hash) {
+                finding_add_member(mixed, id);
+            }
         }
         check_step(check, bytes);
     }
     read_patterns(check);
-    check->is_settled = is_settled(check, sum);
-    /* More than two stems suggest that the ids are host names. */
-    if (check->is_settled && stems.count == 2) {
-        report_variants(&check->findings[FINDING_SHARED_GROUP_ID], &stems);
-        finding_set_detail(&check->findings[FINDING_SHARED_GROUP_ID], "the client ids differ");
+    if (sum != check->track->members_sum) {
+        check->track->members_sum = sum;
+        check->track->members_ms = check->track->now_ms;
     }
-    if (check->is_settled && subscriptions.count > 1) {
-        report_variants(&check->findings[FINDING_MIXED_SUBSCRIPTIONS], &subscriptions);
-    }
+    int64_t settle_ms =
+        SETTLED_THRESHOLDS * check->threshold_ms +
+        group_policy_setting(check->slot->committed, GROUP_SETTING_REBALANCE_DELAY_MS, 0);
+    check->is_settled = check->track->now_ms - check->track->members_ms >= settle_ms;
+    mixed->count = mixed->members_count > 1 && check_lasts(check, FINDING_MIXED_SUBSCRIPTIONS,
+                                                           check->track->members_ms, settle_ms);
 }

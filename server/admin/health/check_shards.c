@@ -1,33 +1,21 @@
-/* Checks each shard of a group's topics.
- *
- * A shard is stalled if it has work and does not advance. With a known lag that is exact. Most
- * shards of workers have none, so they are compared with the rest of their topic: a *round* ends
- * when nine tenths of the running shards have advanced, and a shard that misses many rounds is
- * taken to have work. This holds at any pace, and a topic with many idle shards has no rounds. */
+/* Checks each shard of a group's topics. */
 
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
-#include "server/admin/lag.h"
-#include "server/core/containers/hash.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/placement/failures.h"
 #include "server/core/group/consumer/placement/strikes.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/group_seek.h"
+#include "server/gateway/gateway.h"
+#include "server/gateway/metadata/metadata_sync.h"
 
-enum { ROUND_SHARDS_MIN = 5, MISSED_ROUNDS = 6, SHARD_BYTES = 3 * YIELD_STEP_BYTES };
-
-/* One shard at this moment. */
-struct sample {
-    struct topic_track *topic;
-    int32_t partition;
-    struct shard_track *track;
-    const struct member *owner;
-    const struct offset_row *row;
-    int64_t lag; /* -1: unknown */
+enum {
+    SHARD_BYTES = 3 * YIELD_STEP_BYTES,
+    RESTART_THRESHOLDS = 5, /* how long a supervisor may take to restart a crashed worker */
 };
 
-/* Returns the finding if this is its first shard, for the caller to add the detail. */
-static struct finding *report(struct check *check, enum finding_code code, const struct sample *s)
+struct finding *check_report(struct check *check, enum finding_code code, const struct sample *s)
 {
     struct finding *finding = &check->findings[code];
     finding_add_shard(finding, s->topic->id, s->partition);
@@ -37,66 +25,24 @@ static struct finding *report(struct check *check, enum finding_code code, const
     return finding->count++ == 0 ? finding : NULL;
 }
 
-/* ---- Progress ---- */
-
-static uint32_t checkpoint_of(const struct sample *s, bool has_text)
-{
-    uint64_t hash =
-        hash_word(hash_begin(0), s->row == NULL ? UINT64_MAX : (uint64_t)s->row->offset);
-    return (uint32_t)(has_text && s->row != NULL ? hash_span(hash, offset_row_metadata(s->row))
-                                                 : hash);
-}
-
-/* [may_run]: the shard was expected to advance since the last check. */
-static void track_progress(struct check *check, const struct sample *s, bool may_run)
-{
-    struct shard_track *track = s->track;
-    bool is_compared = s->lag < 0 && check->slot->committed->had_workers;
-    uint32_t checkpoint = checkpoint_of(s, is_compared);
-    uint32_t rounds = s->topic->round - track->round;
-    if (!may_run || (s->lag <= 0 && !is_compared)) {
-        track->round = s->topic->round - 1;
-        track->progress_ms = check->track->now_ms;
-    } else if (checkpoint != track->checkpoint) {
-        /* The decay keeps one hang from hiding the next. */
-        track->usual_rounds = (uint16_t)min(max(rounds, track->usual_rounds * 7U / 8), UINT16_MAX);
-        track->round = s->topic->round;
-        track->progress_ms = check->track->now_ms;
-    }
-    track->checkpoint = checkpoint;
-    bool has_work = s->lag > 0 || rounds > MISSED_ROUNDS + 2U * track->usual_rounds;
-    int64_t stalled_ms = has_work ? check->track->now_ms - track->progress_ms : 0;
-    track->is_stalled = stalled_ms >= check->threshold_ms;
-    check->result.stalled_ms = max(check->result.stalled_ms, stalled_ms);
-}
-
-static void report_stalled(struct check *check, const struct sample *s)
-{
-    struct finding *first = report(check, FINDING_STALLED, s);
-    long long seconds = (check->track->now_ms - s->track->progress_ms) / 1000;
-    if (first != NULL && s->lag > 0) {
-        finding_set_detail(first, "the same offset for %lld s, with a lag of %lld", seconds,
-                           (long long)s->lag);
-    } else if (first != NULL) {
-        finding_set_detail(first, "nothing saved for %lld s, while the other shards advance",
-                           seconds);
-    }
-}
-
-/* ---- The other statuses ---- */
+/* ---- Statuses ---- */
 
 /* A single failure that a retry cures is no finding. A finding outlasts a move, during which no
  * owner reports. */
 static void check_failing(struct check *check, const struct sample *s, int64_t age_ms)
 {
     const struct failure_report *failure = failures_of(check->slot, s->topic->id, s->partition);
-    bool is_lasting = age_ms >= check->threshold_ms / 4;
     if (s->track->status == SHARD_STATUS_FAILING) {
-        s->track->is_failing |= is_lasting || failure->count >= LIMIT_FAILURE_ATTEMPTS;
-    } else if (is_lasting || s->track->status == SHARD_STATUS_PAUSED) {
+        s->track->is_failing |=
+            failure->count >= LIMIT_FAILURE_ATTEMPTS || age_ms >= check->brief_ms / 4;
+        if (!s->track->is_failing) {
+            /* A new leader gets the report with the next heartbeat. */
+            check_lasts(check, FINDING_FAILING, 0, check->brief_ms);
+        }
+    } else if (age_ms >= check->brief_ms / 4 || s->track->status == SHARD_STATUS_PAUSED) {
         s->track->is_failing = false;
     }
-    struct finding *first = s->track->is_failing ? report(check, FINDING_FAILING, s) : NULL;
+    struct finding *first = s->track->is_failing ? check_report(check, FINDING_FAILING, s) : NULL;
     if (first != NULL && failure != NULL && failure->error.len > 0) {
         finding_set_detail(first, "%.*s", (int)failure->error.len,
                            (const char *)failure->error.data);
@@ -105,57 +51,81 @@ static void check_failing(struct check *check, const struct sample *s, int64_t a
 
 static void report_paused(struct check *check, const struct sample *s)
 {
-    struct span reason =
-        group_policy_pause(check->slot->committed, s->topic->id, s->partition)->text;
-    struct finding *first = report(check, FINDING_PAUSED, s);
-    if (first != NULL && reason.len > 0) {
-        finding_set_detail(first, "%.*s", (int)reason.len, (const char *)reason.data);
+    const struct group *group = check->slot->committed;
+    const struct policy_rule *pause = group_policy_pause(group, s->topic->id, s->partition);
+    struct finding *finding = &check->findings[FINDING_PAUSED];
+    if (check_report(check, FINDING_PAUSED, s) != NULL && pause->text.len > 0) {
+        finding_set_detail(finding, "%.*s", (int)pause->text.len, (const char *)pause->text.data);
+    }
+    if (group_seek_is_waiting(group)) {
+        finding->remedy = REMEDY_WAITING_SEEK;
+    } else if (pause->partition < 0 || finding->count > FINDING_EXAMPLES) {
+        finding->remedy = REMEDY_WIDE_PAUSE;
     }
 }
 
 static void report_moving(struct check *check, const struct sample *s, int64_t age_ms)
 {
     struct finding *stuck = &check->findings[FINDING_REBALANCE_STUCK];
-    if (report(check, FINDING_REBALANCE_STUCK, s) != NULL) {
+    if (check_report(check, FINDING_REBALANCE_STUCK, s) != NULL) {
         finding_set_detail(stuck, "not released for %lld s", (long long)age_ms / 1000);
     }
     stuck->count = stuck->members_count;
 }
 
-/* Lists the shards with the most strikes first: one that causes the crashes is hit by them all. */
-static void report_suspect(struct check *check, const struct sample *s, int32_t strikes)
+/* A crash loop also lasts between back-offs, until an owner survives or none returns. */
+static bool is_crashing(const struct check *check, const struct sample *s, int64_t until_ms)
 {
-    struct finding *finding = &check->findings[FINDING_BACKING_OFF];
-    report(check, FINDING_BACKING_OFF, s);
-    for (int32_t i = finding->shards_count - 1; i >= 0 && check->strikes[i] < strikes; i--) {
-        if (i + 1 < finding->shards_count) {
-            finding->shards[i + 1] = finding->shards[i];
-            check->strikes[i + 1] = check->strikes[i];
-        }
-        finding->shards[i] = (struct range){s->topic->id, s->partition, 1};
-        check->strikes[i] = strikes;
+    const struct member_session *session =
+        s->owner == NULL ? NULL : session_of(check->slot->runtime, s->owner);
+    if (session == NULL) {
+        return check->track->checked_ms - until_ms < RESTART_THRESHOLDS * check->brief_ms;
     }
-    if (finding->count == 1) {
-        finding_set_detail(finding, "%d crashes", strikes);
-    } else {
-        finding_set_detail(finding, "%d crashes with the first shard, at most %d with any other",
-                           check->strikes[0], check->strikes[1]);
-    }
+    return session->consumer->heard_ms - max(until_ms, session->consumer->began_ms) <
+           check->brief_ms / 2;
 }
 
-static void check_unowned(struct check *check, const struct sample *s, bool is_lasting)
+/* Lists only the shards with the most strikes: one that causes the crashes is hit by them all. */
+static void check_strikes(struct check *check, const struct sample *s)
+{
+    struct shard_strikes shard = strikes_of(check->slot, s->topic->id, s->partition);
+    if (shard.strikes >= check->most_strikes[1]) {
+        check->most_strikes[1] = min(shard.strikes, check->most_strikes[0]);
+        check->most_strikes[0] = max(shard.strikes, check->most_strikes[0]);
+    }
+    if (shard.strikes < max(check->strikes, 2) || s->track->status == SHARD_STATUS_PAUSED ||
+        !is_crashing(check, s, shard.until_ms)) {
+        return;
+    }
+    if (shard.strikes > check->strikes) {
+        check->strikes = shard.strikes;
+        check->findings[FINDING_BACKING_OFF] = (struct finding){.remedy = REMEDY_BACKING_OFF};
+    }
+    finding_set_detail(check_report(check, FINDING_BACKING_OFF, s), "%d crashes", shard.strikes);
+}
+
+static void check_unowned(struct check *check, const struct sample *s)
 {
     const struct group *group = check->slot->committed;
+    int64_t since_ms = s->track->status_ms;
     if (s->topic->is_subscribed) {
         bool has_limit = group_policy_setting(group, GROUP_SETTING_MAX_SHARDS, 0) > 0;
         check->result.unowned[has_limit ? UNOWNED_LIMIT : UNOWNED_UNASSIGNED]++;
-        if (is_lasting) {
-            report(check, FINDING_UNOWNED, s);
+        if (check_lasts(check, FINDING_UNOWNED, since_ms, check->threshold_ms)) {
+            check_report(check, FINDING_UNOWNED, s);
         }
     } else if (s->lag > 0 || (s->lag < 0 && group->had_workers)) {
+        bool is_empty = group->members_count == 0;
         check->result.unowned[UNOWNED_NO_SUBSCRIBER]++;
-        if (is_lasting && (group->members_count > 0 || !group->had_workers)) {
-            report(check, FINDING_NO_SUBSCRIBER, s);
+        if ((is_empty && (group->had_workers || check->is_disabled[FINDING_NO_MEMBERS])) ||
+            check->is_disabled[FINDING_NO_SUBSCRIBER] ||
+            !check_lasts(check, FINDING_NO_SUBSCRIBER, since_ms, check->threshold_ms)) {
+            return;
+        }
+        if (is_empty && s->may_be_aborted && s->track->end_ms <= since_ms) {
+            check_progress_report_uncertain(check, s);
+        } else if (check_report(check, FINDING_NO_SUBSCRIBER, s) != NULL && !is_empty) {
+            check->findings[FINDING_NO_SUBSCRIBER].remedy = REMEDY_LEFT_TOPIC;
         }
     }
 }
@@ -169,11 +139,11 @@ static void check_status(struct check *check, const struct sample *s, enum shard
     }
     int64_t age_ms = check->track->now_ms - s->track->status_ms;
     check_failing(check, s, age_ms);
-    if (status == SHARD_STATUS_STALLED && !s->track->is_failing) {
-        report_stalled(check, s);
-    } else if (status == SHARD_STATUS_UNOWNED) {
-        check_unowned(check, s, age_ms >= check->threshold_ms);
-    } else if (status == SHARD_STATUS_MOVING && age_ms >= check->threshold_ms) {
+    if (status == SHARD_STATUS_UNOWNED) {
+        check_unowned(check, s);
+    } else if (status == SHARD_STATUS_MOVING &&
+               check_lasts(check, FINDING_REBALANCE_STUCK, s->track->status_ms,
+                           check->threshold_ms)) {
         report_moving(check, s, age_ms);
     } else if (status == SHARD_STATUS_PAUSED) {
         check->result.unowned[UNOWNED_PAUSED]++;
@@ -182,11 +152,6 @@ static void check_status(struct check *check, const struct sample *s, enum shard
         if (s->owner == NULL) {
             check->result.unowned[UNOWNED_BACKING_OFF]++;
         }
-    }
-    /* Also between back-offs, so that the finding lasts as long as the crash loop. */
-    int32_t strikes = strikes_of(check->slot, s->topic->id, s->partition).strikes;
-    if (status != SHARD_STATUS_PAUSED && status != SHARD_STATUS_INACTIVE && strikes > 1) {
-        report_suspect(check, s, strikes);
     }
 }
 
@@ -205,11 +170,6 @@ static double load_of(const struct check *check, const struct sample *s)
                                                                              : 0;
 }
 
-static bool is_running(enum shard_status status)
-{
-    return status == SHARD_STATUS_RUNNING || status == SHARD_STATUS_STALLED;
-}
-
 static void check_shard(struct check *check, const struct topic *topic, struct sample *s)
 {
     const struct group *group = check->slot->committed;
@@ -217,11 +177,8 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
                                        : group_member_by_id(group, s->track->classic_owner);
     s->track->classic_owner = 0;
     s->row = offsets_find(&group->offsets, topic->id, s->partition);
-    struct lag lag = lag_of(check->health->server, topic, s->partition, s->row, check->wall_ms);
-    bool is_empty = lag.end == max(lag.start, 0); /* retention may have deleted all records */
-    /* Kafka's last offset may be a transaction marker, which consumers need not commit. */
-    s->lag = is_empty || (topic->is_upstream && lag.offsets == 1) ? 0 : lag.offsets;
-    track_progress(check, s, s->owner != NULL && is_running(s->track->status));
+    s->raw = lag_of(check->health, check->slot, topic, s->partition, s->row, check->wall_ms);
+    check_progress_track(check, topic, s);
     enum shard_status status =
         shard_status_of(check->health, check->slot, topic, s->partition, s->owner);
     check_status(check, s, status);
@@ -229,6 +186,8 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
         check->finished_count++;
         return;
     }
+    check_strikes(check, s);
+    check_progress(check, topic, s);
     if (s->topic->is_subscribed) {
         check->shards_count++;
     }
@@ -238,14 +197,20 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     if (s->lag != 0 && status != SHARD_STATUS_PAUSED) {
         check->waiting_count++;
     }
-    check->lag += status == SHARD_STATUS_RUNNING && s->lag > 0 ? (double)s->lag : 0;
+    if (s->raw.offsets >= 0) {
+        check->result.lag =
+            min(max(check->result.lag, 0), INT64_MAX - s->raw.offsets) + s->raw.offsets;
+    }
+    check->result.lag_ms = max(check->result.lag_ms, s->raw.time_ms);
     check->result.load += load_of(check, s);
 }
 
 static void check_partitions(struct check *check, struct topic_track *track)
 {
-    int32_t running = 0;
-    int32_t behind = 0;
+    const struct gateway *gateway = check->health->server->to_kafka;
+    if (gateway != NULL && !track->has_offsets) {
+        metadata_sync_watch(gateway->metadata_sync, state_topic_by_id(check->state, track->id));
+    }
     size_t cursor = 0;
     const struct topic *topic;
     for (int32_t i = 0; (topic = state_topic_in_order(check->state, track->id, &cursor)) != NULL &&
@@ -253,16 +218,7 @@ static void check_partitions(struct check *check, struct topic_track *track)
          i++) {
         struct sample s = {.topic = track, .partition = i, .track = &track->shards[i]};
         check_shard(check, topic, &s);
-        if (is_running(s.track->status) && s.lag < 0) {
-            running++;
-            if (s.track->round != track->round) {
-                behind++;
-            }
-        }
         check_step(check, SHARD_BYTES + (s.row == NULL ? 0 : offset_row_metadata(s.row).len));
-    }
-    if (running >= ROUND_SHARDS_MIN && behind <= max(1, running / 10)) {
-        track->round++;
     }
 }
 

@@ -4,12 +4,19 @@
 #include <stdio.h>
 
 const struct finding_kind finding_kinds[FINDING_CODES] = {
-#define FINDING(id_, code_, severity_, ...) {code_, SEVERITY_##severity_, __VA_ARGS__},
+#define FINDING(id_, code_, severity_, ...) \
+    {code_, SEVERITY_##severity_, REMEDY_##id_, __VA_ARGS__},
 #include "server/admin/health/findings.def"
 #undef FINDING
 };
 
-const char *const finding_severities[] = {"info", "warning", "error"};
+const struct remedy finding_remedies[] = {
+#define REMEDY(id_, ...) {.advice = __VA_ARGS__},
+#include "server/admin/health/remedies.def"
+#undef REMEDY
+};
+
+const char *const finding_severities[] = {"info", "unknown", "warning", "error"};
 
 void finding_add_shard(struct finding *finding, uint64_t topic, int32_t partition)
 {
@@ -32,6 +39,9 @@ void finding_add_member(struct finding *finding, uint64_t member)
 
 void finding_set_detail(struct finding *finding, const char *format, ...)
 {
+    if (finding == NULL) {
+        return;
+    }
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(finding->detail, sizeof finding->detail, format, arguments);

@@ -11,13 +11,27 @@ enum finding_code {
     FINDING_CODES
 };
 
-/* A group is healthy if it has no finding above SEVERITY_INFO. */
-enum severity { SEVERITY_INFO, SEVERITY_WARNING, SEVERITY_ERROR };
+enum severity { SEVERITY_INFO, SEVERITY_UNKNOWN, SEVERITY_WARNING, SEVERITY_ERROR };
+
+enum remedy_id {
+#define REMEDY(id_, ...) REMEDY_##id_,
+#include "server/admin/health/remedies.def"
+#undef REMEDY
+};
+
+/* Its command is `rosterctl group VERB GROUP OPERAND OPTIONS`. */
+struct remedy {
+    const char *advice;
+    const char *verb, *options; /* NULL: none */
+    enum { OPERAND_NONE, OPERAND_SHARDS, OPERAND_TOPIC, OPERAND_MEMBER } operand;
+};
+extern const struct remedy finding_remedies[];
 
 struct finding_kind {
     const char *code;
     enum severity severity;
-    const char *unit, *message, *advice;
+    enum remedy_id remedy; /* the default */
+    const char *unit, *message;
 };
 extern const struct finding_kind finding_kinds[FINDING_CODES];
 extern const char *const finding_severities[];
@@ -26,6 +40,8 @@ enum { FINDING_EXAMPLES = 10, FINDING_DETAIL_BYTES = 256 };
 
 struct finding {
     enum finding_code code;
+    enum remedy_id remedy;
+    int32_t value; /* of the remedy's last option; 0: none */
     int32_t count; /* in the unit of its kind; 0: nothing was found */
     int32_t shards_count, members_count;
     struct range shards[FINDING_EXAMPLES]; /* each is one shard */
@@ -36,6 +52,7 @@ struct finding {
 /* These add an example while there is room, and do not change the count. */
 void finding_add_shard(struct finding *finding, uint64_t topic, int32_t partition);
 void finding_add_member(struct finding *finding, uint64_t member);
+/* Does nothing if [finding] is NULL. */
 void finding_set_detail(struct finding *finding, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -4,12 +4,14 @@
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
 #include "server/core/state/group/group_cutover.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/group_routes.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
 enum {
     PASSES_PER_THRESHOLD = 12,
+    INTERVAL_MAX_MS = 5000,
     TASK_STEPS = 4096, /* a task then takes no further group, so that requests get their turn */
     GROUP_STEPS = 8,
     REST_FACTOR = 20, /* after a task, the monitor rests for this many times its run time */
@@ -35,13 +37,15 @@ struct topic_track *check_topic(struct check *check, const struct topic *topic)
     }
     if (track == NULL) {
         track = memory_new(sizeof *track);
-        *track = (struct topic_track){.id = topic->id, .round = 1};
+        *track = (struct topic_track){.id = topic->id};
         sorted_array_put(&check->track->topics, topic->id, track);
     }
     size_t size = sizeof *track->shards;
     track->shards = memory_resize(track->shards, (size_t)topic->partitions_count * size);
-    memset(track->shards + track->count, 0, (size_t)added * size);
-    track->count += added;
+    while (track->count < topic->partitions_count) {
+        track->shards[track->count++] = (struct shard_track){
+            .end = -1, .is_unverified = check->is_inherited && check->track->now_ms == 0};
+    }
     health->shards_count += added;
     check->yield->steps += added;
     return track;
@@ -51,6 +55,9 @@ void check_drop_topic(struct health *health, struct group_track *group, struct t
 {
     health->shards_count -= topic->count;
     sorted_array_remove(&group->topics, topic->id);
+    for (int32_t i = 0; i < topic->count; i++) {
+        free(topic->shards[i].backlog);
+    }
     free(topic->shards);
     free(topic);
 }
@@ -69,7 +76,7 @@ static void drop_group(struct health *health, uint64_t id, struct yield *yield)
     free(track);
 }
 
-const struct group_track *check_track_of(const struct health *health, uint64_t group)
+static const struct group_track *track_of(const struct health *health, uint64_t group)
 {
     const struct driver *driver = &health->server->driver;
     const struct group_track *track = sorted_array_find(&health->groups, group);
@@ -78,13 +85,80 @@ const struct group_track *check_track_of(const struct health *health, uint64_t g
     return is_current ? track : NULL;
 }
 
-const struct group_health *health_of_group(const struct health *health, uint64_t group)
+const struct shard_track *check_track_of(const struct health *health,
+                                         uint64_t group,
+                                         uint64_t topic,
+                                         int32_t partition)
 {
-    const struct group_track *track = check_track_of(health, group);
-    return track == NULL ? NULL : &track->result;
+    const struct group_track *track = track_of(health, group);
+    const struct topic_track *found =
+        track == NULL ? NULL : sorted_array_find(&track->topics, topic);
+    return found != NULL && partition < found->count ? &found->shards[partition] : NULL;
+}
+
+int64_t health_lag_ms(const struct health *health,
+                      uint64_t group,
+                      uint64_t topic,
+                      int32_t partition,
+                      int64_t offset)
+{
+    const struct shard_track *track = check_track_of(health, group, topic, partition);
+    if (track == NULL || track->end < 0) {
+        return -1;
+    }
+    return track->backlog == NULL ? 0 : backlog_age_ms(track->backlog, offset);
+}
+
+/* A group that has moved to Kafka may leave a stale copy of its offsets. */
+static bool is_monitored(const struct state *state, const struct group *group)
+{
+    return group_protocol_type(group).len > 0 &&
+           !(group_cutover_of(group)->stage == CUTOVER_COPIED &&
+             group_routes_is_upstream(state, group->name));
+}
+
+const struct group_health *health_of_group(const struct health *health, const struct group *group)
+{
+    static struct finding finding = {
+        .code = FINDING_NOT_OBSERVED, .remedy = REMEDY_NOT_OBSERVED, .count = 1};
+    static const struct group_health unchecked = {.findings = &finding,
+                                                  .findings_count = 1,
+                                                  .severity = SEVERITY_UNKNOWN,
+                                                  .stalled_ms = -1,
+                                                  .lag = -1,
+                                                  .lag_ms = -1};
+    const struct group_track *track = track_of(health, group->id);
+    if (!is_monitored(driver_state(&health->server->driver), group)) {
+        return NULL;
+    }
+    return track != NULL && track->has_result ? &track->result : &unchecked;
+}
+
+const char *health_verdict(const struct group_health *result)
+{
+    static const char *const by_severity[] = {"healthy", "unknown", "unhealthy", "unhealthy"};
+    return by_severity[result == NULL ? SEVERITY_INFO : result->severity];
 }
 
 /* ---- One group ---- */
+
+void check_await(struct check *check, enum finding_code code)
+{
+    struct finding *finding = &check->findings[FINDING_NOT_OBSERVED];
+    if (finding->count == 0 && !check->is_disabled[code]) {
+        finding->count = 1;
+        finding_set_detail(finding, "`%s` cannot be ruled out yet", finding_kinds[code].code);
+    }
+}
+
+bool check_lasts(struct check *check, enum finding_code code, int64_t since_ms, int64_t period_ms)
+{
+    bool has_lasted = check->track->now_ms - since_ms >= period_ms;
+    if (!has_lasted && since_ms == 0 && check->is_inherited) {
+        check_await(check, code);
+    }
+    return has_lasted;
+}
 
 void check_step(struct check *check, size_t bytes)
 {
@@ -101,8 +175,9 @@ static void publish(struct check *check)
     struct group_health *result = &check->track->result;
     free(result->findings);
     *result = check->result;
+    check->track->has_result = true;
     for (enum finding_code code = 0; code < FINDING_CODES; code++) {
-        if (check->findings[code].count > 0) {
+        if (check->findings[code].count > 0 && !check->is_disabled[code]) {
             check->findings[code].code = code;
             check->findings[result->findings_count++] = check->findings[code];
             result->severity = max(result->severity, finding_kinds[code].severity);
@@ -115,16 +190,26 @@ static void publish(struct check *check)
 static void run_check(struct health *health, const struct group_slot *slot, struct yield *yield)
 {
     int64_t now_ms = driver_now_ms(&health->server->driver);
+    int32_t default_ms = (int32_t)health->server->config->health_threshold_ms;
     struct check check = {
         .health = health,
         .state = driver_state(&health->server->driver),
         .yield = yield,
-        .threshold_ms = health->server->config->health_threshold_ms,
+        .threshold_ms =
+            group_policy_setting(slot->committed, GROUP_SETTING_HEALTH_THRESHOLD, default_ms),
+        .is_inherited = slot->committed->id < health->first_id,
         .wall_ms = clock_wall_ms(),
         .id = slot->committed->id,
         .slot = slot,
+        .result = {.lag = -1, .lag_ms = -1},
         .track = sorted_array_find(&health->groups, slot->committed->id),
     };
+    check.brief_ms = min(check.threshold_ms, default_ms);
+    health->interval_ms = min(health->interval_ms, check.threshold_ms / PASSES_PER_THRESHOLD);
+    for (enum finding_code code = 0; code < FINDING_CODES; code++) {
+        check.findings[code].remedy = finding_kinds[code].remedy;
+        check.is_disabled[code] = group_policy_disables(slot->committed, finding_kinds[code].code);
+    }
     if (check.track == NULL) {
         check.track = memory_new(sizeof *check.track);
         check.track->term = state_totals(check.state)->term;
@@ -145,18 +230,14 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
 
 /* ---- All groups ---- */
 
-/* A group that has moved to Kafka may leave a stale copy of its offsets. */
-static bool is_monitored(const struct state *state, const struct group *group)
-{
-    return group_protocol_type(group).len > 0 &&
-           !(group_cutover_of(group)->stage == CUTOVER_COPIED &&
-             group_routes_is_upstream(state, group->name));
-}
-
 /* Checks the next group, or drops an obsolete track before it. Returns false after the last. */
 static bool advance(struct health *health, struct yield *yield)
 {
     const struct driver *driver = &health->server->driver;
+    if (driver_is_leading(driver) && health->term != state_totals(driver_state(driver))->term) {
+        health->term = state_totals(driver_state(driver))->term;
+        health->first_id = state_next_id(driver_state(driver));
+    }
     uint64_t after_group = health->cursor;
     uint64_t after_track = health->cursor;
     const struct group_slot *slot =
@@ -164,7 +245,7 @@ static bool advance(struct health *health, struct yield *yield)
     bool is_checked = slot != NULL && is_monitored(driver_state(driver), slot->committed);
     if (sorted_array_next(&health->groups, &after_track) != NULL &&
         (slot == NULL || after_track < after_group || (after_track == after_group && !is_checked) ||
-         check_track_of(health, after_track - 1) == NULL)) {
+         track_of(health, after_track - 1) == NULL)) {
         drop_group(health, after_track - 1, yield);
         return true;
     }
@@ -190,9 +271,12 @@ static void waits(void *data)
 static void schedule(struct health *health, int64_t rest_ms)
 {
     const struct server *server = health->server;
-    int64_t interval_ms = server->config->health_threshold_ms / PASSES_PER_THRESHOLD;
-    alarm_schedule(&health->alarm, driver_now_ms(&server->driver) +
-                                       max(rest_ms, health->cursor == 0 ? interval_ms : 1));
+    if (health->cursor == 0) {
+        rest_ms = max(rest_ms, health->interval_ms);
+        health->interval_ms =
+            min(server->config->health_threshold_ms / PASSES_PER_THRESHOLD, INTERVAL_MAX_MS);
+    }
+    alarm_schedule(&health->alarm, driver_now_ms(&server->driver) + max(rest_ms, 1));
 }
 
 static void done(void *data, bool is_complete)
@@ -231,6 +315,6 @@ void health_close(struct health *health)
 
 bool health_monitors_topic(const struct health *health, uint64_t group, uint64_t topic)
 {
-    const struct group_track *track = check_track_of(health, group);
+    const struct group_track *track = track_of(health, group);
     return track != NULL && sorted_array_find(&track->topics, topic) != NULL;
 }

@@ -10,6 +10,7 @@
 #include "server/core/containers/sorted_array.h"
 #include "server/system/alarm.h"
 
+struct group;
 struct server;
 
 struct health {
@@ -18,6 +19,8 @@ struct health {
     struct sorted_array groups; /* struct group_track, owned, by group.id */
     int64_t shards_count;       /* tracked, for health.max.shards */
     uint64_t cursor;            /* the next group.id of this pass; 0: between passes */
+    int64_t interval_ms;        /* after this pass; the lowest threshold decides */
+    uint64_t term, first_id;    /* groups from this id on were created in this term */
     struct arena arena;         /* for the check of one group */
 };
 
@@ -36,17 +39,25 @@ struct group_health {
     int32_t findings_count;
     enum severity severity; /* the highest */
     int32_t unowned[UNOWNED_REASONS];
-    int64_t stalled_ms; /* the longest that a shard with work has made no progress */
-    double load;        /* the sum of the reported loads */
+    int64_t stalled_ms;  /* the longest that work has made no progress; -1: not checked yet */
+    int64_t lag, lag_ms; /* the sum and the maximum; -1: unknown */
+    double load;         /* the sum of the reported loads */
 };
 
 void health_open(struct health *health, struct server *server);
 /* The scheduler must be closed first. */
 void health_close(struct health *health);
 
-/* Valid until the next yield. NULL: this node does not lead, it has not checked the group yet, or
- * the group has never had members or has moved to Kafka. */
-const struct group_health *health_of_group(const struct health *health, uint64_t group);
+/* Valid until the next yield. NULL: the group has never had members, or has moved to Kafka. */
+const struct group_health *health_of_group(const struct health *health, const struct group *group);
+/* "healthy", "unhealthy" or "unknown". Accepts NULL. */
+const char *health_verdict(const struct group_health *result);
+/* The estimated age of the record at [offset], or -1. */
+int64_t health_lag_ms(const struct health *health,
+                      uint64_t group,
+                      uint64_t topic,
+                      int32_t partition,
+                      int64_t offset);
 /* Whether the latest check found that the group subscribes to the topic or has offsets in it. */
 bool health_monitors_topic(const struct health *health, uint64_t group, uint64_t topic);
 

@@ -1,28 +1,25 @@
 #include "server/admin/health/report.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #include "server/admin/admin.h"
 #include "server/admin/handlers.h"
 #include "server/admin/routes/group_summary.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
 #include "server/http/respond.h"
-#include "server/server.h"
+
+enum { WORD_BYTES_MAX = 1024 }; /* a longer name gets no command */
 
 const struct health *health_of(const struct exchange *exchange)
 {
     const struct admin *admin = exchange->port->options.owner;
     return &admin->health;
-}
-
-bool health_report_is_healthy(const struct exchange *exchange, const struct group *group)
-{
-    const struct group_health *health = health_of_group(health_of(exchange), group->id);
-    return health == NULL || health->severity == SEVERITY_INFO;
 }
 
 struct shard_id health_report_shard(const struct exchange *exchange, struct range shard)
@@ -54,6 +51,90 @@ static void write_message(struct buf *out,
     json_writer_set_string(out, name, text);
 }
 
+static void put(struct buf *line, const char *text)
+{
+    buf_append(line, text, strlen(text));
+}
+
+/* Appends a shell word in printable ASCII. Names come from clients, and may contain any byte. */
+static void put_word(struct buf *line, struct span word)
+{
+    bool is_plain = word.len > 0;
+    bool is_printable = true;
+    for (size_t i = 0; i < word.len; i++) {
+        is_plain &= isalnum(word.data[i]) || strchr("_-./:@", word.data[i]) != NULL;
+        is_printable &= word.data[i] >= ' ' && word.data[i] <= '~';
+    }
+    put(line, is_plain ? " " : is_printable ? " '" : " $'");
+    for (size_t i = 0; i < word.len; i++) {
+        char text[8] = {(char)word.data[i]};
+        if (!is_printable && !isalnum(word.data[i])) {
+            snprintf(text, sizeof text, "\\%03o", word.data[i]);
+        }
+        put(line, text[0] == '\'' ? "'\\''" : text);
+    }
+    put(line, is_plain ? "" : "'");
+}
+
+/* Returns their number. One that is gone, or hidden from the user, is null. */
+static int32_t find_operands(struct exchange *exchange,
+                             const struct group *group,
+                             const struct finding *finding,
+                             struct span *words)
+{
+    const struct remedy *remedy = &finding_remedies[finding->remedy];
+    int32_t count = 0;
+    words[count++] = group->name;
+    if (remedy->operand == OPERAND_MEMBER) {
+        const struct member *member = group_member_by_id(group, finding->members[0]);
+        words[count++] = member == NULL ? SPAN_NULL : member->member_id;
+    } else if (remedy->operand == OPERAND_TOPIC) {
+        const struct topic *topic = health_report_shard(exchange, finding->shards[0]).topic;
+        words[count++] = topic == NULL ? SPAN_NULL : topic->name;
+    }
+    for (int32_t i = 0; remedy->operand == OPERAND_SHARDS && i < finding->shards_count; i++) {
+        struct shard_id id = health_report_shard(exchange, finding->shards[i]);
+        words[count++] = id.topic == NULL ? SPAN_NULL : shard_id_write(&exchange->arena, id);
+    }
+    return count;
+}
+
+/* Returns the command, which is in [line], or null. */
+static struct span format_command(struct buf *line,
+                                  struct exchange *exchange,
+                                  const struct group *group,
+                                  const struct finding *finding)
+{
+    const struct remedy *remedy = &finding_remedies[finding->remedy];
+    if (remedy->verb == NULL || !authz_may_describe(exchange, ACL_GROUP, group->name)) {
+        return SPAN_NULL;
+    }
+    struct span words[1 + FINDING_EXAMPLES];
+    int32_t count = find_operands(exchange, group, finding, words);
+    bool has_dash = false;
+    for (int32_t i = 0; i < count; i++) {
+        if (words[i].len == 0 || words[i].len > WORD_BYTES_MAX ||
+            memchr(words[i].data, '\0', words[i].len) != NULL) {
+            return SPAN_NULL;
+        }
+        has_dash |= words[i].data[0] == '-';
+    }
+    char options[128];
+    snprintf(options, sizeof options, "%s%s%.0d", remedy->options == NULL ? "" : remedy->options,
+             finding->value == 0 ? "" : " ", finding->value);
+    put(line, "rosterctl group ");
+    put(line, remedy->verb);
+    if (has_dash) {
+        put(line, options);
+        put(line, " --");
+    }
+    for (int32_t i = 0; i < count; i++) {
+        put_word(line, words[i]);
+    }
+    put(line, has_dash ? "" : options);
+    return buf_span(line);
+}
+
 static void write_finding(struct buf *out,
                           struct exchange *exchange,
                           const struct group *group,
@@ -64,7 +145,10 @@ static void write_finding(struct buf *out,
     json_writer_set_string(out, "code", kind->code);
     json_writer_set_string(out, "severity", finding_severities[kind->severity]);
     write_message(out, "message", exchange, finding);
-    json_writer_set_string(out, "advice", kind->advice);
+    json_writer_set_string(out, "advice", finding_remedies[finding->remedy].advice);
+    struct buf line = BUF_EMPTY;
+    json_writer_set_text(out, "command", format_command(&line, exchange, group, finding));
+    buf_close(&line);
     json_writer_set_number(out, "count", finding->count);
     json_writer_set_array(out, "shards");
     for (int32_t i = 0; i < finding->shards_count; i++) {
@@ -88,18 +172,24 @@ static void write_finding(struct buf *out,
 void health_report_set(struct exchange *exchange, const struct group *group)
 {
     struct buf *out = &exchange->text;
-    const struct group_health *health = health_of_group(health_of(exchange), group->id);
+    const struct group_health *health = health_of_group(health_of(exchange), group);
     bool may_describe = authz_may_describe(exchange, ACL_GROUP, group->name);
-    if (driver_is_leading(&exchange->server->driver)) {
-        json_writer_set_bool(out, "healthy", health_report_is_healthy(exchange, group));
-    } else {
-        json_writer_set_null(out, "healthy");
+    json_writer_set_string(out, "health", health_verdict(health));
+    json_writer_set_optional(out, "lag", health != NULL && may_describe ? health->lag : -1);
+    json_writer_set_optional(out, "lag_ms", health != NULL && may_describe ? health->lag_ms : -1);
+    json_writer_set_array(out, "disabled_findings");
+    for (enum finding_code code = 0; code < FINDING_CODES; code++) {
+        if (group_policy_disables(group, finding_kinds[code].code)) {
+            json_writer_text(out, span_from_cstr(finding_kinds[code].code));
+        }
     }
+    json_writer_end_array(out);
     json_writer_set_array(out, "findings");
     for (int32_t i = 0; health != NULL && i < health->findings_count; i++) {
         struct finding finding = health->findings[i];
         if (!may_describe) {
-            finding = (struct finding){.code = finding.code, .count = finding.count};
+            finding = (struct finding){
+                .code = finding.code, .remedy = finding.remedy, .count = finding.count};
         }
         write_finding(out, exchange, group, &finding);
     }

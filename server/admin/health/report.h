@@ -8,11 +8,10 @@
 struct exchange;
 
 const struct health *health_of(const struct exchange *exchange);
-bool health_report_is_healthy(const struct exchange *exchange, const struct group *group);
 /* Resolves an example of a finding. The topic is NULL if the shard is gone, or if the user may not
  * describe it. */
 struct shard_id health_report_shard(const struct exchange *exchange, struct range shard);
-/* Writes the fields "healthy" and "findings". A user who may list the group but not describe it
+/* Writes the verdict, the lag and the findings. A user who may list the group but not describe it
  * gets only their kinds and counts. */
 void health_report_set(struct exchange *exchange, const struct group *group);
 

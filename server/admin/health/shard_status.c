@@ -6,13 +6,6 @@
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/lineage.h"
 
-static bool is_stalled(const struct health *health, uint64_t group, uint64_t id, int32_t partition)
-{
-    const struct group_track *track = check_track_of(health, group);
-    const struct topic_track *topic = track == NULL ? NULL : sorted_array_find(&track->topics, id);
-    return topic != NULL && partition < topic->count && topic->shards[partition].is_stalled;
-}
-
 enum shard_status shard_status_of(const struct health *health,
                                   const struct group_slot *slot,
                                   const struct topic *topic,
@@ -36,11 +29,13 @@ enum shard_status shard_status_of(const struct health *health,
     if (failures_of(slot, topic->id, partition) != NULL) {
         return SHARD_STATUS_FAILING;
     }
-    if (owner == NULL) {
+    if (owner == NULL || (owner->consumer != NULL && owner->consumer->is_away)) {
         return SHARD_STATUS_UNOWNED;
     }
-    return is_stalled(health, group->id, topic->id, partition) ? SHARD_STATUS_STALLED
-                                                               : SHARD_STATUS_RUNNING;
+    const struct shard_track *track = check_track_of(health, group->id, topic->id, partition);
+    bool is_stalled = (track != NULL && track->is_stalled) ||
+                      failures_stall_of(slot, topic->id, partition) != NULL;
+    return is_stalled ? SHARD_STATUS_STALLED : SHARD_STATUS_RUNNING;
 }
 
 const char *shard_status_name(enum shard_status status)

@@ -19,6 +19,11 @@ enum shard_status {
     SHARD_STATUSES /* number of values */
 };
 
+static inline bool shard_status_is_running(enum shard_status status)
+{
+    return status == SHARD_STATUS_RUNNING || status == SHARD_STATUS_STALLED;
+}
+
 /* [owner]: the member that holds the shard, or NULL. Only the leader knows the last three
  * statuses. Does not yield. */
 enum shard_status shard_status_of(const struct health *health,

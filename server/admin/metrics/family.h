@@ -51,6 +51,7 @@ void family_groups_partitions(struct exposition *out,
                               size_t field,
                               enum exposition_unit unit);
 void family_groups_unowned(struct exposition *out, const struct group_scan *scan);
+void family_groups_health(struct exposition *out, const struct group_scan *scan);
 void family_groups_findings(struct exposition *out, const struct group_scan *scan, bool of_shards);
 
 #endif

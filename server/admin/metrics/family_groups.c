@@ -97,10 +97,22 @@ void family_groups_unowned(struct exposition *out, const struct group_scan *scan
                                                          "limit", "unassigned"};
     for (int32_t i = 0; i < scan->groups_count; i++) {
         const struct group_scan_group *group = &scan->groups[i];
-        for (int k = 0; group->is_healthy >= 0 && k < UNOWNED_REASONS; k++) {
+        for (int k = 0; group->stalled_ms >= 0 && k < UNOWNED_REASONS; k++) {
             put_field(out,
                       exposition_print(out->arena, "%s,reason=\"%s\"", group->labels, reasons[k]),
                       &group->unowned[k], 0, EXPOSITION_WHOLE);
+        }
+    }
+}
+
+void family_groups_health(struct exposition *out, const struct group_scan *scan)
+{
+    for (int32_t i = 0; i < scan->groups_count; i++) {
+        const struct group_scan_group *group = &scan->groups[i];
+        if (group->verdict != NULL) {
+            const char *labels =
+                exposition_print(out->arena, "%s,verdict=\"%s\"", group->labels, group->verdict);
+            put_field(out, labels, &(int64_t){1}, 0, EXPOSITION_WHOLE);
         }
     }
 }

@@ -102,17 +102,20 @@ static void add_series(struct scanner *s,
     s->yield->steps += SERIES_STEPS;
 }
 
-static void add_health(struct scanner *s, struct group_scan_group *sum, uint64_t group)
+static void add_health(struct scanner *s, struct group_scan_group *sum, const struct group *group)
 {
     const struct group_health *health = health_of_group(health_of(s->exchange), group);
     if (health == NULL) {
-        sum->is_healthy = sum->stalled_ms = sum->load_milli = -1;
+        sum->stalled_ms = sum->load_milli = -1;
         return;
     }
-    sum->is_healthy = health->severity == SEVERITY_INFO;
-    sum->has_error = health->severity == SEVERITY_ERROR;
+    sum->verdict = health_verdict(health);
+    sum->severity = health->severity;
     sum->stalled_ms = health->stalled_ms;
     sum->load_milli = health->load < 1e15 ? (int64_t)(health->load * 1000 + 0.5) : INT64_MAX;
+    if (health->stalled_ms < 0) {
+        sum->load_milli = -1;
+    }
     for (int i = 0; i < UNOWNED_REASONS; i++) {
         sum->unowned[i] = health->unowned[i];
     }
@@ -156,7 +159,7 @@ static struct group_scan_group sum_up(struct scanner *s,
         .commit_age_ms = -1,
         .failing_shards = failures_count(slot),
     };
-    add_health(s, &sum, group->id);
+    add_health(s, &sum, group);
     uint64_t id = group->id;
     uint32_t count = group->offsets.count;
     bool keeps =
@@ -169,7 +172,8 @@ static struct group_scan_group sum_up(struct scanner *s,
             topic = state_topic_by_id(s->state, row->topic);
         }
         if (topic != NULL) {
-            struct lag lag = lag_of(s->exchange->server, topic, row->partition, row, s->wall_ms);
+            struct lag lag =
+                lag_of(health_of(s->exchange), slot, topic, row->partition, row, s->wall_ms);
             add_lag(&sum, &lag);
             if (keeps && authz_may_describe(s->exchange, ACL_TOPIC, topic->name)) {
                 keep_partition(s, labels, topic, row->partition, lag);
@@ -187,7 +191,9 @@ static struct group_scan_group sum_up(struct scanner *s,
  * with members. The result is below 256. */
 static uint64_t rank_of(const struct group_scan_group *group)
 {
-    uint64_t urgency = group->has_error ? 2 : group->is_rebalancing || group->is_healthy == 0;
+    uint64_t urgency = group->is_rebalancing && group->severity < SEVERITY_WARNING
+                           ? SEVERITY_WARNING
+                           : group->severity;
     uint64_t digits = 0;
     for (int64_t lag = group->lag; lag >= SMALL_LAG; lag /= 10) {
         digits++;

@@ -4,6 +4,7 @@
 
 #include "server/admin/group_topics.h"
 #include "server/admin/handlers.h"
+#include "server/admin/health/report.h"
 #include "server/admin/lag.h"
 #include "server/admin/limits.h"
 #include "server/admin/routes/group_summary.h"
@@ -39,7 +40,7 @@ struct page {
 };
 
 static void copy_page(const struct group_topics *topics,
-                      const struct group *group,
+                      const struct group_slot *slot,
                       struct page *page)
 {
     struct exchange *exchange = topics->exchange;
@@ -58,7 +59,8 @@ static void copy_page(const struct group_topics *topics,
             continue;
         }
         label.name = arena_copy(arena, label.name);
-        const struct offset_row *row = offsets_find(&group->offsets, at->topic, at->partition);
+        const struct offset_row *row =
+            offsets_find(&slot->committed->offsets, at->topic, at->partition);
         page->items[page->count] = (struct item){
             .topic = at->topic,
             .partition = at->partition,
@@ -67,7 +69,7 @@ static void copy_page(const struct group_topics *topics,
             .label = label,
             .is_upstream = topic->is_upstream,
             .metadata = row == NULL ? SPAN_NULL : arena_copy(arena, offset_row_metadata(row)),
-            .lag = lag_of(exchange->server, topic, at->partition, row, now_ms),
+            .lag = lag_of(health_of(exchange), slot, topic, at->partition, row, now_ms),
             .commit_ms = row == NULL ? -1 : offset_row_commit_ms(row),
             .then = -1,
         };
@@ -115,7 +117,7 @@ static void write_item(struct buf *out, const struct item *item, int64_t at_ms)
     json_writer_set_optional(out, "committed", lag->committed);
     json_writer_set_optional(out, "end", lag->end);
     json_writer_set_optional(out, "lag", lag->offsets);
-    json_writer_set_optional(out, "time_lag_ms", lag->time_ms);
+    json_writer_set_optional(out, "lag_ms", lag->time_ms);
     json_writer_set_optional(out, "leader_epoch", item->leader_epoch);
     json_writer_set_text(out, "metadata", item->metadata);
     json_writer_set_time(out, "committed_at", item->commit_ms);
@@ -144,7 +146,7 @@ void group_offsets_respond(struct exchange *exchange, const void *response)
         group_summary_not_found(exchange);
         return;
     }
-    copy_page(&topics, slot->committed, &page);
+    copy_page(&topics, slot, &page);
     if (exchange->query.at_ms >= 0) {
         find_history(exchange, topics.group, &page);
     }

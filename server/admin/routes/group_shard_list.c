@@ -64,7 +64,7 @@ struct listing {
 
     /* Of the shards that match all filters but the status. */
     int64_t counts[SHARD_STATUSES];
-    int64_t lag; /* -1: unknown for all */
+    int64_t lag, lag_ms; /* the sum and the maximum; -1: unknown for all */
     int64_t offsets;
     uint64_t committed;
 };
@@ -136,7 +136,8 @@ static bool read_row(const struct listing *list, const struct entry *entry, stru
     row->offset = offsets_find(&row->slot->committed->offsets, row->topic->id, partition);
     row->status =
         shard_status_of(health_of(list->exchange), row->slot, row->topic, partition, row->owner);
-    row->lag = lag_of(list->exchange->server, row->topic, partition, row->offset, list->now_ms);
+    row->lag = lag_of(health_of(list->exchange), row->slot, row->topic, partition, row->offset,
+                      list->now_ms);
     return true;
 }
 
@@ -193,6 +194,7 @@ static void offer(struct listing *list, const struct entry *entry, size_t id_len
 static void add_to_totals(struct listing *list, const struct row *row)
 {
     list->counts[row->status]++;
+    list->lag_ms = max(list->lag_ms, row->lag.time_ms);
     if (row->lag.committed >= 0) {
         list->offsets++;
         list->committed += (uint64_t)row->lag.committed;
@@ -284,7 +286,7 @@ static void write_row(struct buf *out, const struct row *row, struct entry *entr
     json_writer_set_optional(out, "committed", row->lag.committed);
     json_writer_set_optional(out, "end", row->lag.end);
     json_writer_set_optional(out, "lag", row->lag.offsets);
-    json_writer_set_optional(out, "time_lag_ms", row->lag.time_ms);
+    json_writer_set_optional(out, "lag_ms", row->lag.time_ms);
     json_writer_set_optional(out, "commit_age_ms", row->lag.commit_age_ms);
     json_writer_set_text(out, "metadata",
                          row->offset == NULL ? SPAN_NULL : offset_row_metadata(row->offset));
@@ -313,6 +315,7 @@ static void write_page(const struct listing *list)
     json_writer_end_object(out);
     json_writer_set_object(out, "totals");
     json_writer_set_optional(out, "lag", list->lag);
+    json_writer_set_optional(out, "lag_ms", list->lag_ms);
     json_writer_set_unsigned(out, "committed", list->committed & INT64_MAX);
     json_writer_set_number(out, "offsets", list->offsets);
     json_writer_end_object(out);
@@ -335,7 +338,8 @@ static void write_page(const struct listing *list)
 
 void group_shard_list_respond(struct exchange *exchange, const void *response)
 {
-    struct listing list = {.exchange = exchange, .now_ms = clock_wall_ms(), .lag = -1};
+    struct listing list = {
+        .exchange = exchange, .now_ms = clock_wall_ms(), .lag = -1, .lag_ms = -1};
     const struct group_slot *slot = group_summary_find(exchange);
     (void)response;
     if (slot == NULL || !read_query(&list)) {

@@ -77,9 +77,9 @@ static bool matches_filter(const struct exchange *exchange, const struct group_s
 {
     const struct query *query = &exchange->query;
     const struct group *group = slot->committed;
-    if (!span_is_null(query->healthy) &&
-        equal_ignoring_case(query->healthy, SPAN_LITERAL("true")) !=
-            health_report_is_healthy(exchange, group)) {
+    if (!span_is_null(query->health) &&
+        !equal_ignoring_case(query->health, span_from_cstr(health_verdict(
+                                                health_of_group(health_of(exchange), group))))) {
         return false;
     }
     if (!span_is_null(query->prefix) &&

@@ -19,7 +19,7 @@ struct bounds {
 struct watched {
     struct watched *next;
     uint64_t topic;
-    uint64_t round; /* the last round that found an offset in it */
+    int64_t wanted_ms; /* a round that begins later forgets it */
     struct bounds *partitions;
     int32_t count;
 };
@@ -32,7 +32,6 @@ struct log_ends {
     struct table by_topic;
 
     /* The current round. */
-    uint64_t round;
     int64_t due_ms; /* start of the next round */
     int64_t began_ms, took_ms;
     struct scheduler_task *task;
@@ -68,7 +67,7 @@ struct metadata_sync_bounds log_ends_find(const struct log_ends *ends,
 
 /* ---- Which topics have offsets ---- */
 
-static void watch_topic(struct log_ends *ends, const struct topic *topic)
+void log_ends_watch(struct log_ends *ends, const struct topic *topic, int64_t for_ms)
 {
     if (topic == NULL || !topic->is_upstream) {
         return;
@@ -78,9 +77,12 @@ static void watch_topic(struct log_ends *ends, const struct topic *topic)
         watched = memory_new(sizeof *watched);
         *watched = (struct watched){.next = ends->first, .topic = topic->id};
         ends->first = watched;
+        if (ends->at == &ends->first) {
+            ends->at = &watched->next; /* [at_partition] belongs to that topic */
+        }
         table_put(&ends->by_topic, key_hash_id(topic->id), watched);
     }
-    watched->round = ends->round;
+    watched->wanted_ms = max(watched->wanted_ms, clock_ms(ends) + for_ms);
     if (watched->count < topic->partitions_count) {
         size_t size = sizeof *watched->partitions;
         watched->partitions =
@@ -104,7 +106,7 @@ static void search(void *data, struct yield *yield)
                (row = offsets_previous(&slot->committed->offsets, &place)) != NULL) {
             if (row->topic != last_topic) {
                 last_topic = row->topic;
-                watch_topic(ends, state_topic_by_id(state, row->topic));
+                log_ends_watch(ends, state_topic_by_id(state, row->topic), 0);
             }
             slot = yield_steps(yield, 1) ? state_group_by_id(state, id) : slot;
         }
@@ -169,7 +171,7 @@ static void query_batch(struct log_ends *ends)
     while (*ends->at != NULL && query->capacity > 0 &&
            query->ranges_count < METADATA_SYNC_QUERY_TOPICS) {
         const struct topic *topic = state_topic_by_id(state, (*ends->at)->topic);
-        if (topic == NULL || (*ends->at)->round != ends->round) {
+        if (topic == NULL || (*ends->at)->wanted_ms < ends->began_ms) {
             forget(ends, ends->at);
             ends->at_partition = 0;
         } else if ((ends->at_partition +=
@@ -207,7 +209,6 @@ void log_ends_step(struct log_ends *ends)
         alarm_schedule(ends->alarm, ends->due_ms);
         return;
     }
-    ends->round++;
     ends->began_ms = clock_ms(ends);
     ends->due_ms = ends->began_ms + ends->server->config->gateway_ends_ms;
     ends->task = scheduler_add(&ends->server->dispatch.scheduler, &searching, ends);

@@ -15,6 +15,8 @@ struct log_ends *log_ends_new(struct server *server,
                               struct alarm *alarm);
 void log_ends_free(struct log_ends *ends); /* Accepts NULL. */
 void log_ends_step(struct log_ends *ends);
+/* Includes a topic in the present round, and in those of the next [for_ms]. */
+void log_ends_watch(struct log_ends *ends, const struct topic *topic, int64_t for_ms);
 
 struct metadata_sync_bounds log_ends_find(const struct log_ends *ends,
                                           uint64_t topic,

@@ -217,6 +217,13 @@ struct metadata_sync_bounds metadata_sync_bounds(struct metadata_sync *sync,
     return log_ends_find(sync->ends, topic->id, partition);
 }
 
+void metadata_sync_watch(struct metadata_sync *sync, const struct topic *topic)
+{
+    if (sync->ends != NULL) {
+        log_ends_watch(sync->ends, topic, METADATA_SYNC_ENDS_WANTED_MS);
+    }
+}
+
 /* ---- Lifecycle ---- */
 
 struct metadata_sync *metadata_sync_new(struct server *server, struct kafka_client *kafka)

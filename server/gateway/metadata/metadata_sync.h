@@ -63,7 +63,7 @@ struct metadata_sync_status {
 /* Valid until the next loop iteration. */
 const struct metadata_sync_status *metadata_sync_status(const struct metadata_sync *sync);
 
-/* A partition's log start and end offsets. Both are -1 if the topic has no committed offsets or the
+/* A partition's log start and end offsets. Both are -1 if the topic is not polled or the
  * cached values are stale. On a follower, reading them starts polling for a while. */
 struct metadata_sync_bounds {
     int64_t start, end;
@@ -71,5 +71,7 @@ struct metadata_sync_bounds {
 struct metadata_sync_bounds metadata_sync_bounds(struct metadata_sync *sync,
                                                  const struct topic *topic,
                                                  int32_t partition);
+/* Polls a topic for a while even if it has no committed offsets. Accepts NULL and any topic. */
+void metadata_sync_watch(struct metadata_sync *sync, const struct topic *topic);
 
 #endif

@@ -15,6 +15,11 @@ static bool has_name(const void *item, const void *key)
     return span_equal(((const struct group_sync *)item)->name, *(const struct span *)key);
 }
 
+const struct group_sync *group_sync_find(const struct offset_sync *sync, struct span name)
+{
+    return table_find(&sync->groups.by_name, key_hash(name), has_name, &name);
+}
+
 struct group_sync *group_sync_hold(struct offset_sync *sync, struct span name)
 {
     struct group_syncs *groups = &sync->groups;

@@ -56,6 +56,8 @@ struct group_syncs {
     TAILQ_HEAD(, group_sync) queue; /* by due_ms */
 };
 
+/* NULL: the group has no entry. */
+const struct group_sync *group_sync_find(const struct offset_sync *sync, struct span name);
 /* Finds or creates the entry, and takes a reference. */
 struct group_sync *group_sync_hold(struct offset_sync *sync, struct span name);
 void group_sync_release(struct offset_sync *sync, struct group_sync *group_sync);

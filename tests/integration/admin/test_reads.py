@@ -247,7 +247,7 @@ class Reads(http_api.AdminTest):
         )
         for row in found["offsets"][1:]:
             self.assertRegex(row["committed_at"], r"^20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
-            self.assertEqual((row["metadata"], row["time_lag_ms"]), ("", None))
+            self.assertEqual((row["metadata"], row["lag_ms"]), ("", None))
         for limit, pages in ((1, 4), (3, 2), (4, 1)):
             items, count = http_api.pages(
                 self.cluster, self.leader, "/v1/groups/g/offsets", "offsets", limit
@@ -271,7 +271,7 @@ class Reads(http_api.AdminTest):
                 r
                 for r in self.get("/v1/groups/g/offsets")["offsets"]
                 if (r["topic"], r["partition"]) == ("jobs", 0)
-            ][0]["time_lag_ms"]
+            ][0]["lag_ms"]
             if low is None:
                 self.assertIsNone(lag, text)
             else:

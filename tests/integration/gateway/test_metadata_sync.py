@@ -309,7 +309,7 @@ class MetadataSync(unittest.TestCase):
             for requested, reported in zip(call.request["topics"], response["topics"]):
                 for part, received in zip(requested["partitions"], reported["partitions"]):
                     has_records = part["partition_index"] == 0
-                    received["offset"] = 7 if has_records and part["timestamp"] == -2 else 9
+                    received["offset"] = 7 if has_records and part["timestamp"] == -2 else 900
             return response
 
         def findings():
@@ -319,7 +319,7 @@ class MetadataSync(unittest.TestCase):
         self.begin({"health.threshold.ms": 240, "gateway.log.ends.interval.ms": 500})
         self.kafka.hooks["ListOffsets"] = list_offsets
         self.ctl("group", "seek", "g", "5", "jobs", "--execute", "--allow-out-of-range")
-        self.until(lambda: self.offsets("start") == [7, 9, 9])
+        self.until(lambda: self.offsets("start") == [7, 900, 900])
         member = groups.Member(self.cluster, "g", "m", ["jobs"], session_ms=600_000).open()
         self.addCleanup(member.close)
         groups.rebalance([member], [("jobs", partition) for partition in range(3)])
@@ -329,6 +329,49 @@ class MetadataSync(unittest.TestCase):
         self.until(lambda: "no_subscriber" in findings())
         self.ctl("--timeout", "100s", "gateway", "move", "g", "--to", "kafka", "--execute")
         self.until(lambda: not findings())
+
+    def consume(self):
+        self.begin({"health.threshold.ms": 600})
+        member = groups.Member(self.cluster, "g", "m", ["jobs"], session_ms=600_000).open()
+        self.addCleanup(member.close)
+        groups.rebalance([member], [("jobs", partition) for partition in range(3)])
+        self.verdict("healthy")
+        return member
+
+    def produce(self, count):
+        self.kafka.topics["jobs"].log(0).extend([b""] * count)
+
+    def verdict(self, health, text="", step=lambda: None):
+        def is_reached():
+            step()
+            (group,) = self.get("/v1/groups")["groups"]
+            return group["health"] == health and text in str(group["findings"])
+
+        self.until(is_reached)
+
+    def test_a_consumer_is_blocked_in_its_first_batch(self):
+        self.consume()
+        self.verdict("unhealthy", "no first commit", lambda: self.produce(1))
+
+    def test_an_aborted_transaction_and_missing_ends_are_unknown(self):
+        member = self.consume()
+        member.commit({("jobs", 0): 0})
+        self.produce(4)
+        self.verdict("unknown", "aborted transaction")
+        self.verdict("unhealthy", "stalled", lambda: self.produce(1))
+        member.commit({("jobs", 0): 1_000_000})
+        self.verdict("healthy")
+        self.kafka.hooks["ListOffsets"] = lambda call: HANG_UP
+        self.verdict("unknown", "recent end offset")
+
+    def test_members_on_both_sides_are_an_error(self):
+        self.consume()
+        self.kafka.members["g"] = [
+            {"member_id": "m", "client_id": "old", "client_host": "/192.0.2.7"}
+        ]
+        self.verdict("unhealthy", "1 in Kafka, such as old@192.0.2.7, and 1 in Roster")
+        del self.kafka.members["g"]
+        self.verdict("healthy")
 
     def test_few_requests_wait_for_upstream_offsets(self):
         def seek():

@@ -161,7 +161,7 @@ class Visibility(https_api.Case):
     def test_listing_a_group_does_not_reveal_the_details_of_its_findings(self):
         def has_findings():
             found[:] = self.send("GET", "/v1/groups", who=ann).json["groups"][0]["findings"]
-            return bool(found)
+            return bool(found) and found[0]["code"] != "not_observed"
 
         found, ann = [], bearer("ann")
         self.begin(settings={"health.threshold.ms": 1200}, tokens=["ann"])
@@ -174,6 +174,7 @@ class Visibility(https_api.Case):
         self.wait(has_findings, 20, "no finding")
         self.assertEqual((found[0]["shards"], found[0]["members"]), ([], []))
         self.assertNotIn(":", found[0]["message"])
+        self.assertIsNone(found[0]["command"])
 
     def test_what_is_hidden(self):
         self.begin(settings={"health.threshold.ms": 1200}, tokens=["ann", "monitor"])

@@ -34,7 +34,7 @@ class CrashBackoff(worker_api.Case):
         self.settle([worker_api.Member(self.cluster)], [1])
         self.wait_reported([])
 
-    def test_the_shard_with_the_most_strikes_is_listed_first(self):
+    def test_only_the_shard_with_the_most_strikes_is_listed(self):
         self.begin(
             shards=3, settings={"health.threshold.ms": 1200, "group.shard.backoff.max.ms": 100}
         )
@@ -43,7 +43,20 @@ class CrashBackoff(worker_api.Case):
         self.crash(1)
         self.admin("POST", "resume", {"shards": ["jobs/0", "jobs/1"]})
         self.crash(2, shards=3)
-        self.wait_reported(["jobs/2", "jobs/0", "jobs/1"])
+        self.wait_reported(["jobs/2"])
+
+    def test_the_finding_ends_when_an_owner_survives(self):
+        def has_ended():
+            survivor.send_heartbeat()
+            return self.admin("GET", "health").json["health"] == "healthy"
+
+        self.begin(
+            shards=1, settings={"health.threshold.ms": 2400, "group.shard.backoff.max.ms": 100}
+        )
+        self.crash(2)
+        self.wait_reported(["jobs/0"])
+        survivor = worker_api.Member(self.cluster)
+        self.wait(has_ended, 30, "it lasts as long as the strikes")
 
     def test_a_group_can_switch_it_off(self):
         self.begin(shards=1)

@@ -3,11 +3,13 @@
 import itertools
 import json
 import signal
+import subprocess
 import time
+from urllib.parse import quote
 
 from tests.harness import consumers, faulty_workers, groups, http_api, worker_api
 from tests.harness.metrics import Metrics
-from tests.harness.programs import rosterctl
+from tests.harness.programs import ROSTERCTL, rosterctl
 
 JOBS = [("jobs", partition) for partition in range(4)]
 
@@ -20,7 +22,9 @@ class Case(worker_api.Case):
         return http_api.get(self.cluster, self.cluster.wait_leader(), path).json
 
     def findings(self, group="g"):
-        return {one["code"]: one for one in self.get(f"/v1/groups/{group}/health")["findings"]}
+        return {
+            one["code"]: one for one in self.get(f"/v1/groups/{quote(group)}/health")["findings"]
+        }
 
     def until(self, *codes, group="g", step=lambda: None):
         """Repeats step() until the group has exactly these findings, and returns the first."""
@@ -42,6 +46,17 @@ class Case(worker_api.Case):
 
     def doctor(self, *args):
         return rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "doctor", *args)
+
+    def cure(self, finding):
+        node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+        script = f'rosterctl() {{ "$0" -b {node} "$@"; }}; {finding["command"]}'
+        subprocess.run(["bash", "-c", script, ROSTERCTL], check=True)
+
+    def configure(self, **settings):
+        response = http_api.send(
+            self.cluster.admin_ports[1], "PUT", "/v1/groups/g/settings", settings
+        )
+        self.assertLess(response.status, 300, response)
 
     def report_ends(self, end, partitions=(0,)):
         body = {"shards": [{"partition": partition, "end": end} for partition in partitions]}
@@ -77,11 +92,84 @@ class Consumers(Case):
 
         self.watch()
         member, offsets = self.classic(), itertools.count(1)
-        self.assertIn(
-            "members: 1, shards: 4", self.until("lag_growing", step=fall_behind)["message"]
-        )
+        self.assertEqual(self.until("lagging", step=fall_behind)["shards"], ["jobs/0"])
+        self.assertGreaterEqual(self.get("/v1/groups/g/offsets")["offsets"][0]["lag_ms"], 1000)
         member.commit({JOBS[0]: next(offsets) * 10})
         self.until()
+
+    def test_a_group_has_its_own_threshold_and_disables_findings(self):
+        self.watch(3_600_000)
+        self.configure(health_threshold_ms=240)
+        self.classic(partitions=[])
+        self.wait(lambda: "unowned" in self.findings(), 30, "the threshold is ignored")
+        self.configure(disabled_findings=["unowned"])
+        self.until()
+        self.assertEqual(self.get("/v1/groups/g")["disabled_findings"], ["unowned"])
+
+    def test_a_new_leader_needs_evidence(self):
+        def verdicts():
+            return Metrics(self.cluster, 1).by("roster_group_health", "verdict", group="g")
+
+        self.watch()
+        self.configure(health_threshold_ms=86_400_000)
+        self.report_ends(1000)
+        self.classic().commit({JOBS[0]: 7})
+        self.classic("idle").commit({JOBS[0]: 1000})
+        self.until()
+        self.cluster.kill(1)
+        self.cluster.start(1)
+        self.until(group="idle")
+        self.assertIn("`stalled` cannot", self.until("not_observed")["message"])
+        self.assertEqual(verdicts(), {"unknown": 1})
+        self.assertEqual(len(self.get("/v1/groups?health=unknown")["groups"]), 1)
+        self.configure(health_threshold_ms=None)
+        self.until("stalled")
+        self.assertEqual(verdicts(), {"unhealthy": 1})
+
+    def test_a_consumer_without_a_commit_may_have_started_at_the_end(self):
+        self.watch()
+        self.report_ends(1000)
+        self.classic()
+        self.until("lag_uncertain")
+        self.report_ends(1005)
+        self.assertIn("with a lag of 5", self.until("stalled")["message"])
+
+    def test_commands_quote_any_name(self):
+        self.watch()
+        for name in "-x", "it's $(false) *", "a\n\x1b'1\\é":
+            self.classic(name).leave()
+            http_api.post(
+                self.cluster, 1, f"/v1/groups/{quote(name)}/pause", {"shards": ["jobs/1"]}
+            )
+            member = consumers.Member(self.cluster, name, "m", ["jobs"])
+            self.addCleanup(member.close)
+            found = self.until("paused", group=name, step=member.send_heartbeat)
+            self.assertRegex(found["command"], r"\A[ -~]+\Z")
+            self.assertNotIn("seek", found["advice"])
+            self.cure(found)
+            self.until(group=name, step=member.send_heartbeat)
+
+    def test_a_killed_consumer_returns_before_its_session_expires(self):
+        def restart():
+            member = self.member(self.cluster, "g", "m", session_ms=600, rebalance_ms=600_000)
+            groups.rebalance([member], JOBS)
+            return self.findings().get("frequent_rebalances")
+
+        self.watch(
+            2400, settings={"group.min.session.timeout.ms": 600, "raft.election.timeout.ms": 150}
+        )
+        self.wait(lambda: "is killed" in str(restart()), 60, "no finding")
+
+    def test_a_consumer_exceeds_its_poll_interval(self):
+        def block():
+            member = self.member(self.cluster, "g", "m", session_ms=600_000, rebalance_ms=400)
+            groups.rebalance([member], JOBS)
+            time.sleep(0.5)
+            member.leave()
+            return self.findings().get("frequent_rebalances")
+
+        self.watch(2400)
+        self.wait(lambda: "max.poll.interval.ms" in str(block()), 60, "no finding")
 
     def test_an_empty_group_with_and_without_a_lag(self):
         self.watch()
@@ -96,10 +184,10 @@ class Consumers(Case):
             self.doctor().stdout, "Cluster: healthy. Groups: 1 healthy, 0 unhealthy, 0 unknown.\n"
         )
         self.assertIn('Group "other" not found', self.doctor("other").stderr)
-        self.assertEqual(self.get("/v1/groups?healthy=false")["groups"], [])
+        self.assertEqual(self.get("/v1/groups?health=unhealthy")["groups"], [])
         self.report_ends(6)
         self.assertEqual(self.until("no_subscriber")["shards"], ["jobs/0"])
-        self.assertEqual(self.get("/v1/groups?healthy=true")["groups"], [])
+        self.assertEqual(self.get("/v1/groups?health=healthy")["groups"], [])
 
     def test_unassigned_partitions_and_a_member_that_does_not_rejoin(self):
         self.watch(shards=15)
@@ -110,7 +198,9 @@ class Consumers(Case):
         )
         self.assertEqual(self.unowned(), {"unassigned": 11})
         self.member(self.cluster, "g", "m", session_ms=600_000).join_begin()
-        self.assertEqual(self.until("rebalance_stuck", "unowned")["members"], [late.id])
+        found = self.until("rebalance_stuck", "unowned")
+        self.assertEqual(found["members"], [late.id])
+        self.cure(found)
 
     def test_the_time_without_a_subscriber_does_not_count_as_unowned(self):
         self.watch(1200)
@@ -135,13 +225,11 @@ class Consumers(Case):
 
         self.watch(120, shards=1)
         members = []
-        join("billing-7d9f-1")
-        join("billing-fc41-2")
+        join("billing-east")
+        join("billing-west")
         self.assertEqual(self.until("idle_members", step=heartbeats)["count"], 1)
         join("audit-1", ["jobs", "other"])
-        found = self.until(
-            "shared_group_id", "mixed_subscriptions", "idle_members", step=heartbeats
-        )
+        found = self.until("mixed_subscriptions", "idle_members", step=heartbeats)
         self.assertIn(members[2].id, found["members"])
 
     def test_a_custom_assignor_ignores_an_earlier_policy(self):
@@ -166,8 +254,9 @@ class Consumers(Case):
             "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "describe", "g"
         )
         self.assertRegex(described.stdout, "(?i)delay")
-        change("PUT", "settings", {"rebalance_delay_ms": None})
-        change("POST", "resume", {"all": True})
+        self.cure(self.until("policy_ignored"))
+        self.wait(lambda: " set " in self.until("policy_ignored")["command"], 10, "still paused")
+        self.cure(self.until("policy_ignored"))
         self.until()
 
     def test_a_consumer_keeps_leaving(self):
@@ -178,10 +267,10 @@ class Consumers(Case):
             member.close()
 
         self.watch(1200)
-        self.assertIn(
-            "slow, with the cause `leave`",
-            self.until("frequent_rebalances", step=leave_and_return)["message"],
-        )
+        found = self.until("frequent_rebalances", step=leave_and_return)
+        self.assertIn("slow, with the cause `leave`", found["message"])
+        self.assertNotIn("max.poll", found["advice"])
+        self.until()
 
     def test_the_limit_of_monitored_shards(self):
         self.watch(settings={"health.max.shards": 4})
@@ -190,6 +279,7 @@ class Consumers(Case):
         self.cluster.create_topic("one", 1)
         worker_api.Member(self.cluster, "h", topics=["one"]).send_heartbeat()
         self.until("not_monitored", group="h")
+        self.assertEqual(self.get("/v1/groups/h")["health"], "unknown")
         first.leave()
         first.client.delete_groups(["g"])
         self.wait(lambda: "not_monitored" not in self.findings("h"), 10, "no room is freed")
@@ -251,19 +341,39 @@ class Workers(Case):
             "the metrics do not name the shards",
         )
 
-    def test_a_silent_shard_is_stalled_only_among_busy_ones(self):
-        def work():
-            self.save(quiet, ["jobs/0", "jobs/1", "jobs/2"])
-            self.save(busy, ["jobs/0"])
+    def test_only_a_reported_hang_is_a_stall(self):
+        def hang():
+            report = {"owner_epoch": member.shards["jobs/1"]["owner_epoch"], "silent_ms": 73_000}
+            member.send_heartbeat(stalled={"jobs/1": {**report, "location": "app.py:41"}})
 
-        self.watch(shards=20)
-        quiet, busy = (worker_api.Member(self.cluster, group) for group in ("quiet", "g"))
-        for member in quiet, busy:
-            self.settle([member], [20])
-        self.assertEqual(self.until("stalled", step=work)["shards"], ["jobs/0"])
-        self.assertEqual(self.findings("quiet"), {})
-        self.report_ends(0)
-        self.until(step=work)
+        member = worker_api.Member(self.watch(shards=20))
+        self.settle([member], [20])
+        found = self.until("stalled", step=hang)
+        self.assertEqual(found["shards"], ["jobs/1"])
+        self.assertRegex(found["message"], r"silent for \d\d s at app.py:41")
+        self.until(step=lambda: self.save(member, ["jobs/0"]))
+
+    def test_a_reported_lag_without_progress(self):
+        member, lags = worker_api.Member(self.watch()), itertools.count(500)
+        self.settle([member], [4])
+        self.until("lag_uncertain", step=lambda: member.send_heartbeat(lag={"jobs/0": 500}))
+        self.assertEqual(self.get("/v1/groups/g")["lag"], 500)
+        self.until("stalled", step=lambda: member.send_heartbeat(lag={"jobs/0": next(lags)}))
+
+    def test_the_commands_for_unowned_shards(self):
+        self.watch()
+        self.configure(max_shards=2)
+        away, other = (worker_api.Member(self.cluster, name=name) for name in ("away", "other"))
+        self.settle([away, other], [2, 2])
+        worker_api.call(self.cluster, "DELETE", f"{away.path}?back_ms=600000")
+        for words in "remove-member", "--max-shards 4":
+            self.wait(
+                lambda words=words: words in str(self.until("unowned", step=other.send_heartbeat)),
+                20,
+                words,
+            )
+            self.cure(self.until("unowned", step=other.send_heartbeat))
+        self.settle([other], [4])
 
     def test_a_shard_is_not_released(self):
         self.watch(shards=2)
@@ -329,7 +439,7 @@ class Workers(Case):
                 time.sleep(0.05)
 
         self.watch(6000, n=3, shards=12)
-        began, saved, true_findings = time.monotonic(), {}, set()
+        began, saved, true_findings = time.monotonic(), {}, {"not_observed"}
         members = [worker_api.Member(self.cluster) for _ in range(3)]
         for _ in range(6):
             members.append(worker_api.Member(self.cluster))
@@ -340,3 +450,4 @@ class Workers(Case):
         self.cluster.kill(leader, signal.SIGKILL)
         self.cluster.wait_leader(other_than=leader)
         work(7)
+        self.until(step=lambda: work(0.1))

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/admin/admin.h"
+#include "server/admin/health/backlog.h"
 #include "server/admin/limits.h"
 #include "server/admin/metrics/exposition.h"
 #include "server/admin/metrics/top_k.h"
@@ -232,4 +233,36 @@ Test(admin_metrics, numbers_are_exact_and_a_bound_belongs_to_its_bucket)
                               "x_sum 400.002001\nx_count 3\n"));
     buf_close(&written);
     arena_close(&arena);
+}
+
+Test(admin_backlog, interpolates_across_an_idle_period)
+{
+    struct backlog backlog = {0};
+    for (int64_t s = 0, end = 100; s <= 300; s++) {
+        backlog_add(&backlog, 0, (struct backlog_point){end, s * 1000}, 60000);
+        end += s < 100 || s >= 200 ? 10 : 0;
+    }
+    cr_assert_eq(backlog_age_ms(&backlog, 600), 250000);
+    cr_assert_eq(backlog_age_ms(&backlog, 1600), 50000);
+    cr_assert_eq(backlog_age_ms(&backlog, 2100), 0);
+    cr_assert_gt(backlog_age_ms(&backlog, 0), 300000);
+}
+
+/* After ten windows in which 1000 records arrive per second. */
+static int32_t trend_of(int64_t lag, int64_t per_second)
+{
+    struct backlog backlog = {0};
+    for (int64_t s = 0; s <= 600; s += 5) {
+        backlog_add(&backlog, s * per_second, (struct backlog_point){lag + s * 1000, s * 1000},
+                    60000);
+    }
+    return backlog.trend;
+}
+
+Test(admin_backlog, tells_catching_up_from_staying_behind)
+{
+    cr_assert_eq(trend_of(1000000000, 1200), -1);
+    cr_assert_eq(trend_of(1000000, 1000), 10);
+    cr_assert_eq(trend_of(1, 999), 0, "a growing lag of under a second");
+    cr_assert_eq(trend_of(1000000, 0), 0, "asleep");
 }
