@@ -118,7 +118,7 @@ static void await_heartbeat(struct check *check, const struct member *member)
 {
     const struct group_runtime *runtime = check->slot->runtime;
     const struct member_session *session = runtime == NULL ? NULL : session_of(runtime, member);
-    if (check->is_inherited && !member->consumer->is_away &&
+    if (check->is_inherited &&
         (session == NULL || (session->consumer->is_inherited && session->consumer->heard_ms < 0))) {
         check_await(check, FINDING_STALLED);
         check_await(check, FINDING_FAILING);
@@ -146,7 +146,11 @@ void check_members(struct check *check)
             finding_set_detail(stuck, "for %lld s", (long long)waited_ms / 1000);
         }
         if (consumer_is_worker(member)) {
-            await_heartbeat(check, member);
+            if (!member->consumer->is_away) {
+                await_heartbeat(check, member);
+            } else if (consumer_target_of(member).count > 0) {
+                finding_add_member(&check->findings[FINDING_UNOWNED], id); /* its reservation */
+            }
             read_topics(check, member); /* pools of workers with different topics are normal */
         } else if (span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
             check->track->poll_ms = member->rebalance_timeout_ms;

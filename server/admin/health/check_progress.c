@@ -126,6 +126,20 @@ static void check_uncommitted(struct check *check, const struct sample *s)
     }
 }
 
+static void check_missing_end(struct check *check, const struct sample *s)
+{
+    struct finding *finding = &check->findings[FINDING_LAG_UNCERTAIN];
+    if (check->track->now_ms < 2 * check->health->server->config->gateway_ends_ms) {
+        check_await(check, FINDING_LAG_UNCERTAIN); /* Kafka may not have been asked yet */
+    } else if (check_report(check, FINDING_LAG_UNCERTAIN, s) != NULL) {
+        finding_set_detail(finding, "Kafka has not returned a recent end offset");
+        finding->remedy = REMEDY_NO_ENDS;
+    }
+    check->lacks_ends = s->track->is_unverified = true;
+    free(s->track->backlog);
+    s->track->backlog = NULL;
+}
+
 void check_progress(struct check *check, const struct topic *topic, const struct sample *s)
 {
     const struct stall_report *stall = failures_stall_of(check->slot, topic->id, s->partition);
@@ -141,14 +155,7 @@ void check_progress(struct check *check, const struct topic *topic, const struct
         struct finding *finding = &check->findings[FINDING_STALLED];
         finding->remedy = finding->members_count == 1 ? REMEDY_HUNG_WORKER : REMEDY_HUNG_WORKERS;
     } else if (topic->is_upstream && s->raw.end < 0 && s->lag < 0) {
-        struct finding *first = check_report(check, FINDING_LAG_UNCERTAIN, s);
-        if (first != NULL) {
-            finding_set_detail(first, "Kafka has not returned a recent end offset");
-            first->remedy = REMEDY_NO_ENDS;
-        }
-        check->lacks_ends = s->track->is_unverified = true;
-        free(s->track->backlog);
-        s->track->backlog = NULL;
+        check_missing_end(check, s);
     } else if (is_running && s->lag > 0) {
         check_backlog(check, s);
     } else if (is_running && s->raw.offsets < 0 && s->raw.end > max(s->raw.start, 0) &&
