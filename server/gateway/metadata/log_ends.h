@@ -1,5 +1,5 @@
 /* Caches the log start and end offsets of Kafka's partitions, for reporting consumer lag. Topics
- * with committed offsets are polled every gateway.log.ends.interval.ms. The values are not
+ * that groups use are polled every gateway.log.ends.interval.ms. The values are not
  * replicated: they change constantly and are quick to fetch again. */
 #ifndef SERVER_GATEWAY_METADATA_LOG_ENDS_H
 #define SERVER_GATEWAY_METADATA_LOG_ENDS_H

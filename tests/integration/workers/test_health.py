@@ -179,7 +179,9 @@ class Consumers(Case):
         member.leave()
         self.until("at_end")
         output = self.doctor("g")
-        self.assertEqual((output.returncode, output.stdout.split("\n")[0]), (0, "g: info: at_end"))
+        self.assertEqual(
+            (output.returncode, output.stdout.split("\n")[0]), (0, "group g: info: at_end")
+        )
         self.assertEqual(
             self.doctor().stdout, "Cluster: healthy. Groups: 1 healthy, 0 unhealthy, 0 unknown.\n"
         )
