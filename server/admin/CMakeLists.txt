@@ -30,6 +30,7 @@ add_library(admin STATIC
     routes/backup.c
     routes/cluster.c
     routes/cluster_change.c
+    routes/cron_list.c
     routes/feature_level.c
     routes/gateway_lists.c
     routes/gateway_move.c

@@ -35,6 +35,7 @@ show_handler group_respond;
 show_handler group_offsets_respond;
 show_handler group_seek_respond;
 show_handler group_shard_list_respond;
+show_handler cron_list_respond;
 show_handler group_owners_respond;
 show_handler group_history_respond;
 show_handler group_health_respond;

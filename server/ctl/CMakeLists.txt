@@ -24,7 +24,6 @@ add_executable(rosterctl
     commands/cluster_change.c
     commands/cluster_files.c
     commands/cluster_init.c
-    commands/cron_status.c
     commands/doctor.c
     commands/gateway.c
     commands/group_describe.c
@@ -45,6 +44,7 @@ add_executable(rosterctl
     commands/restore.c
     commands/seek_plan.c
     commands/seek_report.c
+    commands/shard_describe.c
     commands/topic_describe.c
     commands/topic_holders.c
     commands/topic_import.c

@@ -1776,6 +1776,7 @@ ROUTES = (
         )
         for path in ("/v1/acls", "/v1/acls/delete")
     ),
+    ("GET", "/v1/cron", "", "?limit=500", None),
     ("GET", "/v1/quotas", "", "?limit=500", None),
     ("POST", "/v1/quotas", "", "", lambda e, i: {"user": "u" * 256, "request_percentage": None}),
     ("GET", "/v1/groups", "", "?limit=500&prefix=g199", None),

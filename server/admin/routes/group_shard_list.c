@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "rpc/base/minmax.h"
+#include "rpc/kafka/client_host.h"
 #include "rpc/kafka/errors.h"
 #include "server/admin/group_topics.h"
 #include "server/admin/handlers.h"
@@ -12,9 +13,11 @@
 #include "server/admin/health/shard_status.h"
 #include "server/admin/lag.h"
 #include "server/admin/limits.h"
+#include "server/admin/routes/cron_list.h"
 #include "server/admin/routes/group_summary.h"
 #include "server/admin/routes/member.h"
 #include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/consumer/placement/strikes.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"
@@ -22,6 +25,7 @@
 #include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
 #include "server/http/respond.h"
+#include "server/server.h"
 #include "server/system/clock.h"
 
 enum {
@@ -48,6 +52,8 @@ struct row {
     const struct offset_row *offset;
     enum shard_status status;
     struct lag lag;
+    const struct stall_report *stall; /* or NULL */
+    int64_t silent_ms;
 };
 
 struct listing {
@@ -136,6 +142,10 @@ static bool read_row(const struct listing *list, const struct entry *entry, stru
     row->offset = offsets_find(&row->slot->committed->offsets, row->topic->id, partition);
     row->status =
         shard_status_of(health_of(list->exchange), row->slot, row->topic, partition, row->owner);
+    row->stall = failures_stall_of(row->slot, row->topic->id, partition);
+    row->silent_ms = row->stall == NULL
+                         ? 0
+                         : driver_now_ms(&list->exchange->server->driver) - row->stall->since_ms;
     row->lag = lag_of(health_of(list->exchange), row->slot, row->topic, partition, row->offset,
                       list->now_ms);
     return true;
@@ -267,6 +277,12 @@ static void write_owner(struct buf *out, const char *name, const struct row *row
     json_writer_set_object(out, name);
     json_writer_set_text(out, "name", rebalance_history_name(row->owner));
     json_writer_set_text(out, "member_id", row->owner->member_id);
+    json_writer_set_text(out, "host", client_host_address(row->owner->client_host));
+    if (consumer_is_worker(row->owner)) {
+        json_writer_set_text(out, "address", consumer_worker_of(row->owner)->address);
+    } else {
+        json_writer_set_text(out, "client_id", row->owner->client_id);
+    }
     if (row->owner->consumer != NULL) {
         const struct assigned_range *range =
             consumer_assigned_range(row->slot->committed, row->topic->id, partition);
@@ -296,6 +312,16 @@ static void write_row(struct buf *out, const struct row *row, struct entry *entr
         json_writer_set_number(out, "failures", failure->count);
         json_writer_set_text(out, "last_error", failure->error);
     }
+    if (row->stall != NULL) {
+        json_writer_set_object(out, "stalled");
+        json_writer_set_number(out, "silent_ms", row->silent_ms);
+        json_writer_set_text(out, "location",
+                             row->stall->location.len > 0 ? row->stall->location : SPAN_NULL);
+        json_writer_end_object(out);
+    }
+    json_writer_set_number(out, "strikes",
+                           strikes_of(row->slot, row->topic->id, entry->partition).strikes);
+    cron_list_set_job(out, row->slot->committed, row->offset);
     json_writer_end_object(out);
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
@@ -48,6 +49,38 @@ static struct named *sorted(const json_t *list, const char *name)
     return items;
 }
 
+/* Converts [*ms] to the largest unit of which it has two, and returns that unit. */
+static char scale(double *ms)
+{
+    static const struct {
+        char name;
+        double ms;
+    } units[] = {{'d', 86400e3}, {'h', 3600e3}, {'m', 60e3}, {'s', 1e3}};
+    size_t i = 0;
+    while (units[i].name != 's' && *ms < 2 * units[i].ms) {
+        i++;
+    }
+    *ms /= units[i].ms;
+    return units[i].name;
+}
+
+void list_cell(struct ctl_table *table, const json_t *item, const char *member)
+{
+    char text[32] = "";
+    struct tm at = {0};
+    if (*member == '%' && json_is_integer(json_object_get(item, member + 1))) {
+        double value = json_number_value(json_object_get(item, member + 1));
+        char unit = scale(&value);
+        snprintf(text, sizeof text, "%.1f%c", value, unit);
+    } else if (*member == '@' && strptime(ctl_text(item, member + 1), "%FT%T", &at) != NULL) {
+        double ahead_ms = difftime(timegm(&at), time(NULL)) * 1000;
+        double value = ahead_ms < 0 ? -ahead_ms : ahead_ms;
+        char unit = scale(&value);
+        snprintf(text, sizeof text, ahead_ms > 0 ? "in %.0f%c" : "%.0f%c ago", value, unit);
+    }
+    table_cell(table, text[0] != '\0' ? text : ctl_text(item, member));
+}
+
 void list_print(const json_t *list, const char *head, const char *members)
 {
     char name[64];
@@ -60,12 +93,20 @@ void list_print(const json_t *list, const char *head, const char *members)
         for (const char *at = members; *at != '\0'; at += len + strspn(at + len, " ")) {
             len = strcspn(at, " ");
             snprintf(name, sizeof name, "%.*s", (int)len, at);
-            table_cell(&table, ctl_text(items[i].item, name));
+            list_cell(&table, items[i].item, name);
         }
     }
     table_print(&table);
     table_close(&table);
     free(items);
+}
+
+void list_print_section(const json_t *list, const char *head, const char *members)
+{
+    if (json_array_size(list) > 0) {
+        putchar('\n');
+        list_print(list, head, members);
+    }
 }
 
 enum ctl_status list_run(struct ctl *ctl,

@@ -5,8 +5,8 @@
 #include "server/ctl/ctl.h"
 
 /* [items]: the member of the response that has the list. [head]: as for table_open().
- * [members]: the item's member for each column. Both are separated by spaces. The rows are sorted
- * by the first column. */
+ * [members]: the item's member for each column, as for list_cell(). Both are separated by spaces.
+ * The rows are sorted by the first column. */
 enum ctl_status list_run(struct ctl *ctl,
                          const char *path,
                          const char *items,
@@ -15,5 +15,12 @@ enum ctl_status list_run(struct ctl *ctl,
 
 /* Only prints such a list. */
 void list_print(const json_t *list, const char *head, const char *members);
+/* Prints an empty line and the list, unless it is empty. */
+void list_print_section(const json_t *list, const char *head, const char *members);
+
+/* Adds a cell with a [member] of [item]. After the mark % it is milliseconds, shown as "2.5m".
+ * After @ it is a time, shown as "in 2m" or "2m ago". */
+struct ctl_table;
+void list_cell(struct ctl_table *table, const json_t *item, const char *member);
 
 #endif

@@ -7,11 +7,11 @@
 
 /* Words of other tools, and the noun or verb that rosterctl has for each. */
 static const char *const synonyms[][2] = {
-    {"nodes", "cluster"},  {"info", "status"},        {"ls", "list"},       {"groups", "list"},
-    {"topics", "list"},    {"shards", "list"},        {"groups", "group"},  {"show", "describe"},
-    {"get", "describe"},   {"lag", "describe"},       {"add", "create"},    {"rm", "delete"},
-    {"unpause", "resume"}, {"move", "pin"},           {"health", "doctor"}, {"remove", "delete"},
-    {"reset", "seek"},     {"reset-offsets", "seek"},
+    {"nodes", "cluster"},  {"info", "status"},        {"ls", "list"},        {"groups", "list"},
+    {"topics", "list"},    {"shards", "list"},        {"groups", "group"},   {"show", "describe"},
+    {"get", "describe"},   {"lag", "describe"},       {"add", "create"},     {"rm", "delete"},
+    {"unpause", "resume"}, {"move", "pin"},           {"health", "doctor"},  {"remove", "delete"},
+    {"reset", "seek"},     {"reset-offsets", "seek"}, {"owner", "describe"},
 };
 
 enum { SAME_LETTERS = 3, LIST_BYTES = 2048 };

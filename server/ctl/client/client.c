@@ -463,20 +463,13 @@ static json_t *peek(const struct client *client, enum outcome outcome)
                : json_loadb((const char *)client->response.data, client->response.len, 0, NULL);
 }
 
-/* [step] is the body of a 202, or NULL if the response was lost. */
-static void describe_pending(const json_t *step, char text[MESSAGE_BYTES])
+/* [step] is the body of a 202, or JSON null if the response was lost. */
+static const char *describe_pending(const json_t *step)
 {
-    const json_t *holder = json_array_get(json_object_get(step, "waiting_for"), 0);
     const char *message = json_string_value(json_object_get(step, "message"));
-    if (holder != NULL) {
-        snprintf(text, MESSAGE_BYTES, "Waiting for %s to release %s.", ctl_text(holder, "member"),
-                 ctl_text(holder, "shard"));
-    } else {
-        snprintf(text, MESSAGE_BYTES, "%s",
-                 step == NULL      ? "The leader was lost."
-                 : message != NULL ? message
-                                   : "The group is still rebalancing.");
-    }
+    return json_is_null(step) ? "The leader was lost."
+           : message != NULL  ? message
+                              : "The group is still rebalancing.";
 }
 
 static enum ctl_status post_repeatedly(struct client *client,
@@ -490,7 +483,7 @@ static enum ctl_status post_repeatedly(struct client *client,
     const struct request request = {
         .method = "POST", .path = path, .body = text, .wait_ms = wait_ms};
     int64_t began_ms = clock_monotonic_ms();
-    char pending[MESSAGE_BYTES] = "";
+    json_t *pending = NULL;
     enum outcome outcome;
     for (long ms = POLL_PAUSE_MS;; ms += ms < POLL_PAUSE_MS_MAX ? ms / 2 : 0) {
         outcome = retry(client, &request, SIZE_MAX);
@@ -499,7 +492,8 @@ static enum ctl_status post_repeatedly(struct client *client,
         curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
         bool is_pending = outcome == LOST || (polls && outcome == DONE && status == 202);
         if (is_pending) {
-            describe_pending(step, pending);
+            json_decref(pending);
+            pending = step == NULL ? json_null() : json_incref(step);
         }
         json_decref(step);
         if (!is_pending) {
@@ -511,13 +505,15 @@ static enum ctl_status post_repeatedly(struct client *client,
     free(text);
     client->probed_ms = 0;
     *response = NULL;
-    if (polls && outcome == TRY_NEXT && pending[0] != '\0') {
+    if (polls && outcome == TRY_NEXT && pending != NULL) {
         ctl_error(
             "not complete after %s: %s\n"
             "Run the command again to continue, if necessary with a longer --timeout.",
-            duration_format(client->timeout_ms).text, pending);
+            duration_format(client->timeout_ms).text, describe_pending(pending));
+        *response = pending;
         return CTL_UNKNOWN;
     }
+    json_decref(pending);
     return outcome == DONE ? read_response(client, true, response) : report(client, outcome);
 }
 

@@ -33,7 +33,8 @@ enum ctl_status client_request(struct client *client,
                                json_t **response);
 
 /* Like client_request(), but repeats an idempotent POST while the response is 202 or lost. Returns
- * CTL_UNKNOWN if the timeout expires first. [wait_ms] is how long the route may delay a 202. */
+ * CTL_UNKNOWN if the timeout expires first, with the last 202 in [*response]. [wait_ms] is how long
+ * the route may delay a 202. */
 enum ctl_status client_post_until_done(struct client *client,
                                        const char *path,
                                        const json_t *body,

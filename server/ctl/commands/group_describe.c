@@ -1,5 +1,4 @@
-/* rosterctl group describe: prints each partition's offset, lag and owner, and the group's policy.
- * rosterctl shard owner prints the member of one such row. */
+/* rosterctl group describe: each partition's offset, lag and owner, and the group's policy. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,20 +12,16 @@
 
 enum { ATTEMPTS = 3 };
 
-/* Gets another list of the group and adds it to [group]. [shard] NULL: all shards; otherwise
- * those of that name. */
+/* Gets another list of the group and adds it to [group]. */
 static enum ctl_status add_list(struct client *client,
                                 const char *name,
                                 const char *list,
-                                const char *shard,
                                 json_t *group)
 {
     char after[32];
     json_t *found;
-    snprintf(after, sizeof after, "/%s%s", list, shard == NULL ? "" : "?shard=");
-    char *route = client_path("/v1/groups/", name, after);
-    char *path = client_path(route, shard == NULL ? "" : shard, "");
-    free(route);
+    snprintf(after, sizeof after, "/%s", list);
+    char *path = client_path("/v1/groups/", name, after);
     enum ctl_status status = client_pages(client, path, list, &found);
     free(path);
     if (status == CTL_OK) {
@@ -40,7 +35,6 @@ static enum ctl_status add_list(struct client *client,
  * epoch has changed meanwhile, so that these lists may not fit together. */
 static enum ctl_status fetch_once(struct client *client,
                                   const char *name,
-                                  const char *shard,
                                   json_t **group,
                                   bool *is_settled)
 {
@@ -48,10 +42,10 @@ static enum ctl_status fetch_once(struct client *client,
     char *path = client_path("/v1/groups/", name, "");
     enum ctl_status status = client_pages(client, path, "members", group);
     if (status == CTL_OK) {
-        status = add_list(client, name, "offsets", shard, *group);
+        status = add_list(client, name, "offsets", *group);
     }
     if (status == CTL_OK) {
-        status = add_list(client, name, "owners", shard, *group);
+        status = add_list(client, name, "owners", *group);
     }
     if (status == CTL_OK) {
         status = client_request(client, "GET", path, NULL, &again);
@@ -63,17 +57,14 @@ static enum ctl_status fetch_once(struct client *client,
 }
 
 /* Tries again if the group has changed between the responses. */
-static enum ctl_status fetch(struct client *client,
-                             const char *name,
-                             const char *shard,
-                             json_t **group)
+static enum ctl_status fetch(struct client *client, const char *name, json_t **group)
 {
     enum ctl_status status = CTL_OK;
     bool is_settled = false;
     *group = NULL;
     for (int i = 0; i < ATTEMPTS && status == CTL_OK && !is_settled; i++) {
         json_decref(*group);
-        status = fetch_once(client, name, shard, group, &is_settled);
+        status = fetch_once(client, name, group, &is_settled);
     }
     if (status != CTL_OK) {
         json_decref(*group);
@@ -89,25 +80,51 @@ static void number_cell(struct ctl_table *table, int64_t number)
     table_cell(table, number < 0 ? "-" : text);
 }
 
-/* Shows a number of milliseconds in the largest unit of which it has two. */
-static void time_cell(struct ctl_table *table, const json_t *ms)
+/* Adds "statuses", which maps "TOPIC/SHARD" to the status of each shard whose work is not done. */
+static enum ctl_status add_statuses(struct client *client, const char *name, json_t *group)
 {
-    static const struct {
-        char name;
-        double ms;
-    } units[] = {{'d', 86400e3}, {'h', 3600e3}, {'m', 60e3}, {'s', 1e3}};
-    char text[32];
-    size_t i = 0;
-    while (units[i].name != 's' && json_number_value(ms) < 2 * units[i].ms) {
-        i++;
+    static const char *const wanted[] = {"failing", "backing_off", "stalled", "paused"};
+    enum ctl_status status = CTL_OK;
+    json_t *statuses = json_object();
+    char *route = client_path("/v1/groups/", name, "/shards?status=");
+    for (size_t i = 0; i < sizeof wanted / sizeof wanted[0] && status == CTL_OK; i++) {
+        json_t *page;
+        char *path = client_path(route, wanted[i], "");
+        status = client_pages(client, path, "shards", &page);
+        const json_t *shards = json_object_get(page, "shards");
+        for (size_t k = 0; k < json_array_size(shards); k++) {
+            json_object_set_new(statuses, ctl_text(json_array_get(shards, k), "shard"),
+                                json_string(wanted[i]));
+        }
+        json_decref(page);
+        free(path);
     }
-    snprintf(text, sizeof text, "%.1f%c", json_number_value(ms) / units[i].ms, units[i].name);
-    table_cell(table, json_is_integer(ms) ? text : "-");
+    json_object_set_new(group, "statuses", statuses);
+    free(route);
+    return status;
 }
 
-static void print_row(struct ctl_table *table, const char *group, const struct group_row *row)
+/* Returns a new "TOPIC/SHARD" for an offset or an owner. */
+static json_t *shard_of(const json_t *item)
 {
-    table_cell(table, group);
+    bool has_name = json_object_get(item, "name") != NULL;
+    return json_sprintf("%s/%s", ctl_text(item, "topic"),
+                        ctl_text(item, has_name ? "name" : "partition"));
+}
+
+/* A pause has not taken effect while the shard has an owner. */
+static const char *state_of(const json_t *statuses, const struct group_row *row)
+{
+    json_t *shard = shard_of(row->offset);
+    const char *status = json_string_value(json_object_get(statuses, json_string_value(shard)));
+    json_decref(shard);
+    bool applies = status != NULL && (row->member == NULL || strcmp(status, "paused") != 0);
+    return applies ? status : group_members_state(row->member);
+}
+
+static void print_row(struct ctl_table *table, const json_t *group, const struct group_row *row)
+{
+    table_cell(table, ctl_text(group, "group"));
     table_cell(table, row->topic == NULL ? "-" : row->topic);
     if (json_object_get(row->offset, "name") != NULL) {
         table_cell(table, ctl_text(row->offset, "name"));
@@ -117,13 +134,13 @@ static void print_row(struct ctl_table *table, const char *group, const struct g
     table_cell(table, ctl_text(row->offset, "committed"));
     table_cell(table, ctl_text(row->offset, "end"));
     table_cell(table, ctl_text(row->offset, "lag"));
+    list_cell(table, row->offset, "%lag_ms");
     table_cell(table, group_members_name(row->member));
     table_cell(table, ctl_text(row->member, "host"));
     table_cell(table, ctl_text(row->member, "client_id"));
     table_cell(table, ctl_text(row->owner, "owner_epoch"));
-    time_cell(table, json_object_get(row->offset, "time_lag_ms"));
-    time_cell(table, json_object_get(row->offset, "commit_age_ms"));
-    table_cell(table, group_members_state(row->member));
+    list_cell(table, row->offset, "%commit_age_ms");
+    table_cell(table, state_of(json_object_get(group, "statuses"), row));
     table_cell(table, ctl_text(row->member, "address"));
     table_cell(table, ctl_text(row->member, "member_id"));
 }
@@ -138,11 +155,6 @@ static bool has_only_workers(const json_t *members)
     return json_array_size(members) > 0;
 }
 
-#define COLUMNS(shard)                                        \
-    "+GROUP TOPIC " shard                                     \
-    " OFFSET +END LAG ~MEMBER +HOST +CLIENT-ID +OWNER-EPOCH " \
-    "+TIME-LAG COMMIT-AGE STATE +ADDRESS +MEMBER-ID"
-
 static void print(const json_t *group, const struct group_rows *rows)
 {
     const json_t *members = json_object_get(group, "members");
@@ -153,43 +165,47 @@ static void print(const json_t *group, const struct group_rows *rows)
     } else if (strcmp(ctl_text(group, "state"), "Stable") != 0) {
         fprintf(stderr, "Group '%s' is rebalancing (%s).\n", name, ctl_text(group, "state"));
     }
-    table_open(&table, has_only_workers(members) ? COLUMNS("SHARD") : COLUMNS("PARTITION"));
+    bool has_time_lag = false; /* there is room for only one of the two times */
     for (size_t i = 0; i < rows->count; i++) {
-        print_row(&table, name, &rows->rows[i]);
+        has_time_lag |= json_is_integer(json_object_get(rows->rows[i].offset, "lag_ms"));
+    }
+    char head[192];
+    snprintf(head, sizeof head,
+             "+GROUP TOPIC %s OFFSET +END LAG %sTIME-LAG ~MEMBER +HOST +CLIENT-ID +OWNER-EPOCH "
+             "%sCOMMIT-AGE STATE +ADDRESS +MEMBER-ID",
+             has_only_workers(members) ? "SHARD" : "PARTITION", has_time_lag ? "" : "+",
+             has_time_lag ? "+" : "");
+    table_open(&table, head);
+    for (size_t i = 0; i < rows->count; i++) {
+        print_row(&table, group, &rows->rows[i]);
     }
     table_print(&table);
     table_close(&table);
 }
 
+/* Prints each distinct error once, with the first shard that has it. */
 static void print_failures(const json_t *owners)
 {
-    struct ctl_table table;
-    bool has_any = false;
-    table_open(&table, "TOPIC SHARD FAILURES *LAST-ERROR");
+    json_t *errors = json_array();
+    json_t *counts = json_object();
     for (size_t i = 0; i < json_array_size(owners); i++) {
         const json_t *owner = json_array_get(owners, i);
-        if (json_object_get(owner, "failures") != NULL) {
-            bool has_name = json_object_get(owner, "name") != NULL;
-            table_cell(&table, ctl_text(owner, "topic"));
-            table_cell(&table, ctl_text(owner, has_name ? "name" : "partition"));
-            table_cell(&table, ctl_text(owner, "failures"));
-            table_cell(&table, ctl_text(owner, "last_error"));
-            has_any = true;
+        const char *error = ctl_text(owner, "last_error");
+        if (json_object_get(owner, "failures") == NULL) {
+            continue;
         }
+        json_t *count = json_object_get(counts, error);
+        if (count == NULL) {
+            count = json_integer(0);
+            json_object_set_new(counts, error, count);
+            json_array_append_new(errors, json_pack("{so sO ss}", "shard", shard_of(owner), "count",
+                                                    count, "error", error));
+        }
+        json_integer_set(count, json_integer_value(count) + 1);
     }
-    if (has_any) {
-        putchar('\n');
-        table_print(&table);
-    }
-    table_close(&table);
-}
-
-static void print_section(const json_t *list, const char *head, const char *members)
-{
-    if (json_array_size(list) > 0) {
-        putchar('\n');
-        list_print(list, head, members);
-    }
+    list_print_section(errors, "FIRST-SHARD SHARDS *LAST-ERROR", "shard count error");
+    json_decref(counts);
+    json_decref(errors);
 }
 
 /* Returns a new reference. A list is shown as `group set` takes it. */
@@ -217,7 +233,7 @@ static void print_policy(const json_t *policy, const json_t *members)
                 settings, json_pack("{ssso}", "name", name, "value", format_setting(value)));
         }
     }
-    print_section(settings, "SETTING VALUE", "name value");
+    list_print_section(settings, "SETTING VALUE", "name value");
     json_decref(settings);
     const json_t *pauses = json_object_get(policy, "pauses");
     for (size_t i = 0; i < json_array_size(pauses); i++) {
@@ -230,7 +246,7 @@ static void print_policy(const json_t *policy, const json_t *members)
                                         : topic != NULL ? topic
                                                         : "(all)"));
     }
-    print_section(pauses, "PAUSED SINCE ~BY *REASON", "scope since user reason");
+    list_print_section(pauses, "PAUSED SINCE ~BY *REASON", "scope since user reason");
 
     const json_t *pins = json_object_get(policy, "pins");
     json_t *names = group_members_index(members);
@@ -240,14 +256,17 @@ static void print_policy(const json_t *policy, const json_t *members)
                             json_string(group_members_lookup(names, ctl_text(pin, "member"))));
     }
     json_decref(names);
-    print_section(pins, "PINNED ~MEMBER", "shard member");
+    list_print_section(pins, "PINNED ~MEMBER", "shard member");
 }
 
-static void init_rows(struct group_rows *rows, const json_t *group)
+static void print_health(const json_t *group)
 {
-    group_members_add_names(json_object_get(group, "members"));
-    group_rows_init(rows, json_object_get(group, "members"), json_object_get(group, "offsets"),
-                    json_object_get(group, "owners"));
+    const json_t *findings = json_object_get(group, "findings");
+    printf("\nHealth: %s", ctl_text(group, "health"));
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        printf("%s%s", i == 0 ? " (" : ", ", ctl_text(json_array_get(findings, i), "code"));
+    }
+    puts(json_array_size(findings) > 0 ? "); see rosterctl doctor" : "");
 }
 
 enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
@@ -256,7 +275,10 @@ enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
     json_t *policy = NULL;
     struct group_rows rows;
     (void)argc;
-    enum ctl_status status = fetch(ctl->client, argv[0], NULL, &group);
+    enum ctl_status status = fetch(ctl->client, argv[0], &group);
+    if (status == CTL_OK) {
+        status = add_statuses(ctl->client, argv[0], group);
+    }
     if (status == CTL_OK) {
         char *path = client_path("/v1/groups/", argv[0], "/policy");
         status = client_request(ctl->client, "GET", path, NULL, &policy);
@@ -267,70 +289,16 @@ enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(group);
     } else if (status == CTL_OK) {
-        init_rows(&rows, group);
+        const json_t *members = json_object_get(group, "members");
+        group_members_add_names(members);
+        group_rows_init(&rows, members, json_object_get(group, "offsets"),
+                        json_object_get(group, "owners"));
         print(group, &rows);
         print_failures(json_object_get(group, "owners"));
-        print_policy(policy, json_object_get(group, "members"));
+        print_policy(policy, members);
         group_rows_close(&rows);
-        fflush(stdout);
-        const json_t *findings = json_object_get(group, "findings");
-        for (size_t i = 0; i < json_array_size(findings); i++) {
-            const json_t *finding = json_array_get(findings, i);
-            if (strcmp(ctl_text(finding, "severity"), "info") != 0) {
-                ctl_error("%s: %s", ctl_text(finding, "code"), ctl_text(finding, "message"));
-            }
-        }
+        print_health(group);
     }
     json_decref(group);
     return status;
-}
-
-static void print_owner(const struct ctl *ctl, const char *shard, const struct group_row *row)
-{
-    json_t *list = json_pack(
-        "[{ss ss sO? sO? sO? sO?}]", "shard", shard, "member", group_members_name(row->member),
-        "member_id", json_object_get(row->member, "member_id"), "address",
-        json_object_get(row->member, "address"), "host", json_object_get(row->member, "host"),
-        "owner_epoch", json_object_get(row->owner, "owner_epoch"));
-    if (ctl->is_json) {
-        ctl_print_json(json_array_get(list, 0));
-    } else {
-        list_print(list, "SHARD ~MEMBER ADDRESS +HOST OWNER-EPOCH",
-                   "shard member address host owner_epoch");
-    }
-    json_decref(list);
-}
-
-enum ctl_status group_describe_owner_run(struct ctl *ctl, int argc, char **argv)
-{
-    json_t *group = NULL;
-    const char *name;
-    struct group_rows rows;
-    const struct group_row *row = NULL;
-    (void)argc;
-    char *topic = ctl_split_shard(argv[1], &name);
-    enum ctl_status status = topic == NULL ? CTL_USAGE : fetch(ctl->client, argv[0], name, &group);
-    if (status != CTL_OK) {
-        free(topic);
-        return status;
-    }
-    init_rows(&rows, group);
-    for (size_t i = 0; i < rows.count; i++) {
-        if (rows.rows[i].offset != NULL && strcmp(rows.rows[i].topic, topic) == 0) {
-            row = &rows.rows[i];
-        }
-    }
-    bool is_owned = row != NULL && row->member != NULL;
-    if (is_owned) {
-        print_owner(ctl, argv[1], row);
-    } else if (row != NULL) {
-        ctl_error("%s has no owner; see rosterctl doctor %s", argv[1], argv[0]);
-    } else {
-        ctl_error("group %s has no shard %s; rosterctl group describe lists them", argv[0],
-                  argv[1]);
-    }
-    group_rows_close(&rows);
-    json_decref(group);
-    free(topic);
-    return is_owned ? CTL_OK : CTL_REJECTED;
 }

@@ -28,27 +28,6 @@ static long long number(const json_t *object, const char *name)
     return json_integer_value(json_object_get(object, name));
 }
 
-/* Indexes the current members, and the former ones that triggered a rebalance. */
-static json_t *name_members(const json_t *history, const json_t *group)
-{
-    const json_t *rebalances = json_object_get(history, "rebalances");
-    json_t *current = group_members_index(json_object_get(group, "members"));
-    json_t *members = json_array();
-    for (size_t i = 0; i < json_array_size(rebalances); i++) {
-        json_t *member = json_object_get(json_array_get(rebalances, i), "member");
-        const char *id = ctl_text(member, "member_id");
-        if (group_members_lookup(current, id) == id) {
-            json_array_append(members, member);
-        }
-    }
-    json_decref(current);
-    json_array_extend(members, json_object_get(group, "members"));
-    group_members_add_names(members);
-    json_t *names = group_members_index(members);
-    json_decref(members);
-    return names;
-}
-
 static void member_cell(struct ctl_table *table, json_t *names, const char *member)
 {
     table_cell(table, group_members_lookup(names, member));
@@ -131,34 +110,34 @@ static void print(const json_t *history,
     for (size_t i = json_array_size(rebalances); i > 0; i--) {
         add(&table, names, json_array_get(rebalances, i - 1));
     }
-    table_print(&table);
+    if (add == add_rebalance) {
+        table_print(&table);
+    } else if (table.count > table.columns) {
+        putchar('\n');
+        table_print(&table);
+    }
     table_close(&table);
 }
 
 enum ctl_status group_history_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *history;
-    json_t *group = NULL;
     char *path = client_path("/v1/groups/", argv[0], "/history");
     enum ctl_status status = client_request(ctl->client, "GET", path, NULL, &history);
     (void)argc;
     free(path);
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(history);
-    } else if (status == CTL_OK &&
-               (status = group_members_fetch(ctl->client, argv[0], &group)) == CTL_OK) {
-        json_t *names = name_members(history, group);
+    } else if (status == CTL_OK) {
+        json_t *names = group_members_history_index(ctl->client, argv[0], history);
         print(history, names,
               "BEGAN EPOCH CAUSE ~MEMBER +CLIENT-ID +HOST MEMBERS +MOVES OUTCOME TOOK-MS "
               "+PHASES-MS",
               add_rebalance);
-        putchar('\n');
         print(history, names, "EPOCH ~WAITED-FOR ~TO-RELEASE *REASON", add_wait);
-        putchar('\n');
         print(history, names, "EPOCH ~SHARDS ~FROM ~TO", add_moves);
         json_decref(names);
     }
-    json_decref(group);
     json_decref(history);
     return status;
 }

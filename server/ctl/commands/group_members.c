@@ -92,6 +92,29 @@ json_t *group_members_fetch_index(struct client *client, const char *group)
     return index;
 }
 
+json_t *group_members_history_index(struct client *client, const char *name, const json_t *history)
+{
+    json_t *group;
+    group_members_fetch(client, name, &group);
+    const json_t *rebalances = json_object_get(history, "rebalances");
+    json_t *current = group_members_index(json_object_get(group, "members"));
+    json_t *members = json_array();
+    for (size_t i = 0; i < json_array_size(rebalances); i++) {
+        json_t *member = json_object_get(json_array_get(rebalances, i), "member");
+        const char *id = ctl_text(member, "member_id");
+        if (group_members_lookup(current, id) == id) {
+            json_array_append(members, member);
+        }
+    }
+    json_decref(current);
+    json_array_extend(members, json_object_get(group, "members"));
+    group_members_add_names(members);
+    json_t *names = group_members_index(members);
+    json_decref(members);
+    json_decref(group);
+    return names;
+}
+
 const char *group_members_lookup(json_t *index, const char *id)
 {
     if (strstr(id, TABLE_ELLIPSIS) != NULL) {

@@ -18,6 +18,8 @@ json_t *group_members_index(const json_t *members);
 
 /* Fetches the group's members, and returns their index. After an error it is empty. */
 json_t *group_members_fetch_index(struct client *client, const char *group);
+/* The same, with the former members that have triggered a rebalance in [history]. */
+json_t *group_members_history_index(struct client *client, const char *name, const json_t *history);
 
 /* Returns the name for a member id, which the rebalance history may have abbreviated. Returns [id]
  * itself if it is unknown. */

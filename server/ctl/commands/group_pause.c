@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
 
 /* [scope] lists topics and shards. If it is empty, the whole group is meant. */
 static enum ctl_status post(struct ctl *ctl,
@@ -30,6 +31,14 @@ static enum ctl_status post(struct ctl *ctl,
     json_t *response;
     char *path = client_path("/v1/groups/", group, action);
     enum ctl_status status = client_post_until_done(ctl->client, path, body, 0, &response);
+    const json_t *holder = json_array_get(json_object_get(response, "waiting_for"), 0);
+    if (status == CTL_UNKNOWN && holder != NULL) {
+        json_t *names = group_members_fetch_index(ctl->client, group);
+        ctl_error("waiting for %s to release %s",
+                  group_members_lookup(names, ctl_text(holder, "member")),
+                  ctl_text(holder, "shard"));
+        json_decref(names);
+    }
     json_decref(response);
     json_decref(body);
     free(path);

@@ -13,15 +13,13 @@ static void load_cell(struct ctl_table *table, const json_t *row, const char *ke
     table_cell(table, text);
 }
 
-/* Returns what each member is called, by its id. [listed] has the names. */
-static json_t *print_members(const json_t *members, const json_t *listed)
+static void print_members(const json_t *members, json_t *names)
 {
-    json_t *names = group_members_index(listed);
     struct ctl_table table;
     table_open(&table, "~MEMBER CAPACITY SHARDS LOAD SHARDS-AFTER LOAD-AFTER");
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
-        table_cell(&table, ctl_text(names, ctl_text(member, "member_id")));
+        table_cell(&table, group_members_lookup(names, ctl_text(member, "member_id")));
         table_cell(&table, ctl_text(member, "capacity"));
         table_cell(&table, ctl_text(member, "shards_before"));
         load_cell(&table, member, "load_before");
@@ -30,10 +28,9 @@ static json_t *print_members(const json_t *members, const json_t *listed)
     }
     table_print(&table);
     table_close(&table);
-    return names;
 }
 
-static void print_moves(const json_t *moves, const json_t *names)
+static void print_moves(const json_t *moves, json_t *names)
 {
     struct ctl_table table;
     table_open(&table, "TOPIC SHARD LOAD ~FROM ~TO");
@@ -42,22 +39,22 @@ static void print_moves(const json_t *moves, const json_t *names)
         table_cell(&table, ctl_text(move, "topic"));
         table_cell(&table, ctl_text(move, "name"));
         load_cell(&table, move, "load");
-        table_cell(&table, ctl_text(names, ctl_text(move, "from")));
-        table_cell(&table, ctl_text(names, ctl_text(move, "to")));
+        table_cell(&table, group_members_lookup(names, ctl_text(move, "from")));
+        table_cell(&table, group_members_lookup(names, ctl_text(move, "to")));
     }
     putchar('\n');
     table_print(&table);
     table_close(&table);
 }
 
-static void print(const struct ctl *ctl, const json_t *plan, const json_t *group)
+static void print(const struct ctl *ctl, const json_t *plan, const char *group)
 {
     const json_t *moves = json_object_get(plan, "moves");
     long long count = json_integer_value(json_object_get(plan, "move_count"));
     long long cooldown_ms = json_integer_value(json_object_get(plan, "cooldown_ms"));
     printf("ASSIGNOR %s  MOVES %lld\n\n", ctl_text(plan, "assignor"), count);
-    json_t *names =
-        print_members(json_object_get(plan, "members"), json_object_get(group, "members"));
+    json_t *names = group_members_fetch_index(ctl->client, group);
+    print_members(json_object_get(plan, "members"), names);
     if (count > 0) {
         print_moves(moves, names);
     }
@@ -84,14 +81,11 @@ enum ctl_status group_plan_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK) {
         status = client_request(ctl->client, "POST", path, body, &plan);
     }
-    json_t *group = NULL;
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(plan);
-    } else if (status == CTL_OK &&
-               (status = group_members_fetch(ctl->client, argv[0], &group)) == CTL_OK) {
-        print(ctl, plan, group);
+    } else if (status == CTL_OK) {
+        print(ctl, plan, argv[0]);
     }
-    json_decref(group);
     free(path);
     json_decref(body);
     json_decref(plan);

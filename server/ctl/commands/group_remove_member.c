@@ -23,12 +23,15 @@ static bool is_fenced(const json_t *members, const char *id)
 
 /* This only reads. Repeating the removal would hit a Kafka consumer that has rejoined with the same
  * id. */
-static enum ctl_status wait_for_lease(struct ctl *ctl, const char *group, const char *id)
+static enum ctl_status wait_for_lease(struct ctl *ctl,
+                                      const char *group,
+                                      const char *id,
+                                      const char *name)
 {
     int64_t until_ms = ctl->timeout_ms == 0 ? INT64_MAX : clock_monotonic_ms() + ctl->timeout_ms;
     char *path = client_path("/v1/groups/", group, "");
     bool is_done = false;
-    ctl_error("waiting until member %s has stopped or its lease has expired", id);
+    ctl_error("waiting until member %s has stopped or its lease has expired", name);
     while (!is_done && clock_monotonic_ms() < until_ms) {
         json_t *response;
         usleep(POLL_MS * 1000);
@@ -43,7 +46,7 @@ static enum ctl_status wait_for_lease(struct ctl *ctl, const char *group, const 
         ctl_error(
             "member %s may still own shards. Its lease is no longer renewed; rosterctl "
             "group describe shows it as leaving until the lease ends",
-            id);
+            name);
     }
     return is_done ? CTL_OK : CTL_UNKNOWN;
 }
@@ -51,24 +54,33 @@ static enum ctl_status wait_for_lease(struct ctl *ctl, const char *group, const 
 enum ctl_status group_remove_member_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *response = NULL;
+    json_t *group = NULL;
     json_t *body = json_object();
     (void)argc;
     char *path = client_path("/v1/groups/", argv[0], "/remove-member");
     enum ctl_status status = group_members_select(ctl->client, argv[0], argv[1], body, "member");
     if (status == CTL_OK) {
+        status = group_members_fetch(ctl->client, argv[0], &group); /* while it has the member */
+    }
+    if (status == CTL_OK) {
         status = client_request(ctl->client, "POST", path, body, &response);
     }
     free(path);
     json_decref(body);
+    json_t *names = group_members_index(json_object_get(group, "members"));
+    const char *id = ctl_text(response, "member_id");
+    const char *name = group_members_lookup(names, id);
     if (status == CTL_OK && !json_is_true(json_object_get(response, "is_done"))) {
-        status = wait_for_lease(ctl, argv[0], ctl_text(response, "member_id"));
+        status = wait_for_lease(ctl, argv[0], id, name);
     }
     if (status == CTL_OK) {
-        ctl_print_done(ctl, "member", ctl_text(response, "member_id"), "removed");
+        ctl_print_done(ctl, "member", ctl->is_json ? id : name, "removed");
         ctl_error(
             "a worker or consumer that is still running will rejoin; stop its process to prevent "
             "that");
     }
+    json_decref(names);
+    json_decref(group);
     json_decref(response);
     return status;
 }

@@ -1,4 +1,4 @@
-/* rosterctl group list, group delete, group delete-offsets and group start */
+/* rosterctl group list, group delete, group delete-offsets, group start and cron list */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,8 +11,19 @@ enum ctl_status groups_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
     (void)argv;
-    return list_run(ctl, "/v1/groups", "groups", "GROUP TYPE STATE EPOCH MEMBERS OFFSETS HEALTHY",
-                    "group type state epoch member_count offset_count healthy");
+    return list_run(ctl, "/v1/groups", "groups",
+                    "GROUP TYPE STATE +EPOCH MEMBERS +OFFSETS LAG TIME-LAG HEALTH",
+                    "group type state epoch member_count offset_count lag %lag_ms health");
+}
+
+enum ctl_status groups_cron_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    (void)argv;
+    return list_run(
+        ctl, "/v1/cron", "jobs",
+        "GROUP SHARD STATE LAST-RUN +LAST-RUN-AT RESULT NEXT-RUN +NEXT-RUN-AT *SCHEDULE",
+        "group shard state @last_run last_run result @next_run next_run schedule");
 }
 
 enum ctl_status group_delete_run(struct ctl *ctl, int argc, char **argv)

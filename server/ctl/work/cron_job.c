@@ -8,7 +8,7 @@
 #include "server/ctl/work/worker.h"
 #include "server/system/log/log.h"
 
-enum { SECOND_MS = 1000, BEGUN = 0, OVER = 1, TEXT_BYTES = 128 };
+enum { SECOND_MS = 1000, BEGUN = 0, OVER = 1, SCHEDULE_BYTES = 256, TEXT_BYTES = 512 };
 
 struct date {
     char text[32];
@@ -49,6 +49,9 @@ static void record_run(struct work_task *task, int64_t time_s, int stage, const 
         snprintf(text + len, sizeof text - len, " previous=%s",
                  strcmp(previous, "begun") == 0 ? "interrupted" : previous);
     }
+    const char *schedule = task->worker->options.schedule;
+    snprintf(text + strlen(text), sizeof text - strlen(text), " schedule=%.*s%s", SCHEDULE_BYTES,
+             schedule, strlen(schedule) > SCHEDULE_BYTES ? "..." : "");
     task_report(task, time_s * SECOND_MS + stage, span_from_cstr(text));
     task->has_run = stage == BEGUN;
 }
@@ -105,7 +108,11 @@ static void load_state(struct work_task *task, int64_t now_s)
         strcmp(result, "status=0") != 0) {
         failures_add(&task->failures, result); /* the job is failing until a run succeeds */
     }
-    if (has_next && stored_s != task->job.next_s && task->offset % SECOND_MS == OVER) {
+    const char *mark = strstr(text, " schedule=");
+    bool is_current =
+        stored_s == task->job.next_s && mark != NULL &&
+        strncmp(mark + strlen(" schedule="), task->worker->options.schedule, SCHEDULE_BYTES) == 0;
+    if (has_next && !is_current && task->offset % SECOND_MS == OVER) {
         record_run(task, last_s, OVER, result);
     }
 }

@@ -6,7 +6,8 @@
  *
  * The offset's text is "TIME RESULT next=TIME". It tells a worker with another schedule that no run
  * was missed before the second time. During a run, " previous=RESULT" follows, because a run that
- * starts at once overwrites the result of the one before.
+ * starts at once overwrites the result of the one before. " schedule=SCHEDULE" comes last, for
+ * operators (admin/routes/cron_list.h).
  *
  * A command starts only after the start of its run is committed. So regardless of clock skew, no
  * scheduled time runs twice unless --interrupted asks for it. */

@@ -75,6 +75,7 @@ static const char *parse_option(struct options *options, int option)
                                                              : parse_text(&options->single);
         case 'C':
             options->has_cron = true;
+            options->schedule = optarg;
             return cron_parse(&options->cron, optarg);
         case 'm':
             options->missed = is("all")    ? CRON_MISSED_ALL

@@ -41,6 +41,7 @@ struct options {
     bool is_quiet; /* log only warnings and errors */
 
     bool has_cron;
+    const char *schedule; /* the text of [cron] */
     struct cron cron;
     enum cron_missed missed;
     int64_t run_timeout_ms; /* 0 without --cron */

@@ -62,7 +62,7 @@ class Alone(unittest.TestCase):
             ("list groups", "group list"),
             ("shards t", "shard list TOPIC"),
             ("verify f", "backup verify FILE"),
-            ("cron g", "cron status GROUP"),
+            ("cron g", "cron list"),
             ("restore f", "backup restore FILE"),
             ("recover f", "cluster recover FILE"),
             ("group descibe g", "group describe GROUP"),
@@ -273,10 +273,10 @@ class Ctl(http_api.AdminTest):
             client.commit("b é/%", {("jobs", 4): 3})
         table = rows(self.ctl("group", "list").stdout)
         self.assertEqual(
-            table[0], ["GROUP", "TYPE", "STATE", "EPOCH", "MEMBERS", "OFFSETS", "HEALTHY"]
+            table[0], ["GROUP", "TYPE", "STATE", "MEMBERS", "LAG", "TIME-LAG", "HEALTH"]
         )
         self.assertEqual([r[0] for r in table[1:]], ["ahead", "b", "team"])
-        self.assertEqual(table[3][:3] + table[3][4:6], ["team", "classic", "Stable", "3", "1"])
+        self.assertEqual(table[3][:4], ["team", "classic", "Stable", "3"])
         self.assertEqual(
             [g["group"] for g in self.json("group", "list", "--state", "stable")["groups"]],
             ["team"],
@@ -292,15 +292,15 @@ class Ctl(http_api.AdminTest):
         table = rows(done.stdout)
         self.assertEqual(
             " ".join(table[0]),
-            "GROUP TOPIC PARTITION OFFSET END LAG "
-            "MEMBER HOST CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE STATE ADDRESS MEMBER-ID",
+            "GROUP TOPIC PARTITION OFFSET END LAG TIME-LAG "
+            "MEMBER HOST CLIENT-ID OWNER-EPOCH COMMIT-AGE STATE ADDRESS MEMBER-ID",
         )
         self.assertEqual(done.stderr, "")
         for p in (0, 1):
             owner = next(m for m in members if ("jobs", p) in m.owned)
             offset = ["7", "40", "33"] if owner is members[0] else ["-", "40", "-"]
             self.assertEqual(
-                table[1 + p][:-4],
+                table[1 + p][:6] + table[1 + p][7:-4],
                 [
                     "team",
                     "jobs",
@@ -310,22 +310,21 @@ class Ctl(http_api.AdminTest):
                     "127.0.0.1",
                     owner.name,
                     "-",
-                    "-",
                 ],
             )
             self.assertRegex(table[1 + p][-4], r"^\d+\.\ds$" if owner is members[0] else "^-$")
         idle = next(m for m in members if not m.owned)
         self.assertEqual(
-            table[3:],
+            table[3:-1],
             [
                 *(["team", "jobs", p, *"-" * 12] for p in "234"),
                 [
                     "team",
-                    *"-" * 5,
+                    *"-" * 6,
                     f"{idle.name}@127.0.0.1",
                     "127.0.0.1",
                     idle.name,
-                    *"-----",
+                    *"----",
                     idle.id,
                 ],
             ],
@@ -367,7 +366,7 @@ class Ctl(http_api.AdminTest):
             (number,) = [n for (_, q), n in owner.numbers.items() if q == p]
             offsets = ["7" if owner is busy else "-", "-", "-"]
             self.assertEqual(
-                table[1 + p][:-4],
+                table[1 + p][:6] + table[1 + p][7:-4],
                 [
                     "team",
                     "jobs",
@@ -377,7 +376,6 @@ class Ctl(http_api.AdminTest):
                     "127.0.0.1",
                     owner.name,
                     str(number),
-                    "-",
                 ],
             )
         idle = next(m for m in members if not m.owned)
@@ -406,7 +404,9 @@ class Ctl(http_api.AdminTest):
         with groups.connect(self.cluster, self.leader) as client:
             client.commit("g", {("jobs", p): p for p in range(1500)})
         found = rows(self.ctl("group", "describe", "g").stdout)
-        self.assertEqual([(r[1], r[2]) for r in found[1:]], [(str(p), str(p)) for p in range(1500)])
+        self.assertEqual(
+            [(r[1], r[2]) for r in found[1:-1]], [(str(p), str(p)) for p in range(1500)]
+        )
         self.assertEqual(len(self.json("topic", "describe", "jobs")["shards"]), 1500)
 
     def test_nodes_come_and_go(self):

@@ -4,13 +4,13 @@ work (tests/harness/journal.py). The assignments are 10; 4, 3 and 3; 4, 4 and 3;
 those shards move that must.
 """
 
+import json
 import os
-import re
 import signal
 import subprocess
 
 from tests.harness import http_api, journal
-from tests.harness.programs import ROSTERCTL
+from tests.harness.programs import ROSTERCTL, rosterctl
 from tests.harness.shell_workers import ALONE_S, Copies, now
 
 SHARDS, AHEAD = 10, 20  # the parent ends this many items ahead
@@ -70,27 +70,31 @@ class EndToEnd(Copies, http_api.AdminTest):
         for child in (SHARDS, SHARDS + 1):
             self.assertGreaterEqual(runs[child][0].first.begin, runs[parent][-1].last_sign)
 
-    def test_cron_status(self):
-        self.cluster = self.start(1)
+    def test_cron_list_outlasts_the_workers_and_the_leader(self):
+        def cron_list(*options):
+            nodes = ",".join(f"127.0.0.1:{port}" for port in self.cluster.admin_ports.values())
+            return rosterctl("-b", nodes, "cron", "list", *options).stdout
+
+        def until(*wanted):
+            def states():
+                jobs = json.loads(cron_list("-o", "json") or "{}").get("jobs", ())
+                return [(job["state"], job["result"], bool(job["next_run"])) for job in jobs]
+
+            self.wait(lambda: states() == [wanted], 30, f"not {wanted}")
+
+        self.cluster = self.start(3)
         self.prepare(0)
-        (self.place / "shard").write_text("#!/bin/sh\nexit 3\n")
+        (self.place / "shard").write_text("#!/bin/sh\nmkdir $J/ran && exit 3\nexec sleep 600\n")
         name = self.start_copy("--cron=@every 2s", work=("--single", "one"))
-        self.wait(lambda: " started " in self.output(name), 10, "no start")
-        command = [
-            ROSTERCTL,
-            "-b",
-            f"127.0.0.1:{self.cluster.admin_ports[1]}",
-            "cron",
-            "status",
-            "one",
-        ]
-        self.wait(
-            lambda: re.search(
-                r"single.one +leader +\S+Z +status=3 +\S+Z",
-                subprocess.check_output(command, text=True),
-            ),
-            10,
-            "no result",
+        until("running", "status=3", True)
+        copy = self.copies.pop(name)
+        copy.kill()
+        copy.wait()
+        until("unowned", "interrupted", False)
+        self.cluster.kill(self.cluster.wait_leader())
+        until("unowned", "interrupted", False)
+        self.assertRegex(
+            cron_list(), r"\none +single.one/leader +unowned +\w+ ago +interrupted +- +@every 2s\n"
         )
 
     def test_ten_shards(self):

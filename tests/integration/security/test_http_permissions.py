@@ -13,7 +13,10 @@ from tests.harness.programs import UNKNOWN, rosterctl
 # What each route needs, written down apart from routes.def. The first match counts.
 NEEDS = (
     (r"GET /(livez|startedz|readyz|leaderz)", "nothing"),
-    (r"GET /(|web/.*|openapi.json|node|v1/(cluster|groups|topics))|POST /v1/expire/.*", "login"),
+    (
+        r"GET /(|web/.*|openapi.json|node|v1/(cluster|cron|groups|topics))|POST /v1/expire/.*",
+        "login",
+    ),
     (r"POST /v1/topics|PUT /v1/heartbeats", "login"),  # the body names the rest
     (r"GET /(metrics|node/log|v1/users.*|v1/acls|v1/gateway.*)", "describe cluster"),
     (r".* /(node/backup|v1/backup|v1/users.*|v1/acls.*)", "alter cluster"),

@@ -81,12 +81,18 @@ class Cron(fixtures.WorkTest):
         self.coordinator.texts["jobs/0"] = f"{date(PAST[-1] - 3600)} status=0 next={date(old_next)}"
         return self.job((PAST[-1] - 3600) * 1000 + OVER)
 
+    def test_a_changed_schedule_with_the_same_next_run_is_stored(self):
+        head = f"{date(PAST[-1])} status=0 next={date(NEXT)} schedule="
+        self.coordinator.texts["jobs/0"] = head + "@monthly"
+        self.job(PAST[-1] * 1000 + OVER)
+        self.wait(lambda: self.coordinator.texts["jobs/0"] == head + YEARLY, "the old one remains")
+
     def test_a_changed_schedule_has_missed_nothing(self):
         worker = self.redeploy(NEXT - 3600)
         self.wait(
             lambda: (
                 self.coordinator.texts["jobs/0"]
-                == f"{date(PAST[-1] - 3600)} status=0 next={date(NEXT)}"
+                == f"{date(PAST[-1] - 3600)} status=0 next={date(NEXT)} schedule={YEARLY}"
             ),
             "no new schedule",
         )
@@ -146,7 +152,7 @@ class Cron(fixtures.WorkTest):
         self.wait(
             lambda: (
                 self.coordinator.texts.get("jobs/0")
-                == f"{date(PAST[-1])} begun next={date(NEXT)} previous=status=3"
+                == f"{date(PAST[-1])} begun next={date(NEXT)} previous=status=3 schedule={YEARLY}"
             ),
             "no result",
         )

@@ -124,7 +124,7 @@ class Recipes(unittest.TestCase):
         self.script("report", "echo $ROSTER_TIME >>runs")
         for _ in range(3):
             self.start(LISTINGS["Cron"][0])
-        self.wait("rosterctl cron status report | grep ':00Z  *status=0'")
+        self.wait("rosterctl cron list | grep '^report .* ago  *status=0'")
         self.assertEqual(int(self.out("cat runs")) % 60, 0)
         self.out("rosterctl group seek report earliest --execute")
         self.wait("rosterctl group export report -o json | grep 'Z new'")

@@ -3,7 +3,7 @@
 import concurrent.futures
 import json
 
-from tests.harness import groups, http_api, worker_api
+from tests.harness import consumers, groups, http_api, worker_api
 from tests.harness.programs import OK, REJECTED, UNKNOWN, USAGE, rosterctl, rows
 
 
@@ -27,13 +27,13 @@ class Commands(worker_api.Case):
             [["big", "1", "10.0.0.7:80"], ["web:42", "1", "-"]],
         )
         self.assertNotIn(self.other.id, self.ctl("group describe g"))
-        self.assertEqual(
-            rows(self.ctl(f"shard owner g {min(self.named.shards)}"))[1][1:3],
-            ["big", "10.0.0.7:80"],
+        self.assertRegex(
+            self.ctl(f"shard describe g {min(self.named.shards)}"),
+            r"Owner +big\nAddress +10.0.0.7:80\n",
         )
-        owner = json.loads(self.ctl(f"shard owner g {min(self.other.shards)} -o json"))
-        self.assertEqual(owner["member_id"], self.other.id)
-        self.assertIn("has no shard", self.ctl("shard owner g jobs/2", REJECTED))
+        owner = json.loads(self.ctl(f"shard describe g {min(self.other.shards)} -o json"))
+        self.assertEqual(owner["owner"]["member_id"], self.other.id)
+        self.assertIn("has no shard", self.ctl("shard describe g jobs/2", REJECTED))
         self.assertIn("web:42", self.ctl("group plan g --without web:42"))
         worker_api.Member(self.cluster, process="web:42").send_heartbeat()
         self.assertIn("2 members match", self.ctl("group drain g web:42", REJECTED))
@@ -45,8 +45,86 @@ class Commands(worker_api.Case):
         groups.rebalance(members, [("jobs", 0), ("jobs", 1)])
         names = ["a@127.0.0.1"] + [f"b@127.0.0.1#{member.id[-6:]}" for member in members[1:]]
         self.assertCountEqual([row[0] for row in rows(self.ctl("group members k"))[1:]], names)
-        self.assertIn(rows(self.ctl("shard owner k jobs/0"))[1][1], names)
-        self.assertIn(members[2].id, self.ctl(f"group remove-member k {names[2]}"))
+        self.assertIn(rows(self.ctl("shard describe k jobs/0"))[2][1], names)
+        self.assertIn(f"member {names[2]} removed", self.ctl(f"group remove-member k {names[2]}"))
+
+    def test_a_pause_names_the_kafka_member_that_it_waits_for(self):
+        member = consumers.Member(self.cluster, "k", "billing", rebalance_ms=600_000)
+        self.addCleanup(member.close)
+        consumers.settle([member], 2)
+        self.assertNotIn("WAITED-FOR", self.ctl("group history k"))
+        self.assertIn(
+            "waiting for billing@127.0.0.1 to release jobs/0",
+            self.ctl("group pause k jobs/0 --timeout 4s", UNKNOWN),
+        )
+        consumers.settle([member], 1)
+        self.assertIn("WAITED-FOR", self.ctl("group history k"))
+
+    def report(self, member, field, **report):
+        reports = {
+            shard: {"owner_epoch": at["owner_epoch"], **report}
+            for shard, at in member.shards.items()
+        }
+        member.send_heartbeat(**{field: reports})
+
+    def test_failing_shards_have_that_state_and_their_error_is_shown_once(self):
+        for member in self.members:
+            self.report(member, "failures", count=1, error="no database")
+        self.wait(lambda: "(failing" in self.ctl("group describe g"), 10, "no finding")
+        text = self.ctl("group describe g")
+        self.assertEqual([row[-1] for row in rows(text)[1:3]], ["failing"] * 2)
+        self.assertRegex(text, r"\njobs/0 +2 +no database\n")
+        self.assertEqual(text.count("no database"), 1)
+        self.assertRegex(
+            self.ctl("shard describe g jobs/1"), "Failures +1\nLast error +no database"
+        )
+
+    def test_a_stalled_shard_has_that_state_and_a_location(self):
+        self.report(self.named, "stalled", silent_ms=3 * 3600_000, location="app.py:41")
+        self.wait(lambda: " stalled\n" in self.ctl("group describe g"), 10, "it is stable")
+        self.assertRegex(
+            self.ctl(f"shard describe g {min(self.named.shards)}"),
+            r"Stalled for +3\.\dh\nStalled at +app.py:41\n",
+        )
+
+    def test_a_shard_has_its_own_strikes_and_owners(self):
+        (kept,), (moved,) = self.named.shards, self.other.shards
+        worker_api.call(self.cluster, "DELETE", self.other.path + "?cause=crash")
+        self.settle([self.named], [2])
+        self.assertRegex(
+            self.ctl(f"shard describe g {moved}"), "(?s)Strikes +1\n.* crash +web:42 +big\n$"
+        )
+        self.assertNotRegex(self.ctl(f"shard describe g {kept}"), "Strikes +1|crash|missing")
+
+    def test_a_shard_says_if_the_history_lacks_its_moves(self):
+        self.ctl("shard create bots " + " ".join(f"b{n}" for n in range(40)))
+        self.settle([worker_api.Member(self.cluster, "h", topics=["bots"])], [40])
+        texts = [self.ctl(f"shard describe h bots/b{n}") for n in range(40)]
+        self.assertEqual(
+            {("MOVED" in t, "missing" in t) for t in texts}, {(True, False), (False, True)}
+        )
+
+    def test_the_states_of_cron_jobs(self):
+        past, future = "2020-01-01T00:00:00Z", "2999-01-01T00:00:00Z"
+
+        def save(text):
+            for member in self.members:
+                ((shard, at),) = member.shards.items()
+                saved = {"owner_epoch": at["owner_epoch"], "offset": 1, "text": text}
+                member.send_heartbeat(offsets={shard: saved})
+
+        save(f"page 2 next={future} schedule=x")
+        self.assertEqual(rows(self.ctl("cron list"))[1:], [])
+        for text, row in (
+            (f"new next={future}", r"scheduled +- +- +in \d+d"),
+            (f"begun next={future}", r"running +\d+d ago +- +in \d+d"),
+            (f"status=0 next={past}", r"overdue +\d+d ago +status=0 +\d+d ago"),
+        ):
+            save(f"{past} {text} schedule=@daily")
+            self.assertRegex(self.ctl("cron list"), f"\ng +jobs/0 +{row} +@daily\n")
+        http_api.post(self.cluster, 1, "/v1/groups/g/pause", {"shards": ["jobs/1"]})
+        jobs, _ = http_api.pages(self.cluster, 1, "/v1/cron", "jobs", 1)
+        self.assertCountEqual([job["state"] for job in jobs], ["overdue", "paused"])
 
     def start_pods(self):
         """Starts the group `pods` with names as long as those in Kubernetes."""
@@ -75,7 +153,7 @@ class Commands(worker_api.Case):
                 for verb in ("describe", "members", "history")
                 for g in ("g", "pods")
             ),
-            f"shard owner pods {topic}/0",
+            f"shard describe pods {topic}/0",
             f"topic describe {topic}",
             "group plan g",
             "group list",
@@ -106,10 +184,11 @@ class Commands(worker_api.Case):
                 self.ctl(f"group remove-member pods {given}", REJECTED),
                 f"{count} members match .* `rosterctl group members pods -o wide`",
             )
-        shown = rows(self.ctl("group describe pods"))[1][4]
+        shown = rows(self.ctl("group describe pods"))[1]
+        shown = next(cell for cell in shown if "@" in cell)
         self.assertIn("...", shown)
         owner = next(member for member in members if (topic, 0) in member.owned)
-        self.assertIn(owner.id, self.ctl(f"group remove-member pods {shown}"))
+        self.assertIn(owner.name, self.ctl(f"group remove-member pods {shown}"))
 
         name = "ü.x" * 30
         worker_api.Member(self.cluster, name=name).send_heartbeat()
@@ -150,8 +229,14 @@ class Commands(worker_api.Case):
     def test_list_and_describe_show_health(self):
         self.ctl("group set g --max-shards 1")
         self.other.leave()
-        self.wait(lambda: rows(self.ctl("group list"))[1][-1] == "no", 10, "it stays healthy")
-        self.wait(lambda: "unowned" in self.ctl("group describe g"), 10, "no reason is shown")
+        self.wait(
+            lambda: rows(self.ctl("group list"))[1][-1] == "unhealthy", 10, "it stays healthy"
+        )
+        self.wait(
+            lambda: "Health: unhealthy (unowned)" in self.ctl("group describe g"),
+            10,
+            "no reason is shown",
+        )
 
     def test_drain_waits_for_the_release(self):
         self.assertIn(
@@ -187,8 +272,8 @@ class Commands(worker_api.Case):
     def test_shards_without_owner_and_offset_are_listed(self):
         http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/pause", {"all": True})
         self.settle(self.members, [0, 0])
-        self.assertRegex(self.ctl("group describe g"), r"\njobs +0 .*\njobs +1 ")
-        self.assertIn("has no owner", self.ctl("shard owner g jobs/0", REJECTED))
+        self.assertRegex(self.ctl("group describe g"), r"\njobs +0 .* paused\njobs +1 ")
+        self.assertRegex(self.ctl("shard describe g jobs/0"), r"Status +paused\nOwner +-\n")
 
     def test_mistakes(self):
         for line in (

@@ -72,7 +72,8 @@ class Removal(worker_api.Case):
         self.assertRegex(table, r" ADDRESS +MEMBER-ID\n.* n +127")
         for given in "n", owner.id:
             self.assertIn(
-                f"{owner.id} may still own", self.remove(given, "--timeout", "4s", status=UNKNOWN)
+                f"member {given} may still own",
+                self.remove(given, "--timeout", "4s", status=UNKNOWN),
             )
         self.assertEqual((owner.send().status, other.send_heartbeat()["shards"]), (410, {}))
         self.assertEqual(self.owners(), [owner.id])
@@ -82,7 +83,7 @@ class Removal(worker_api.Case):
     def test_the_command_waits_for_the_lease(self):
         owner = self.start_owner(session_ms=8000)
         lease_end = time.monotonic() + owner.send_heartbeat()["valid_ms"] / 1000
-        self.assertIn(f"member {owner.id} removed", self.remove(owner.id))
+        self.assertIn("member n removed", self.remove(owner.id))
         self.assertGreater(time.monotonic(), lease_end)
         self.assertEqual(self.owners(), [])
 

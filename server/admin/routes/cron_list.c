@@ -1,0 +1,145 @@
+/* GET /v1/cron: a page of the cron jobs of all groups. */
+#include "server/admin/routes/cron_list.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "rpc/base/minmax.h"
+#include "server/admin/handlers.h"
+#include "server/admin/health/report.h"
+#include "server/admin/limits.h"
+#include "server/core/state/group/group_policy.h"
+#include "server/http/auth/authz.h"
+#include "server/http/exchange.h"
+#include "server/http/json/json_writer.h"
+#include "server/http/json/page.h"
+#include "server/http/percent.h"
+#include "server/http/respond.h"
+#include "server/system/clock.h"
+
+enum { OVERDUE_MS = 60000, PARSE_STEPS = 16 };
+
+struct cron_record {
+    int64_t last_ms;
+    int64_t next_ms; /* -1: never */
+    char result[24];
+    char previous[24];
+    struct span schedule;
+};
+
+static int64_t parse_time(const char *text)
+{
+    struct tm at = {0};
+    return strptime(text, "%FT%TZ", &at) == NULL ? -1 : (int64_t)timegm(&at) * 1000;
+}
+
+static bool parse(const struct offset_row *row, struct cron_record *job)
+{
+    struct span saved = offset_row_metadata(row);
+    char text[128] = "";
+    char next[24];
+    span_copy((uint8_t *)text, span_of(saved.data, min(saved.len, sizeof text - 1)));
+    const char *mark = strstr(text, " schedule=");
+    job->previous[0] = '\0';
+    if (mark == NULL ||
+        sscanf(text, "%*s %23s next=%23s previous=%23s", job->result, next, job->previous) < 2) {
+        return false;
+    }
+    size_t skipped = (size_t)(mark - text) + strlen(" schedule=");
+    job->schedule = span_of(saved.data + skipped, saved.len - skipped);
+    job->last_ms = parse_time(text);
+    job->next_ms = parse_time(next);
+    return job->last_ms >= 0;
+}
+
+/* The text is as its last owner left it. Without an owner no run is in progress or will start. */
+static void write_job(struct buf *out,
+                      const struct group *group,
+                      const struct offset_row *row,
+                      const struct cron_record *job)
+{
+    bool is_owned =
+        group->consumer != NULL && consumer_owner(group, row->topic, row->partition) != NULL;
+    bool is_paused = group_policy_pause(group, row->topic, row->partition) != NULL;
+    bool is_new = strcmp(job->result, "new") == 0;
+    const char *result = is_new ? "" : job->result;
+    const char *state = is_paused ? "paused" : is_owned ? "scheduled" : "unowned";
+    if (strcmp(result, "begun") == 0) {
+        result = is_owned ? job->previous : "interrupted";
+        state = is_owned ? "running" : state;
+    }
+    int64_t next_ms = is_owned && !is_paused ? job->next_ms : -1;
+    bool is_overdue = next_ms >= 0 && clock_wall_ms() > next_ms + OVERDUE_MS;
+    json_writer_set_text(out, "schedule", job->schedule);
+    json_writer_set_string(out, "state", is_overdue ? "overdue" : state);
+    json_writer_set_time(out, "last_run", is_new ? -1 : job->last_ms);
+    json_writer_set_text(out, "result", *result == '\0' ? SPAN_NULL : span_from_cstr(result));
+    json_writer_set_time(out, "next_run", next_ms);
+}
+
+void cron_list_set_job(struct buf *out, const struct group *group, const struct offset_row *row)
+{
+    struct cron_record job;
+    if (row != NULL && parse(row, &job)) {
+        json_writer_set_object(out, "cron");
+        write_job(out, group, row, &job);
+        json_writer_end_object(out);
+    }
+}
+
+/* Returns whether [row] is a job to be listed. */
+static bool add_job(struct exchange *exchange,
+                    const struct group *group,
+                    const struct offset_row *row)
+{
+    struct buf *out = &exchange->text;
+    struct cron_record job;
+    if (!parse(row, &job)) {
+        return false;
+    }
+    exchange->yield->steps += PARSE_STEPS;
+    struct shard_id id =
+        health_report_shard(exchange, (struct range){row->topic, row->partition, 1});
+    if (id.topic == NULL || !authz_may_describe(exchange, ACL_GROUP, group->name) ||
+        !query_finds(&exchange->query, group->name, exchange->yield)) {
+        return false;
+    }
+    json_writer_begin_object(out);
+    json_writer_set_text(out, "group", group->name);
+    json_writer_set_string(out, "path",
+                           percent_encode(&exchange->arena, "/v1/groups/", group->name));
+    json_writer_set_text(out, "shard", shard_id_write(&exchange->arena, id));
+    write_job(out, group, row, &job);
+    json_writer_end_object(out);
+    return true;
+}
+
+/* The cursor is a group, and the number of its offsets that remain; 0: all. */
+void cron_list_respond(struct exchange *exchange, const void *response)
+{
+    uint64_t at = exchange->query.after[0];
+    uint64_t left = exchange->query.after[1];
+    int32_t room = exchange->query.limit;
+    (void)response;
+    json_writer_set_array(respond_begin_json(exchange), "jobs");
+    for (int32_t i = 0; i < ADMIN_SCAN_ITEMS && room > 0 && exchange->text.len <= ADMIN_PAGE_BYTES;
+         i++) {
+        uint64_t next = at;
+        const struct group_slot *slot = state_next_group(exchange_state(exchange), &next);
+        if (slot == NULL) {
+            page_respond(exchange, false, 0, 0);
+            return;
+        }
+        const struct group *group = slot->committed;
+        uint64_t count = group->consumer == NULL ? 0 : group->offsets.count;
+        left = left == 0 || group->id != at ? count : min(left, count);
+        if (left > 0) {
+            left--;
+            room -= add_job(exchange, group, offsets_at(&group->offsets, (uint32_t)left));
+        }
+        at = left > 0 ? group->id : next;
+        page_yield(exchange);
+    }
+    page_respond(exchange, true, at, left);
+}

@@ -1,0 +1,154 @@
+/* rosterctl shard describe */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/ctl/cli/list.h"
+#include "server/ctl/cli/table.h"
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
+
+enum { RECENT_MOVES = 10 };
+
+static enum ctl_status fetch(struct client *client,
+                             const char *group,
+                             const char *id,
+                             json_t **shard)
+{
+    const char *name;
+    json_t *page;
+    char *topic = ctl_split_shard(id, &name);
+    if (topic == NULL) {
+        return CTL_USAGE;
+    }
+    char *route = client_path("/v1/groups/", group, "/shards?topic=");
+    char *query = client_path(route, topic, "&shard=");
+    char *path = client_path(query, name, "");
+    enum ctl_status status = client_request(client, "GET", path, NULL, &page);
+    *shard = json_incref(json_array_get(json_object_get(page, "shards"), 0));
+    if (status == CTL_OK && *shard == NULL) {
+        ctl_error("group %s has no shard %s; rosterctl group describe lists them", group, id);
+        status = CTL_REJECTED;
+    }
+    json_decref(page);
+    free(path);
+    free(query);
+    free(route);
+    free(topic);
+    return status;
+}
+
+/* The partition of a deleted shard is reused, so the name must match too. */
+static bool includes(const json_t *move, const json_t *shard)
+{
+    const char *moved = json_string_value(json_object_get(move, "name"));
+    const char *id = ctl_text(shard, "shard");
+    const char *name = id + strlen(ctl_text(shard, "topic")) + 1;
+    json_int_t index = json_integer_value(json_object_get(shard, "partition")) -
+                       json_integer_value(json_object_get(move, "partition"));
+    return json_equal(json_object_get(move, "topic"), json_object_get(shard, "topic")) &&
+           index >= 0 && index < json_integer_value(json_object_get(move, "count")) &&
+           (moved == NULL || strcmp(moved, name) == 0 || table_abbreviates(moved, name));
+}
+
+static void add_moves(json_t *shard, const json_t *rebalances, json_t *names)
+{
+    json_t *found = json_array();
+    bool has_gaps = false;
+    for (size_t i = 0; i < json_array_size(rebalances) && json_array_size(found) < RECENT_MOVES;
+         i++) {
+        const json_t *rebalance = json_array_get(rebalances, i);
+        const json_t *moves = json_object_get(rebalance, "moves");
+        bool is_unknown = json_is_true(json_object_get(rebalance, "has_more_moves")) ||
+                          json_is_null(json_object_get(rebalance, "moved"));
+        for (size_t k = json_array_size(moves); k > 0; k--) {
+            const json_t *move = json_array_get(moves, k - 1);
+            const char *from = json_string_value(json_object_get(move, "from"));
+            const char *to = json_string_value(json_object_get(move, "to"));
+            if (includes(move, shard)) {
+                json_array_insert_new(
+                    found, 0,
+                    json_pack("{ss ss ss? ss?}", "began_at", ctl_text(rebalance, "began_at"),
+                              "cause", ctl_text(rebalance, "cause"), "from",
+                              from == NULL ? NULL : group_members_lookup(names, from), "to",
+                              to == NULL ? NULL : group_members_lookup(names, to)));
+                is_unknown = false;
+            }
+        }
+        has_gaps |= is_unknown;
+    }
+    json_object_set_new(shard, "moves", found);
+    json_object_set_new(shard, "may_lack_moves", json_boolean(has_gaps));
+}
+
+static void print(const json_t *shard)
+{
+    const json_t *owner = json_object_get(shard, "owner");
+    const json_t *stall = json_object_get(shard, "stalled");
+    const json_t *cron = json_object_get(shard, "cron");
+    const struct {
+        const char *label;
+        const json_t *object; /* NULL: the row is omitted */
+        const char *member;
+    } fields[] = {
+        {"Status", shard, "status"},
+        {"Owner", owner, "name"},
+        {"Address", owner, "address"},
+        {"Owner epoch", owner, "owner_epoch"},
+        {"Offset", shard, "committed"},
+        {"Saved text", shard, "metadata"},
+        {"Commit age", shard, "%commit_age_ms"},
+        {"End offset", shard, "end"},
+        {"Lag", shard, "lag"},
+        {"Time lag", shard, "%lag_ms"},
+        {"Stalled for", stall, "%silent_ms"},
+        {"Stalled at", stall, "location"},
+        {"Failures", shard, "failures"},
+        {"Last error", shard, "last_error"},
+        {"Strikes", shard, "strikes"},
+        {"Schedule", cron, "schedule"},
+        {"Job state", cron, "state"},
+        {"Last run", cron, "last_run"},
+        {"Result", cron, "result"},
+        {"Next run", cron, "next_run"},
+    };
+    struct ctl_table table;
+    table_open(&table, "FIELD *VALUE");
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        if (fields[i].object != NULL) {
+            table_cell(&table, fields[i].label);
+            list_cell(&table, fields[i].object, fields[i].member);
+        }
+    }
+    table_print(&table);
+    table_close(&table);
+    list_print_section(json_object_get(shard, "moves"), "MOVED CAUSE ~FROM ~TO",
+                       "began_at cause from to");
+    if (json_is_true(json_object_get(shard, "may_lack_moves"))) {
+        puts("\nOwners may be missing: the history does not list all moves of a large rebalance.");
+    }
+}
+
+enum ctl_status shard_describe_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *shard = NULL;
+    json_t *history = NULL;
+    (void)argc;
+    enum ctl_status status = fetch(ctl->client, argv[0], argv[1], &shard);
+    if (status == CTL_OK) {
+        char *path = client_path("/v1/groups/", argv[0], "/history");
+        status = client_request(ctl->client, "GET", path, NULL, &history);
+        free(path);
+    }
+    if (status == CTL_OK) {
+        json_t *names = group_members_history_index(ctl->client, argv[0], history);
+        json_t *owner = json_object_get(shard, "owner");
+        json_object_set_new(owner, "name",
+                            json_string(group_members_lookup(names, ctl_text(owner, "name"))));
+        add_moves(shard, json_object_get(history, "rebalances"), names);
+        (ctl->is_json ? ctl_print_json : print)(shard);
+        json_decref(names);
+    }
+    json_decref(history);
+    json_decref(shard);
+    return status;
+}
