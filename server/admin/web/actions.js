@@ -1,7 +1,7 @@
 // The buttons that change a group. [path] is the group's path in the API.
 import { RequestError, call, post, read } from './api.js'
 import { resetCharts } from './chart.js'
-import { button, nameOf, number } from './components.js'
+import { button, labelOf, nameOf, number } from './components.js'
 import { confirm, field } from './dialog.js'
 
 const POLL_MS = 250
@@ -28,14 +28,14 @@ export const resumeButton = (path, scope) => button('Resume', () => confirm({
 }))
 
 export const drainButton = (path, member) => button('Drain', () => confirm({
-  title: `Drain ${nameOf(member)}?`,
+  title: `Drain ${labelOf(nameOf(member))}?`,
   text: 'Its shards move to other members, and it gets no new ones. It keeps those that no other member can take.',
   verb: 'Drain',
   run: () => post(`${path}/drain`, { member: member.member_id }),
 }))
 
 export const undrainButton = (path, member) => button('Undrain', () => confirm({
-  title: `Undrain ${nameOf(member)}?`,
+  title: `Undrain ${labelOf(nameOf(member))}?`,
   text: 'It gets shards again.',
   verb: 'Undrain',
   run: () => post(`${path}/undrain`, { member: member.member_id }),
@@ -61,7 +61,7 @@ async function awaitEnd(path, state, { report, isCanceled }) {
   const { id } = state
   while (state.status === 'waiting' && state.id === id) {
     if (isCanceled()) return call(`v1/${path}/seek`, { method: 'DELETE' })
-    report(`Waiting for ${state.offsets[0]?.owner ?? 'the group'} to release the shard, ` +
+    report(`Waiting for ${labelOf(state.offsets[0]?.owner) ?? 'the group'} to release the shard, ` +
       `until ${new Date(state.deadline_ms).toLocaleTimeString()} at the latest…`)
     await new Promise(resolve => setTimeout(resolve, POLL_MS))
     try {
@@ -98,7 +98,7 @@ export const seekButton = (path, shard) => button('Seek', () => confirm({
     field('New offset', 'committed',
       { required: true, pattern: '\\d{1,19}', inputmode: 'numeric', placeholder: shard.committed }),
     field('New saved text (replaces the current one)', 'metadata'),
-    shard.owner && field(`Remove the owner, ${shard.owner.name}: it loses all its shards, and a hung worker is killed`,
+    shard.owner && field(`Remove the owner, ${labelOf(shard.owner.name)}: it loses all its shards, and a hung worker is killed`,
       'remove', { type: 'checkbox' }),
   ],
   verb: 'Seek',

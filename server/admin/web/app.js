@@ -1,6 +1,7 @@
 // Shows the view that the link names, and refreshes it every second while the page is visible.
 import { RequestError, call, chooseSource, link, route, request } from './api.js'
-import { badge } from './components.js'
+import { badge, count, unavailable } from './components.js'
+import { cron } from './cron.js'
 import { h, update } from './dom.js'
 import { group } from './group.js'
 import { groups } from './groups.js'
@@ -12,7 +13,7 @@ import { topic, topics } from './topics.js'
 
 const PAUSE_MS = 1000
 const TYPING_MS = 100 // fast typing causes one search, not one for each key
-const views = new Map(Object.entries({ groups, group, member, shard, topics, topic, nodes, kafka }))
+const views = new Map(Object.entries({ groups, group, member, shard, topics, topic, cron, nodes, kafka }))
 const TABS = { group: 'groups', member: 'groups', shard: 'groups', topic: 'topics' }
 const [header, banner, main] = ['header', '#banner', 'main'].map(s => document.querySelector(s))
 
@@ -26,10 +27,11 @@ function showFrame(view, problem) {
   const others = cluster?.nodes.filter(node => node.id !== cluster.node && node.admin) ?? []
   update(header,
     h('a.brand', { href: '#' }, h('img', { src: 'web/icon.svg', alt: '' }), 'Roster'),
-    h('nav', tab('groups', 'Groups'), tab('topics', 'Topics'), tab('nodes', 'Nodes'),
+    h('nav', { 'aria-label': 'Views' }, tab('groups', 'Groups'), tab('topics', 'Topics'), tab('cron', 'Cron'), tab('nodes', 'Nodes'),
       cluster?.own.is_gateway && tab('kafka', 'Kafka')),
     h('span.faint.wide', cluster && `${cluster.cluster_id} · node ${cluster.node}`),
-    problem ? badge('bad', 'Not live') : badge('good', 'Live'))
+    problem ? badge('bad', 'Not live') : cluster.findings.length === 0 ? badge('good', 'Live')
+      : h('a.badge.bad', { href: '#view=nodes' }, count(cluster.findings.length, 'cluster finding')))
   update(banner, problem && h('p',
     `${problem} The data may be stale. Retrying. `,
     others.map(node => h('a.button', { href: pageOf(node) }, `Open node ${node.id}`))))
@@ -38,19 +40,21 @@ function showFrame(view, problem) {
 async function load(view) {
   try {
     const [node, ready] = await Promise.all([call('node'), request('readyz')])
-    cluster = node
+    // Only the leader knows the state of the gateway.
+    const { findings } = [null, node.node].includes(node.leader) ? node : await call('v1/cluster').catch(() => node)
+    cluster = { ...node, findings: findings.filter(({ severity }) => severity !== 'info') }
     chooseSource(cluster)
     const problem = cluster.leader === null ? 'This node has no leader.'
       : !ready.ok && 'This node has not caught up with the cluster.'
     return { content: await views.get(view)(cluster, route()), problem }
   } catch (error) {
-    if (!(error instanceof RequestError)) {
+    if (!(error instanceof RequestError && cluster)) {
       console.warn(error)
       return { problem: error.cause ? error.message : 'This node is not responding.' }
     }
     const text = error.cause === 'GROUP_ID_NOT_FOUND'
       ? 'Group not found. It appears here when its first member joins.' : error.message
-    return { content: h('section', h('p.none', text)) }
+    return { content: unavailable(text) }
   }
 }
 
@@ -65,7 +69,7 @@ async function refresh() {
   if (content) {
     if (main.firstChild?.dataset.key !== view) scrollTo(0, 0)
     update(main, h('div', { 'data-key': view }, content))
-    document.title = `${main.querySelector('h1')?.textContent ?? 'Not found'} · Roster`
+    document.title = `${main.querySelector('h1').textContent} · Roster`
   }
   // A view that is costly to read is read less often.
   const pauseMs = Math.max(PAUSE_MS, problem ? 0 : 3 * (performance.now() - began))

@@ -38,12 +38,13 @@ function chart(all, name, format, unknown) {
   ]
 }
 
-// Returns two entries for stats(). A new [key] starts a new series.
+// Returns entries for stats(). A new [key] starts a new series.
 export function charts(key, totals) {
   const samples = sample(JSON.stringify(key), totals)
   const perSecond = rate => `${rate.toLocaleString('en', { notation: 'compact' })}/s`
   return {
     Lag: chart(samples, 'lag', number, 'no end offset'),
+    ...totals.lag_ms !== null && { 'Time lag': duration(totals.lag_ms) },
     Progress: chart(samples, 'rate', perSecond, 'measuring…'),
   }
 }

@@ -15,6 +15,8 @@ export function duration(ms) {
 export const ago = ms =>
   ms < 1000 ? 'just now' : `${ms < 10e3 ? `${Math.floor(ms / 1000)} s` : duration(ms)} ago`
 
+export const lagOf = ({ lag, lag_ms }) => [number(lag), lag_ms > 0 && h('small', `${duration(lag_ms)} behind`)]
+
 export const STATES = {
   Stable: 'Stable',
   Empty: 'No members',
@@ -35,10 +37,13 @@ export function moment(at, nowMs) {
     date > nowMs ? `in ${duration(date - nowMs)}` : ago(nowMs - date))
 }
 
-export const crumbs = (...links) => h('nav.crumbs', links.map(([text, href]) => h('a', { href }, text)))
+export const crumbs = (...links) =>
+  h('nav.crumbs', { 'aria-label': 'Breadcrumbs' }, links.map(([text, href]) => h('a', { href }, text)))
 export const groupCrumbs = name => crumbs(['Groups', '#'], [name || '(no name)', groupLink('group')])
 export const heading = (name, status, ...buttons) =>
   h('div.title.page', h('h1', name), status, h('div.actions', buttons))
+
+export const unavailable = text => [h('h1', 'Not available'), h('p.lead', text)]
 
 // Labeled values. Those that are absent are left out.
 export const properties = rows => h('dl.properties',
@@ -85,8 +90,8 @@ export const after = name => trail(name).at(-1)
 
 export function pager(name, next) {
   const pages = trail(name)
-  const step = (rel, text, to) => h('a.button', { rel, href: to && link({ [name]: to.join('_') }) }, text)
-  return (pages.length > 0 || next !== null) && h('nav.pager',
+  const step = (rel, text, to) => h('a.button', { rel, 'aria-disabled': !to, href: to && link({ [name]: to.join('_') }) }, text)
+  return (pages.length > 0 || next !== null) && h('nav.pager', { 'aria-label': name },
     step('prev', 'Previous', pages.length > 0 && pages.slice(0, -1)),
     `Page ${pages.length + 1}`,
     step('next', 'Next', next !== null && [...pages, next]))
@@ -97,7 +102,7 @@ export function pager(name, next) {
 const COLOURS = 8
 let colours = new Map()
 
-export const nameOf = member => member.instance_id || member.process || member.member_id
+export const nameOf = member => member.name || member.instance_id || member.process || member.member_id
 export const colourOf = name => (colours.has(name) ? `colour${colours.get(name)}` : '')
 
 export function giveColours(names) {
@@ -110,10 +115,22 @@ export function giveColours(names) {
   }
 }
 
-// The first part of a UUID is enough to tell members apart.
+let labels = new Map() // by member id
+
+// The API names a dynamic Kafka member by its id. Like rosterctl, the page shows CLIENT-ID@HOST,
+// with the end of the id if that is ambiguous. [members] are all that a view has read, or null.
+export function giveLabels(members) {
+  const named = members.filter(one => one?.client_id && one.protocol !== 'worker' && nameOf(one) === one.member_id)
+  const plain = one => `${one.client_id}@${one.host}`
+  const end = one => one.member_id.slice(-6)
+  labels = new Map(named.map(one => [one.member_id,
+    named.some(other => plain(other) === plain(one) && end(other) !== end(one)) ? `${plain(one)}#${end(one)}` : plain(one)]))
+}
+
+export const labelOf = name => labels.get(name) ?? name
 export const who = name => name == null
   ? h('span.faint', 'nobody')
-  : h(`bdi.who.${colourOf(name)}`, { title: name }, name.replace(/(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/, ''))
+  : h(`bdi.who.${colourOf(name)}`, { title: name }, labelOf(name))
 
 export const memberLink = (name, member = name) =>
   h('a.member', { href: groupLink('member', { member }) }, who(name))

@@ -2,7 +2,7 @@
 import { pauseButton } from './actions.js'
 import { groupPath, list, read } from './api.js'
 import { charts } from './chart.js'
-import { STATES, TYPES, after, crumbs, duration, giveColours, heading, nameOf, number, stats } from './components.js'
+import { STATES, TYPES, after, crumbs, duration, giveColours, giveLabels, heading, nameOf, number, stats } from './components.js'
 import { h } from './dom.js'
 import { healthBadge, showFindings, showPauses } from './health.js'
 import { showMembers } from './members.js'
@@ -12,11 +12,13 @@ import { timeline } from './timeline.js'
 const MEMBER_ROWS = 8
 const REBALANCES = 20
 
-const summary = (head, { rebalance_delay_ms, max_shards }) => [
+const summary = (head, { rebalance_delay_ms, max_shards, health_threshold_ms }) => [
   STATES[head.state],
   TYPES[head.type] + (head.assignor ? ` (${head.assignor})` : ''),
   rebalance_delay_ms && `Rebalance delay ${duration(rebalance_delay_ms)}`,
   max_shards && `At most ${number(max_shards)} shards per member`,
+  health_threshold_ms && `Health threshold ${duration(health_threshold_ms)}`,
+  head.disabled_findings.length > 0 && `Disabled findings: ${head.disabled_findings.join(', ')}`,
 ].filter(Boolean).join(' · ')
 
 export async function group(cluster, { name, owner, search }) {
@@ -32,6 +34,7 @@ export async function group(cluster, { name, owner, search }) {
   // The pauses of single shards are in the table, since there can be many.
   const pauses = policy.pauses.filter(pause => !pause.shard)
   giveColours(owners)
+  giveLabels([...head.members, ...page.shards.map(shard => shard.owner), ...history.rebalances.map(one => one.member)])
   return [
     crumbs(['Groups', '#']),
     heading(head.group || '(no name)', healthBadge(head),

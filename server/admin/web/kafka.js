@@ -1,6 +1,7 @@
 // The Kafka behind the gateway: its brokers, and where clients reach each of them.
 import { list } from './api.js'
 import { h } from './dom.js'
+import { showFindings } from './health.js'
 import { address } from './nodes.js'
 import { badge, duration, stats, number, table } from './components.js'
 
@@ -10,11 +11,12 @@ function state({ is_listed, endpoints }) {
   return endpoints.every(at => at.is_served) ? badge('good', 'Served') : badge('bad', 'Not served')
 }
 
-export async function kafka() {
+export async function kafka(cluster) {
   const { cluster_id, topics, refresh, groups, brokers } = await list('gateway', 'brokers', 1000)
   return [
     h('h1', 'Kafka'),
-    h('p.lead', refresh?.remedy ?? `Records stay in the cluster ${cluster_id}. Roster coordinates the groups.`),
+    h('p.lead', `Records stay in ${cluster_id ? `the cluster ${cluster_id}` : 'Kafka'}. Roster coordinates the groups.`),
+    showFindings(cluster, 'Cluster findings'),
     stats({
       Topics: number(topics),
       'Groups imported': number(groups.taken),

@@ -3,7 +3,8 @@ import { drainButton, undrainButton } from './actions.js'
 import { groupPath, read, route } from './api.js'
 import { charts } from './chart.js'
 import {
-  badge, clientOf, colourOf, duration, groupCrumbs, heading, memberLink, nameOf, number, pager, properties, search, stats, table,
+  badge, clientOf, colourOf, duration, giveLabels, groupCrumbs, heading, labelOf, memberLink, nameOf, number, pager,
+  properties, search, stats, table, unavailable,
 } from './components.js'
 import { h } from './dom.js'
 import { areCronJobs, readShards, showShards, total } from './shards.js'
@@ -29,11 +30,12 @@ export const showMembers = ({ members, member_count, next }) => h('section.membe
 export async function member(cluster, { member: name = '', search }) {
   const path = groupPath()
   const { group, members: [found] } = await read(path, { member: name, limit: 1 })
-  if (!name || !found) return [groupCrumbs(group), h('section', h('p.none', `This group has no member "${name}". It may have left.`))]
+  if (!name || !found) return [groupCrumbs(group), unavailable(`This group has no member "${name}". It may have left.`)]
   const page = await readShards(path, found.member_id)
+  giveLabels([found])
   return [
     groupCrumbs(group),
-    heading(nameOf(found), badges(found), ['draining', 'drained'].includes(found.role)
+    heading(labelOf(nameOf(found)), badges(found), ['draining', 'drained'].includes(found.role)
       ? page.may_change && undrainButton(path, found) : page.may_drain && drainButton(path, found)),
     h('p.lead', PROTOCOLS[found.protocol]),
     stats({

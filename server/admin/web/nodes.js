@@ -1,5 +1,6 @@
 // The nodes of the cluster, as seen by the node that served the page.
 import { h } from './dom.js'
+import { showFindings } from './health.js'
 import { badge, choice, stats, number, search, table } from './components.js'
 
 const ROLES = { leader: 'Leader', follower: 'Follower', learner: 'Not a member', down: 'Unreachable' }
@@ -20,6 +21,7 @@ export function nodes(cluster, { text = '', role }) {
   return [
     h('h1', 'Nodes'),
     h('p.lead', `Every node has the whole state. The cluster needs ${(all >> 1) + 1} of its ${all} to work.`),
+    showFindings(cluster, 'Cluster findings'),
     stats({
       Leader: cluster.leader === null ? 'None' : `Node ${cluster.leader}`,
       'Nodes up': `${cluster.nodes.filter(node => node.is_up).length} of ${all}`,

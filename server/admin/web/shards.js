@@ -1,6 +1,7 @@
 // The table of a group's shards. The node searches, filters and sorts all of them.
 import { groupLink, link, read, route } from './api.js'
-import { after, ago, badge, memberLink, moment, number, pager, search, table, who } from './components.js'
+import { after, ago, badge, labelOf, lagOf, memberLink, number, pager, search, table, who } from './components.js'
+import { lastRun, nextRun } from './cron.js'
 import { h } from './dom.js'
 
 const ROWS = 25
@@ -22,16 +23,7 @@ export const ownerLink = ({ owner }) => (owner ? memberLink(owner.name, owner.me
 export const lastCommit = shard => (shard.commit_age_ms === null ? 'never' : ago(shard.commit_age_ms))
 export const total = counts => Object.values(counts).reduce((sum, n) => sum + n, 0)
 
-// Parses the text that `rosterctl work --cron` saves. Times are in milliseconds, or NaN for "never".
-export function cronOf({ metadata }) {
-  const [, last, result, next, previous] = /^(\S+Z) (\S+) next=(\S+)(?: previous=(\S+))?$/.exec(metadata) ?? []
-  return last && {
-    last: result === 'new' ? NaN : Date.parse(last),
-    next: Date.parse(next),
-    result: result === 'begun' ? `running${previous ? ` (previous: ${previous})` : ''}` : result,
-  }
-}
-export const areCronJobs = shards => shards.some(cronOf) && shards.every(shard => cronOf(shard) || !shard.metadata)
+export const areCronJobs = shards => shards.some(shard => shard.cron) && shards.every(shard => shard.cron || !shard.metadata)
 
 let seen = new Map() // for each shard on the screen: its owner, and when that changed
 
@@ -63,23 +55,20 @@ function statusFilters(counts) {
 
 const offsetColumns = hasLag => ({
   'Offset.number.wide': shard => h('span', { title: shard.metadata }, number(shard.committed)),
-  ...hasLag && { 'Lag.number.wide': shard => number(shard.lag) },
+  ...hasLag && { 'Lag.number.wide': lagOf },
   'Last commit.number.wide.faint': lastCommit,
 })
 
-function cronColumns(nowMs) {
-  const time = at => (at ? moment(at, nowMs) : 'never')
-  return {
-    'Last run.number.wide': shard => [time(cronOf(shard)?.last), h('small', cronOf(shard)?.result)],
-    'Next run.number.wide': shard => time(cronOf(shard)?.next),
-  }
-}
+const cronColumns = nowMs => ({
+  'Last run.number.wide': shard => lastRun(shard.cron, nowMs),
+  'Next run.number.wide': shard => nextRun(shard.cron, nowMs),
+})
 
 // [owners] are suggestions for the owner filter. Without them, the table is that of one member.
 export const showShards = ({ shards, counts, totals, next }, nowMs, owners) => h('section.shards',
   h('div.tools', h('h2', 'Shards'), search('search', 'Search shards…'),
     owners && [search('owner', 'Owner…', { list: 'owners' }),
-      h('datalist', { id: 'owners' }, owners.map(value => h('option', { value })))]),
+      h('datalist', { id: 'owners' }, owners.map(value => h('option', { value, label: labelOf(value) })))]),
   statusFilters(counts),
   table(shards, {
     Shard: ({ shard, topic, last_error }) => [

@@ -41,7 +41,7 @@ const PHASES = {
   sync: 'the group leader assigns',
 }
 
-function headline({ cause, member, members_before, members_after }) {
+export function headline({ cause, member, members_before, members_after }) {
   if (!(cause in MEMBER_CAUSES)) return EVENTS[cause] ?? `Cause: ${cause}`
   const action = cause === 'leave' && members_after === members_before ? 'began to leave' : MEMBER_CAUSES[cause]
   return [member ? who(nameOf(member)) : 'A member', ` ${action}`,
@@ -90,5 +90,5 @@ function showRebalance(rebalance, nowMs, isOpen) {
 export const timeline = ({ rebalances }, nowMs) => h('section.timeline',
   h('h2', 'Last rebalances'),
   rebalances.length > 0
-    ? h('ol', rebalances.map((rebalance, i) => showRebalance(rebalance, nowMs, i < UNFOLDED)))
+    ? h('ol', { tabindex: 0 }, rebalances.map((rebalance, i) => showRebalance(rebalance, nowMs, i < UNFOLDED)))
     : h('p.none', 'None recorded. Shards are reassigned when members join or leave.'))

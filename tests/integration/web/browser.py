@@ -1,13 +1,28 @@
 """A headless Chromium with one tab, driven by Selenium."""
 
 import json
+import shutil
 import subprocess
 import time
 
-from tests.harness.programs import need
+from tests.harness.programs import ROOT, need
 
 WAIT_S = 60
 FLAGS = "headless no-sandbox disable-gpu no-proxy-server hide-scrollbars"
+AXE = "axe-core@4.14.1"
+
+
+def axe_source():
+    folder = ROOT / ".build" / AXE
+    script = folder / "node_modules/axe-core/axe.min.js"
+    if not script.exists():
+        if not shutil.which("npm"):
+            need("npm")
+        subprocess.run(
+            ["npm", "install", "--no-audit", "--ignore-scripts", "--prefix", folder, AXE],
+            check=True,
+        )
+    return script.read_text()
 
 
 class Browser:
@@ -23,6 +38,7 @@ class Browser:
         options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
         service = webdriver.chrome.service.Service("/usr/bin/chromedriver")
         self.driver = webdriver.Chrome(options=options, service=service)
+        self.driver.set_script_timeout(10 * WAIT_S)
         return self
 
     def __exit__(self, *_):
@@ -39,6 +55,20 @@ class Browser:
         """Uncaught exceptions and violations of the security policy since the last call."""
         log = self.driver.get_log("browser")
         return [entry for entry in log if entry["source"] in ("javascript", "security")]
+
+    def violations(self):
+        """What axe-core finds with its default rules: WCAG A and AA, and best practices."""
+        if not self.value("'axe' in window"):
+            self.call("Runtime.evaluate", expression=axe_source())
+        return self.value("""axe.run({resultTypes: ['violations'], preload: false}).then(found =>
+            found.violations.flatMap(rule =>
+                rule.nodes.map(node => [rule.id, node.html, node.failureSummary])))""")
+
+    def check_accessibility(self, height=800):
+        for screen in (360, 1000, "dark"), (1280, height, "dark"), (1280, height, "light"):
+            self.screen(*screen)
+            found = self.violations()
+            assert not found, (screen, found)
 
     def requested_urls(self):
         """Since the last call."""
@@ -79,6 +109,7 @@ class Browser:
         self.click(f"main button[name={button}]")
         for name, text in fields.items():
             self.enter(name, text)
+        self.check_accessibility()
         self.click("dialog[open] .primary")
 
     def enter(self, name, text):

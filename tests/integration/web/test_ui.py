@@ -52,6 +52,7 @@ def work(shard):
         shard.save(shard.offset + 1, f"page={shard.offset}")
         if shard.name == "tenant-117":
             time.sleep(3600)
+        shard.report_lag(40)
         shard.sleep(1)
 roster.Worker(roster.Client(sys.argv[2:]), "sync", ["tenants"], work, name=sys.argv[1]).run()
 """
@@ -77,7 +78,8 @@ class Visit:
         self.tab.until(lambda: set(self.tab.texts(selector)) == set(texts))
 
     def check_layout(self, name=None, height=0):
-        """The view must fit on a small phone."""
+        """The view must fit on a small phone, and be accessible."""
+        self.tab.check_accessibility()
         self.tab.screen(360, 1000, "dark")
         assert self.tab.value(
             "innerWidth == 360 && [...document.querySelectorAll('html, section')]"
@@ -137,7 +139,8 @@ class Visit:
         self.sees_only(NAMES, "crawlers")
         self.tab.click(NAMES)
         self.wait_for_text(".shards", "9,223,372,036,854,775,807")
-        assert [name[0] for name in self.tab.texts(OWNERS)] == list("abcabc")
+        assert self.tab.texts(OWNERS) == [f"{name}@127.0.0.1" for name in "abcabc"]
+        assert all(name.endswith("@127.0.0.1") for name in self.tab.texts(".who"))
         self.tab.value("history.back()")
         self.sees_only(NAMES, "crawlers")
         self.tab.choose("type", "consumer")
@@ -162,6 +165,10 @@ class Visit:
         self.sees_only("li.done:first-child h3", "worker-2 crashed")
         self.sees_only("li:first-child code", *(f"bots/{bot}" for bot in lost))
         self.check_layout("group", 900)
+        self.open(f"view=shard&group=crew&shard=bots/{lost[0]}")
+        self.wait_for_text(".owners tbody tr:first-child", "worker-2 crashed")
+        self.check_layout("owners")
+        self.tab.click(".crumbs a:last-child")
         self.tab.enter("search", "RAC")
         self.sees_only(".shards b", "grace")
         self.wait_for_text(OWNERS, "worker-")
@@ -185,6 +192,7 @@ class Visit:
         before = offset()
         self.tab.confirm("Seek", committed="9" * 19)
         self.wait_for_text("dialog .error", "")
+        self.check_layout()
         self.tab.enter("committed", str(2**60 + 1))
         self.tab.click("dialog .primary")
         self.wait_for_text("dialog", f"The previous offset was {before:,}.")
@@ -217,6 +225,8 @@ class Visit:
         self.open("view=group&group=crew")
         self.tab.confirm("Pause")
         self.sees_only(".shards td .badge", "Paused")
+        self.wait_for_text(".command", "rosterctl group resume crew")
+        self.check_layout("paused")
         self.tab.confirm("Resume")
         self.sees_only(".shards td .badge", "Running")
 
@@ -251,25 +261,48 @@ class Visit:
         assert tab.value("document.querySelector('.findings').getBoundingClientRect().bottom") < 800
         tab.click(".finding a[href$=tenant-201]")
         self.wait_for_text("pre", "the database rejected the login")
-        self.check_layout("shard", 520)
+        self.check_layout("shard", 800)
         tab.click(".crumbs a:last-child")
         tab.until(lambda: tab.texts(".shards b")[:2] == ["tenant-201", "tenant-117"])
         self.wait_for_text(".stats", "peak")
+        self.wait_for_text(".stats", "Time lag")
+        self.wait_for_text(".shards td", " behind")
         self.check_layout("findings", 800)
         tab.click(".filters [data-key=stalled]")
         self.sees_only(".shards b", "tenant-117")
         tab.click(NAMES)
         self.wait_for_text("pre", "page=")
+        self.wait_for_text("pre.error", " in work")
         self.open("view=group&group=backup")
         self.wait_for_text("th", "Next run")
         self.wait_for_text(".shards time", "in ")
-        self.check_layout("cron", 700)
+        self.check_layout()
+        tab.click("header a[href$=cron]")
+        self.sees_only("td kbd", "*/2 * * * * *")
+        self.wait_for_text("td .error", "status=1")
+        self.check_layout("cron", 400)
         for process in faulty:
             process.kill()
+        self.sees_only("td .badge", "Unowned")
+        self.sees_only("td:last-child", "–")
+        tab.click(NAMES)
+        self.wait_for_text(".stats", "*/2 * * * * *")
+        self.check_layout("job")
+
+    def disabled_findings_are_shown(self):
+        settings = {"disabled_findings": ["stalled"], "health_threshold_ms": LONG_MS}
+        http_api.send(
+            self.cluster.admin_ports[self.node], "PUT", "/v1/groups/crawlers/settings", settings
+        )
+        self.open()
+        self.wait_for_text("td", "1 finding disabled")
+        self.open("view=group&group=crawlers")
+        self.wait_for_text(".lead", "Health threshold 30 min · Disabled findings: stalled")
 
     def topics_lead_to_their_groups(self):
         self.tab.click("header a[href$=topics]")
         self.wait_for_text("h1", "Topics")
+        self.check_layout()
         self.tab.enter("search", "ot")
         self.sees_only(NAMES, "bots")
         self.tab.click(NAMES)
@@ -284,6 +317,13 @@ class Visit:
         self.worker("worker-4")
         self.wait_for_text("h3", "worker-4 joined")
         self.wait_for_text("h3", "worker-2 crashed")
+        self.wait_for_text("header", "cluster finding")
+        self.open()
+        self.wait_for_text("[data-key='Cluster findings']", f"Node {leader}: ")
+        self.wait_for_text(".groups tr", "crawlersUnknown")
+        self.check_layout("failover")
+        self.tab.choose("health", "unknown")
+        self.sees_only("td .badge", "Unknown")
         self.tab.click("header a[href$=nodes]")
         self.sees_only("td .badge", "Leader", "Follower", "Unreachable")
         self.wait_for_text("td", self.nodes[0])
@@ -296,6 +336,7 @@ class Visit:
     def the_page_of_a_dead_node_leads_to_another(self):
         self.cluster.kill(self.node)
         self.wait_for_text("#banner", "is not responding")
+        self.check_layout()
         self.tab.click("#banner a")
         self.sees_only(NAMES, f"Node {self.node}")
         self.cluster.restart(self.node)
@@ -313,6 +354,7 @@ class Visit:
         assert self.tab.texts("main img") == []
         self.open("view=group&group=none")
         self.wait_for_text("main", "Group not found")
+        self.check_layout()
 
     def fill(self):
         """Each group gets a member, and with it a history."""
@@ -390,6 +432,7 @@ def test_all_views():
             visit.a_seek_resumes_only_its_own_pause_and_can_be_undone,
             visit.a_member_is_drained_and_a_group_is_paused,
             visit.the_first_screen_names_five_faults,
+            visit.disabled_findings_are_shown,
             visit.topics_lead_to_their_groups,
             visit.a_follower_goes_on_when_the_leader_is_killed,
             visit.the_page_of_a_dead_node_leads_to_another,
@@ -398,6 +441,32 @@ def test_all_views():
             visit.views_work_with_many_groups,
         ):
             step()
+
+
+def test_a_gateway_without_kafka():
+    settings = {
+        **SETTINGS,
+        "gateway.bootstrap.servers": "127.0.0.1:1",
+        "gateway.allow.wider.access": "true",
+    }
+    with (
+        Browser() as tab,
+        Cluster(1, ROSTERD, 27100, settings=settings, admin_base=27110) as cluster,
+    ):
+        cluster.wait_leader()
+        for view in "groups", "kafka":
+            tab.open(f"http://127.0.0.1:{cluster.admin_ports[1]}/#view={view}")
+            tab.until(
+                lambda: "Kafka" in "".join(tab.texts(f"[data-key={view}] .finding:has(.bad)"))
+            )
+            tab.check_accessibility()
+        assert tab.errors() == []
+
+
+def test_axe_reports_violations():
+    with Browser() as tab:
+        tab.open("data:text/html,<p style='color: silver'>faint")
+        assert "color-contrast" in [rule for rule, *_ in tab.violations()]
 
 
 @pytest.mark.parametrize(
