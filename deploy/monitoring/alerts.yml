@@ -3,6 +3,39 @@
 groups:
   - name: roster
     rules:
+      # Only the leader reports on groups, quotas and Kafka, and a new one needs time to load them.
+      - record: roster:leader_settled
+        expr: group by (job, namespace) (roster_leading == 1 and roster_leading offset 1m == 1)
+
+      # The alerts whose condition is unknown. The last term is for a group that has no series
+      # because unknown groups have used up metrics.max.groups.
+      - record: roster:alerts_unknown
+        expr: |-
+          (ALERTS{alertname=~"Roster.+"} unless on (job, namespace) roster:leader_settled)
+          or (ALERTS{alertname=~"Roster.+", code!=""} and on (job, namespace, group)
+            roster_group_finding{code=~"not_observed|not_monitored"})
+          or (ALERTS{alertname=~"Roster.+", code=~"stalled|lagging|no_subscriber"}
+            and on (job, namespace, group) roster_group_finding{code="lag_uncertain"})
+          or (ALERTS{alertname=~"Roster.+", code!=""}
+            unless on (job, namespace, group) roster_group_health
+            and on (job, namespace) roster_omitted_groups > 0
+            and on (job, namespace) roster_group_health{verdict="unknown"} == 1
+            unless on (job, namespace)
+              (roster_group_health{verdict="healthy"} == 1
+                unless ignoring (verdict) roster_group_rebalancing == 1))
+
+      # A rule that includes these keeps firing until its condition is known again.
+      - record: roster:alerts_held
+        expr: group without (alertstate, severity) (roster:alerts_unknown{alertstate="firing"})
+
+      # The window joins the occurrences of an intermittent finding, but must not make a pending
+      # alert fire while its condition is unknown.
+      - record: roster:group_finding
+        expr: |-
+          roster_group_finding{level=~"error|warning"}
+          or (max_over_time(roster_group_finding{level=~"error|warning"}[2m])
+            unless on (job, namespace, group, code) roster:alerts_unknown)
+
       - alert: RosterNoLeader
         expr: |-
           group by (job, namespace) (last_over_time(roster_leading[1h]))
@@ -142,7 +175,9 @@ groups:
           summary: "{{ $value | humanizePercentage }} of {{ $labels.limit }} is in use."
 
       - alert: RosterQuotaNear
-        expr: max by (job, namespace, limit) (roster_quota_used_ratio) > 0.8
+        expr: |-
+          max by (job, namespace, limit) (roster_quota_used_ratio) > 0.8
+          or ignoring (alertname) roster:alerts_held{alertname="RosterQuotaNear"}
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -188,40 +223,41 @@ groups:
           summary: "A client is rate-limited because it triggers repeated rebalances."
 
       - alert: RosterGroupStuck
-        expr: max by (job, namespace, group) (roster_group_rebalancing) == 1
+        expr: |-
+          max by (job, namespace, group) (roster_group_rebalancing) == 1
+          or ignoring (alertname) roster:alerts_held{alertname="RosterGroupStuck"}
         for: 10m
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostergroupstuck
           summary: "The rebalance of group {{ $labels.group }} is stuck."
 
-      # The 2m windows bridge the time that a new leader needs to make a finding again.
       - alert: RosterGroupStalled
         expr: |-
-          max by (job, namespace, group, code)
-          (max_over_time(roster_group_finding{code="stalled"}[2m]))
+          max by (job, namespace, group, code) (roster:group_finding{code="stalled"})
+          or ignoring (alertname) roster:alerts_held{alertname="RosterGroupStalled"}
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostergroupstalled
-          summary: "Group {{ $labels.group }} has {{ $value }} shards that make no progress."
+          summary: "Group {{ $labels.group }} has shards that make no progress."
           description: "Run: rosterctl doctor {{ $labels.group }}"
 
       - alert: RosterShardsFailing
         expr: |-
-          max by (job, namespace, group, code)
-          (max_over_time(roster_group_finding{code=~"failing|backing_off"}[2m]))
+          max by (job, namespace, group, code) (roster:group_finding{code=~"failing|backing_off"})
+          or ignoring (alertname) roster:alerts_held{alertname="RosterShardsFailing"}
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostershardsfailing
-          summary: "Group {{ $labels.group }} has {{ $value }} shards whose work keeps failing."
+          summary: "Group {{ $labels.group }} has shards whose work keeps failing."
           description: "Run: rosterctl doctor {{ $labels.group }}"
 
       - alert: RosterShardsUnowned
         expr: |-
-          max by (job, namespace, group, code)
-          (max_over_time(roster_group_finding{code=~"unowned|no_members"}[2m]))
+          max by (job, namespace, group, code) (roster:group_finding{code=~"unowned|no_members"})
+          or ignoring (alertname) roster:alerts_held{alertname="RosterShardsUnowned"}
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -231,8 +267,8 @@ groups:
 
       - alert: RosterGroupDegraded
         expr: |-
-          max by (job, namespace, group, code)
-          (max_over_time(roster_group_finding{level="warning"}[2m]))
+          max by (job, namespace, group, code) (roster:group_finding{level="warning"})
+          or ignoring (alertname) roster:alerts_held{alertname="RosterGroupDegraded"}
         for: 30m
         labels: {severity: info}
         annotations:
@@ -241,7 +277,9 @@ groups:
           description: "Run: rosterctl doctor {{ $labels.group }}"
 
       - alert: RosterKafkaNotSeen
-        expr: max by (job, namespace) (roster_kafka_refresh_ok) == 0
+        expr: |-
+          max by (job, namespace) (roster_kafka_refresh_ok) == 0
+          or ignoring (alertname) roster:alerts_held{alertname="RosterKafkaNotSeen"}
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -265,15 +303,19 @@ groups:
           summary: "{{ $labels.instance }} cannot reach Kafka's broker {{ $labels.broker }}."
 
       - alert: RosterTopicsHidden
-        expr: max by (job, namespace) (roster_kafka_hidden_topics) > 0
+        expr: |-
+          max by (job, namespace) (roster_kafka_hidden_topics) > 0
+          or ignoring (alertname) roster:alerts_held{alertname="RosterTopicsHidden"}
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook_url: docs/operations/runbook.md#rostertopicshidden
-          summary: "Groups cannot use {{ $value }} of Kafka's topics."
+          summary: "Groups cannot use some of Kafka's topics."
 
       - alert: RosterMirrorBehind
-        expr: max by (job, namespace) (roster_kafka_mirror_lag_seconds) > 60
+        expr: |-
+          max by (job, namespace) (roster_kafka_mirror_lag_seconds) > 60
+          or ignoring (alertname) roster:alerts_held{alertname="RosterMirrorBehind"}
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -281,7 +323,9 @@ groups:
           summary: "Mirroring of offsets to Kafka is lagging."
 
       - alert: RosterGatewayBypassed
-        expr: max by (job, namespace) (roster_kafka_groups_bypassing) > 0
+        expr: |-
+          max by (job, namespace) (roster_kafka_groups_bypassing) > 0
+          or ignoring (alertname) roster:alerts_held{alertname="RosterGatewayBypassed"}
         for: 2m
         labels: {severity: critical}
         annotations:

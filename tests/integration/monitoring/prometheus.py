@@ -22,7 +22,9 @@ class Prometheus:
         directory = cluster.directory / "prometheus"
         directory.mkdir()
         (directory / "alerts.yml").write_text(
-            re.sub(r"(\[|for: )(\d+)([mhd])", lambda found: found[1] + shortened(found), RULES)
+            re.sub(
+                r"(\[|for: |offset )(\d+)([mhd])", lambda found: found[1] + shortened(found), RULES
+            )
         )
         targets = json.dumps([f"127.0.0.1:{port}" for port in cluster.admin_ports.values()])
         example = (MONITORING / "prometheus.yml").read_text()

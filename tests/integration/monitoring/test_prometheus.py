@@ -49,6 +49,13 @@ def setUpModule():
     need("prometheus", "fuse3", "libfaketime")
 
 
+def promtool_test(test):
+    tests = {"rule_files": [str(MONITORING / "alerts.yml")], "tests": [test]}
+    subprocess.run(
+        ["promtool", "test", "rules", "/dev/stdin"], input=json.dumps(tests), text=True, check=True
+    )
+
+
 class Watched(worker_api.Case):
     def watch(self, cluster, interval=f"{MINUTE_S * 250}ms"):
         self.cluster = cluster
@@ -125,13 +132,71 @@ class Alerts(Watched):
                 {"alertname": "RosterNodeBusy", "eval_time": "30m", "exp_alerts": [firing]}
             ],
         }
-        tests = {"rule_files": [str(MONITORING / "alerts.yml")], "tests": [test]}
-        subprocess.run(
-            ["promtool", "test", "rules", "/dev/stdin"],
-            input=json.dumps(tests),
-            text=True,
-            check=True,
-        )
+        promtool_test(test)
+
+    def test_alerts_hold_their_state_while_it_is_unknown(self):
+        """Each letter is a minute of the group g. s: stalled, f: failing, h: healthy, u: not
+        observed, m: not monitored, l: lag uncertain, o: omitted among unknown groups, O: omitted
+        among healthy ones too, d: deleted, n: no leader."""
+        present = {
+            "roster_leading{}": "sfhumloOd",
+            "roster_omitted_groups{}": "oO",
+            'roster_group_health{group="x", verdict="unknown"}': "oOd",
+            'roster_group_health{group="y", verdict="healthy"}': "O",
+            'roster_group_health{group="g", verdict="healthy"}': "h",
+            'roster_group_health{group="g", verdict="unhealthy"}': "sf",
+            'roster_group_health{group="g", verdict="unknown"}': "uml",
+            'roster_group_finding{group="g", code="stalled", level="error"}': "s",
+            'roster_group_finding{group="g", code="failing", level="error"}': "f",
+            'roster_group_finding{group="g", code="not_observed", level="unknown"}': "u",
+            'roster_group_finding{group="g", code="not_monitored", level="unknown"}': "m",
+            'roster_group_finding{group="g", code="lag_uncertain", level="unknown"}': "l",
+        }
+        query = 'count(ALERTS{group="g", alertstate="firing"}) or vector(0)'
+        for minutes, firing in (
+            *((f"ssssss{x * 9}ss", "00000" + "1" * 12) for x in "umlon"),
+            *((f"sssss{x * 9}hh", "0" * 16) for x in "umlon"),
+            *((f"ssssssnnnnuuuu{x}", "000001111111110") for x in "hdO"),
+            ("ffffffuuuul", "00000111110"),
+            ("fhfhfhf", "0000011"),
+        ):
+            series = [
+                {
+                    "series": name.replace("{", '{job="roster",'),
+                    "values": " ".join("1" if x in letters else "stale" for x in minutes),
+                }
+                for name, letters in present.items()
+            ]
+            checks = [
+                {"expr": query, "eval_time": f"{i}m", "exp_samples": [{"value": int(x)}]}
+                for i, x in enumerate(firing)
+            ]
+            promtool_test(
+                {
+                    "name": minutes,
+                    "interval": "1m",
+                    "input_series": series,
+                    "promql_expr_test": checks,
+                }
+            )
+
+    def test_an_alert_outlasts_the_leader(self):
+        self.watch(self.make(1, HEALTH))
+        member = worker_api.Member(self.cluster)
+        with self.fires("RosterShardsUnowned"):
+            self.commit("g")
+            self.settle([member], [20])
+            member.leave()
+        since = 'ALERTS_FOR_STATE{group="g", code="no_members"}'
+        began = self.prometheus.number(since)
+        self.cluster.kill(1)
+        self.until(f"absent_over_time(roster_leading[{3 * MINUTE_S}s])")
+        self.cluster.reconfigure({"health.threshold.ms": 4000 * MINUTE_S})
+        self.cluster.restart(1)
+        self.until('roster_group_finding{code="no_members"}')
+        self.assertEqual(self.prometheus.number(since), began)
+        self.settle([worker_api.Member(self.cluster)], [20])
+        self.all_end()
 
     def test_a_rolling_restart_fires_none(self):
         self.watch(self.make(3, {"shutdown.linger.ms": 100}))
