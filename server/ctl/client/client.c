@@ -42,10 +42,11 @@ struct client {
     struct buf response;
     size_t response_bytes_max;
     bool is_too_long;
-    bool has_timed_out;           /* a node of this round has not responded in time */
-    size_t tls_failures;          /* attempts of this round that have failed in TLS */
-    bool has_changed;             /* a change was made */
-    bool has_response;            /* the message comes from a node */
+    bool reconnects;     /* after a failed attempt, so that a load balancer picks another node */
+    bool has_timed_out;  /* a node of this round has not responded in time */
+    size_t tls_failures; /* attempts of this round that have failed in TLS */
+    bool has_changed;    /* a change was made */
+    bool has_response;   /* the message comes from a node */
     char message[MESSAGE_BYTES];  /* why the request has not succeeded yet */
     char reported[MESSAGE_BYTES]; /* the last one that client_probe_at() has printed */
     char code[64];                /* the admin API's name for that error */
@@ -151,6 +152,8 @@ static void set_up(struct client *client,
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)(min(max_ms, CONNECT_TIMEOUT_MS)));
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, client);
+    curl_easy_setopt(curl, CURLOPT_MAXCONNECTS, 1L);
+    curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, (long)client->reconnects);
     if (request->is_change) {
         /* If an old connection breaks, libcurl would send the change a second time. */
         curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, 1L);
@@ -280,6 +283,7 @@ static enum outcome attempt(struct client *client,
     snprintf(client->endpoint, sizeof client->endpoint, "%s", node);
     for (int left = request->is_change ? 0 : REDIRECTS_MAX;; left--) {
         enum outcome outcome = perform(client, request, max_ms);
+        client->reconnects = outcome == TRY_NEXT;
         max_ms = until_ms - clock_monotonic_ms();
         if (outcome != REDIRECTED || left == 0 || max_ms <= 0) {
             return outcome == REDIRECTED ? TRY_NEXT : outcome;

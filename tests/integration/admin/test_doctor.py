@@ -1,15 +1,30 @@
 """rosterctl doctor names the cause of a fault of the nodes or the gateway, and its commands
 work."""
 
+import itertools
 import json
+import select
 import shlex
 import signal
+import socket
+import socketserver
+import threading
 
 from tests.harness import base, fake_kafka, groups, http_api, https_api, worker_api
 from tests.harness.programs import OK, REJECTED, rosterctl
 
 HEALTH_UNKNOWN = 5
 NO_LEADER = ("no_leader", "roster-test")
+
+
+class RoundRobin(socketserver.BaseRequestHandler):
+    """A TCP load balancer without health checks."""
+
+    def handle(self):
+        with socket.create_connection(("127.0.0.1", next(self.server.ports))) as backend:
+            other = {self.request: backend, backend: self.request}
+            while data := (ready := select.select(other, [], [])[0][0]).recv(65536):
+                other[ready].sendall(data)
 
 
 class Case(worker_api.Case):
@@ -38,6 +53,12 @@ class Case(worker_api.Case):
 
 
 class Nodes(Case):
+    def isolate(self, node):
+        secret = self.cluster.directory / "other.secret"
+        secret.touch(mode=0o600)
+        secret.write_text("a secret that the other nodes do not know\n")
+        self.restart_with(node, {"peer.secret.file": secret})
+
     def test_no_all_clear_just_after_a_node_fails(self):
         self.begin(3)
         for command, sig, offset in (
@@ -75,7 +96,7 @@ class Nodes(Case):
         self.assertNotRegex(self.ctl("cluster", "health").stdout, "majority|network")
 
     def test_a_partition_from_both_sides(self):
-        """Node 3 gets another peer secret. It knows the others' admin ports from its snapshot."""
+        """Node 3 knows the others' admin ports from its snapshot."""
         self.begin(3, {"raft.snapshot.threshold.bytes": 65536})
         with groups.Coordinator(self.cluster) as coordinator:
             taken = base.status(self.cluster, 3)["snapshots_taken"]
@@ -89,12 +110,24 @@ class Nodes(Case):
                 "no snapshot",
             )
         self.ctl("group", "delete", "g", "--execute")
-        secret = self.cluster.directory / "other.secret"
-        secret.touch(mode=0o600)
-        secret.write_text("a secret that the other nodes do not know\n")
-        self.restart_with(3, {"peer.secret.file": secret})
+        self.isolate(3)
         for node in 1, 3:
             self.until(("node_partitioned", "3"), node=node)
+
+    def test_a_load_balancer_picks_the_partitioned_node(self):
+        self.begin(3)
+        self.isolate(3)
+        self.until(("node_partitioned", "3"))
+        balancer = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), RoundRobin))
+        threading.Thread(target=balancer.serve_forever).start()
+        self.addCleanup(balancer.shutdown)
+
+        def is_diagnosed():
+            balancer.ports = itertools.cycle(self.cluster.admin_ports[i] for i in (3, 1, 2))
+            found = self.findings("doctor", "-b", f"127.0.0.1:{balancer.server_address[1]}")
+            return found == [("node_partitioned", "3")]
+
+        self.wait(is_diagnosed, 5, "the partitioned node's view is shown")
 
     def test_kafka_fails(self):
         kafka = self.enterContext(fake_kafka.FakeKafka(2, self.ports.base + 60))
