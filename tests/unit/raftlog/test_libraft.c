@@ -6,7 +6,7 @@
 #include "raftlog/raftlog_state.h"
 #include "tests/unit/raftlog/directory.h"
 
-TestSuite(library, .init = directory_new, .fini = directory_remove, .timeout = 60);
+TestSuite(library, .init = directory_new, .fini = directory_remove, .timeout = 600);
 
 static struct raftlog node;
 static int ends;

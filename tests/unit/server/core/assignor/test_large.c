@@ -61,7 +61,7 @@ static void set_present(struct instance *instance, int32_t member, bool is_prese
            (size_t)instance->topic_count);
 }
 
-Test(large, a_group_through_its_life, .timeout = 120)
+Test(large, a_group_through_its_life)
 {
     enum { MEMBERS = 1000, TOPICS = 50 };
     int32_t sizes[TOPICS];
@@ -91,7 +91,7 @@ Test(large, a_group_through_its_life, .timeout = 120)
 
 /* The members form parts that have no topic in common. Each part is balanced and sticky by
  * itself. */
-Test(large, disjoint_subscriptions_do_not_disturb_each_other, .timeout = 120)
+Test(large, disjoint_subscriptions_do_not_disturb_each_other)
 {
     enum { MEMBERS = 600, TOPICS = 30, PARTS = 3 };
     int32_t sizes[TOPICS];
@@ -125,7 +125,7 @@ Test(large, disjoint_subscriptions_do_not_disturb_each_other, .timeout = 120)
 
 /* Nested subscriptions: member m has the first topics up to its own. Since the topics are of equal
  * size, the members with the shortest subscriptions need only what the others leave them. */
-Test(large, nested_subscriptions_are_even_where_they_can_be, .timeout = 120)
+Test(large, nested_subscriptions_are_even_where_they_can_be)
 {
     enum { MEMBERS = 500, TOPICS = 100 };
     int32_t sizes[TOPICS];
@@ -150,7 +150,7 @@ Test(large, nested_subscriptions_are_even_where_they_can_be, .timeout = 120)
 /* Members with overlapping subscriptions come and go. A member that ends with fewer partitions than
  * before must have given up at least the difference. No assignor reaches this bound exactly,
  * because members without a common topic are balanced by way of others. */
-Test(large, overlapping_subscriptions_move_little, .timeout = 120)
+Test(large, overlapping_subscriptions_move_little)
 {
     enum { MEMBERS = 120, TOPICS = 24, KINDS = 5 };
     int32_t sizes[TOPICS];

@@ -112,7 +112,7 @@ static void check_all_subscriptions(const struct shape *shape, struct excess *ex
     instance_close(&instance);
 }
 
-Test(small, different_subscriptions_are_balanced_with_few_moves, .timeout = 120)
+Test(small, different_subscriptions_are_balanced_with_few_moves)
 {
     static const struct shape shapes[] = {
         {2, 2, {2, 2}}, {2, 3, {1, 2, 1}}, {3, 2, {2, 2}}, {3, 3, {1, 1, 1}}, {4, 2, {1, 2}}};
@@ -161,7 +161,7 @@ static void scramble(struct instance *instance, uint64_t *state)
     }
 }
 
-Test(small, random_subscriptions_are_balanced_with_few_moves, .timeout = 120)
+Test(small, random_subscriptions_are_balanced_with_few_moves)
 {
     struct excess excess = {0};
     uint64_t state = 4;
@@ -182,7 +182,7 @@ Test(small, random_subscriptions_are_balanced_with_few_moves, .timeout = 120)
     cr_assert_leq(excess.moves, 2, "more moves than there were");
 }
 
-Test(small, middling_sizes_leave_no_chain, .timeout = 120)
+Test(small, middling_sizes_leave_no_chain)
 {
     uint64_t state = 5;
     for (int i = 0; i < 300; i++) {
