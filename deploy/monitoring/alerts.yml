@@ -19,10 +19,9 @@ groups:
           or (ALERTS{alertname=~"Roster.+", code!=""}
             unless on (job, namespace, group) roster_group_health
             and on (job, namespace) roster_omitted_groups > 0
-            and on (job, namespace) roster_group_health{verdict="unknown"} == 1
-            unless on (job, namespace)
-              (roster_group_health{verdict="healthy"} == 1
-                unless ignoring (verdict) roster_group_rebalancing == 1))
+            and on (job, namespace) roster_group_finding{code=~"not_observed|not_monitored"}
+            unless on (job, namespace) (roster_group_rebalancing == 0
+              unless ignoring (verdict) roster_group_health{verdict!="healthy"}))
 
       # A rule that includes these keeps firing until its condition is known again.
       - record: roster:alerts_held

@@ -142,7 +142,9 @@ class Alerts(Watched):
             "roster_leading{}": "sfhumloOd",
             "roster_omitted_groups{}": "oO",
             'roster_group_health{group="x", verdict="unknown"}': "oOd",
-            'roster_group_health{group="y", verdict="healthy"}': "O",
+            'roster_group_finding{group="x", code="not_observed", level="unknown"}': "oOd",
+            'roster_group_rebalancing{group="x"}': "oOd",
+            'roster_group_rebalancing{group="y"}': "O",
             'roster_group_health{group="g", verdict="healthy"}': "h",
             'roster_group_health{group="g", verdict="unhealthy"}': "sf",
             'roster_group_health{group="g", verdict="unknown"}': "uml",
@@ -163,7 +165,10 @@ class Alerts(Watched):
             series = [
                 {
                     "series": name.replace("{", '{job="roster",'),
-                    "values": " ".join("1" if x in letters else "stale" for x in minutes),
+                    "values": " ".join(
+                        ("0" if "rebalancing" in name else "1") if x in letters else "stale"
+                        for x in minutes
+                    ),
                 }
                 for name, letters in present.items()
             ]
