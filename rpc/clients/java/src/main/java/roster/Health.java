@@ -1,6 +1,7 @@
 package roster;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -58,12 +59,9 @@ final class Health {
     /** Names the innermost frame whose package begins like that of the work. */
     private String locate(StackTraceElement... stack) {
         var application = rootPackage(member.worker.work.getClass().getName());
-        for (var frame : stack) {
-            if (!application.equals(rootPackage(frame.getClassName()))) continue;
-            return frame.getFileName() + ":" + frame.getLineNumber() + " in "
-                    + frame.getMethodName();
-        }
-        return "";
+        return Arrays.stream(stack).filter(f -> application.equals(rootPackage(f.getClassName())))
+                .map(f -> f.getFileName() + ":" + f.getLineNumber() + " in " + f.getMethodName())
+                .findFirst().orElse("");
     }
 
     /** The first two components of a class's package, such as "com.example.". */
