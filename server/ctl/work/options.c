@@ -58,6 +58,14 @@ static const struct option table[] = {
     {NULL, 0, NULL, 0},
 };
 
+static const char *parse_missed(struct options *options)
+{
+    options->missed = is("all")    ? CRON_MISSED_ALL
+                      : is("none") ? CRON_MISSED_NONE
+                                   : CRON_MISSED_LATEST;
+    return is("latest") || is("all") || is("none") ? NULL : "must be latest, all or none";
+}
+
 static const char *parse_option(struct options *options, int option)
 {
     switch (option) {
@@ -78,10 +86,7 @@ static const char *parse_option(struct options *options, int option)
             options->schedule = optarg;
             return cron_parse(&options->cron, optarg);
         case 'm':
-            options->missed = is("all")    ? CRON_MISSED_ALL
-                              : is("none") ? CRON_MISSED_NONE
-                                           : CRON_MISSED_LATEST;
-            return is("latest") || is("all") || is("none") ? NULL : "must be latest, all or none";
+            return parse_missed(options);
         case 'I':
             options->repeats_interrupted = is("repeat");
             return is("skip") || is("repeat") ? NULL : "must be skip or repeat";
