@@ -36,7 +36,7 @@ enum assignment_urgency assignment_urgency(const struct worker *worker)
         }
         bool is_new = task->reported > task->sent;
         if ((is_to_release(task) && (task->releases == 0 || task->is_left_out)) ||
-            (is_new && (task_is_over(task) || worker->options.has_cron))) {
+            (is_new && (task_is_over(task) || worker->options.schedule != NULL))) {
             return ASSIGNMENT_URGENT;
         }
         if (is_new || task->failures.count != task->failures.sent) {

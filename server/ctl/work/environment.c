@@ -90,8 +90,9 @@ void environment_init(struct environment *environment,
     own[4] = span_entry(names[4], buf_span(&task->metadata));
     own[5] = task->is_warmup ? NULL : number_entry(names[5], task->owner_epoch);
     own[6] = entry(names[6], slash + 1);
-    own[7] = options->has_cron && !task->is_warmup ? number_entry(names[7], cron_job_time_s(task))
-                                                   : NULL;
+    own[7] = options->schedule != NULL && !task->is_warmup
+                 ? number_entry(names[7], cron_job_time_s(task))
+                 : NULL;
     own[8] = task->is_warmup ? span_entry(names[8], buf_span(&task->owner_address)) : NULL;
     for (size_t i = 0; i < ENVIRONMENT_OWN; i++) {
         if (own[i] != NULL) {

@@ -82,7 +82,6 @@ static const char *parse_option(struct options *options, int option)
             return strlen(optarg) > OPTIONS_SINGLE_BYTES_MAX ? "must be at most 242 bytes"
                                                              : parse_text(&options->single);
         case 'C':
-            options->has_cron = true;
             options->schedule = optarg;
             return cron_parse(&options->cron, optarg);
         case 'm':
@@ -159,14 +158,15 @@ static const char *complete(struct options *options)
     if (options->prepare != NULL && options->prepare_ms == 0) {
         options->prepare_ms = PREPARE_MS;
     }
-    if (!options->has_cron && (options->missed != CRON_MISSED_LATEST ||
-                               options->repeats_interrupted || options->run_timeout_ms > 0)) {
+    if (options->schedule == NULL &&
+        (options->missed != CRON_MISSED_LATEST || options->repeats_interrupted ||
+         options->run_timeout_ms > 0)) {
         return "--missed, --interrupted and --run-timeout require --cron";
     }
-    if (options->has_cron && options->restarts_stalled) {
+    if (options->schedule != NULL && options->restarts_stalled) {
         return "--restart-stalled cannot be combined with --cron; use --run-timeout";
     }
-    if (options->has_cron && options->run_timeout_ms == 0) {
+    if (options->schedule != NULL && options->run_timeout_ms == 0) {
         options->run_timeout_ms = RUN_TIMEOUT_MS;
     }
     return options->argv[0] == NULL ? "no command specified" : credentials_check();

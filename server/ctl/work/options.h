@@ -40,7 +40,6 @@ struct options {
     bool omits_prefix;
     bool is_quiet; /* log only warnings and errors */
 
-    bool has_cron;
     const char *schedule; /* the text of [cron] */
     struct cron cron;
     enum cron_missed missed;

@@ -71,7 +71,7 @@ static bool handle_report(struct work_task *task, struct span line)
 {
     struct offset_report offset_report;
     int64_t old_offset = task->offset;
-    if (!task->worker->options.has_cron && lines_parse_offset(line, &offset_report)) {
+    if (task->worker->options.schedule == NULL && lines_parse_offset(line, &offset_report)) {
         task_report(task, offset_report.offset, offset_report.metadata);
     } else if (!lines_parse_load(line, &task->load) && !lines_parse_lag(line, &task->lag) &&
                !span_equal(line, SPAN_LITERAL("alive"))) {
@@ -140,7 +140,7 @@ static void on_warmup_end(void *ctx, int status, int leftovers)
 static void on_end(void *ctx, int status, int leftovers)
 {
     struct work_task *task = ctx;
-    bool has_cron = task->worker->options.has_cron;
+    bool has_cron = task->worker->options.schedule != NULL;
     int64_t now_ms = clock_boottime_ms();
     bool was_stopped = is_stopped(task, now_ms);
     bool is_timeout = task->job.has_timed_out;
@@ -273,7 +273,7 @@ static int64_t tick_idle(struct work_task *task, int64_t now_ms)
     if (now_ms < task->restart_at_ms) {
         return task->restart_at_ms;
     }
-    bool is_scheduled = task->worker->options.has_cron && !task->is_warmup;
+    bool is_scheduled = task->worker->options.schedule != NULL && !task->is_warmup;
     int64_t wait_ms = is_scheduled ? cron_job_wait_ms(task, clock_wall_ms()) : 0;
     if (wait_ms == 0 && clock_boottime_ms() < now_ms + STARTS_MS) {
         start(task, now_ms);
@@ -284,7 +284,7 @@ static int64_t tick_idle(struct work_task *task, int64_t now_ms)
 /* Returns when to call it again. */
 static int64_t check_health(struct work_task *task, int64_t now_ms)
 {
-    if (task->worker->options.has_cron) {
+    if (task->worker->options.schedule != NULL) {
         return cron_job_check_run(task, now_ms, clock_wall_ms());
     }
     if (now_ms < task->started_ms + HEALTHY_MS) {
