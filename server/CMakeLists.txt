@@ -51,6 +51,7 @@ add_library(server_base STATIC
     system/datadir.c
     system/entropy.c
     system/ip_text.c
+    system/shell.c
     system/signals.c
     system/log/audit_dedup.c
     system/log/audit_log.c

@@ -7,6 +7,7 @@ add_executable(rosterctl
     ../config/endpoint.c
     ../config/roles.c
     ../system/backup_file.c
+    ../system/shell.c
     cli/completion.c
     cli/help.c
     cli/line.c

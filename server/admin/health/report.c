@@ -1,6 +1,5 @@
 #include "server/admin/health/report.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 #include "server/admin/admin.h"
@@ -13,6 +12,7 @@
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
 #include "server/http/respond.h"
+#include "server/system/shell.h"
 
 enum { WORD_BYTES_MAX = 1024 }; /* a longer name gets no command */
 
@@ -49,31 +49,6 @@ static void write_message(struct buf *out,
     snprintf(text, sizeof text, "%s%s%s%s", kind->message, count, has_detail ? ": " : "",
              has_detail ? finding->detail : "");
     json_writer_set_string(out, name, text);
-}
-
-static void put(struct buf *line, const char *text)
-{
-    buf_append(line, text, strlen(text));
-}
-
-/* Appends a shell word in printable ASCII. Names come from clients, and may contain any byte. */
-static void put_word(struct buf *line, struct span word)
-{
-    bool is_plain = word.len > 0;
-    bool is_printable = true;
-    for (size_t i = 0; i < word.len; i++) {
-        is_plain &= isalnum(word.data[i]) || strchr("_-./:@", word.data[i]) != NULL;
-        is_printable &= word.data[i] >= ' ' && word.data[i] <= '~';
-    }
-    put(line, is_plain ? " " : is_printable ? " '" : " $'");
-    for (size_t i = 0; i < word.len; i++) {
-        char text[8] = {(char)word.data[i]};
-        if (!is_printable && !isalnum(word.data[i])) {
-            snprintf(text, sizeof text, "\\%03o", word.data[i]);
-        }
-        put(line, text[0] == '\'' ? "'\\''" : text);
-    }
-    put(line, is_plain ? "" : "'");
 }
 
 /* Returns their number. One that is gone, or hidden from the user, is null. */
@@ -122,16 +97,16 @@ static struct span format_command(struct buf *line,
     char options[128];
     snprintf(options, sizeof options, "%s%s%.0d", remedy->options == NULL ? "" : remedy->options,
              finding->value == 0 ? "" : " ", finding->value);
-    put(line, "rosterctl group ");
-    put(line, remedy->verb);
+    shell_put(line, "rosterctl group ");
+    shell_put(line, remedy->verb);
     if (has_dash) {
-        put(line, options);
-        put(line, " --");
+        shell_put(line, options);
+        shell_put(line, " --");
     }
     for (int32_t i = 0; i < count; i++) {
-        put_word(line, words[i]);
+        shell_put_word(line, words[i]);
     }
-    put(line, has_dash ? "" : options);
+    shell_put(line, has_dash ? "" : options);
     return buf_span(line);
 }
 

@@ -3,7 +3,25 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/ctl/commands.h"
+#include "server/ctl/cli/line.h"
+#include "server/ctl/client/client.h"
+#include "server/system/shell.h"
+
+static void put_option(struct buf *line, const char *option, const char *value)
+{
+    if (value != NULL) {
+        shell_put(line, option);
+        shell_put_word(line, span_from_cstr(value));
+    }
+}
+
+void suggestion_put_connection(struct buf *line, const struct ctl *ctl)
+{
+    const char *added = client_added_node(ctl->client);
+    put_option(line, " --bootstrap", added != NULL ? added : line_value(ctl->line, "bootstrap"));
+#define CREDENTIAL(name, value, help) put_option(line, " --" name, line_value(ctl->line, name));
+#include "server/ctl/client/credentials.def"
+}
 
 /* Words of other tools, and the noun or verb that rosterctl has for each. */
 static const char *const synonyms[][2] = {

@@ -2,11 +2,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "rpc/base/ensure.h"
-#include "server/ctl/cli/line.h"
+#include "server/ctl/cli/suggestion.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/cluster.h"
 #include "server/ctl/commands/group_members.h"
+#include "server/system/shell.h"
 
 enum { NAMED_GROUPS = 10 };
 
@@ -65,41 +65,20 @@ static void defer_unknown(json_t *findings)
     }
 }
 
-static void write_option(FILE *out, const char *name, const char *value)
-{
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.,-_:/@";
-    if (value != NULL) {
-        const char *quote = value[0] != '\0' && value[strspn(value, plain)] == '\0' ? "" : "'";
-        fprintf(out, " --%s %s", name, quote);
-        for (; *value != '\0'; value++) {
-            fputs(*value == '\'' ? "'\\''" : (char[]){*value, '\0'}, out);
-        }
-        fputs(quote, out);
-    }
-}
-
-/* Makes the finding's command reach this cluster. No option has a secret as its value. */
 static void add_connection(const struct ctl *ctl, json_t *finding)
 {
     const char *command = json_string_value(json_object_get(finding, "command"));
     if (command == NULL) {
         return;
     }
-    char *text;
-    size_t len;
-    FILE *out = open_memstream(&text, &len);
-    ensure(out != NULL);
-    size_t at = strcspn(command, strstr(command, " -- ") != NULL ? " " : ""); /* -- ends options */
-    const char *added = client_added_node(ctl->client);
-    fprintf(out, "%.*s", (int)at, command);
-    write_option(out, "bootstrap", added != NULL ? added : line_value(ctl->line, "bootstrap"));
-#define CREDENTIAL(name, value, help) write_option(out, name, line_value(ctl->line, name));
-#include "server/ctl/client/credentials.def"
-    fputs(command + at, out);
-    ensure(fclose(out) == 0);
-    json_object_set_new(finding, "command", json_string_nocheck(text));
-    free(text);
+    struct buf line = BUF_EMPTY;
+    /* Options end at "--". */
+    buf_append(&line, command, strcspn(command, strstr(command, " -- ") != NULL ? " " : ""));
+    const char *rest = command + line.len;
+    suggestion_put_connection(&line, ctl);
+    shell_put(&line, rest);
+    json_object_set_new(finding, "command", json_stringn((const char *)line.data, line.len));
+    buf_close(&line);
 }
 
 /* Names and errors come from clients, and must not control the terminal. */

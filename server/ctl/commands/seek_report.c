@@ -2,10 +2,12 @@
 
 #include <stdlib.h>
 
+#include "server/ctl/cli/suggestion.h"
 #include "server/ctl/cli/table.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/seek_plan.h"
+#include "server/system/shell.h"
 
 /* Returns the replaced offsets as an input for `group import`. */
 static json_t *undo_of(const json_t *plan)
@@ -25,23 +27,30 @@ static json_t *undo_of(const json_t *plan)
     return json_pack("{so}", "offsets", rows);
 }
 
-/* Prints a shell command that restores the replaced offsets. */
-static void print_undo(const char *group, const json_t *plan)
+void seek_report_print_import(const struct ctl *ctl, const char *group, const json_t *rows)
+{
+    struct buf line = BUF_EMPTY;
+    shell_put(&line, "rosterctl group import --execute");
+    suggestion_put_connection(&line, ctl);
+    shell_put(&line, group[0] == '-' ? " --" : "");
+    shell_put_word(&line, span_from_cstr(group));
+    printf("\n%.*s - <<'EOF'\n{\"offsets\": [\n", (int)line.len, (const char *)line.data);
+    buf_close(&line);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_dumpf(json_array_get(rows, i), stdout, JSON_ENSURE_ASCII);
+        puts(i + 1 < json_array_size(rows) ? "," : "\n]}\nEOF");
+    }
+}
+
+static void print_undo(const struct ctl *ctl, const char *group, const json_t *plan)
 {
     json_t *undo = undo_of(plan);
     const json_t *rows = json_object_get(undo, "offsets");
     size_t count = json_array_size(rows);
     if (count > 0) {
-        printf("To undo this%s, run:\n\nrosterctl group import '",
+        printf("To undo this%s, run:\n",
                count < json_array_size(plan) ? " for the shards that had an offset" : "");
-        for (const char *ch = group; *ch != '\0'; ch++) {
-            fputs(*ch == '\'' ? "'\\''" : (char[]){*ch, '\0'}, stdout);
-        }
-        puts("' - --execute <<'EOF'\n{\"offsets\": [");
-    }
-    for (size_t i = 0; i < count; i++) {
-        json_dumpf(json_array_get(rows, i), stdout, 0);
-        puts(i + 1 < count ? "," : "\n]}\nEOF");
+        seek_report_print_import(ctl, group, rows);
     }
     json_decref(undo);
 }
@@ -137,7 +146,7 @@ static void print_text(const struct ctl *ctl, const struct seek_report *report, 
             printf("Group %s was created.\n", report->group);
         }
         puts("The offsets are set.");
-        print_undo(report->group, report->rows);
+        print_undo(ctl, report->group, report->rows);
         return;
     }
     if (report->is_new) {

@@ -89,7 +89,7 @@ class Seek(http_api.AdminTest):
         self.assertIn("will be paused", self.ctl("seek", 7, "jobs/1"))
         printed = self.ctl("seek", 7, "jobs/1", "--execute")
         self.expect({0: 50, 1: 7, 2: 50})
-        _, undo = printed.split("rosterctl group import 'g' - --execute <<'EOF'\n")
+        _, undo = printed.split(" g - <<'EOF'\n")
         self.load(undo.removesuffix("EOF\n"))
         self.expect({0: 50, 1: 50, 2: 50})
 
