@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "server/ctl/client/client.h"
-#include "server/ctl/commands/group_members.h"
 
 enum { NAMED_GROUPS = 10 };
 
@@ -138,48 +137,4 @@ enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int c
     json_decref(shards);
     json_decref(groups);
     return status;
-}
-
-/* [list] has names of topics, or objects with a "topic". */
-static bool has_topic(const json_t *list, const char *topic)
-{
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *item = json_array_get(list, i);
-        if (strcmp(json_is_string(item) ? json_string_value(item) : ctl_text(item, "topic"),
-                   topic) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-enum ctl_status preview_offset_deletion(struct ctl *ctl, const char *group, const char *topic)
-{
-    json_t *response;
-    enum ctl_status status = group_members_fetch(ctl->client, group, &response);
-    const json_t *members = json_object_get(response, "members");
-    for (size_t i = 0; status == CTL_OK && i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        if (has_topic(json_object_get(member, "subscribed_topics"), topic) ||
-            has_topic(json_object_get(member, "assignment"), topic)) {
-            ctl_error("a member subscribes to %s; stop it, or change its subscription", topic);
-            status = CTL_REJECTED;
-        }
-    }
-    json_decref(response);
-    status = status != CTL_OK ? status : check_deletable(ctl, "topic", topic);
-    if (status != CTL_OK) {
-        return status;
-    }
-    if (ctl->is_json) {
-        json_t *json = json_pack("{sb so? ss}", "executed", false, "group", json_string(group),
-                                 "topic", topic);
-        ctl_print_json(json);
-        json_decref(json);
-    } else {
-        printf("group %s: this would delete its offsets in %s, and any mirror of them in Kafka\n",
-               group, topic);
-    }
-    preview_warn();
-    return CTL_OK;
 }

@@ -19,10 +19,6 @@ enum ctl_status preview_deletion(struct ctl *ctl,
  * [topic]. */
 enum ctl_status preview_shard_deletion(struct ctl *ctl, const char *topic, int count, char **names);
 
-/* Reports that the group's offsets in [topic] would be deleted. Fails if a member uses the topic.
- */
-enum ctl_status preview_offset_deletion(struct ctl *ctl, const char *group, const char *topic);
-
 /* Warns on stderr that nothing was deleted, also with -o json, so that a script's log shows it. */
 void preview_warn(void);
 

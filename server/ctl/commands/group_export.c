@@ -1,9 +1,14 @@
 /* rosterctl group export: prints what `group import` reads. The CSV is that of
- * kafka-consumer-groups.sh; the JSON has the metadata and the names of shards, too. */
+ * kafka-consumer-groups.sh; the JSON has the metadata and the names of shards, too.
+ * rosterctl group delete-offsets: prints an export of what it deletes, as its undo. */
 #include <stdlib.h>
+#include <string.h>
 
+#include "server/ctl/cli/preview.h"
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/seek_plan.h"
+#include "server/ctl/commands/seek_report.h"
 
 static void print(const struct ctl *ctl, json_t *plan)
 {
@@ -25,27 +30,124 @@ static void print(const struct ctl *ctl, json_t *plan)
     }
 }
 
-enum ctl_status group_export_run(struct ctl *ctl, int argc, char **argv)
+/* Adds the offsets in [topic] to [plan], or all if it is NULL. */
+static enum ctl_status fetch(struct ctl *ctl, const char *group, const char *topic, json_t *plan)
 {
     json_t *response;
-    (void)argc;
-    char *path = client_path("/v1/groups/", argv[0], "/offsets");
+    char *path = client_path("/v1/groups/", group, "/offsets");
     enum ctl_status status = client_pages(ctl->client, path, "offsets", &response);
     const json_t *rows = json_object_get(response, "offsets");
-    json_t *plan = json_array();
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         const json_t *committed = json_object_get(row, "committed");
-        if (json_is_integer(committed)) {
+        if (json_is_integer(committed) &&
+            (topic == NULL || strcmp(ctl_text(row, "topic"), topic) == 0)) {
             json_object_set(seek_plan_add(plan, row, json_integer_value(committed)), "metadata",
                             json_object_get(row, "metadata"));
         }
     }
+    json_decref(response);
+    free(path);
+    return status;
+}
+
+enum ctl_status group_export_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *plan = json_array();
+    (void)argc;
+    enum ctl_status status = fetch(ctl, argv[0], NULL, plan);
     if (status == CTL_OK) {
         print(ctl, plan);
     }
     json_decref(plan);
+    return status;
+}
+
+/* [list] has names of topics, or objects with a "topic". */
+static bool has_topic(const json_t *list, const char *topic)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *item = json_array_get(list, i);
+        if (strcmp(json_is_string(item) ? json_string_value(item) : ctl_text(item, "topic"),
+                   topic) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum ctl_status check_unsubscribed(struct ctl *ctl, const char *group, const char *topic)
+{
+    json_t *response;
+    enum ctl_status status = group_members_fetch(ctl->client, group, &response);
+    const json_t *members = json_object_get(response, "members");
+    for (size_t i = 0; status == CTL_OK && i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        if (has_topic(json_object_get(member, "subscribed_topics"), topic) ||
+            has_topic(json_object_get(member, "assignment"), topic)) {
+            ctl_error("a member subscribes to %s; stop it, or change its subscription", topic);
+            status = CTL_REJECTED;
+        }
+    }
     json_decref(response);
-    free(path);
+    return status;
+}
+
+static enum ctl_status delete_pages(struct ctl *ctl, const char *group, const char *topic)
+{
+    char *prefix = client_path("/v1/groups/", group, "/offsets/");
+    char query[64] = "";
+    enum ctl_status status;
+    bool has_next;
+    do {
+        json_t *page;
+        char *path = client_path(prefix, topic, query);
+        status = client_request(ctl->client, "DELETE", path, NULL, &page);
+        has_next = json_is_string(json_object_get(page, "next"));
+        snprintf(query, sizeof query, "?after=%s", ctl_text(page, "next"));
+        json_decref(page);
+        free(path);
+    } while (has_next);
+    free(prefix);
+    if (status != CTL_OK && client_has_changed(ctl->client)) {
+        ctl_error("Some offsets may already be deleted. Run the command again.");
+        status = CTL_UNKNOWN;
+    }
+    return status;
+}
+
+static void print_deletion(const struct ctl *ctl, const char *group, json_t *plan, bool is_certain)
+{
+    if (ctl->is_json) {
+        json_t *json = json_pack("{sb s{sO}}", "executed", ctl->executes, "undo", "offsets", plan);
+        ctl_print_json(json);
+        json_decref(json);
+    } else if (ctl->executes) {
+        printf("%sTo undo this, run:\n", is_certain ? "The offsets are deleted.\n" : "");
+        seek_report_print_import(ctl, group, plan);
+    } else {
+        printf("Offsets that this would delete, with any mirror in Kafka: %zu.\n",
+               json_array_size(plan));
+    }
+    if (!ctl->executes) {
+        preview_warn();
+    }
+}
+
+enum ctl_status group_delete_offsets_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *plan = json_array();
+    (void)argc;
+    enum ctl_status status = fetch(ctl, argv[0], argv[1], plan);
+    if (status == CTL_OK && json_array_size(plan) == 0) {
+        ctl_error("offsets in %s not found; rosterctl group describe lists the group's", argv[1]);
+        status = CTL_REJECTED;
+    } else if (status == CTL_OK) {
+        status = (ctl->executes ? delete_pages : check_unsubscribed)(ctl, argv[0], argv[1]);
+    }
+    if (status == CTL_OK || status == CTL_UNKNOWN) {
+        print_deletion(ctl, argv[0], plan, status == CTL_OK);
+    }
+    json_decref(plan);
     return status;
 }

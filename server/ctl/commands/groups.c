@@ -1,4 +1,4 @@
-/* rosterctl group list, group delete, group delete-offsets, group start and cron list */
+/* rosterctl group list, group delete, group start and cron list */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,35 +41,6 @@ enum ctl_status group_delete_run(struct ctl *ctl, int argc, char **argv)
     json_decref(response);
     if (status == CTL_OK) {
         ctl_print_done(ctl, "group", argv[0], "deleted");
-    }
-    return status;
-}
-
-enum ctl_status group_delete_offsets_run(struct ctl *ctl, int argc, char **argv)
-{
-    (void)argc;
-    if (!ctl->executes) {
-        return preview_offset_deletion(ctl, argv[0], argv[1]);
-    }
-    char *prefix = client_path("/v1/groups/", argv[0], "/offsets/");
-    char query[64] = "";
-    enum ctl_status status;
-    bool has_next;
-    do {
-        json_t *page;
-        char *path = client_path(prefix, argv[1], query);
-        status = client_request(ctl->client, "DELETE", path, NULL, &page);
-        has_next = json_is_string(json_object_get(page, "next"));
-        snprintf(query, sizeof query, "?after=%s", ctl_text(page, "next"));
-        json_decref(page);
-        free(path);
-    } while (has_next);
-    free(prefix);
-    if (status == CTL_OK) {
-        ctl_print_done(ctl, ctl->is_json ? "offsets" : "offsets in", argv[1], "deleted");
-    } else if (client_has_changed(ctl->client)) {
-        ctl_error("Some offsets may already be deleted. Run the command again.");
-        status = CTL_UNKNOWN;
     }
     return status;
 }

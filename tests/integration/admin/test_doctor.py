@@ -8,10 +8,11 @@ import shlex
 import signal
 import socket
 import socketserver
+import subprocess
 import threading
 
 from tests.harness import base, fake_kafka, groups, http_api, https_api, worker_api
-from tests.harness.programs import OK, REJECTED, rosterctl
+from tests.harness.programs import OK, REJECTED, ROSTERCTL, rosterctl
 
 HEALTH_UNKNOWN = 5
 NO_LEADER = ("no_leader", "roster-test")
@@ -185,6 +186,19 @@ class Groups(Case):
         for flags, left in ([], rows), (["--execute"], {("jobs", 0): 1}):
             self.assertEqual(self.ctl("group", "delete-offsets", "g", "old", *flags).returncode, OK)
             self.assertEqual(client.fetch("g"), (0, left))
+
+    def test_the_output_of_delete_offsets_undoes_it(self):
+        self.begin()
+        client = self.enterContext(groups.connect(self.cluster, 1))
+        for name in "g", "-it's $(false)\n":
+            client.commit(name, {("jobs", 0): (7, -1, "é\nEOF\n$x"), ("jobs", 3): 9})
+            export = "group", "export", "-o", "json", "--", name
+            before = json.loads(self.ctl(*export).stdout)
+            done = self.ctl("group", "delete-offsets", "--execute", "--", name, "jobs")
+            self.assertEqual(client.fetch(name), (0, {}))
+            script = 'rosterctl() { "$0" "$@"; }' + done.stdout.split("To undo this, run:")[1]
+            subprocess.run(["bash", "-c", script, ROSTERCTL], check=True)
+            self.assertEqual(json.loads(self.ctl(*export).stdout), before)
 
 
 class Secured(https_api.Case):

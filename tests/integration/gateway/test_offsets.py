@@ -20,7 +20,7 @@ from tests.harness.fake_kafka import (
     wait,
 )
 from tests.harness.metrics import Metrics
-from tests.harness.programs import ROSTERD
+from tests.harness.programs import OK, ROSTERD, rosterctl
 
 KAFKA_PORT, NODE_PORT = 31800, 31810
 LOADING, ILLEGAL_GENERATION, TOO_LARGE, NO_TRANSACTION, UNSTABLE = 14, 22, 28, 53, 88
@@ -853,6 +853,19 @@ class DeniedTopic(Case):
         with self.mirror_rejected():
             client.delete()
             self.assertEqual(client.fetched(), -1)
+
+    def test_an_operator_deletes_the_offsets_in_a_topic_for_good(self):
+        client = self.client()
+        client.commit(1)
+        client.commit(2, topic="wide")
+        self.wait_mirrored(1)
+        node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+        args = "-b", node, "group", "delete-offsets", self.group, "t", "--execute"
+        with self.mirror_rejected():
+            wait(lambda: rosterctl(*args).returncode == OK, "no deletion")
+            self.assertEqual(client.fetched(), -1)
+        wait(lambda: list(self.kafka.offsets[self.group]) == [("wide", 0)], self.cluster.tails)
+        self.assertEqual(client.fetched(), -1)
 
     def test_a_deletion_spares_unmerged_offsets(self):
         client = self.client()
