@@ -49,6 +49,12 @@ static bool hides_timeout(const struct rebalance *entry)
            entry->planned_ms - entry->began_ms > entry->session_timeout_ms / 3;
 }
 
+static bool is_failure(int8_t cause)
+{
+    return cause == CAUSE_SESSION || cause == CAUSE_REJOIN || cause == CAUSE_SYNC ||
+           cause == CAUSE_CRASH || cause == CAUSE_WATCHDOG;
+}
+
 /* A consumer that exceeds max.poll.interval.ms leaves and joins again. So does one that is
  * restarted, so two returns are allowed: a deploy and its rollback. */
 static bool is_dropout(struct check *check, const struct rebalance *entry, struct joins *joins)
@@ -64,9 +70,7 @@ static bool is_dropout(struct check *check, const struct rebalance *entry, struc
             returns++;
         }
     }
-    return cause == CAUSE_SESSION || cause == CAUSE_REJOIN || cause == CAUSE_SYNC ||
-           cause == CAUSE_CRASH || cause == CAUSE_WATCHDOG ||
-           (returns > 2 && is_unique(check, client));
+    return is_failure(cause) || (returns > 2 && is_unique(check, client));
 }
 
 /* [stay_ms]: at most how long the member had been in the group. */
@@ -83,9 +87,35 @@ static enum remedy_id remedy_of(const struct check *check, int8_t cause, int64_t
                                                                      : REMEDY_FREQUENT_REBALANCES;
 }
 
-void check_history(struct check *check)
+/* May yield. */
+static bool read_entry(struct check *check, int32_t at, struct rebalance *entry)
 {
     struct arena *arena = &check->health->arena;
+    struct span bytes = rebalance_history_encoded(check->slot->committed, at, arena);
+    check_step(check, bytes.len * DECODE_COST);
+    return rebalance_history_decode(bytes, arena, entry);
+}
+
+/* If the last member to depart has failed, its topic is probably still needed. */
+static void check_last_departure(struct check *check)
+{
+    struct finding *finding = &check->findings[FINDING_NO_SUBSCRIBER];
+    struct rebalance entry;
+    for (int32_t left = ENTRIES, at = INT32_MAX; left > 0 && finding->remedy == REMEDY_LEFT_TOPIC;
+         left--) {
+        at = min(at, rebalance_history_count(check->slot->committed));
+        if (at == 0 || !read_entry(check, --at, &entry) || entry.cause == CAUSE_LEAVE) {
+            return;
+        }
+        if (is_failure(entry.cause) || entry.cause == CAUSE_OPERATOR) {
+            finding->remedy = REMEDY_LOST_SUBSCRIBER;
+        }
+    }
+}
+
+void check_history(struct check *check)
+{
+    check_last_departure(check);
     struct finding *finding = &check->findings[FINDING_FREQUENT_REBALANCES];
     struct joins joins = {0};
     int64_t counted_ms = INT64_MAX;
@@ -100,9 +130,7 @@ void check_history(struct check *check)
             break;
         }
         struct rebalance entry;
-        struct span bytes = rebalance_history_encoded(check->slot->committed, --at, arena);
-        check_step(check, bytes.len * DECODE_COST);
-        if (!rebalance_history_decode(bytes, arena, &entry) ||
+        if (!read_entry(check, --at, &entry) ||
             check->wall_ms - entry.began_ms > WINDOW_THRESHOLDS * check->brief_ms) {
             break;
         }

@@ -377,6 +377,20 @@ class Workers(Case):
             self.cure(self.until("unowned", step=other.send_heartbeat))
         self.settle([other], [4])
 
+    def test_the_offsets_of_a_crashed_subscriber_are_not_to_be_deleted(self):
+        other = worker_api.Member(self.watch())
+        self.cluster.create_topic("mail", 1)
+        for query, command in (
+            ("?cause=crash", None),
+            ("", "rosterctl group delete-offsets g mail --execute"),
+        ):
+            member = worker_api.Member(self.cluster, topics=["mail"])
+            self.settle([other, member], [4, 1])
+            self.until(step=lambda member=member: self.save(member))
+            worker_api.call(self.cluster, "DELETE", member.path + query)
+            found = self.until("no_subscriber", step=other.send_heartbeat)
+            self.assertEqual(found["command"], command)
+
     def test_a_shard_is_not_released(self):
         self.watch(shards=2)
         slow, other = (worker_api.Member(self.cluster, name=name) for name in ("slow", "other"))
