@@ -62,10 +62,9 @@ static void check_split(struct check *check)
     }
     struct finding *finding = &check->findings[FINDING_SPLIT_GROUP];
     finding->count = 1;
-    finding_set_detail(finding, "%d in Kafka, such as %.*s@%.*s, and %d in Roster",
-                       sync->direct_members, (int)sync->client_id.len,
-                       (const char *)sync->client_id.bytes, (int)sync->client_host.len,
-                       (const char *)sync->client_host.bytes, group->members_count);
+    finding_set_detail(finding, "%d in Roster, and %d in Kafka:%.*s", group->members_count,
+                       sync->direct_members, (int)sync->direct_names.len,
+                       (const char *)sync->direct_names.data);
     for (int32_t i = 0; i < group->members_count && i < FINDING_EXAMPLES; i++) {
         finding_add_member(finding, group->members[i]->id);
     }

@@ -2,6 +2,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 const struct finding_kind finding_kinds[FINDING_CODES] = {
 #define FINDING(id_, code_, severity_, ...) \
@@ -44,6 +45,9 @@ void finding_set_detail(struct finding *finding, const char *format, ...)
     }
     va_list arguments;
     va_start(arguments, format);
-    vsnprintf(finding->detail, sizeof finding->detail, format, arguments);
+    if (vsnprintf(finding->detail, FINDING_DETAIL_BYTES, format, arguments) >=
+        FINDING_DETAIL_BYTES) {
+        memcpy(finding->detail + FINDING_DETAIL_BYTES - sizeof "...", "...", sizeof "...");
+    }
     va_end(arguments);
 }

@@ -148,6 +148,7 @@ void group_sync_set_direct_members(struct offset_sync *sync,
         sync->counters.groups_bypassing--;
     }
     group_sync->direct_members = count;
+    buf_close(&group_sync->direct_names);
     group_sync->direct_members_ms = sync_tasks_now_ms(sync);
     set_text(&group_sync->client_id, client_id);
     set_text(&group_sync->client_host, client_host_address(client_host));

@@ -5,6 +5,7 @@
 
 #include <sys/queue.h>
 
+#include "rpc/base/buf.h"
 #include "rpc/base/span.h"
 #include "server/core/containers/sorted_array.h"
 #include "server/core/containers/table.h"
@@ -47,6 +48,7 @@ struct group_sync {
     int32_t direct_members;    /* members in Kafka */
     int64_t direct_members_ms; /* when they were counted */
     struct group_sync_text client_id, client_host;
+    struct buf direct_names; /* " CLIENT-ID@HOST" for as many as fit into a finding */
 };
 
 struct group_syncs {

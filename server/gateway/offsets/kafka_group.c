@@ -1,5 +1,7 @@
 #include "server/gateway/offsets/kafka_group.h"
 
+#include "rpc/base/minmax.h"
+#include "rpc/kafka/client_host.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/state/kafka_cluster.h"
@@ -32,6 +34,19 @@ static int16_t unless_missing(int16_t error)
 
 /* ---- Members ---- */
 
+static void add_name(struct group_sync *group_sync, struct span client_id, struct span client_host)
+{
+    enum { NAMES_BYTES = 256 };
+    struct buf *names = &group_sync->direct_names;
+    struct span host = client_host_address(client_host);
+    if (names->len < NAMES_BYTES) {
+        buf_put_u8(names, ' ');
+        buf_append(names, client_id.data, min(client_id.len, GROUP_SYNC_TEXT_BYTES));
+        buf_put_u8(names, '@');
+        buf_append(names, host.data, min(host.len, GROUP_SYNC_TEXT_BYTES));
+    }
+}
+
 /* DescribeGroups covers only classic groups. A broker without this API has no other kind. */
 static bool describe_consumer_group(struct sync_task *task)
 {
@@ -52,6 +67,9 @@ static bool describe_consumer_group(struct sync_task *task)
         const struct consumer_group_describe_response_group *group = response->groups;
         group_sync_set_direct_members(task->sync, task->group_sync, group->members_count,
                                       group->members->client_id, group->members->client_host);
+        for (int32_t i = 0; i < group->members_count; i++) {
+            add_name(task->group_sync, group->members[i].client_id, group->members[i].client_host);
+        }
     }
     return finish(task, req, response, error);
 }
@@ -71,6 +89,9 @@ bool kafka_group_describe(struct sync_task *task)
     if (has_members) {
         group_sync_set_direct_members(task->sync, task->group_sync, group->members_count,
                                       group->members->client_id, group->members->client_host);
+        for (int32_t i = 0; i < group->members_count; i++) {
+            add_name(task->group_sync, group->members[i].client_id, group->members[i].client_host);
+        }
     }
     return finish(task, req, response, unless_missing(group->error_code)) &&
            (has_members || describe_consumer_group(task));

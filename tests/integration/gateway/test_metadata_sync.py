@@ -367,9 +367,11 @@ class MetadataSync(unittest.TestCase):
     def test_members_on_both_sides_are_an_error(self):
         self.consume()
         self.kafka.members["g"] = [
-            {"member_id": "m", "client_id": "old", "client_host": "/192.0.2.7"}
+            {"member_id": f"m{i}", "client_id": "old", "client_host": f"/192.0.2.{i}"}
+            for i in range(1, 41)
         ]
-        self.verdict("unhealthy", "1 in Kafka, such as old@192.0.2.7, and 1 in Roster")
+        self.verdict("unhealthy", "1 in Roster, and 40 in Kafka: old@192.0.2.1 old@192.0.2.2 ")
+        self.verdict("unhealthy", "...")
         del self.kafka.members["g"]
         self.verdict("healthy")
 
