@@ -240,7 +240,8 @@ groups:
         annotations:
           runbook_url: docs/operations/runbook.md#rostergroupstalled
           summary: "Group {{ $labels.group }} has shards that make no progress."
-          description: "Run: rosterctl doctor {{ $labels.group }}"
+          description: >-
+            Run: rosterctl doctor -- '{{ reReplaceAll "'" `'"'"'` $labels.group }}'
 
       - alert: RosterShardsFailing
         expr: |-
@@ -251,7 +252,8 @@ groups:
         annotations:
           runbook_url: docs/operations/runbook.md#rostershardsfailing
           summary: "Group {{ $labels.group }} has shards whose work keeps failing."
-          description: "Run: rosterctl doctor {{ $labels.group }}"
+          description: >-
+            Run: rosterctl doctor -- '{{ reReplaceAll "'" `'"'"'` $labels.group }}'
 
       - alert: RosterShardsUnowned
         expr: |-
@@ -262,7 +264,8 @@ groups:
         annotations:
           runbook_url: docs/operations/runbook.md#rostershardsunowned
           summary: "Group {{ $labels.group }} has shards without an owner."
-          description: "Run: rosterctl doctor {{ $labels.group }}"
+          description: >-
+            Run: rosterctl doctor -- '{{ reReplaceAll "'" `'"'"'` $labels.group }}'
 
       - alert: RosterGroupDegraded
         expr: |-
@@ -273,7 +276,8 @@ groups:
         annotations:
           runbook_url: docs/operations/runbook.md#rostergroupdegraded
           summary: "Group {{ $labels.group }} has the finding {{ $labels.code }}."
-          description: "Run: rosterctl doctor {{ $labels.group }}"
+          description: >-
+            Run: rosterctl doctor -- '{{ reReplaceAll "'" `'"'"'` $labels.group }}'
 
       - alert: RosterKafkaNotSeen
         expr: |-

@@ -10,6 +10,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import signal
 import subprocess
 import tempfile
@@ -133,6 +134,21 @@ class Alerts(Watched):
             ],
         }
         promtool_test(test)
+
+    def test_a_command_quotes_the_name_of_the_group(self):
+        name = "-it's $(false)"
+        series = f'roster_group_finding{{group="{name}", code="stalled", level="error"}}'
+        firing = {
+            "exp_labels": {"group": name, "code": "stalled", "severity": "warning"},
+            "exp_annotations": {
+                "summary": f"Group {name} has shards that make no progress.",
+                "description": f"Run: rosterctl doctor -- {shlex.quote(name)}",
+                "runbook_url": "docs/operations/runbook.md#rostergroupstalled",
+            },
+        }
+        case = {"alertname": "RosterGroupStalled", "eval_time": "9m", "exp_alerts": [firing]}
+        inputs = [{"series": series, "values": "1+0x10"}]
+        promtool_test({"interval": "1m", "input_series": inputs, "alert_rule_test": [case]})
 
     def test_alerts_hold_their_state_while_it_is_unknown(self):
         """Each letter is a minute of the group g. s: stalled, f: failing, h: healthy, u: not
