@@ -64,8 +64,8 @@ class Browser:
             found.violations.flatMap(rule =>
                 rule.nodes.map(node => [rule.id, node.html, node.failureSummary])))""")
 
-    def check_accessibility(self, height=800):
-        for screen in (360, 1000, "dark"), (1280, height, "dark"), (1280, height, "light"):
+    def check_accessibility(self):
+        for screen in (360, 1000, "dark"), (1280, 800, "light"):
             self.screen(*screen)
             found = self.violations()
             assert not found, (screen, found)

@@ -41,7 +41,8 @@ def work(shard):
     while shard.is_mine():
         shard.save(shard.offset + ord(shard.name[0]))
         shard.sleep(0.2)
-roster.Worker(roster.Client(sys.argv[2:]), "crew", ["bots"], work, name=sys.argv[1]).run()
+client = roster.Client(sys.argv[2:])
+roster.Worker(client, "crew", ["bots"], work, name=sys.argv[1], session_ms=60_000).run()
 """
 TENANT_WORKER = """
 import sys, time, roster
@@ -52,9 +53,10 @@ def work(shard):
         shard.save(shard.offset + 1, f"page={shard.offset}")
         if shard.name == "tenant-117":
             time.sleep(3600)
-        shard.report_lag(40)
-        shard.sleep(1)
-roster.Worker(roster.Client(sys.argv[2:]), "sync", ["tenants"], work, name=sys.argv[1]).run()
+        shard.report_lag(3)
+        shard.sleep(3)
+client = roster.Client(sys.argv[2:])
+roster.Worker(client, "sync", ["tenants"], work, name=sys.argv[1], session_ms=60_000).run()
 """
 
 
@@ -79,7 +81,6 @@ class Visit:
 
     def check_layout(self, name=None, height=0):
         """The view must fit on a small phone, and be accessible."""
-        self.tab.check_accessibility()
         self.tab.screen(360, 1000, "dark")
         assert self.tab.value(
             "innerWidth == 360 && [...document.querySelectorAll('html, section')]"
@@ -90,6 +91,7 @@ class Visit:
         self.tab.screen(1280, height or 800)
         if name:
             self.tab.picture(PICTURES / f"{name}.png")
+        self.tab.check_accessibility()
 
     def spawn(self, *command):
         process = subprocess.Popen(command, cwd=LIBRARY, stderr=subprocess.DEVNULL)
@@ -97,7 +99,8 @@ class Visit:
         return process
 
     def worker(self, name, program=WORKER):
-        return self.spawn(sys.executable, "-c", program, name, *self.nodes)
+        code = f"exec(compile({program!r}, 'worker.py', 'exec'))"  # a stall names its file
+        return self.spawn(sys.executable, "-c", code, name, *self.nodes)
 
     def job(self, name, *options):
         return self.spawn(
@@ -128,7 +131,9 @@ class Visit:
         self.cluster.create_topic("jobs", 6)
         roster.Client(self.nodes).create_shards("bots", BOTS)
         self.worker("worker-1")
-        self.classic("crawlers", "jobs", "abc", 6)[0].commit({("jobs", 0): 2**63 - 1})
+        self.classic("crawlers", "jobs", "abc", 6)[0].commit(
+            {("jobs", 0): 2**63 - 1, ("jobs", 3): 1}
+        )
         with groups.Coordinator(self.cluster) as coordinator:
             coordinator.request(lambda client: client.commit("reports", {("jobs", 0): 5}))
         self.sees_only(NAMES, "crew", "crawlers", "reports")
@@ -290,14 +295,14 @@ class Visit:
         self.check_layout("job")
 
     def disabled_findings_are_shown(self):
-        settings = {"disabled_findings": ["stalled"], "health_threshold_ms": LONG_MS}
+        settings = {"disabled_findings": ["paused"], "health_threshold_ms": LONG_MS}
         http_api.send(
             self.cluster.admin_ports[self.node], "PUT", "/v1/groups/crawlers/settings", settings
         )
         self.open()
         self.wait_for_text("td", "1 finding disabled")
         self.open("view=group&group=crawlers")
-        self.wait_for_text(".lead", "Health threshold 30 min · Disabled findings: stalled")
+        self.wait_for_text(".lead", "Health threshold 30 min · Disabled findings: paused")
 
     def topics_lead_to_their_groups(self):
         self.tab.click("header a[href$=topics]")
@@ -312,7 +317,12 @@ class Visit:
         self.wait_for_text("h1", "crew")
 
     def a_follower_goes_on_when_the_leader_is_killed(self):
+        # A new leader cannot judge a group with a lag before its threshold has passed.
+        ends = {"shards": [{"partition": 3, "end": 500}]}
+        http_api.post(self.cluster, self.node, "/v1/topics/jobs/shards/end", ends)
         leader = self.cluster.wait_leader()
+        self.node = min(set(self.cluster.ids) - {leader})
+        self.open("view=group&group=crew")
         self.cluster.kill(leader)
         self.worker("worker-4")
         self.wait_for_text("h3", "worker-4 joined")
@@ -385,9 +395,9 @@ class Visit:
         self.fill()
         tab, last = self.tab, f"group-{self.group_count - 1}"
         for what, act, selector, text in (
-            ("the first load", self.open, NAMES, "crew"),
+            ("the first load", self.open, NAMES, "mailer"),
             ("the next page", lambda: tab.click("[rel=next]"), ".pager", "Page 2"),
-            ("the page before", lambda: tab.click("[rel=prev]"), NAMES, "crew"),
+            ("the page before", lambda: tab.click("[rel=prev]"), NAMES, "mailer"),
             ("a topic", lambda: self.open("view=topic&topic=bots"), "tr:only-child", "crew"),
             ("nodes", lambda: tab.click("header a[href$=nodes]"), "h1", "Nodes"),
             ("groups", lambda: tab.click("header a[href$=groups]"), "h1", "Groups"),
@@ -449,11 +459,11 @@ def test_a_gateway_without_kafka():
         "gateway.bootstrap.servers": "127.0.0.1:1",
         "gateway.allow.wider.access": "true",
     }
-    with (
-        Browser() as tab,
-        Cluster(1, ROSTERD, 27100, settings=settings, admin_base=27110) as cluster,
-    ):
-        cluster.wait_leader()
+    cluster = Cluster(1, ROSTERD, 27100, settings=settings, admin_base=27110)
+    with Browser() as tab, contextlib.ExitStack() as stack:
+        stack.callback(cluster.stop)
+        cluster.spawn(1)  # start() would wait for Kafka's metadata
+        tab.until(lambda: " leading " in pathlib.Path(cluster.log(1)).read_text())
         for view in "groups", "kafka":
             tab.open(f"http://127.0.0.1:{cluster.admin_ports[1]}/#view={view}")
             tab.until(
