@@ -114,6 +114,8 @@ class Nodes(GatewayCluster):
 
 
 class Testbed(contextlib.ExitStack):
+    nodes_class = Nodes
+
     def __init__(self, scenario, options, kafka=None, settings=None):
         super().__init__()
         self.scenario, self.options, self.is_short = scenario, options, not IS_FULL
@@ -147,7 +149,7 @@ class Testbed(contextlib.ExitStack):
             **settings,
         }
         self.roster = self.enter_context(
-            Nodes(
+            self.nodes_class(
                 types.SimpleNamespace(bootstrap=lambda: self.bootstrap),
                 3,
                 ROSTERD,
@@ -224,15 +226,15 @@ class Testbed(contextlib.ExitStack):
 
     # Programs
 
-    def spawn(self, name, command, environment=None, is_guarded=True, **streams):
+    def spawn(self, name, command, environment=None, is_guarded=True, **options):
         """Starts a client, which ends with the scenario. Its output goes to NAME.log."""
         with open(self.directory / f"{name}.log", "ab") as log:
             process = subprocess.Popen(
                 firewall.marked(self.mark, command) if is_guarded else command,
                 env={**os.environ, **(environment or {})},
                 text=True,
-                process_group=0,
-                **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **streams},
+                process_group=None if options.get("start_new_session") else 0,
+                **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **options},
             )
         self.callback(self.kill, process)
         return process

@@ -1,0 +1,85 @@
+"""A worker or a Kafka consumer: application.py FUNCTION ARGUMENTS-AS-JSON.
+
+It appends each processed record to the file `journal`. A file named after a fault enables that
+fault for the records that match its content, a pattern for "TOPIC/SHARD OFFSET".
+"""
+
+import fnmatch
+import json
+import os
+import pathlib
+import signal
+import sys
+import threading
+import time
+
+
+def has_fault(fault, record):
+    try:
+        return fnmatch.fnmatch(record, pathlib.Path(fault).read_text())
+    except FileNotFoundError:
+        return False
+
+
+def process(record):
+    while has_fault("hang", record):
+        time.sleep(1)
+    if has_fault("deadlock", record):  # only a restart ends it
+        os.unlink("deadlock")
+        time.sleep(86400)
+    if has_fault("error", record):
+        raise RuntimeError("token expired")
+    if has_fault("crash", record):
+        os.kill(os.getpid(), signal.SIGKILL)
+    if has_fault("slow", record):
+        time.sleep(4)
+    with open("journal", "a") as journal:
+        journal.write(f"{record}\n")
+
+
+def worker(group, started, batch_s=0, sleep_s=1, reports_lag=False, **options):
+    """Each shard gets a record per second, unless it is named as idle."""
+    import roster
+
+    def work(shard):
+        while shard.is_mine():
+            end = 0 if shard.name.startswith("idle") else int(time.monotonic() - started)
+            time.sleep(batch_s)
+            while shard.offset < end and shard.is_mine():
+                process(f"{shard.id} {shard.offset}")
+                shard.save(shard.offset + 1)
+                if reports_lag:
+                    shard.report_lag(int(time.monotonic() - started) - shard.offset)
+            shard.sleep(sleep_s)
+
+    client = roster.Client(os.environ["ROSTER_WORKERS"].split(","))
+    roster.Worker(client, group, [group], work, **options).run()
+
+
+def consumer(topics, **settings):
+    import confluent_kafka
+
+    stop = threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: stop.set())
+    client = confluent_kafka.Consumer(
+        {
+            "auto.offset.reset": "earliest",
+            "enable.auto.offset.store": False,
+            "auto.commit.interval.ms": 1000,
+            "heartbeat.interval.ms": 1000,
+            "fetch.wait.max.ms": 2000,
+            "reconnect.backoff.max.ms": 1000,
+            **{name.replace("_", "."): value for name, value in settings.items()},
+        }
+    )
+    client.subscribe(topics)
+    while not stop.is_set():
+        record = client.poll(1)
+        if record is not None and not record.error():
+            process(f"{record.topic()}/{record.partition()} {record.offset()}")
+            client.store_offsets(record)
+    client.close()
+
+
+if __name__ == "__main__":
+    globals()[sys.argv[1]](**json.loads(sys.argv[2]))

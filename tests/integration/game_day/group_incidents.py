@@ -1,0 +1,212 @@
+"""Each function causes, diagnoses and cures an incident. Its group must then recover."""
+
+from tests.harness import brokers
+from tests.integration.game_day.environment import PARTITIONS
+from tests.integration.gateway.testbed import CLASSES
+
+COUNTER = """
+n=$ROSTER_OFFSET
+while sleep 1; do
+    [ -e deadlock ] && rm deadlock && sleep 86400
+    for _ in 1 2 3 4; do echo "$ROSTER_TOPIC/$ROSTER_SHARD $n" >>journal; n=$((n + 1)); done
+    echo "offset $n"
+done
+"""
+
+# Workers
+
+
+def all_tenants_hang_on_the_database(group):
+    group.workers(2, busy=240, sleep_s=5)
+    group.inject("hang")
+    assert group.diagnose("stalled", "application.py:", "in process")["count"] == 240
+    group.repair("hang")
+
+
+def one_tenant_deadlocks_among_idle_ones(group):
+    group.workers(2, busy=7, idle=3)
+    group.inject("deadlock", "*/t3 *")
+    finding = group.diagnose("stalled", "in process")
+    assert finding["shards"] == [f"{group.name}/t3"]
+    group.run_command(finding)
+
+
+def command_stops_reporting(group):
+    group.create_shards(1)
+    group.command(COUNTER)
+    group.day.poll(group.offsets, lambda offsets: any(offsets.values()))
+    group.inject("deadlock")
+    group.run_command(group.diagnose("stalled", "/t0"))
+
+
+def batch_outlasts_the_threshold(group):
+    group.workers(1, busy=1)
+    group.inject("hang")
+    group.diagnose("stalled", "--health-threshold")
+    group.ctl("set", "--health-threshold 1h")
+    group.day.verdict("healthy", group.name)
+    group.repair("hang")
+
+
+def token_expires(group):
+    group.workers(2, busy=4)
+    group.inject("error", "*/t1 *")
+    assert group.diagnose("failing", "token expired")["shards"] == [f"{group.name}/t1"]
+    group.repair("error")
+
+
+def cron_job_fails(group):
+    group.create_shards(busy=0, idle=1)
+    group.inject("error", "no such bucket\n")
+    group.command("! cat error >&2 && echo run >>journal", "--cron", "@every 3s")
+    group.settles()
+    group.diagnose("failing", "no such bucket")
+    group.repair("error")
+    group.day.poll(group.processed)
+
+
+def _add_bad_record(group, fault):
+    """Returns a sixth shard, whose first record causes the fault."""
+    shard = f"{group.name}/t5"
+    group.inject(fault, f"{shard} 0")
+    group.skipped.add(f"{shard} 0")
+    group.create_shards(6)
+    return shard
+
+
+def owner_hangs_on_a_bad_record(group):
+    group.workers(2, busy=5)
+    shard = _add_bad_record(group, "hang")
+    assert group.diagnose("stalled")["shards"] == [shard]
+    group.ctl("seek", f"1 {shard} --remove-owner --execute")
+
+
+def bad_record_crashes_its_owners(group):
+    group.workers(3, busy=5)
+    shard = _add_bad_record(group, "crash")
+    finding = group.day.poll(  # its neighbors share the first crashes
+        lambda: group.diagnose("backing_off", shard), lambda f: " pause " in f["command"]
+    )
+    assert finding["shards"] == [shard]
+    group.run_command(finding)
+    group.ctl("seek", f"1 {shard} --execute")
+    group.ctl("resume", shard)
+
+
+def database_outage_crashes_all_workers(group):
+    group.workers(2, busy=6)
+    group.inject("crash")
+    finding = group.diagnose("backing_off")
+    group.repair("crash")
+    group.day.shell(finding["command"])  # as printed before the repair
+
+
+def forgotten_pause(group):
+    group.workers(1, busy=3)
+    group.ctl("pause", f"{group.name}/t0 {group.name}/t2 --reason maintenance")
+    group.run_command(group.diagnose("paused", "maintenance"))
+
+
+def max_shards_after_scaling_in(group):
+    group.ctl("set", "--max-shards 3")
+    group.workers(2, busy=6)
+    group.stop(group.members[0])
+    group.run_command(group.diagnose("unowned"))
+
+
+def member_with_a_reservation_never_returns(group):
+    group.workers(1, busy=4)
+    absent = group.worker(name="night shift's", back_ms=1_800_000)
+    group.settles()
+    group.stop(absent)
+    group.run_command(group.diagnose("unowned"))
+
+
+def all_workers_are_stopped(group):
+    group.workers(1, busy=2)
+    group.stop()
+    group.diagnose("no_members")
+    group.worker()
+
+
+def worker_falls_behind(group):
+    group.workers(1, busy=2, reports_lag=True)
+    group.inject("slow")
+    group.diagnose("lagging")
+    group.repair("slow")
+
+
+# Kafka consumers
+
+
+def consumer_blocks_in_its_first_batch(group):
+    group.inject("hang")
+    group.consumer(group.day.feed("unread", count=1, every_s=1))
+    group.day.poll(lambda: group.describe()["members"])
+    group.diagnose("stalled")
+    group.repair("hang")
+
+
+def consumer_bypasses_the_gateway(group):
+    group.consumer(client_id="moved")
+    group.settles()
+    stray = group.consumer(client_id="forgotten", bootstrap_servers=group.day.upstream)
+    group.diagnose("split_group", "forgotten", "moved")
+    group.stop(stray)
+
+
+def consumer_crashes_in_a_loop(group):
+    group.consumer(session_timeout_ms=6000)
+    group.settles()
+    group.inject("crash")
+    assert "max.poll.interval.ms" not in group.diagnose("frequent_rebalances")["advice"]
+    group.repair("crash")
+
+
+def consumer_falls_behind(group):
+    group.consumer()
+    group.settles()
+    group.inject("slow", "*/0 *")
+    group.diagnose("lagging")
+    group.repair("slow")
+
+
+def consumer_has_left_a_topic(group):
+    legacy = group.day.feed("legacy", count=1, every_s=1)
+    group.consumer(group.day.orders, legacy)
+    group.settles()
+    group.consumer()
+    group.settles()
+    group.stop(group.members[0])
+    group.run_command(group.diagnose("no_subscriber", legacy))
+    assert set(group.offsets()) == group.shards
+
+
+def all_consumers_are_stopped(group):
+    group.consumer()
+    group.settles()
+    group.stop()
+    assert group.diagnose("no_subscriber")["command"] is None
+    group.consumer()
+
+
+def cooperative_consumers_stay_paused(group):
+    for _ in range(2):
+        group.consumer(partition_assignment_strategy="cooperative-sticky")
+        group.settles()
+    group.ctl("pause", "--all")
+    group.run_command(group.diagnose("paused"))
+
+
+def streams_ignores_a_setting(group):
+    day = group.day
+    counts = day.create_topic("counts", 1)
+    group.ctl("set", "--rebalance-delay 30s")
+    settings = f"bootstrap.servers={day.bootstrap} application.id={group.name} state.dir=state"
+    settings += " commit.interval.ms=1000 session.timeout.ms=15000"
+    group.spawn(
+        *brokers.java("WordCount", day.orders, counts, *settings.split(), classes=[CLASSES])
+    )
+    group.run_command(group.diagnose("policy_ignored"))
+    words = {f"{p}:{offset}" for p in range(PARTITIONS) for offset in range(day.ends[day.orders])}
+    day.poll(lambda: words <= dict(day.read(counts)).keys())

@@ -1,0 +1,77 @@
+"""Each function starts an unusual but healthy group, with the settings that the docs advise."""
+
+from tests.integration.game_day.environment import PARTITIONS, THRESHOLD_S, WAIT_S
+
+
+def idle_workers(group):
+    group.workers(1, busy=0, idle=6)
+
+
+def one_idle_shard_among_busy_ones(group):
+    group.workers(1, busy=11, idle=1, reports_lag=True)
+
+
+def long_sleep(group):
+    group.workers(1, busy=0, idle=2, sleep_s=3600)
+
+
+def long_batch(group):
+    group.ctl("set", "--health-threshold 1m")
+    group.workers(1, busy=0, idle=1, batch_s=2 * THRESHOLD_S, session_ms=120_000)
+
+
+def daily_job(group):
+    group.create_shards(busy=0, idle=1)
+    group.command("true", "--cron", "@daily")
+
+
+def silent_command_with_standby(group):
+    for _ in range(2):
+        group.spawn("rosterctl", "work", "--single", group.name, "--", "sleep", "86400")
+
+
+def rolling_deploy(group):
+    group.workers(2, busy=6)
+    for _ in range(6):
+        group.worker()
+        group.settles()
+        group.stop(group.members[0])
+
+
+def scaled_to_zero(group):
+    group.ctl("set", "--disable-findings no_members")
+    group.workers(1, busy=2)
+    group.stop()
+    group.shards.clear()
+
+
+def idle_consumer(group):
+    group.consumer(group.day.feed("idle", count=0, every_s=86400))
+
+
+def bursty_consumer(group):
+    group.consumer(group.day.feed("bursts", count=500, every_s=3 * THRESHOLD_S))
+
+
+def consumers_in_two_regions(group):
+    group.consumer(client_id="billing-east")
+    group.consumer(client_id="billing-west")
+
+
+def steady_lag_of_hundreds(group):
+    group.consumer(group.day.feed("clicks", count=60, every_s=1), auto_commit_interval_ms=3000)
+
+
+def aborted_transaction(group):
+    day = group.day
+    topic = day.create_topic("payments", PARTITIONS)
+    producer = day.producer(**{"transactional.id": group.name})
+    producer.init_transactions(WAIT_S)
+    for end_transaction in producer.commit_transaction, producer.abort_transaction:
+        producer.begin_transaction()
+        day.write(producer, topic, 3)
+        producer.flush(WAIT_S)
+        end_transaction(WAIT_S)
+    day.ends[topic] = 3
+    group.consumer(topic)
+    group.health = "unknown"
