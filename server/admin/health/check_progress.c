@@ -27,8 +27,9 @@ static int64_t measure(const struct check *check, const struct topic *topic, str
     if (position < 0 && raw->end >= 0 && s->owner != NULL) {
         int64_t stale_ms =
             topic->is_upstream ? 2 * check->health->server->config->gateway_ends_ms : 0;
-        bool has_started = shard_status_is_running(s->track->status) && s->track->end >= 0 &&
-                           check->track->now_ms - s->track->status_ms >= stale_ms;
+        bool has_started =
+            shard_status_is_running(s->track->status) && s->track->end >= 0 &&
+            (s->track->is_stalled || check->track->now_ms - s->track->status_ms >= stale_ms);
         position = has_started ? min(s->track->position, raw->end) : raw->end;
         s->lag = raw->end - position;
     }

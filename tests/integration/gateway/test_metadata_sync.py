@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import signal
 import subprocess
 import threading
@@ -352,6 +353,7 @@ class MetadataSync(unittest.TestCase):
     def test_a_consumer_is_blocked_in_its_first_batch(self):
         self.consume()
         self.verdict("unhealthy", "no first commit", lambda: self.produce(1))
+        self.until(lambda: re.search(r"commit for ([3-9]|\d\d+) s", str(self.get("/v1/groups"))))
 
     def test_an_aborted_transaction_and_missing_ends_are_unknown(self):
         member = self.consume()
