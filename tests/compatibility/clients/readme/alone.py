@@ -50,6 +50,7 @@ wait $python
 {topic}
 {workers}
 sees '"one".*"two"|"two".*"one"' crew owners
+sees '"health":"healthy"' crew health
 {operations}
 sees '"committed":[0-9]{{4}}' crew offsets
 sees 'two.*drained' rosterctl group members crew

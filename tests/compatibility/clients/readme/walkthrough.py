@@ -72,6 +72,16 @@ ALLOWED, DENIED = "^(2..|400|404|409|422)$", "^403$"  # rules are asked first
 REQUESTS = {
     "join": [
         ("PUT", "9095/v1/groups/GROUP/members/UUID", '{"version": 0, "topics": ["TOPIC"]}'),
+    ],
+    "drain": [
+        ("POST", "9094/v1/groups/GROUP/drain", '{"member": "none"}'),
+        ("POST", "9094/v1/groups/GROUP/remove-member", '{"member": "none"}'),
+    ],
+    "pause,": [
+        ("POST", "9094/v1/groups/GROUP/pause", '{"shards": ["TOPIC/0"]}'),
+        ("POST", "9094/v1/groups/GROUP/resume", '{"all": true}'),
+        ("POST", "9094/v1/groups/GROUP/undrain", '{"member": "none"}'),
+        ("PUT", "9094/v1/groups/GROUP/settings", '{"max_shards": 100}'),
         ("PUT", "9094/v1/groups/GROUP/start", '{"start": "earliest"}'),
     ],
     "see": [("GET", "9094/v1/groups/GROUP/offsets", ""), ("GET", "9094/v1/topics/TOPIC", "")],
