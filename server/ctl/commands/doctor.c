@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/ctl/cli/duration.h"
 #include "server/ctl/cli/suggestion.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/cluster.h"
@@ -164,6 +165,20 @@ static json_t *list_disabled(const struct ctl *ctl, const json_t *groups)
     return disabled;
 }
 
+static void print_threshold(struct ctl *ctl, const char *name)
+{
+    json_t *policy;
+    json_int_t ms;
+    char *path = client_path("/v1/groups/", name, "/policy");
+    if (client_request(ctl->client, "GET", path, NULL, &policy) == CTL_OK &&
+        json_unpack(policy, "{s{sI}}", "settings", "health_threshold_ms", &ms) == 0) {
+        print_text("Group ", name);
+        printf(" has a health threshold of %s.\n", duration_format(ms).text);
+    }
+    json_decref(policy);
+    free(path);
+}
+
 /* [name] NULL: all groups. [*groups] is an array, or NULL after an error. */
 static enum ctl_status fetch_groups(struct ctl *ctl, const char *name, json_t **groups)
 {
@@ -213,6 +228,7 @@ static enum ctl_status diagnose(struct ctl *ctl, bool checks_groups, const char 
     } else if (groups == NULL) {
         printf("Cluster: %s.%s\n", cluster, checks_groups ? " Groups: not checked." : "");
     } else if (name != NULL) {
+        print_threshold(ctl, name);
         printf("Cluster: %s. Group: %s.\n", cluster, ctl_text(json_array_get(groups, 0), "health"));
     } else {
         printf("Cluster: %s. Groups%s: %d healthy, %d unhealthy, %d unknown.\n", cluster,

@@ -171,6 +171,11 @@ class Groups(Case):
         for args in [], ["g"]:
             self.assertIn("Group g has disabled: no_members\n", self.ctl("doctor", *args).stdout)
 
+    def test_the_threshold_of_a_group_is_named(self):
+        self.begin()
+        self.ctl("group", "set", "g", "--health-threshold", "2h")
+        self.assertIn("Group g has a health threshold of 2h.\n", self.ctl("doctor", "g").stdout)
+
     def test_delete_offsets(self):
         self.begin()
         self.cluster.create_topic("old", 5001)
