@@ -9,6 +9,7 @@ add_library(admin STATIC
     probes.c
     web.c
     health/backlog.c
+    health/check_ejected.c
     health/check_group.c
     health/check_history.c
     health/check_members.c

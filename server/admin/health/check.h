@@ -19,6 +19,7 @@ struct shard_track {
     uint8_t status;          /* enum shard_status */
     bool is_stalled;
     bool is_failing;
+    bool is_abandoned;  /* a blocked owner has left, and the group is empty */
     bool is_unverified; /* not seen to keep up since a gap in the observations */
 };
 
@@ -28,7 +29,8 @@ struct topic_track {
     int32_t count;
     bool is_subscribed; /* these two are found anew by each check */
     bool has_offsets;
-    bool was_subscribed; /* at the previous check */
+    bool was_subscribed; /* these two are from the previous check */
+    bool had_backlog;
 };
 
 struct group_track {
@@ -41,6 +43,7 @@ struct group_track {
     int32_t generation;
     int64_t stable_ms; /* when the group was last stable or got a new generation */
     int32_t poll_ms;   /* max.poll.interval.ms of the last consumer seen; 0: none */
+    int64_t outage_ms; /* the last checked_ms at which most members had failures */
     bool has_result;
     struct group_health result;
 };
@@ -67,6 +70,7 @@ struct check {
     int32_t finished_count;  /* without a lag, or consumed */
     int32_t waiting_count;   /* the others that are not paused */
     int32_t strikes;         /* of the shards of FINDING_BACKING_OFF */
+    int64_t saved_ms;        /* the wall time of the last commit of the first of them; 0: none */
     int32_t most_strikes[2]; /* of any two shards, descending */
     bool lacks_ends;         /* of Kafka's partitions */
 };
@@ -111,6 +115,7 @@ const struct shard_track *check_track_of(const struct health *health,
 void check_members(struct check *check);
 void check_shards(struct check *check);
 void check_group(struct check *check);
+void check_ejected(struct check *check);
 void check_history(struct check *check);
 
 #endif

@@ -90,11 +90,6 @@ void check_group(struct check *check)
     check_size(check);
     check_split(check);
     check_policy(check);
-    /* In an outage, a shard can be one strike ahead by chance. */
-    if (check->strikes > check->most_strikes[1] + 1 &&
-        check->waiting_count + check->finished_count > 1) {
-        check->findings[FINDING_BACKING_OFF].remedy = REMEDY_POISON_SHARD;
-    }
     if (failures_are_incomplete(check->slot)) {
         check->findings[FINDING_NOT_MONITORED] =
             (struct finding){.remedy = REMEDY_DROPPED_REPORTS, .count = 1};

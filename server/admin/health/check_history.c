@@ -1,6 +1,8 @@
 /* Finds members that keep dropping out, in a group's rebalance history. The joins and leaves of a
  * deploy do not count, however many they are. */
 
+#include <string.h>
+
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
 #include "server/core/containers/hash.h"
@@ -10,6 +12,7 @@
 enum {
     ENTRIES = 40, /* the newest are examined */
     DROPOUTS = 5,
+    WORKER_CRASHES = 3, /* in a row single out a worker, whatever preceded them */
     WINDOW_THRESHOLDS = 30,
     BURSTS_PER_THRESHOLD = 12, /* dropouts that are closer together count once */
     DECODE_COST = 8,           /* of a byte, relative to copying it */
@@ -113,8 +116,69 @@ static void check_last_departure(struct check *check)
     }
 }
 
+static struct span host_of(struct span process)
+{
+    const uint8_t *colon = process.len == 0 ? NULL : memchr(process.data, ':', process.len);
+    return colon == NULL ? process : span_of(process.data, (size_t)(colon - process.data));
+}
+
+/* A restart changes the process of an unnamed worker, so its host is used if there are several. */
+static struct span worker_of(const struct group *group, const struct rebalance *entry)
+{
+    if (entry->instance_id.len > 0 || entry->process.len == 0) {
+        return entry->instance_id.len > 0 ? entry->instance_id : entry->member_id;
+    }
+    for (int32_t i = 0; i < min(group->members_count, ENTRIES); i++) {
+        if (consumer_is_worker(group->members[i]) &&
+            !span_equal(host_of(group->members[i]->consumer->worker->process),
+                        host_of(entry->process))) {
+            return host_of(entry->process);
+        }
+    }
+    return entry->process;
+}
+
+/* Strikes do not tell a faulty shard from a faulty worker that keeps getting it back. */
+static void attribute_crashes(struct check *check)
+{
+    struct finding *finding = &check->findings[FINDING_BACKING_OFF];
+    struct rebalance entry;
+    struct span worker = SPAN_NULL;
+    int32_t run = 0;      /* the latest crashes, all of [worker] */
+    int64_t other_ms = 0; /* the last crash of another worker */
+    bool has_peers = false;
+    for (int32_t left = ENTRIES, at = INT32_MAX; left > 0 && run < check->strikes && other_ms == 0;
+         left--) {
+        at = min(at, rebalance_history_count(check->slot->committed));
+        if (at == 0 || !read_entry(check, --at, &entry)) {
+            break;
+        }
+        if (!is_failure(entry.cause)) {
+            continue;
+        }
+        struct span name = worker_of(check->slot->committed, &entry);
+        if (run == 0 || span_equal(name, worker)) {
+            worker = name;
+            has_peers |= entry.members_before > 1;
+            run++;
+        } else {
+            other_ms = entry.began_ms;
+        }
+    }
+    if (has_peers && worker.len > 0 && run >= min(check->strikes, WORKER_CRASHES)) {
+        finding->remedy = REMEDY_CRASHING_WORKER;
+        finding->members_count = 0; /* the present owners are not at fault */
+        finding_set_detail(finding, "the last %d crashes or timeouts were all on %.*s", run,
+                           (int)worker.len, (const char *)worker.data);
+    } else if (check->strikes > check->most_strikes[1] + run && check->saved_ms < other_ms &&
+               check->waiting_count + check->finished_count > 1) {
+        finding->remedy = REMEDY_POISON_SHARD; /* one worker does not explain its lead */
+    }
+}
+
 void check_history(struct check *check)
 {
+    attribute_crashes(check);
     check_last_departure(check);
     struct finding *finding = &check->findings[FINDING_FREQUENT_REBALANCES];
     struct joins joins = {0};

@@ -32,6 +32,9 @@ static int64_t measure(const struct check *check, const struct topic *topic, str
             (s->track->is_stalled || check->track->now_ms - s->track->status_ms >= stale_ms);
         position = has_started ? min(s->track->position, raw->end) : raw->end;
         s->lag = raw->end - position;
+    } else if (position < 0 && s->track->is_abandoned) {
+        position = s->track->position;
+        s->lag = raw->end < 0 ? -1 : max(raw->end - position, 0);
     }
     /* Retention may have deleted all records. Consumers need not commit a transaction marker. */
     if (raw->end == max(raw->start, 0) || (topic->is_upstream && s->lag == 1)) {
@@ -41,10 +44,21 @@ static int64_t measure(const struct check *check, const struct topic *topic, str
     return position;
 }
 
+/* A consumer may exceed max.poll.interval.ms in its first batch before it counts as stalled. */
+static bool was_blocked(const struct check *check, const struct sample *s)
+{
+    return s->track->is_stalled ||
+           (s->row == NULL && s->track->backlog != NULL && !check->is_disabled[FINDING_STALLED] &&
+            s->track->status == SHARD_STATUS_RUNNING && check->track->poll_ms > 0 &&
+            check->track->now_ms - s->track->status_ms >= check->track->poll_ms);
+}
+
 void check_progress_track(struct check *check, const struct topic *topic, struct sample *s)
 {
     struct shard_track *track = s->track;
     int64_t now_ms = check->track->now_ms;
+    track->is_abandoned = check->slot->committed->members_count == 0 && track->position >= 0 &&
+                          (track->is_abandoned || was_blocked(check, s));
     int64_t position = measure(check, topic, s);
     int64_t end = s->lag < 0 || position < 0 ? -1 : position + s->lag;
     if (s->lag == 0 || position < 0) {

@@ -99,6 +99,7 @@ static void check_strikes(struct check *check, const struct sample *s)
     }
     if (shard.strikes > check->strikes) {
         check->strikes = shard.strikes;
+        check->saved_ms = s->row == NULL ? 0 : offset_row_commit_ms(s->row);
         check->findings[FINDING_BACKING_OFF] = (struct finding){.remedy = REMEDY_BACKING_OFF};
     }
     finding_set_detail(check_report(check, FINDING_BACKING_OFF, s), "%d crashes", shard.strikes);
@@ -116,13 +117,15 @@ static void check_unowned(struct check *check, const struct sample *s)
         }
     } else if (s->lag > 0 || (s->lag < 0 && group->had_workers)) {
         bool is_empty = group->members_count == 0;
+        int64_t period_ms = s->track->is_abandoned ? 0 : check->threshold_ms;
         check->result.unowned[UNOWNED_NO_SUBSCRIBER]++;
         if ((is_empty && (group->had_workers || check->is_disabled[FINDING_NO_MEMBERS])) ||
             check->is_disabled[FINDING_NO_SUBSCRIBER] ||
-            !check_lasts(check, FINDING_NO_SUBSCRIBER, since_ms, check->threshold_ms)) {
+            !check_lasts(check, FINDING_NO_SUBSCRIBER, since_ms, period_ms)) {
             return;
         }
-        if (is_empty && s->may_be_aborted && s->track->end_ms <= since_ms) {
+        if (is_empty && !s->track->is_abandoned && s->may_be_aborted &&
+            s->track->end_ms <= since_ms) {
             check_progress_report_uncertain(check, s);
         } else if (check_report(check, FINDING_NO_SUBSCRIBER, s) != NULL && !is_empty) {
             check->findings[FINDING_NO_SUBSCRIBER].remedy = REMEDY_LEFT_TOPIC;
@@ -211,6 +214,7 @@ static void check_partitions(struct check *check, struct topic_track *track)
     if (gateway != NULL && !track->has_offsets) {
         metadata_sync_watch(gateway->metadata_sync, state_topic_by_id(check->state, track->id));
     }
+    track->had_backlog = false;
     size_t cursor = 0;
     const struct topic *topic;
     for (int32_t i = 0; (topic = state_topic_in_order(check->state, track->id, &cursor)) != NULL &&
@@ -218,6 +222,7 @@ static void check_partitions(struct check *check, struct topic_track *track)
          i++) {
         struct sample s = {.topic = track, .partition = i, .track = &track->shards[i]};
         check_shard(check, topic, &s);
+        track->had_backlog |= s.track->backlog != NULL || s.track->is_abandoned;
         check_step(check, SHARD_BYTES + (s.row == NULL ? 0 : offset_row_metadata(s.row).len));
     }
 }
@@ -249,9 +254,9 @@ void check_shards(struct check *check)
     uint64_t at = 0;
     for (struct topic_track *track; (track = sorted_array_next(&check->track->topics, &at)) != NULL;
          check_step(check, 0)) {
-        /* Workers that never save leave no other trace of their topics. */
+        /* Members that never commit leave no other trace of their topics. */
         const struct group *group = check->slot->committed;
-        bool is_kept = group->had_workers && group->members_count == 0 &&
+        bool is_kept = (group->had_workers || track->had_backlog) && group->members_count == 0 &&
                        state_topic_by_id(check->state, track->id) != NULL;
         if (track->is_subscribed || track->has_offsets || is_kept) {
             check_partitions(check, track);

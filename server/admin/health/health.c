@@ -222,6 +222,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
     check_members(&check);
     check_shards(&check);
     check_group(&check);
+    check_ejected(&check);
     check_history(&check);
     publish(&check);
     arena_reset(&health->arena, ARENA_KEEP_BYTES);

@@ -78,6 +78,7 @@ class Consumers(Case):
         found = self.until("stalled", step=lambda: member.commit({JOBS[0]: 7}))
         self.assertEqual((found["shards"], found["members"]), (["jobs/0"], [member.id]))
         self.assertIn("lag of 993", found["message"])
+        self.assertRegex(found["advice"], "must be fixed.*--disable-findings")
         self.assertIn("Members: m@127.0.0.1\n", self.doctor().stdout)
         member.commit({JOBS[0]: 7})
         self.assertGreaterEqual(Metrics(self.cluster, 1)("roster_group_stalled_seconds"), 0.24)
@@ -133,6 +134,17 @@ class Consumers(Case):
         self.until("lag_uncertain")
         self.report_ends(1005)
         self.assertIn("with a lag of 5", self.until("stalled")["message"])
+
+    def test_a_blocked_consumer_leaves_before_its_first_commit(self):
+        self.watch()
+        member, ends = self.classic(), itertools.count(1000)
+        self.until("stalled", step=lambda: self.report_ends(next(ends)))
+        member.leave()
+        self.until("no_subscriber", step=lambda: self.assertTrue(self.findings()))
+        time.sleep(0.5)
+        self.assertEqual(self.findings()["no_subscriber"]["shards"], ["jobs/0"])
+        self.classic().commit({JOBS[0]: next(ends)})
+        self.until()
 
     def test_commands_quote_any_name(self):
         self.watch()
@@ -390,6 +402,71 @@ class Workers(Case):
             worker_api.call(self.cluster, "DELETE", member.path + query)
             found = self.until("no_subscriber", step=other.send_heartbeat)
             self.assertEqual(found["command"], command)
+
+    def fail_on(self, members, broken, shards=None):
+        for member in members:
+            report = {"count": 3, "error": "PermissionError"}
+            failures = {
+                shard: {"owner_epoch": at["owner_epoch"], **report}
+                for shard, at in (shards or member.shards).items()
+            }
+            member.send_heartbeat(failures=failures if member in broken else {})
+
+    def three_workers(self):
+        self.watch(1200, shards=3)
+        members = [worker_api.Member(self.cluster, name=f"w{i}") for i in (1, 2, 3)]
+        self.settle(members, [1, 1, 1])
+        return members
+
+    def test_a_broken_worker_is_named_until_it_is_fixed_or_gone(self):
+        members = self.three_workers()
+        found = self.until("ejected", step=lambda: self.fail_on(members, members[2:]))
+        self.assertEqual(found["members"], ["w3"])
+        self.assertIn("PermissionError", found["message"])
+        self.cure(found)
+        self.settle(members, [1, 1, 1])
+        self.until()
+        self.until("ejected", step=lambda: self.fail_on(members, members[2:]))
+        members.pop().leave()
+        self.until(step=lambda: self.fail_on(members, []))
+
+    def test_no_worker_is_blamed_for_an_outage(self):
+        def have_all_moved():
+            for member, shards in zip(members, before):
+                self.fail_on([member], members, shards)
+            return not any(shards.keys() & m.shards.keys() for m, shards in zip(members, before))
+
+        members = self.three_workers()
+        before = [member.shards for member in members]
+        self.wait(have_all_moved, 30, "the shards stay")
+        self.until(step=lambda: self.fail_on(members, []))
+        time.sleep(1)
+        self.assertNotIn("ejected", self.findings())
+
+    def crash_owners(self, processes, saves=False):
+        """Each crashes with the same shard, beside a healthy worker. Returns the finding."""
+        self.watch(6000, shards=2, settings={"group.shard.backoff.max.ms": 100})
+        self.configure(max_shards=1)
+        healthy = worker_api.Member(self.cluster, process="a:1")
+        self.settle([healthy], [1])
+        for process in processes:
+            member = worker_api.Member(self.cluster, process=process)
+            self.settle([healthy, member], [1, 1])
+            if saves:
+                self.save(member)
+            worker_api.call(self.cluster, "DELETE", f"{member.path}?cause=crash")
+        self.wait(lambda: "3 crashes" in str(self.findings()), 30, "no finding")
+        return self.findings()["backing_off"]
+
+    def test_one_worker_that_keeps_crashing_is_named(self):
+        for name, processes in ("a:2", ["a:2"] * 3), ("b", ["b:1", "b:2", "b:3"]):
+            found = self.crash_owners(processes)
+            self.assertIsNone(found["command"])
+            self.assertRegex(found["message"], f" on {name}$")
+
+    def test_a_shard_is_blamed_only_if_it_does_not_advance(self):
+        for saves, verb in (False, " pause "), (True, " resume "):
+            self.assertIn(verb, self.crash_owners(["a:2", "a:3", "a:4"], saves)["command"])
 
     def test_a_shard_is_not_released(self):
         self.watch(shards=2)
