@@ -4,6 +4,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
+#include "server/admin/routes/cron_list.h"
 #include "server/core/group/consumer/placement/failures.h"
 #include "server/server.h"
 
@@ -169,6 +170,9 @@ void check_progress(struct check *check, const struct topic *topic, const struct
                            has_location ? (const char *)stall->location.data : "");
         struct finding *finding = &check->findings[FINDING_STALLED];
         finding->remedy = finding->members_count == 1 ? REMEDY_HUNG_WORKER : REMEDY_HUNG_WORKERS;
+        if (cron_list_is_job(s->row)) {
+            finding->remedy = REMEDY_HUNG_RUN;
+        }
     } else if (topic->is_upstream && s->raw.end < 0 && s->lag < 0) {
         check_missing_end(check, s);
     } else if (is_running && s->lag > 0) {

@@ -71,11 +71,23 @@ static void write_job(struct buf *out,
     }
     int64_t next_ms = is_owned && !is_paused ? job->next_ms : -1;
     bool is_overdue = next_ms >= 0 && clock_wall_ms() > next_ms + OVERDUE_MS;
+    if (is_overdue && strcmp(state, "running") == 0) {
+        state = "overrunning";
+        result = ""; /* the previous one would be mistaken for this run's */
+    } else if (is_overdue) {
+        state = "overdue";
+    }
     json_writer_set_text(out, "schedule", job->schedule);
-    json_writer_set_string(out, "state", is_overdue ? "overdue" : state);
+    json_writer_set_string(out, "state", state);
     json_writer_set_time(out, "last_run", is_new ? -1 : job->last_ms);
     json_writer_set_text(out, "result", *result == '\0' ? SPAN_NULL : span_from_cstr(result));
     json_writer_set_time(out, "next_run", next_ms);
+}
+
+bool cron_list_is_job(const struct offset_row *row)
+{
+    struct cron_record job;
+    return row != NULL && parse(row, &job);
 }
 
 void cron_list_set_job(struct buf *out, const struct group *group, const struct offset_row *row)

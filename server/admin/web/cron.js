@@ -7,6 +7,7 @@ const ROWS = 25
 const STATES = {
   scheduled: ['idle', 'Scheduled'],
   running: ['good', 'Running'],
+  overrunning: ['bad', 'Overrunning'],
   overdue: ['bad', 'Overdue'],
   paused: ['busy', 'Paused'],
   unowned: ['bad', 'Unowned'],

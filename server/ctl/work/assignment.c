@@ -90,7 +90,7 @@ static void report_stall(const struct work_task *task, json_t *heartbeat)
         put(heartbeat, "stalled", task,
             json_pack(
                 "{sI sI ss*}", "owner_epoch", (json_int_t)task->owner_epoch, "silent_ms",
-                (json_int_t)task->stall.silent_ms, "location",
+                (json_int_t)task->stall.silent_ms + task->stall.exempt_ms, "location",
                 task->worker->is_output_blocked ? "the blocked output of rosterctl work" : NULL));
     }
 }

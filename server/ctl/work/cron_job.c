@@ -87,6 +87,11 @@ int64_t cron_job_check_run(struct work_task *task, int64_t now_ms, int64_t wall_
                   date_of(cron_job_time_s(task)).text,
                   "the next run waits for its end, or for --run-timeout");
     }
+    /* A run that never reports may take its whole interval, even if it has started late. */
+    if (task->stall.checked_ms == 0 &&
+        running_ms / SECOND_MS >= task->job.next_s - cron_job_time_s(task)) {
+        task->stall = (struct stall){.checked_ms = now_ms, .exempt_ms = running_ms};
+    }
     return now_ms + min(SECOND_MS, limit_ms - running_ms);
 }
 

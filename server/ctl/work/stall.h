@@ -1,4 +1,4 @@
-/* Detects a command that has reported before and has become silent. Pure; the caller passes the
+/* Detects a command that has become silent, or a silent cron run that is too long. Pure; the caller passes the
  * time. A [threshold_ms] of 0 disables the detection. */
 #ifndef SERVER_CTL_WORK_STALL_H
 #define SERVER_CTL_WORK_STALL_H
@@ -13,6 +13,7 @@ struct stall {
     int64_t checked_ms;
     int64_t silent_ms; /* continues across restarts, until the command recovers */
     int64_t waited_ms; /* since the last report or restart, while the output was read */
+    int64_t exempt_ms; /* the silence of a cron run before its check began */
     int restarts;      /* without a recovery */
 };
 

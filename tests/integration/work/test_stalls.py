@@ -74,6 +74,15 @@ class Stalls(fixtures.WorkTest):
         worker.wait_log("ended shard")
         self.assertFalse(any(self.next_reports()))
 
+    def test_a_silent_cron_run_may_take_its_interval_even_if_it_starts_late(self):
+        self.coordinator.offsets["jobs/0"] = 1001
+        self.start("sleep 600", "--cron", "@daily", "--missed=all").wait_log("run_overdue")
+        self.assertFalse(any(self.next_reports()))
+
+    def test_a_silent_cron_run_stalls_after_its_interval(self):
+        self.start("sleep 600", "--cron", "* * * * * *")
+        self.assertGreaterEqual(self.wait_stalled()["silent_ms"], 1000 + STALL_MS)
+
     def test_a_restarted_command_is_stalled_until_it_advances(self):
         worker = self.start(
             "if [ -e $T/go ]; then while echo offset 2; do sleep 0.02; done; fi; "

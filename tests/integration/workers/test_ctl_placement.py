@@ -118,6 +118,7 @@ class Commands(worker_api.Case):
         for text, row in (
             (f"new next={future}", r"scheduled +- +- +in \d+d"),
             (f"begun next={future}", r"running +\d+d ago +- +in \d+d"),
+            (f"begun next={past} previous=status=0", r"overrunning +\d+d ago +- +\d+d ago"),
             (f"status=0 next={past}", r"overdue +\d+d ago +status=0 +\d+d ago"),
         ):
             save(f"{past} {text} schedule=@daily")
