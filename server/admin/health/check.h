@@ -40,6 +40,7 @@ struct group_track {
     struct sorted_array topics; /* struct topic_track, owned, by topic.id */
     uint64_t members_sum;       /* of member.id */
     int64_t members_ms;         /* when it last changed */
+    int64_t resolved_ms;        /* when all subscribed topics last existed */
     int32_t generation;
     int64_t stable_ms; /* when the group was last stable or got a new generation */
     int32_t poll_ms;   /* max.poll.interval.ms of the last consumer seen; 0: none */

@@ -26,6 +26,27 @@ static void check_empty(struct check *check)
         !group->had_workers && is_done && check->result.unowned[UNOWNED_PAUSED] == 0;
 }
 
+/* Rejected joins leave no trace, and a pattern may be wrong or wait for its first topic. */
+static void check_no_topics(struct check *check)
+{
+    const struct group *group = check->slot->committed;
+    struct finding *finding = &check->findings[FINDING_NO_TOPICS];
+    if (group->offsets.count > 0 || group->had_workers || check->track->topics.count > 0 ||
+        check->findings[FINDING_MISSING_TOPIC].members_count > 0 ||
+        check->findings[FINDING_NOT_MONITORED].count > 0) {
+        return;
+    }
+    if (group->members_count == 0 && group_ext(group)->empty_since_ms < 0) {
+        finding->count = 1;
+        finding_set_detail(finding, "no member has joined");
+    } else if (group->members_count > 0 &&
+               span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
+        finding->count =
+            check_lasts(check, FINDING_NO_TOPICS, check->track->members_ms, check->brief_ms);
+        finding_set_detail(finding, "its subscriptions match no topic");
+    }
+}
+
 static void check_size(struct check *check)
 {
     const struct group *group = check->slot->committed;
@@ -87,6 +108,7 @@ static void check_policy(struct check *check)
 void check_group(struct check *check)
 {
     check_empty(check);
+    check_no_topics(check);
     check_size(check);
     check_split(check);
     check_policy(check);

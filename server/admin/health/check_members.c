@@ -8,6 +8,9 @@
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/runtime/session.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/gateway/gateway.h"
+#include "server/gateway/metadata/metadata_sync.h"
+#include "server/server.h"
 
 enum { SETTLED_THRESHOLDS = 5 };
 
@@ -20,9 +23,45 @@ static struct topic_track *subscribe(struct check *check, const struct topic *to
     return track;
 }
 
-/* Reads the topics of a classic subscription, or of the assignment of [owner] if that is not 0.
+/* Also notes a topic that is not found. report.c needs the detail to be its name. */
+static struct topic_track *subscribe_by_name(struct check *check, struct span name, uint64_t member)
+{
+    const struct topic *topic = state_topic(check->state, name);
+    if (topic != NULL || name.len == 0) {
+        return subscribe(check, topic);
+    }
+    struct finding *finding = &check->findings[FINDING_MISSING_TOPIC];
+    if (finding->members_count == 0) {
+        finding_set_detail(finding, "%.*s", (int)name.len, (const char *)name.data);
+    }
+    finding_add_member(finding, member);
+    return NULL;
+}
+
+/* A topic may be created after its consumers start, and a gateway then has to learn of it. */
+static void check_missing(struct check *check)
+{
+    const struct server *server = check->health->server;
+    const struct gateway *gateway = server->to_kafka;
+    struct finding *finding = &check->findings[FINDING_MISSING_TOPIC];
+    if (finding->members_count == 0) {
+        check->track->resolved_ms = check->track->now_ms;
+    } else if (gateway != NULL &&
+               metadata_sync_status(gateway->metadata_sync)->problem != METADATA_SYNC_OK) {
+        check_await(check, FINDING_MISSING_TOPIC);
+    } else {
+        int64_t refresh_ms = gateway == NULL ? 0 : server->config->gateway_refresh_ms;
+        finding->count = check_lasts(check, FINDING_MISSING_TOPIC, check->track->resolved_ms,
+                                     check->brief_ms + refresh_ms);
+    }
+}
+
+/* Reads the topics of a classic member's subscription or assignment.
  * Decoding could take thirty times their size. Returns a hash of the set of names. */
-static uint64_t read_classic(struct check *check, struct span bytes, uint64_t owner)
+static uint64_t read_classic(struct check *check,
+                             struct span bytes,
+                             uint64_t member,
+                             bool is_assignment)
 {
     uint64_t hash = 0;
     struct reader r = reader_of(bytes);
@@ -34,12 +73,12 @@ static uint64_t read_classic(struct check *check, struct span bytes, uint64_t ow
             break;
         }
         hash += hash_of_span(span_of(name, len));
-        struct topic_track *track = subscribe(check, state_topic(check->state, span_of(name, len)));
-        uint32_t left = owner == 0 ? 0 : reader_be32(&r);
+        struct topic_track *track = subscribe_by_name(check, span_of(name, len), member);
+        uint32_t left = is_assignment ? reader_be32(&r) : 0;
         for (; left > 0 && !reader_is_failed(&r); left--, check_step(check, 0)) {
             uint32_t partition = reader_be32(&r);
             if (track != NULL && partition < (uint32_t)track->count) {
-                track->shards[partition].classic_owner = owner;
+                track->shards[partition].classic_owner = member;
             }
         }
         check_step(check, len);
@@ -56,8 +95,8 @@ static uint64_t read_topics(struct check *check, const struct member *member)
         arena_reset(arena, member_bytes(member) + arena->used);
         struct span names =
             arena_copy(arena, group_member_metadata(check->slot->committed, member));
-        read_classic(check, arena_copy(arena, member_assignment(member)), id);
-        return read_classic(check, names, 0);
+        read_classic(check, arena_copy(arena, member_assignment(member)), id, true);
+        return read_classic(check, names, id, false);
     }
     uint64_t hash = hash_of_span(member->consumer->subscription->regex);
     for (int32_t i = 0; member != NULL && member->consumer != NULL &&
@@ -65,7 +104,7 @@ static uint64_t read_topics(struct check *check, const struct member *member)
          i++) {
         struct span name = member->consumer->subscription->topics[i];
         hash += hash_of_span(name);
-        subscribe(check, state_topic(check->state, name));
+        subscribe_by_name(check, name, id);
         check_step(check, name.len);
         member = group_member_by_id(check->slot->committed, id);
     }
@@ -163,6 +202,7 @@ void check_members(struct check *check)
         check_step(check, bytes);
     }
     read_patterns(check);
+    check_missing(check);
     if (sum != check->track->members_sum) {
         check->track->members_sum = sum;
         check->track->members_ms = check->track->now_ms;

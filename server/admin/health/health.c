@@ -112,8 +112,11 @@ int64_t health_lag_ms(const struct health *health,
 /* A group that has moved to Kafka may leave a stale copy of its offsets. */
 static bool is_monitored(const struct state *state, const struct group *group)
 {
-    return group_protocol_type(group).len > 0 &&
-           !(group_cutover_of(group)->stage == CUTOVER_COPIED &&
+    if (group_protocol_type(group).len == 0) {
+        return group->offsets.count == 0 && group_policy_all(group).count > 0 &&
+               !group_routes_is_upstream(state, group->name);
+    }
+    return !(group_cutover_of(group)->stage == CUTOVER_COPIED &&
              group_routes_is_upstream(state, group->name));
 }
 

@@ -48,7 +48,7 @@ void health_open(struct health *health, struct server *server);
 /* The scheduler must be closed first. */
 void health_close(struct health *health);
 
-/* Valid until the next yield. NULL: the group has never had members, or has moved to Kafka. */
+/* Valid until the next yield. NULL: the group only stores offsets, or has moved to Kafka. */
 const struct group_health *health_of_group(const struct health *health, const struct group *group);
 /* "healthy", "unhealthy" or "unknown". Accepts NULL. */
 const char *health_verdict(const struct group_health *result);

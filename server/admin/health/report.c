@@ -42,6 +42,9 @@ static void write_message(struct buf *out,
     bool has_detail = finding->detail[0] != '\0' &&
                       (finding->shards_count == 0 ||
                        health_report_shard(exchange, finding->shards[0]).topic != NULL);
+    if (has_detail && finding->code == FINDING_MISSING_TOPIC) {
+        has_detail = authz_may_describe(exchange, ACL_TOPIC, span_from_cstr(finding->detail));
+    }
     if (strcmp(kind->unit, "group") != 0) {
         snprintf(count, sizeof count, " (%d %s%s)", finding->count, kind->unit,
                  finding->count == 1 ? "" : "s");

@@ -1,5 +1,5 @@
-/* Detects a command that has become silent, or a silent cron run that is too long. Pure; the caller passes the
- * time. A [threshold_ms] of 0 disables the detection. */
+/* Detects a command that has become silent, or a silent cron run that is too long. Pure; the caller
+ * passes the time. A [threshold_ms] of 0 disables the detection. */
 #ifndef SERVER_CTL_WORK_STALL_H
 #define SERVER_CTL_WORK_STALL_H
 

@@ -366,6 +366,15 @@ class MetadataSync(unittest.TestCase):
         self.kafka.hooks["ListOffsets"] = lambda call: HANG_UP
         self.verdict("unknown", "recent end offset")
 
+    def test_a_topic_is_missing_only_if_kafka_says_so(self):
+        self.begin({"health.threshold.ms": 600})
+        member = groups.Member(self.cluster, "g", "m", ["ordres"], session_ms=600_000).open()
+        self.addCleanup(member.close)
+        groups.rebalance([member], [])
+        self.verdict("unhealthy", "ordres")
+        self.kafka.hooks["Metadata"] = lambda call: HANG_UP
+        self.verdict("unknown", "`missing_topic` cannot")
+
     def test_members_on_both_sides_are_an_error(self):
         self.consume()
         self.kafka.members["g"] = [

@@ -179,6 +179,20 @@ class Visibility(https_api.Case):
         self.assertNotIn(":", found[0]["message"])
         self.assertIsNone(found[0]["command"])
 
+    def test_the_name_of_a_missing_topic_needs_its_permission(self):
+        def health():
+            return str(self.send("GET", "/v1/groups/g/health", who=bearer("ann")).json)
+
+        self.begin(settings={"health.threshold.ms": 240}, tokens=["ann"])
+        self.as_root("PUT", "/v1/topics/secret/shards/a", {})
+        self.grant(("ann", "describe", "group", "g"))
+        self.join("g", ["secret"])
+        self.as_root("DELETE", "/v1/topics/secret")
+        self.wait(lambda: "'missing_topic'" in health(), 10, "no finding")
+        self.assertNotIn("secret", health())
+        self.grant(("ann", "describe", "topic", "secret"))
+        self.assertIn("secret", health())
+
     def test_what_is_hidden(self):
         self.begin(settings={"health.threshold.ms": 1200}, tokens=["ann", "monitor"])
         many = [f"open-{i}-" + "x" * 60 for i in range(3)]  # a task checks so many

@@ -70,6 +70,19 @@ class Case(worker_api.Case):
         return member
 
 
+class Cron(Case):
+    def test_a_hung_run_has_its_own_advice(self):
+        self.watch(shards=1)
+        member = worker_api.Member(self.cluster, "g", topics=["jobs"])
+        self.settle([member], [1])
+        owner = {"owner_epoch": member.shards["jobs/0"]["owner_epoch"]}
+        text = "2020-01-01T00:00:00Z begun next=2020-01-02T00:00:00Z schedule=@daily"
+        member.send_heartbeat(offsets={"jobs/0": {**owner, "offset": 1000, "text": text}})
+        stalled = {"jobs/0": {**owner, "silent_ms": 1000}}
+        found = self.until("stalled", step=lambda: member.send_heartbeat(stalled=stalled))
+        self.assertIn("--run-timeout", found["advice"])
+
+
 class Consumers(Case):
     def test_repeating_an_offset_is_no_progress(self):
         self.watch()
@@ -242,9 +255,50 @@ class Consumers(Case):
         join("billing-east")
         join("billing-west")
         self.assertEqual(self.until("idle_members", step=heartbeats)["count"], 1)
+        http_api.send(self.cluster.admin_ports[1], "PUT", "/v1/topics/other/shards/a", {})
         join("audit-1", ["jobs", "other"])
         found = self.until("mixed_subscriptions", "idle_members", step=heartbeats)
         self.assertIn(members[2].id, found["members"])
+
+    def subscriber(self, *topics):
+        protocols = [("range", groups.subscription(topics))]
+        member = self.member(self.cluster, "g", "m", session_ms=600_000, protocols=protocols)
+        groups.rebalance([member], JOBS if topics else [])
+        return member
+
+    def test_a_misspelled_topic(self):
+        self.watch()
+        classic = self.subscriber("jobs", "ordres")
+        modern = consumers.Member(self.cluster, "h", "m", ["ordres"])
+        self.addCleanup(modern.close)
+        for group, member in ("g", classic), ("h", modern):
+            found = self.until("missing_topic", group=group, step=modern.send_heartbeat)
+            self.assertRegex(found["message"], ": ordres$")
+            self.assertEqual(found["members"], [member.id])
+        http_api.send(self.cluster.admin_ports[1], "PUT", "/v1/topics/ordres/shards/a", {})
+        self.until(group="h", step=modern.send_heartbeat)
+
+    def test_a_new_leader_cannot_rule_out_a_misspelled_topic(self):
+        self.watch(3_600_000)
+        self.subscriber("jobs", "ordres")
+        self.cluster.kill(1)
+        self.cluster.start(1)
+        self.wait(lambda: "`missing_topic` cannot" in str(self.findings()), 30, "not unknown")
+
+    def test_a_group_without_topics_is_unknown(self):
+        self.watch()
+        self.configure(health_threshold_ms=240)
+        self.assertIn("no member has joined", self.until("no_topics")["message"])
+        self.assertEqual(self.get("/v1/groups/g")["health"], "unknown")
+        http_api.send(
+            self.cluster.admin_ports[1], "PUT", "/v1/groups/h/settings", {"max_shards": 9}
+        )
+        self.until("no_topics", group="h")
+        member = self.subscriber()  # a pattern without matches
+        self.wait(lambda: "match no topic" in str(self.findings()), 10, "no finding")
+        member.leave()
+        self.classic()
+        self.until()
 
     def test_a_custom_assignor_ignores_an_earlier_policy(self):
         def change(method, path, body):
