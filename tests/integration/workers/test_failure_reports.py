@@ -33,7 +33,7 @@ class FailureReports(worker_api.Case):
             one.send_heartbeat(failures=failures(one, 1, sent))
             self.assertEqual(self.last_error(), "x" * kept)
         one.send_heartbeat(failures=failures(one, 2))
-        self.assertRegex(self.show("describe"), r" web-1:42 .*\n\n.*ERROR\njobs +0 +2 +not found\n")
+        self.assertRegex(self.show("describe"), r" web-1:42 .*\n\n.*ERROR\njobs/0 +1 +not found\n")
         self.wait(
             lambda: Metrics(self.cluster, 1).by("roster_group_failing_shards", "group") == {"g": 1},
             5,
