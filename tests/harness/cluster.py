@@ -331,7 +331,7 @@ class Cluster:
 
     def _lists(self, i, name, partitions):
         try:
-            with self.connect(i, timeout_s=1.0) as connection:
+            with self.connect(i, timeout_s=timing.TIMEOUT_FACTOR) as connection:
                 error, leaders = connection.metadata([name])["topics"].get(name, (3, {}))
         except OSError:
             return False

@@ -1,6 +1,7 @@
 """The operator's mistakes of operating.md, on real nodes. Each ends without loss, or in a
 rejection that names the mistake."""
 
+import os
 import random
 import shutil
 import subprocess
@@ -226,6 +227,8 @@ class Volumes(MistakeTest):
         self.point_at_ours(clone, 3)
         self.wait_log(clone, 3, "stop the one that is a clone")
         self.assert_intact(1)
+        # If it connects in the original's place, it finds that it lacks acknowledged entries.
+        clone.expected_exits.add(os.EX_SOFTWARE)
         self.cluster.kill(3)
         self.store(2)
         clone.kill(3)

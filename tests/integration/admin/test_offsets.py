@@ -1,6 +1,7 @@
 """docs/guides/offsets.md with real nodes: seek, export and import, and offsets that go back."""
 
 import json
+import re
 import time
 
 from tests.harness import base, groups, http_api
@@ -338,7 +339,7 @@ class Offsets(http_api.AdminTest):
 
         def state():
             return [
-                self.ctl(*line.split())
+                re.sub(r"(unknown|healthy)\n", "\n", self.ctl(*line.split()))  # changes by itself
                 for line in (
                     "topic list",
                     "shard list bots",

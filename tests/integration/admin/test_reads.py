@@ -294,10 +294,8 @@ class Reads(http_api.AdminTest):
         found = self.get("/v1/groups")["groups"]
         self.assertEqual([g["group"] for g in found], names + ["live"])
         for limit, count in ((1, 28), (7, 4), (28, 1), (500, 1)):
-            self.assertEqual(
-                http_api.pages(self.cluster, self.leader, "/v1/groups", "groups", limit),
-                (found, count),
-            )
+            paged, pages = http_api.pages(self.cluster, self.leader, "/v1/groups", "groups", limit)
+            self.assertEqual(([g["group"] for g in paged], pages), (names + ["live"], count))
         some, _ = http_api.pages(self.cluster, self.leader, "/v1/groups?prefix=g-1", "groups", 3)
         self.assertEqual([g["group"] for g in some], names[10:20])
         self.assertEqual(

@@ -515,8 +515,13 @@ class OneNode(Case):
     def test_invented_names_leave_nothing(self):
         client = self.client()
         client.fetched()
-        response = client.call("DescribeGroups", 5, groups=[f"invented-{i}" for i in range(10)])
-        self.assertEqual({group["group_state"] for group in response["groups"]}, {"Dead"})
+
+        def describe():
+            names = [f"invented-{i}" for i in range(10)]
+            found = client.call("DescribeGroups", 5, groups=names)["groups"]
+            return all(group["error_code"] != LOADING for group in found) and found
+
+        self.assertEqual({one["group_state"] for one in wait(describe, "still loading")}, {"Dead"})
         response = client.call("OffsetFetch", 7, group_id="invented", topics=None)
         self.assertEqual((response["error_code"], response["topics"]), (0, []))
         self.assertNotIn("invented", str(client.call("ListGroups", 0)))

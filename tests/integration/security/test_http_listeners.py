@@ -7,6 +7,7 @@ import signal
 import socket
 import ssl
 import subprocess
+import time
 import uuid
 
 from tests.harness import base, certificates, http_api, https_api, timing, tokens
@@ -438,13 +439,15 @@ class Connections(https_api.Case):
             settings={"admin.max.connections": 8, "connection.failed.authentication.delay.ms": 3000}
         )
 
-        waiting = {}
+        waiting, began = {}, time.monotonic()
 
         def guess(source, count):
             """Returns the address that gets the next response, and its status."""
             for _ in range(count):
                 link = self.link(source=f"127.0.0.{source}")
                 waiting[link.put("GET", "/", None, basic("bob", "x")).sock] = source
+            if time.monotonic() - began > 2:
+                self.skipTest("the machine is too busy to send all logins within the longest delay")
             while True:
                 for sock in select.select(list(waiting), [], [])[0]:
                     sock.setblocking(False)

@@ -1,5 +1,6 @@
 """Key stores in all their forms, their mistakes, and their renewal."""
 
+import contextlib
 import os
 import signal
 import ssl
@@ -154,7 +155,9 @@ class Stores(TlsTest):
     def test_a_node_without_tls_has_no_threads_for_it(self):
         def names():
             tasks = f"/proc/{self.node.process.pid}/task"
-            return {read(f"{tasks}/{task}/comm").strip() for task in os.listdir(tasks)}
+            for task in os.listdir(tasks):
+                with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has ended
+                    yield read(f"{tasks}/{task}/comm").strip()
 
         self.start(listeners=f"PLAINTEXT://127.0.0.1:{self.port}")
         self.assertNotIn("handshakes", names())
