@@ -225,17 +225,26 @@ def rule_generations(record):
 
 def rule_offsets(record):
     """A fetch returns the last acknowledged commit or a later one, and never an earlier, a rejected
-    or an invented one. The commits of a partition rise, so that the rule can compare them."""
+    or an invented one. The commits of a partition rise, so that the rule can compare them.
+
+    In the new protocol, a commit of another member's partition succeeds but is not stored
+    (protocol.md). An evicted member sends one if it rejoins while its commit waits."""
     acknowledged, rejected, tried, floors = {}, set(), set(), {}
+    owners, foreign = Owners(), {}
     for event in record:
+        owners.see(event)
         kind = event["event"]
         if kind == "asked" and event["command"] == "commit":
             tried.update(event["offsets"].items())
+            if record[0].get("protocol") == "consumer":
+                others = (own for member, own in owners.owned.items() if member != event["member"])
+                foreign[event["member"], event["id"]] = set().union(*others)
         elif kind == "asked" and event["command"] == "fetch":
             floors[event["member"], event["id"]] = dict(acknowledged)
         elif kind == "committed" and "error" not in event:
             for name, offset in event["offsets"].items():
-                acknowledged[name] = max(offset, acknowledged.get(name, -1))
+                if name not in foreign.get((event["member"], event["id"]), ()):
+                    acknowledged[name] = max(offset, acknowledged.get(name, -1))
         elif kind == "committed" and is_fencing(event["error"]):
             rejected.update(event["offsets"].items())
         elif kind == "fetched" and "error" not in event:

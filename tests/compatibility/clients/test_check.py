@@ -319,6 +319,15 @@ class Offsets(RuleTest):
     def test_last_commit_is_found(self):
         self.good(self.committed(request_fetch(5, "b", 1), fetched(6, "b", 1, t_0=9)))
 
+    def test_only_the_new_protocol_ignores_a_commit_of_anothers_partition(self):
+        def record(protocol, owner):
+            fetch = request_fetch(5, "b", 1), fetched(6, "b", 1, t_0=5)
+            return [own(0, owner, "t:0", protocol=protocol), *self.committed(*fetch)]
+
+        self.good(record("consumer", "b"))
+        self.bad(record("consumer", "a"), "9 had been acknowledged")
+        self.bad(record("classic", "b"), "9 had been acknowledged")
+
     def test_unknown_outcome_may_be_found_or_not(self):
         for offset in (5, 9):
             self.good(
