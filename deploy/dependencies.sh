@@ -10,7 +10,7 @@ is_debian_12() { grep -qs '^12\.' /etc/debian_version; }
 
 build_tools=(gcc cmake ninja-build pkg-config)
 build_libraries=(libc6-dev libuv1-dev liblz4-dev libssl-dev libpcre2-dev libjansson-dev libcjose-dev
-    libcurl4-openssl-dev)
+    libcurl4-openssl-dev libyaml-dev)
 if is_debian_12; then
     build_libraries+=(libraft-dev node-llhttp)
     raft_source=${ROSTER_RAFT_SOURCE-}
