@@ -208,10 +208,15 @@ class Groups(Case):
 
 class Secured(https_api.Case):
     def test_a_user_with_one_group_pastes_the_command(self):
+        def is_healthy():  # a member that does not take its shard would be a finding, too
+            body = member.body(wait_ms=0)
+            member.take(self.as_root("PUT", member.path, body, listener="workers").json)
+            return rosterctl(*doctor).returncode == OK
+
         self.begin(1, {"health.threshold.ms": 240})
         self.grant(("bob", "all", "group", "mine"), ("bob", "read", "topic", "jobs"))
         self.as_root("POST", "/v1/topics", {"topic": "jobs", "partitions": 1})
-        for group in "mine", "theirs":
+        for group in "theirs", "mine":
             member = worker_api.Member(self.cluster, group)
             self.as_root("PUT", f"/v1/groups/{group}/settings", {"max_shards": 1})
             self.as_root("POST", f"/v1/groups/{group}/pause", {"all": True})
@@ -226,7 +231,7 @@ class Secured(https_api.Case):
         self.assertNotRegex(text, f"theirs|{password}")
         done = rosterctl(*shlex.split(text.split("\n  $ rosterctl ")[1].splitlines()[0]))
         self.assertEqual(done.returncode, OK, done)
-        self.wait(lambda: rosterctl(*doctor).returncode == OK, 20, "not healthy")
+        self.wait(is_healthy, 20, "not healthy")
 
     def test_a_certificate_is_about_to_expire(self):
         self.prepare()

@@ -313,9 +313,13 @@ class Mechanisms(sasl.SaslTest):
         self.assertNotRegex(self.log() + audit.read_text(), "(right|wrong)-one")
 
     def test_guessers_delay_mostly_themselves(self):
-        self.begin()
+        """The audit log gives the order of the checks, whatever their speed."""
+        self.make(1, {"connection.failed.authentication.delay.ms": 0})
+        audit = self.cluster.directory / "audit.log"
+        self.configure({"audit.log.file": audit})
+        self.cluster.start()
+        logins.set_user(self.connect(1, "PLAINTEXT"), "alice", "secret")
         guessers = [self.connect() for _ in range(200)]
-        logins.alter(self.tool, [logins.upsertion("slow", "x", SHA_512, 16384)])
         honest = self.connect()
         honest.socket.close()
         honest.socket = socket.create_connection(
@@ -323,14 +327,19 @@ class Mechanisms(sasl.SaslTest):
         )
         for client in (*guessers, honest):
             handshake(client, PLAIN)
+        self.cluster.kill(1, signal.SIGSTOP)  # so that the requests arrive together
         for client in guessers:
-            logins.step_begin(client, "\0slow\0guess")
-        step(honest, "\0alice\0secret")
+            logins.step_begin(client, "\0alice\0guess")
+        logins.step_begin(honest, "\0alice\0secret")
+        self.cluster.kill(1, signal.SIGCONT)
+        logins.step_end(honest)
         began = time.monotonic()
         honest.heartbeat("g", 1, "m")
         timing.at_most(self, "a heartbeat among guessers", time.monotonic() - began, 0.05)
-        self.assertLess(self.metric("roster_login_checks_total"), 150)
-        # The node ends in order while the others wait.
+        self.assertEqual(self.cluster.kill(1, signal.SIGTERM), 0)  # while the others wait
+        lines = [json.loads(line) for line in audit.read_text().splitlines()]
+        statuses = [line["status"] for line in lines if line["class_uid"] == 3002]
+        self.assertLess(statuses.index("Success"), 10)
 
     def test_guessers_in_a_loop_delay_no_heartbeat(self):
         """A slow node does not get through 200 guesses in LOGIN_WAIT_MS, and closes the others."""
