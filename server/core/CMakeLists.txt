@@ -260,6 +260,7 @@ add_library(core STATIC
     state/topic/shard_labels.c
     state/topic/shard_names.c
     state/topic/topic.c
+    state/topic/topic_name.c
     topics/create_partitions.c
     topics/create_topics.c
     topics/delete_topics.c

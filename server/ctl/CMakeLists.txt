@@ -38,6 +38,7 @@ add_executable(rosterctl
     commands/group_remove_member.c
     commands/group_rows.c
     commands/group_seek.c
+    commands/group_set.c
     commands/groups.c
     commands/named_shards.c
     commands/quota.c

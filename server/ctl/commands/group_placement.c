@@ -1,10 +1,9 @@
-/* rosterctl group set, drain, undrain, pin and unpin */
+/* rosterctl group drain, undrain, pin and unpin */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "server/ctl/cli/duration.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/system/clock.h"
@@ -25,100 +24,6 @@ static enum ctl_status change(struct ctl *ctl,
         client_request(ctl->client, method, path, body, response != NULL ? response : &ignored);
     free(path);
     json_decref(ignored);
-    return status;
-}
-
-/* ---- Settings. A parser returns an error message, or NULL. The server checks the ranges. ---- */
-
-static const char *parse_count(const char *text, json_t **value)
-{
-    int64_t count = 0;
-    if (strcmp(text, "0") != 0 && !ctl_parse_number(text, INT32_MAX, &count)) {
-        return "must be a non-negative integer or default";
-    }
-    *value = json_integer(count);
-    return NULL;
-}
-
-static const char *parse_duration(const char *text, json_t **value)
-{
-    int64_t ms = 0;
-    const char *error = duration_parse(text, 0, INT32_MAX, &ms);
-    *value = error == NULL ? json_integer(ms) : NULL;
-    return error;
-}
-
-static const char *parse_switch(const char *text, json_t **value)
-{
-    *value = json_boolean(strcmp(text, "on") == 0);
-    return json_is_true(*value) || strcmp(text, "off") == 0 ? NULL : "must be on, off or default";
-}
-
-static const char *parse_codes(const char *text, json_t **value)
-{
-    if (text[strspn(text, "abcdefghijklmnopqrstuvwxyz_,")] != '\0') {
-        return "must be codes of findings, separated by commas, or default";
-    }
-    *value = json_array();
-    for (size_t len; *text != '\0'; text += len + (text[len] == ',')) {
-        len = strcspn(text, ",");
-        json_array_append_new(*value, json_stringn(text, len));
-    }
-    return NULL;
-}
-
-/* A setting creates its group, so a mistyped name is not an error. */
-static void warn_if_empty(struct ctl *ctl, const char *name)
-{
-    char *path = client_path("/v1/groups/", name, "?limit=1");
-    json_t *group = ctl->is_json ? NULL : client_probe(ctl->client, path);
-    if (group != NULL && json_array_size(json_object_get(group, "members")) == 0) {
-        ctl_error("group %s has no members; if the name is wrong, see rosterctl group list", name);
-    }
-    json_decref(group);
-    free(path);
-}
-
-enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
-{
-    const struct {
-        const char *text, *option, *field;
-        const char *(*parse)(const char *, json_t **);
-    } settings[] = {
-        {ctl->rebalance_delay, "rebalance-delay", "rebalance_delay_ms", parse_duration},
-        {ctl->max_shards, "max-shards", "max_shards", parse_count},
-        {ctl->crash_backoff, "crash-backoff", "crash_backoff", parse_switch},
-        {ctl->session_timeout, "session-timeout", "session_timeout_ms", parse_duration},
-        {ctl->heartbeat_interval, "heartbeat-interval", "heartbeat_interval_ms", parse_duration},
-        {ctl->health_threshold, "health-threshold", "health_threshold_ms", parse_duration},
-        {ctl->disabled_findings, "disable-findings", "disabled_findings", parse_codes},
-    };
-    enum ctl_status status = CTL_OK;
-    json_t *body = json_object();
-    (void)argc;
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
-        const char *text = settings[i].text;
-        if (text == NULL) {
-            continue;
-        }
-        json_t *value = json_null();
-        const char *error = strcmp(text, "default") == 0 ? NULL : settings[i].parse(text, &value);
-        if (ctl_check_option(settings[i].option, text, error)) {
-            json_object_set_new(body, settings[i].field, value);
-        } else {
-            status = CTL_USAGE;
-        }
-    }
-    if (status == CTL_OK && json_object_size(body) == 0) {
-        ctl_error("no setting specified; rosterctl help group set lists them");
-        status = CTL_USAGE;
-    }
-    if (status == CTL_OK &&
-        (status = change(ctl, "PUT", argv[0], "/settings", body, NULL)) == CTL_OK) {
-        ctl_print_done(ctl, "group", argv[0], "configured");
-        warn_if_empty(ctl, argv[0]);
-    }
-    json_decref(body);
     return status;
 }
 

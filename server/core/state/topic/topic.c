@@ -8,21 +8,6 @@
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_labels.h"
 
-bool topic_name_is_legal(struct span name)
-{
-    if (span_is_empty(name) || name.len > LIMIT_TOPIC_NAME_BYTES ||
-        span_equal(name, SPAN_LITERAL(".")) || span_equal(name, SPAN_LITERAL(".."))) {
-        return false;
-    }
-    bool is_legal = true;
-    for (size_t i = 0; i < name.len; i++) { /* branch-free, to avoid mispredictions */
-        uint8_t c = name.data[i];
-        is_legal &= ((uint8_t)((c | 32) - 'a') < 26) | ((uint8_t)(c - '0') < 10) | (c == '.') |
-                    (c == '_') | (c == '-');
-    }
-    return is_legal;
-}
-
 struct topic *topic_new(struct cow *cow,
                         uint64_t id,
                         struct span name,
