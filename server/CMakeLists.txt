@@ -46,6 +46,7 @@ add_library(server_base STATIC
     config/config_secrets.c
     config/config_security.c
     config/endpoint.c
+    config/grant.c
     config/roles.c
     system/alarm.c
     system/datadir.c

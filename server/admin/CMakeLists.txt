@@ -35,7 +35,6 @@ add_library(admin STATIC
     routes/feature_level.c
     routes/gateway_lists.c
     routes/gateway_move.c
-    routes/grant.c
     routes/group.c
     routes/group_delete.c
     routes/group_history.c

@@ -5,14 +5,58 @@
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
 #include "server/admin/handlers.h"
-#include "server/admin/routes/grant.h"
+#include "server/admin/limits.h"
+#include "server/config/grant.h"
 #include "server/core/group/admin/linearizable_read.h"
 #include "server/http/exchange.h"
+#include "server/http/json/body.h"
 #include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 #include "server/server.h"
+
+/* Rejects null: as an omitted field, it would widen the grant. */
+static bool read_text(struct exchange *exchange, const char *name, struct span *text)
+{
+    return json_object_get(exchange->json, name) == NULL ||
+           body_text(exchange, exchange->json, name, text);
+}
+
+static bool read_list(struct exchange *exchange,
+                      const char *name,
+                      int32_t max,
+                      struct grant_list *list)
+{
+    return body_texts(exchange, exchange->json, name, max, &list->at, &list->count);
+}
+
+/* Returns false after sending an error response. */
+static bool read_grant(struct exchange *exchange, bool are_filters, struct grant *grant)
+{
+    const json_t *cluster = json_object_get(exchange->json, "cluster");
+    struct grant_fields fields = {.has_cluster = cluster != NULL,
+                                  .is_cluster = json_is_true(cluster),
+                                  .are_filters = are_filters};
+    if (!body_has_only(exchange, exchange->json,
+                       are_filters ? "user host role allow deny groups topics cluster dry_run"
+                                   : "user host role allow deny groups topics cluster") ||
+        !body_text(exchange, exchange->json, "user", &fields.user) ||
+        !read_text(exchange, "host", &fields.host) || !read_text(exchange, "role", &fields.role) ||
+        !read_list(exchange, "allow", ACL_TWO_PHASE_COMMIT, &fields.allow) ||
+        !read_list(exchange, "deny", ACL_TWO_PHASE_COMMIT, &fields.deny) ||
+        !read_list(exchange, "groups", ADMIN_GRANTED_NAMES, &fields.groups) ||
+        !read_list(exchange, "topics", ADMIN_GRANTED_NAMES, &fields.topics)) {
+        return false;
+    }
+    const char *error = cluster == NULL || json_is_boolean(cluster)
+                            ? grant_expand(&fields, &exchange->arena, grant)
+                            : "\"cluster\" must be true or false.";
+    if (error != NULL) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST, "%s", error);
+    }
+    return error == NULL;
+}
 
 static void begin_list(struct exchange *exchange)
 {
@@ -55,7 +99,7 @@ void acl_routes_add_begin(struct exchange *exchange)
 {
     struct create_acls_request *request = arena_alloc(&exchange->arena, sizeof *request);
     struct grant grant;
-    if (!grant_read(exchange, false, &grant)) {
+    if (!read_grant(exchange, false, &grant)) {
         return;
     }
     request->creations_count = grant.count;
@@ -107,7 +151,7 @@ void acl_routes_remove_begin(struct exchange *exchange)
 {
     struct delete_acls_request *request = arena_alloc(&exchange->arena, sizeof *request);
     struct grant grant;
-    if (!grant_read(exchange, true, &grant)) {
+    if (!read_grant(exchange, true, &grant)) {
         return;
     }
     const json_t *dry_run = json_object_get(exchange->json, "dry_run");
