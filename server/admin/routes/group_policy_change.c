@@ -101,14 +101,15 @@ static bool read_setting(struct exchange *exchange,
 
 void group_settings_begin(struct exchange *exchange)
 {
-    static const char names[] =
+    static const char names[] = "dry_run"
 #define SETTING(id_, name_, ...) " " name_
 #include "server/core/state/group/group_settings.def"
 #undef SETTING
         ;
     struct group_policy_request *request = request_new(exchange, POLICY_SETTING, false);
     request->settings = arena_alloc(&exchange->arena, GROUP_SETTINGS * sizeof *request->settings);
-    if (!body_has_only(exchange, exchange->json, &names[1])) {
+    if (!body_has_only(exchange, exchange->json, names) ||
+        !body_flag(exchange, exchange->json, "dry_run", &request->validate_only)) {
         return;
     }
     for (int32_t key = 0; key < GROUP_SETTINGS; key++) {
