@@ -5,7 +5,12 @@ add_executable(rosterctl
     main.c
     ../config/cluster_id.c
     ../config/endpoint.c
+    ../config/grant.c
     ../config/roles.c
+    ../core/state/security/acl.c
+    ../core/state/security/acl_host.c
+    ../core/state/security/quota_entity.c
+    ../core/state/topic/topic_name.c
     ../system/backup_file.c
     ../system/shell.c
     cli/completion.c
@@ -53,9 +58,14 @@ add_executable(rosterctl
     commands/topic_lineage.c
     commands/topics.c
     commands/upgrade.c
-    commands/user.c)
+    commands/user.c
+    manifest/apply.c
+    manifest/document.c
+    manifest/export.c
+    manifest/manifest.c
+    manifest/manifest_read.c)
 target_link_libraries(rosterctl PRIVATE ctlwork rpc roster_options PkgConfig::CURL PkgConfig::JANSSON
-    PkgConfig::CRYPTO)
+    PkgConfig::CRYPTO PkgConfig::YAML)
 set_target_properties(rosterctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/server)
 install(TARGETS rosterctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/rosterctl.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)

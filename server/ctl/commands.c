@@ -13,6 +13,7 @@
 #define NO_OPTIONS {0}
 #define WATCH {"watch", "", "repeats the command every two seconds", FIELD(watches, bool), 'w'}
 #define EXECUTE FLAG(executes, "execute", "applies the change; the default is a dry run")
+#define IF_NOT_EXISTS(help) FLAG(may_exist, "if-not-exists", help)
 #define FORCE_STANDALONE \
     FLAG(is_forced, "force", "proceeds despite recent commits by non-members")
 #define SEEK_OPTIONS EXECUTE, \

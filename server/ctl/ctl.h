@@ -65,6 +65,10 @@ struct ctl {
     bool shows_status;
     bool cancels;
     bool is_plaintext;
+    bool may_exist;
+    const char *file;
+    bool is_dry_run;
+    bool prunes;
 };
 
 typedef enum ctl_status ctl_command(struct ctl *ctl, int argc, char **argv);
@@ -73,6 +77,8 @@ ctl_command help_version_run;
 ctl_command completion_run;
 ctl_command cluster_init_run;
 ctl_command cluster_run;
+ctl_command apply_run;
+ctl_command export_run;
 ctl_command doctor_run;
 ctl_command doctor_cluster_run;
 ctl_command cluster_change_add;

@@ -183,7 +183,8 @@ static enum ctl_status dispatch(struct ctl *ctl, struct line *line)
     if (!take_command(line) || !take_own_options(ctl, line)) {
         return CTL_USAGE;
     }
-    bool is_local = commands_count_words(line->command) == 1 && line->command->run != doctor_run;
+    ctl_command *command = line->command->run;
+    bool is_local = command == help_run || command == help_version_run || command == completion_run;
     if (!is_local && !open_client(ctl, line)) {
         return CTL_USAGE;
     }

@@ -39,7 +39,7 @@ void line_parse(struct line *line, int argc, char **argv)
         add_names(table, commands_options(command));
     }
     *line = (struct line){.argv = argv + 1};
-    for (int key, at = 1; (key = getopt_long(argc, argv, "-:b:o:hw", table, NULL)) != -1;
+    for (int key, at = 1; (key = getopt_long(argc, argv, "-:b:f:o:hw", table, NULL)) != -1;
          at = optind) {
         if (key == 1) {
             line->argv[line->argc++] = optarg;

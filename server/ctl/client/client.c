@@ -157,8 +157,8 @@ static void set_up(struct client *client,
     if (request->is_change) {
         /* If an old connection breaks, libcurl would send the change a second time. */
         curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, 1L);
-        curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
     }
+    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
     if (request->is_transfer) {
         curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
         curl_easy_setopt(curl, CURLOPT_NOPROGRESS, (long)!isatty(STDERR_FILENO));
@@ -417,8 +417,8 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
 
 static bool is_dry_run(const char *method, const char *path, const json_t *body)
 {
-    return strcmp(method, "POST") == 0 && (json_is_true(json_object_get(body, "dry_run")) ||
-                                           strcmp(strrchr(path, '/'), "/plan") == 0);
+    return json_is_true(json_object_get(body, "dry_run")) ||
+           (strcmp(method, "POST") == 0 && strcmp(strrchr(path, '/'), "/plan") == 0);
 }
 
 enum ctl_status client_request(struct client *client,
@@ -426,6 +426,16 @@ enum ctl_status client_request(struct client *client,
                                const char *path,
                                const json_t *body,
                                json_t **response)
+{
+    return client_request_ignoring(client, method, path, body, NULL, response);
+}
+
+enum ctl_status client_request_ignoring(struct client *client,
+                                        const char *method,
+                                        const char *path,
+                                        const json_t *body,
+                                        const char *code,
+                                        json_t **response)
 {
     char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
     bool is_change = strcmp(method, "GET") != 0 && !is_dry_run(method, path, body);
@@ -435,6 +445,10 @@ enum ctl_status client_request(struct client *client,
     client->probed_ms = 0;
     free(text);
     *response = NULL;
+    if (outcome == REJECTED && code != NULL && !client->is_too_long &&
+        strcmp(client->code, code) == 0) {
+        return CTL_OK;
+    }
     return outcome == DONE ? read_response(client, is_change, response) : report(client, outcome);
 }
 

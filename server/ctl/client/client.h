@@ -32,6 +32,14 @@ enum ctl_status client_request(struct client *client,
                                const json_t *body,
                                json_t **response);
 
+/* The same, but the admin API's error [code], if not NULL, gives CTL_OK without a response. */
+enum ctl_status client_request_ignoring(struct client *client,
+                                        const char *method,
+                                        const char *path,
+                                        const json_t *body,
+                                        const char *code,
+                                        json_t **response);
+
 /* Like client_request(), but repeats an idempotent POST while the response is 202 or lost. Returns
  * CTL_UNKNOWN if the timeout expires first, with the last 202 in [*response]. [wait_ms] is how long
  * the route may delay a 202. */

@@ -56,7 +56,7 @@ static enum ctl_status change(struct ctl *ctl, const char *user, bool removes, j
     return status;
 }
 
-static void warn_if_off(const json_t *response)
+void acls_warn_if_off(const json_t *response)
 {
     if (json_is_false(json_object_get(response, "is_enforced"))) {
         ctl_error(
@@ -83,7 +83,7 @@ static void print(const json_t *response)
     }
     table_print(&table);
     table_close(&table);
-    warn_if_off(response);
+    acls_warn_if_off(response);
 }
 
 /* Takes ownership of [response]. */
@@ -158,7 +158,7 @@ enum ctl_status acls_on_user_added(struct ctl *ctl, const char *user)
         return status;
     }
     status = change(ctl, user, false, &response);
-    warn_if_off(response);
+    acls_warn_if_off(response);
     json_decref(response);
     if (status != CTL_OK) {
         ctl_error("the user was added, but its role may not be granted; use rosterctl acl add");

@@ -26,8 +26,9 @@ static const char *parse_duration(const char *text, json_t **value)
 
 static const char *parse_switch(const char *text, json_t **value)
 {
-    *value = json_boolean(strcmp(text, "on") == 0);
-    return json_is_true(*value) || strcmp(text, "off") == 0 ? NULL : "must be on, off or default";
+    *value = json_boolean(strcmp(text, "on") == 0 || strcmp(text, "true") == 0);
+    bool is_off = strcmp(text, "off") == 0 || strcmp(text, "false") == 0;
+    return json_is_true(*value) || is_off ? NULL : "must be on, off or default";
 }
 
 static const char *parse_codes(const char *text, json_t **value)

@@ -31,9 +31,13 @@ enum ctl_status topic_create_run(struct ctl *ctl, int argc, char **argv)
     }
     json_object_set_new(body, "topic", name);
     json_object_set_new(body, "partitions", json_integer(partitions));
-    enum ctl_status status = client_request(ctl->client, "POST", "/v1/topics", body, &response);
+    enum ctl_status status =
+        client_request_ignoring(ctl->client, "POST", "/v1/topics", body,
+                                ctl->may_exist ? "TOPIC_ALREADY_EXISTS" : NULL, &response);
     json_decref(body);
-    if (status == CTL_OK && ctl->is_json) {
+    if (status == CTL_OK && response == NULL) {
+        ctl_print_done(ctl, "topic", argv[0], "exists");
+    } else if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(response);
     } else if (status == CTL_OK) {
         printf("topic %s created with %s partitions\n", argv[0],

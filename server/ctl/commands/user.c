@@ -38,12 +38,18 @@ static enum ctl_status set_password(struct ctl *ctl, const char *user, bool is_n
     if (body == NULL) {
         ctl_error("the name or the password is not valid UTF-8");
     } else if (is_new) {
-        status = client_request(ctl->client, "POST", "/v1/users", body, &response);
+        status = client_request_ignoring(ctl->client, "POST", "/v1/users", body,
+                                         ctl->may_exist ? "DUPLICATE_RESOURCE" : NULL, &response);
     } else {
         json_object_del(body, "user");
         status = client_request(ctl->client, "PUT", path, body, &response);
     }
-    if (status == CTL_OK) {
+    bool exists = status == CTL_OK && !client_has_changed(ctl->client);
+    if (exists && ctl->is_json) {
+        ctl_print_done(ctl, "user", user, "exists");
+    } else if (exists) {
+        ctl_error("user %s exists; its password was not changed", user);
+    } else if (status == CTL_OK) {
         report(ctl, user, password, is_new ? "added" : "changed");
     }
     json_decref(response);

@@ -1,0 +1,202 @@
+#include "server/ctl/manifest/document.h"
+
+#include <errno.h>
+#include <math.h>
+#include <stdarg.h>
+
+#include "rpc/base/buf.h"
+#include "rpc/base/ensure.h"
+#include "server/ctl/ctl.h"
+
+static bool read_file(const char *path, struct buf *text)
+{
+    FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    while (file != NULL && !feof(file) && !ferror(file)) {
+        uint8_t *end = buf_reserve(text, BUFSIZ);
+        text->len += fread(end, 1, BUFSIZ, file);
+    }
+    bool is_read = file != NULL && !ferror(file);
+    if (!is_read) {
+        ctl_error("cannot read %s: %s", path, strerror(errno));
+    }
+    if (file != NULL && file != stdin) {
+        fclose(file);
+    }
+    return is_read;
+}
+
+static void parse(struct document *doc, struct span text)
+{
+    yaml_parser_t parser;
+    yaml_document_t next = {0};
+    yaml_node_t at = {0};
+    ensure(yaml_parser_initialize(&parser));
+    yaml_parser_set_input_string(&parser, text.data, text.len);
+    if (!yaml_parser_load(&parser, &doc->yaml) || !yaml_parser_load(&parser, &next)) {
+        at.start_mark = parser.problem_mark;
+        for (size_t i = 0; i < parser.problem_offset && i < text.len; i++) {
+            at.start_mark.line += text.data[i] == '\n'; /* an encoding error has only an offset */
+        }
+        document_fail(doc, &at, "invalid YAML: %s", parser.problem);
+    } else if (yaml_document_get_root_node(&doc->yaml) == NULL) {
+        document_fail(doc, &at, "the file is empty; write {} to declare nothing");
+    } else if (yaml_document_get_root_node(&next) != NULL) {
+        at.start_mark = next.start_mark;
+        document_fail(doc, &at, "a second document begins here; use one file for each");
+    }
+    yaml_document_delete(&next);
+    yaml_parser_delete(&parser);
+}
+
+yaml_node_t *document_open(struct document *doc, const char *path)
+{
+    struct buf text = BUF_EMPTY;
+    *doc = (struct document){.path = path, .has_failed = !read_file(path, &text)};
+    if (!doc->has_failed) {
+        parse(doc, buf_span(&text));
+    }
+    buf_close(&text);
+    return doc->has_failed ? NULL : yaml_document_get_root_node(&doc->yaml);
+}
+
+void document_close(struct document *doc)
+{
+    yaml_document_delete(&doc->yaml);
+}
+
+void document_fail(struct document *doc, const yaml_node_t *node, const char *format, ...)
+{
+    char message[1024];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    if (!doc->has_failed) {
+        ctl_error("%s:%d: %s", doc->path, document_line(node), message);
+    }
+    doc->has_failed = true;
+}
+
+int document_line(const yaml_node_t *node)
+{
+    return (int)node->start_mark.line + 1;
+}
+
+static bool is_among(const char *words, const char *word)
+{
+    for (size_t len; *words++ == ' '; words += len) {
+        len = strcspn(words, " ");
+        if (span_equal(span_of(words, len), span_from_cstr(word))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_plain(const yaml_node_t *node, const char *words)
+{
+    return node->type == YAML_SCALAR_NODE && node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
+           is_among(words, (const char *)node->data.scalar.value);
+}
+
+bool document_is_null(const yaml_node_t *node)
+{
+    return is_plain(node, " null Null NULL ~ "); /* the last word is empty */
+}
+
+int document_mapping(struct document *doc, const yaml_node_t *node, const char *keys)
+{
+    if (node != NULL && node->type != YAML_MAPPING_NODE) {
+        document_fail(doc, node, "expected a mapping, such as {key: value} or {}");
+    }
+    if (node == NULL || doc->has_failed) {
+        return 0;
+    }
+    int count = (int)(node->data.mapping.pairs.top - node->data.mapping.pairs.start);
+    json_t *lines = json_object();
+    for (int i = 0; i < count; i++) {
+        const yaml_node_t *key = document_key(doc, node, i);
+        const char *name = document_text(doc, key);
+        if (keys != NULL && !is_among(keys, name)) {
+            document_fail(doc, key, "unknown key '%s'; valid keys are:%s", name, keys);
+        } else if (json_object_get(lines, name) != NULL) {
+            document_fail(doc, key, "duplicate key '%s'; merge it with line %s", name,
+                          ctl_text(lines, name));
+        }
+        json_object_set_new(lines, name, json_integer(document_line(key)));
+    }
+    json_decref(lines);
+    return doc->has_failed ? 0 : count;
+}
+
+int document_sequence(struct document *doc, const yaml_node_t *node)
+{
+    if (node != NULL && node->type != YAML_SEQUENCE_NODE) {
+        document_fail(doc, node, "expected a sequence, such as [a, b] or []");
+    }
+    return node == NULL || doc->has_failed
+               ? 0
+               : (int)(node->data.sequence.items.top - node->data.sequence.items.start);
+}
+
+yaml_node_t *document_key(struct document *doc, const yaml_node_t *mapping, int at)
+{
+    return yaml_document_get_node(&doc->yaml, mapping->data.mapping.pairs.start[at].key);
+}
+
+yaml_node_t *document_value(struct document *doc, const yaml_node_t *mapping, int at)
+{
+    return yaml_document_get_node(&doc->yaml, mapping->data.mapping.pairs.start[at].value);
+}
+
+yaml_node_t *document_get(struct document *doc, const yaml_node_t *mapping, const char *key)
+{
+    for (int i = document_mapping(doc, mapping, NULL); i-- > 0;) {
+        if (strcmp(document_text(doc, document_key(doc, mapping, i)), key) == 0) {
+            return document_value(doc, mapping, i);
+        }
+    }
+    return NULL;
+}
+
+yaml_node_t *document_item(struct document *doc, const yaml_node_t *sequence, int at)
+{
+    return yaml_document_get_node(&doc->yaml, sequence->data.sequence.items.start[at]);
+}
+
+const char *document_text(struct document *doc, const yaml_node_t *node)
+{
+    if (node->type != YAML_SCALAR_NODE) {
+        document_fail(doc, node, "expected a single value, not a mapping or a sequence");
+    } else if (document_is_null(node)) {
+        document_fail(doc, node, "the value is missing; if null or ~ is a name, quote it");
+    } else if (is_plain(node, " <<") || strcmp((const char *)node->tag, YAML_STR_TAG) != 0 ||
+               memchr(node->data.scalar.value, 0, node->data.scalar.length) != NULL) {
+        document_fail(doc, node, "merge keys, tags and NUL characters are not supported");
+    } else {
+        return (const char *)node->data.scalar.value;
+    }
+    return "";
+}
+
+double document_number(struct document *doc, const yaml_node_t *node)
+{
+    char *end;
+    const char *text = document_text(doc, node);
+    double number = strtod(text, &end);
+    if (end == text || *end != '\0' || !isfinite(number)) {
+        document_fail(doc, node, "expected a number, not '%s'", text);
+        return 0;
+    }
+    return number;
+}
+
+int document_integer(struct document *doc, const yaml_node_t *node, int min, int max)
+{
+    double number = document_number(doc, node); /* Helm may write 1e+06 */
+    if (number < min || number > max || number != (int)number) {
+        document_fail(doc, node, "expected an integer from %d to %d", min, max);
+        return 0;
+    }
+    return (int)number;
+}

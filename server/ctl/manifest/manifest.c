@@ -1,0 +1,284 @@
+#include "server/ctl/manifest/manifest.h"
+
+#include <stdlib.h>
+
+#include "server/ctl/cli/duration.h"
+#include "server/ctl/client/client.h"
+#include "server/ctl/commands/acls.h"
+#include "server/ctl/commands/group_set.h"
+
+const char *const manifest_entity_keys[QUOTA_TYPES] = {"user", "client_id", "ip"};
+
+void manifest_init(struct manifest *manifest)
+{
+    *manifest = (struct manifest){json_object(), json_object(), json_object(), json_object()};
+}
+
+void manifest_close(struct manifest *manifest)
+{
+    json_decref(manifest->topics);
+    json_decref(manifest->groups);
+    json_decref(manifest->acls);
+    json_decref(manifest->quotas);
+}
+
+bool manifest_contains(const json_t *array, const json_t *item)
+{
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        if (json_equal(json_array_get(array, i), item)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+json_t *manifest_get_or_add(json_t *object, const char *key, json_t *initial)
+{
+    if (json_object_get(object, key) == NULL) {
+        json_object_set(object, key, initial);
+    }
+    json_decref(initial);
+    return json_object_get(object, key);
+}
+
+void manifest_add_acl(struct manifest *manifest, const char *user, const struct acl *acl, int line)
+{
+    const char *permission = acl_value_name(ACL_FIELD_PERMISSION, acl->permission);
+    const char *resource = acl_value_name(ACL_FIELD_RESOURCE, acl->resource);
+    json_t *name =
+        json_pack("s%+", acl->name.data, acl->name.len, acl->pattern == ACL_PREFIXED ? "*" : "");
+    json_t *grant = acl->resource == ACL_CLUSTER
+                        ? json_pack("{s[] sb}", permission, "cluster", true)
+                        : json_pack("{s[] s+[O]}", permission, resource, "s", name);
+    json_object_set_new(grant, "host", json_pack("s%", acl->host.data, acl->host.len));
+    json_t *key = json_sprintf("%s=%s host=%s %s", resource, json_string_value(name),
+                               ctl_text(grant, "host"), permission);
+    json_t *entry = manifest_get_or_add(manifest_get_or_add(manifest->acls, user, json_object()),
+                                        json_string_value(key),
+                                        json_pack("{si so}", "line", line, "grant", grant));
+    json_t *operations = json_object_get(json_object_get(entry, "grant"), permission);
+    json_t *operation = json_string(acl_value_name(ACL_FIELD_OPERATION, acl->operation));
+    if (!manifest_contains(operations, operation)) {
+        json_array_append(operations, operation);
+    }
+    json_decref(operation);
+    json_decref(key);
+    json_decref(name);
+}
+
+json_t *manifest_add_quota(struct manifest *manifest, json_t *entity, int line)
+{
+    char *key = json_dumps(entity, 0);
+    bool is_new = json_object_get(manifest->quotas, key) == NULL;
+    json_t *entry = manifest_get_or_add(
+        manifest->quotas, key, json_pack("{si so s{}}", "line", line, "entity", entity, "values"));
+    free(key);
+    return is_new ? json_object_get(entry, "values") : NULL;
+}
+
+const char *manifest_key(const char *field)
+{
+    const struct group_set_option *option = group_set_options;
+    while (option->key != NULL && strcmp(option->field, field) != 0) {
+        option++;
+    }
+    return option->key != NULL ? option->key : field;
+}
+
+json_t *manifest_value(const char *field, json_t *value)
+{
+    if (json_is_integer(value) && strstr(field, "_ms") != NULL) {
+        return json_string(duration_format(json_integer_value(value)).text);
+    }
+    return json_is_null(value) ? NULL : json_incref(value);
+}
+
+json_t *manifest_format(const json_t *value)
+{
+    if (json_is_number(value)) {
+        char text[32];
+        double number = json_number_value(value);
+        snprintf(text, sizeof text, "%.15g", number);
+        return strtod(text, NULL) == number ? json_string(text) : json_sprintf("%.17g", number);
+    }
+    json_t *text = json_string(json_is_string(value)  ? json_string_value(value)
+                               : json_is_true(value)  ? "true"
+                               : json_is_false(value) ? "false"
+                                                      : "");
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        json_t *longer = json_pack("s++", json_string_value(text), i > 0 ? "," : "",
+                                   json_string_value(json_array_get(value, i)));
+        json_decref(text);
+        text = longer;
+    }
+    return text;
+}
+
+/* ---- The cluster's configuration ---- */
+
+struct fetch {
+    struct manifest *manifest;
+    const struct manifest *scope;
+    struct client *client;
+    enum ctl_status status;
+};
+
+/* Whether no string in [item] has a NUL, or the admin API's replacement for invalid UTF-8. */
+static bool is_text(json_t *item)
+{
+    const char *key;
+    json_t *value;
+    json_object_foreach(item, key, value)
+    {
+        const char *text = json_string_value(value);
+        if (text != NULL &&
+            (strlen(text) != json_string_length(value) || strstr(text, "\xef\xbf\xbd") != NULL)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void warn_skipped(const json_t *item)
+{
+    char *text = json_dumps(item, 0);
+    ctl_error("skipped, because a manifest cannot express it: %s", text);
+    free(text);
+}
+
+static void fetch_topic(struct fetch *fetch, json_t *item)
+{
+    const char *name = ctl_text(item, "topic");
+    if (fetch->scope != NULL && json_object_get(fetch->scope->topics, name) == NULL) {
+        return;
+    }
+    json_t *page, *topic = manifest_get_or_add(fetch->manifest->topics, name, json_object());
+    if (json_is_true(json_object_get(item, "is_kafkas"))) {
+        return;
+    }
+    char *path = client_path("/v1/topics/", name, "/shards");
+    fetch->status = client_pages(fetch->client, path, "shards", &page);
+    const json_t *list = json_object_get(page, "shards");
+    bool is_named = json_object_get(json_array_get(list, 0), "phase") != NULL;
+    json_t *shards = is_named ? manifest_get_or_add(topic, "shards", json_object()) : NULL;
+    if (!is_named) {
+        json_object_set(topic, "partitions", json_object_get(page, "partition_count"));
+    }
+    for (size_t i = 0; is_named && i < json_array_size(list); i++) {
+        const json_t *shard = json_array_get(list, i);
+        const char *phase = ctl_text(shard, "phase");
+        const char *field = strcmp(phase, "live") != 0                        ? "phase"
+                            : strcmp(ctl_text(shard, "state"), "active") != 0 ? "state"
+                                                                              : "weight";
+        if (strcmp(phase, "vacant") != 0) {
+            json_object_set(shards, ctl_text(shard, "name"), json_object_get(shard, field));
+        }
+    }
+    json_decref(page);
+    free(path);
+}
+
+static void fetch_group(struct fetch *fetch, json_t *item)
+{
+    const char *name = ctl_text(item, "group");
+    if (fetch->scope != NULL && json_object_get(fetch->scope->groups, name) == NULL) {
+        return;
+    }
+    json_t *policy;
+    char *path = client_path("/v1/groups/", name, "/policy");
+    fetch->status =
+        client_request_ignoring(fetch->client, "GET", path, NULL, "GROUP_ID_NOT_FOUND", &policy);
+    if (policy != NULL) {
+        json_object_set_new(fetch->manifest->groups, name,
+                            json_pack("{sO}", "values", json_object_get(policy, "settings")));
+    } else if (!is_text(item)) {
+        warn_skipped(item);
+    }
+    json_decref(policy);
+    free(path);
+}
+
+static void fetch_acl(struct fetch *fetch, json_t *item)
+{
+    const char *principal = ctl_text(item, "principal"), *name = ctl_text(item, "name");
+    const char *user = strncmp(principal, "User:", 5) == 0 ? principal + 5 : "";
+    if (fetch->scope != NULL && json_object_get(fetch->scope->acls, user) == NULL) {
+        return;
+    }
+    struct acl acl = {
+        .resource = acl_value(ACL_FIELD_RESOURCE, span_from_cstr(ctl_text(item, "resource"))),
+        .pattern = acl_value(ACL_FIELD_PATTERN, span_from_cstr(ctl_text(item, "pattern"))),
+        .operation = acl_value(ACL_FIELD_OPERATION, span_from_cstr(ctl_text(item, "operation"))),
+        .permission = acl_value(ACL_FIELD_PERMISSION, span_from_cstr(ctl_text(item, "permission"))),
+        .name = span_from_cstr(name),
+        .host = span_from_cstr(ctl_text(item, "host")),
+    };
+    /* Kafka's tools can create ACLs for which there is no grant. */
+    bool is_literal = acl.pattern == ACL_LITERAL;
+    if (is_text(item) && acl_validate_filter(&acl) == NULL && user[0] != '\0' &&
+        strncmp(user, "User:", 5) != 0 && acl.resource <= (is_literal ? ACL_CLUSTER : ACL_GROUP) &&
+        (strchr(name, '*') == NULL || (is_literal && name[1] == '\0'))) {
+        manifest_add_acl(fetch->manifest, user, &acl, 0);
+    } else {
+        warn_skipped(item);
+    }
+}
+
+static void fetch_quota(struct fetch *fetch, json_t *item)
+{
+    if (!is_text(item) || strcmp(ctl_text(item, "user"), MANIFEST_DEFAULT_ENTITY) == 0 ||
+        strcmp(ctl_text(item, "client_id"), MANIFEST_DEFAULT_ENTITY) == 0) {
+        warn_skipped(item);
+        return;
+    }
+    json_t *entity = json_object();
+    for (int type = 0; type < QUOTA_TYPES; type++) {
+        const char *key = manifest_entity_keys[type];
+        json_object_set(entity, key, json_object_get(item, key));
+        json_object_del(item, key);
+    }
+    json_object_update(manifest_add_quota(fetch->manifest, entity, 0), item);
+}
+
+static void fetch_list(struct fetch *fetch,
+                       const char *items,
+                       void (*add)(struct fetch *, json_t *))
+{
+    json_t *page = NULL;
+    char *path = client_path("/v1/", items, "");
+    if (fetch->status == CTL_OK) {
+        fetch->status = add == fetch_acl ? client_request(fetch->client, "GET", path, NULL, &page)
+                                         : client_pages(fetch->client, path, items, &page);
+    }
+    const json_t *list = json_object_get(page, items);
+    for (size_t i = 0; fetch->status == CTL_OK && i < json_array_size(list); i++) {
+        add(fetch, json_array_get(list, i));
+    }
+    if (fetch->scope != NULL) {
+        acls_warn_if_off(page);
+    }
+    json_decref(page);
+    free(path);
+}
+
+/* An unused section is not read, so it needs no permission. */
+enum ctl_status manifest_fetch(struct manifest *manifest,
+                               struct ctl *ctl,
+                               const struct manifest *scope)
+{
+    struct fetch fetch = {manifest, scope, ctl->client, CTL_OK};
+    bool has_users = scope == NULL || json_object_size(scope->acls) > 0;
+    if (scope == NULL || json_object_size(scope->topics) > 0) {
+        fetch_list(&fetch, "topics", fetch_topic);
+    }
+    if (scope == NULL || json_object_size(scope->groups) > 0) {
+        fetch_list(&fetch, "groups", fetch_group);
+    }
+    if (has_users) {
+        fetch_list(&fetch, "acls", fetch_acl);
+    }
+    if (scope == NULL || json_object_size(scope->quotas) > 0 || (has_users && ctl->prunes)) {
+        fetch_list(&fetch, "quotas", fetch_quota);
+    }
+    return fetch.status;
+}

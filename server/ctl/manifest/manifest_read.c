@@ -1,0 +1,271 @@
+/* Reads and validates a manifest file. */
+#include "rpc/base/buf.h"
+#include "server/config/grant.h"
+#include "server/core/limits.h"
+#include "server/core/state/topic/shard_names.h"
+#include "server/core/state/topic/topic.h"
+#include "server/ctl/commands/group_set.h"
+#include "server/ctl/manifest/document.h"
+#include "server/ctl/manifest/manifest.h"
+
+static void check(struct document *doc, const yaml_node_t *node, const char *error)
+{
+    if (error != NULL) {
+        document_fail(doc, node, "%s", error);
+    }
+}
+
+static json_t *read_shards(struct document *doc,
+                           const yaml_node_t *names,
+                           const yaml_node_t *weights)
+{
+    json_t *shards = json_object();
+    for (int i = 0; i < document_sequence(doc, names); i++) {
+        const yaml_node_t *item = document_item(doc, names, i);
+        const char *name = document_text(doc, item);
+        if (!shard_names_is_legal(span_from_cstr(name))) {
+            document_fail(doc, item,
+                          "a shard name must be 1 to %d characters of a-z, A-Z, 0-9 and ._:@+=~-",
+                          LIMIT_SHARD_NAME_BYTES);
+        } else if (json_object_get(shards, name) != NULL) {
+            document_fail(doc, item, "duplicate shard '%s'", name);
+        } else if (i == LIMIT_PARTITIONS) {
+            document_fail(doc, item, "a topic has at most %d shards", LIMIT_PARTITIONS);
+        }
+        json_object_set_new(shards, name, json_integer(-1));
+    }
+    for (int i = 0, count = document_mapping(doc, weights, NULL); i < count; i++) {
+        const yaml_node_t *key = document_key(doc, weights, i);
+        int weight = document_integer(doc, document_value(doc, weights, i), 0, LIMIT_SHARD_WEIGHT);
+        if (json_integer_set(json_object_get(shards, document_text(doc, key)), weight) != 0) {
+            document_fail(doc, key, "'%s' is not in the topic's shards", document_text(doc, key));
+        }
+    }
+    return shards;
+}
+
+static void read_topic(struct manifest *manifest,
+                       struct document *doc,
+                       const yaml_node_t *key,
+                       const yaml_node_t *node)
+{
+    int count = document_mapping(doc, node, " partitions shards weights");
+    const yaml_node_t *partitions = document_get(doc, node, "partitions");
+    const yaml_node_t *shards = document_get(doc, node, "shards");
+    json_t *topic = json_pack("{si}", "line", document_line(key));
+    if (!topic_name_is_legal(span_from_cstr(document_text(doc, key)))) {
+        document_fail(doc, key, "a topic name must be 1 to %d characters of a-z, A-Z, 0-9 and ._-",
+                      LIMIT_TOPIC_NAME_BYTES);
+    } else if (partitions != NULL && count == 1) {
+        json_object_set_new(topic, "partitions",
+                            json_integer(document_integer(doc, partitions, 1, LIMIT_PARTITIONS)));
+    } else if (partitions == NULL && shards != NULL) {
+        json_object_set_new(topic, "shards",
+                            read_shards(doc, shards, document_get(doc, node, "weights")));
+    } else {
+        document_fail(doc, key, "a topic needs either partitions, or shards with optional weights");
+    }
+    json_object_set_new(manifest->topics, document_text(doc, key), topic);
+}
+
+static json_t *read_setting(struct document *doc,
+                            const struct group_set_option *option,
+                            const yaml_node_t *node)
+{
+    json_t *value;
+    if (node->type == YAML_SEQUENCE_NODE && strcmp(option->key, "disabled_findings") == 0) {
+        value = json_array();
+        for (int i = 0; i < document_sequence(doc, node); i++) {
+            json_array_append_new(value,
+                                  json_string(document_text(doc, document_item(doc, node, i))));
+        }
+    } else {
+        check(doc, node, group_set_parse(option, document_text(doc, node), &value));
+    }
+    if (json_is_array(value) && json_array_size(value) == 0) {
+        json_decref(value);
+        return json_null();
+    }
+    return value;
+}
+
+static void read_group(struct manifest *manifest,
+                       struct document *doc,
+                       const yaml_node_t *key,
+                       const yaml_node_t *node)
+{
+    const char *name = document_text(doc, key);
+    if (strlen(name) > LIMIT_GROUP_ID_BYTES) {
+        document_fail(doc, key, "a group name has at most %d bytes", LIMIT_GROUP_ID_BYTES);
+    }
+    struct buf keys = BUF_EMPTY;
+    json_t *values = json_object();
+    for (const struct group_set_option *option = group_set_options; option->key != NULL; option++) {
+        const yaml_node_t *value = document_get(doc, node, option->key);
+        if (value != NULL) {
+            json_object_set_new(values, option->field, read_setting(doc, option, value));
+        }
+        buf_put_u8(&keys, ' ');
+        buf_append(&keys, option->key, strlen(option->key));
+    }
+    buf_put_u8(&keys, '\0');
+    document_mapping(doc, node, (const char *)keys.data);
+    buf_close(&keys);
+    json_object_set_new(manifest->groups, name,
+                        json_pack("{si so}", "line", document_line(key), "values", values));
+}
+
+static struct span read_optional(struct document *doc, const yaml_node_t *node)
+{
+    return node == NULL ? SPAN_NULL : span_from_cstr(document_text(doc, node));
+}
+
+static struct grant_list read_list(struct document *doc,
+                                   const yaml_node_t *node,
+                                   struct arena *arena)
+{
+    struct grant_list list = {.count = document_sequence(doc, node)};
+    if (node != NULL && list.count == 0) { /* a role would take it for all names */
+        document_fail(doc, node, "the sequence is empty; add an item, or remove the key");
+    }
+    list.at = arena_alloc(arena, (size_t)list.count * sizeof *list.at);
+    for (int i = 0; i < list.count; i++) {
+        list.at[i] = read_optional(doc, document_item(doc, node, i));
+    }
+    return list;
+}
+
+static void read_grant(struct manifest *manifest,
+                       struct document *doc,
+                       const char *user,
+                       const yaml_node_t *node)
+{
+    struct arena arena;
+    struct grant grant;
+    arena_init(&arena, SIZE_MAX);
+    document_mapping(doc, node, " role allow deny groups topics cluster host");
+    const yaml_node_t *cluster = document_get(doc, node, "cluster");
+    struct grant_fields fields = {
+        .user = span_from_cstr(user),
+        .host = read_optional(doc, document_get(doc, node, "host")),
+        .role = read_optional(doc, document_get(doc, node, "role")),
+        .allow = read_list(doc, document_get(doc, node, "allow"), &arena),
+        .deny = read_list(doc, document_get(doc, node, "deny"), &arena),
+        .groups = read_list(doc, document_get(doc, node, "groups"), &arena),
+        .topics = read_list(doc, document_get(doc, node, "topics"), &arena),
+        .has_cluster = cluster != NULL,
+        .is_cluster = cluster != NULL && strcmp(document_text(doc, cluster), "true") == 0,
+    };
+    if (cluster != NULL && !fields.is_cluster &&
+        strcmp(document_text(doc, cluster), "false") != 0) {
+        document_fail(doc, cluster, "expected true or false");
+    }
+    check(doc, node, grant_expand(&fields, &arena, &grant));
+    for (int32_t i = 0; i < grant.count; i++) {
+        manifest_add_acl(manifest, user, &grant.acls[i], document_line(node));
+    }
+    arena_close(&arena);
+}
+
+static void read_user(struct manifest *manifest,
+                      struct document *doc,
+                      const yaml_node_t *key,
+                      const yaml_node_t *node)
+{
+    const char *user = document_text(doc, key);
+    if (user[0] == '\0' || strncmp(user, "User:", 5) == 0) {
+        document_fail(doc, key, "expected a user name, without the prefix \"User:\"");
+    }
+    json_object_set_new(manifest->acls, user, json_object());
+    for (int i = 0; i < document_sequence(doc, node); i++) {
+        read_grant(manifest, doc, user, document_item(doc, node, i));
+    }
+}
+
+/* Returns the entity as the server lists it, which normalizes an address. */
+static json_t *read_entity(struct document *doc,
+                           const yaml_node_t *node,
+                           struct quota_entity *entity,
+                           struct arena *arena)
+{
+    for (int type = 0; type < QUOTA_TYPES; type++) {
+        const yaml_node_t *value = document_get(doc, node, manifest_entity_keys[type]);
+        if (value != NULL) {
+            const char *name = document_text(doc, value);
+            name = strcmp(name, MANIFEST_DEFAULT_ENTITY) == 0 ? NULL : name;
+            check(doc, value,
+                  quota_entity_add(entity, span_from_cstr(quota_entity_types[type]),
+                                   span_from_cstr(name), arena));
+        }
+    }
+    check(doc, node, quota_entity_validate(entity));
+    json_t *json = json_object();
+    int32_t count = 0;
+    const struct client_quota_part *parts =
+        doc->has_failed ? NULL : quota_entity_parts(entity, arena, &count);
+    for (int32_t i = 0; i < count; i++) {
+        struct span name = parts[i].entity_name;
+        json_object_set_new(
+            json, manifest_entity_keys[quota_entity_find_type(parts[i].entity_type)],
+            span_is_null(name) ? json_null() : json_pack("s%", name.data, name.len));
+    }
+    return json;
+}
+
+static void read_quota(struct manifest *manifest, struct document *doc, const yaml_node_t *node)
+{
+    struct arena arena;
+    struct quota_entity entity = {0};
+    arena_init(&arena, SIZE_MAX);
+    document_mapping(doc, node,
+                     " user client_id ip request_percentage controller_mutation_rate "
+                     "producer_byte_rate consumer_byte_rate connection_creation_rate");
+    json_t *values =
+        manifest_add_quota(manifest, read_entity(doc, node, &entity, &arena), document_line(node));
+    if (values == NULL) {
+        document_fail(doc, node, "duplicate entity; declare all its quotas in one item");
+    }
+    for (int key = 0; key < QUOTA_KEYS; key++) {
+        const yaml_node_t *value = document_get(doc, node, quota_entity_keys[key]);
+        if (value != NULL) {
+            double number = document_number(doc, value);
+            check(doc, value, quota_entity_validate_value(&entity, key, number));
+            json_object_set_new(values, quota_entity_keys[key], json_real(number));
+        }
+    }
+    arena_close(&arena);
+}
+
+/* Only a section may be null. Below it, --prune would remove what a template has left out. */
+static const yaml_node_t *section(struct document *doc, const yaml_node_t *root, const char *key)
+{
+    const yaml_node_t *node = document_get(doc, root, key);
+    return node == NULL || document_is_null(node) ? NULL : node;
+}
+
+bool manifest_read(struct manifest *manifest, const char *path)
+{
+    static const struct {
+        const char *key;
+        void (*read_entry)(struct manifest *,
+                           struct document *,
+                           const yaml_node_t *,
+                           const yaml_node_t *);
+    } mappings[] = {{"topics", read_topic}, {"groups", read_group}, {"acls", read_user}};
+    struct document doc;
+    const yaml_node_t *root = document_open(&doc, path);
+    document_mapping(&doc, root, " topics groups acls quotas");
+    for (size_t k = 0; k < sizeof mappings / sizeof mappings[0]; k++) {
+        const yaml_node_t *node = section(&doc, root, mappings[k].key);
+        for (int i = 0, count = document_mapping(&doc, node, NULL); i < count; i++) {
+            mappings[k].read_entry(manifest, &doc, document_key(&doc, node, i),
+                                   document_value(&doc, node, i));
+        }
+    }
+    const yaml_node_t *quotas = section(&doc, root, "quotas");
+    for (int i = 0; i < document_sequence(&doc, quotas); i++) {
+        read_quota(manifest, &doc, document_item(&doc, quotas, i));
+    }
+    document_close(&doc);
+    return !doc.has_failed;
+}

@@ -1,0 +1,188 @@
+"""docs/guides/apply.md: rosterctl apply and export, and --if-not-exists."""
+
+import json
+import re
+import subprocess
+import unittest
+
+from tests.harness import acls, http_api, https_api, worker_api
+from tests.harness.programs import OK, REJECTED, ROOT, ROSTERCTL, UNKNOWN, USAGE
+
+GUIDE = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/guides/apply.md").read_text(), re.S)[1]
+UNCHANGED = "no changes\n"
+TRANSACTIONAL_ID = 5
+AMBIGUOUS = """
+topics:
+  no: {shards: [007, 7, "null", "~", 1e3, 1:30, "a:", "-"], weights: {007: 1e+06}}
+  007: {partitions: 2}
+  empty: {shards: []}
+groups:
+  "<<": &shared {crash_backoff: false, max_shards: 0, rebalance_delay: 1m30s}
+  "a/b: #\\n\\u00e9": *shared
+  on: {disabled_findings: [paused, stalled, paused], health_threshold: default}
+  off: {disabled_findings: []}
+acls:
+  "*": [{deny: [DELETE], topics: ["*"], host: "0::1"}]
+  CN=a,O=b: [{role: operator}, {role: monitor}]
+quotas:
+- {ip: "::1", connection_creation_rate: 1000}
+- {client_id: 007, user: <default>, request_percentage: 0.30000000000000004}
+"""
+
+
+def run(line, text=""):
+    return subprocess.run(
+        [ROSTERCTL, "--timeout", "150s", *line.split()],
+        input=text,
+        capture_output=True,
+        text=True,
+        timeout=400,
+        check=False,
+    )
+
+
+class Validation(unittest.TestCase):
+    def test_an_error_has_its_line_and_needs_no_cluster(self):
+        for text, message in (
+            ("", "the file is empty"),
+            ("topics:\n\ta: 1", "invalid YAML"),
+            ("topics:\n a: \x01", "invalid YAML"),
+            ("{}\n--- {}", "a second document"),
+            ("topics:\ngroup:", "unknown key 'group'"),
+            ("groups:\n g:\n  max_shard: 1", "unknown key 'max_shard'"),
+            ("groups:\n g: {}\n 'g': {}", "duplicate key 'g'; merge it with line 2"),
+            ("groups:\n g:\n  rebalance_delay: 30", "missing unit"),
+            ("groups:\n <<: {}", "merge keys"),
+            ("topics: &a\n a: *a", "unknown key 'a'"),
+            ("topics:\n a b: {partitions: 1}", "a topic name"),
+            ("topics:\n a: {partitions: 1, shards: []}", "a topic needs either"),
+            ("topics:\n a:\n  partitions: 1.5", "expected an integer"),
+            ("topics:\n a:\n  shards:\n  - x\n  - x", "duplicate shard"),
+            ("topics:\n a:\n  shards: [x]\n  weights: {y: 1}", "'y' is not in"),
+            ("acls:\n ann:", "expected a sequence"),
+            ("acls:\n ann:\n - role: boss", "The role must be"),
+            ("acls:\n ann:\n - role: operator\n   groups: []", "the sequence is empty"),
+            ("quotas:\n- user:", "the value is missing"),
+            ("quotas:\n- {user: a, client_id: b, ip: 1.1.1.1}", "An entity must be"),
+            ("quotas:\n- user: a\n  request_percentage: 0", "A quota must be"),
+            ("quotas:\n- ip: ::1\n- ip: 0::1", "duplicate entity"),
+        ):
+            done, line = run("apply -f -", text), text.count("\n") + 1
+            self.assertEqual(done.returncode, USAGE, done)
+            self.assertIn(f"-:{line}: {message}", done.stderr)
+
+
+class Commands:
+    login = ""
+
+    def command(self, line, text="", status=OK):
+        done = run(f"-b 127.0.0.1:{self.cluster.admin_ports[1]} {self.login} {line}", text)
+        self.assertEqual(done.returncode, status, done)
+        return done.stdout if status == OK else done.stderr
+
+    def apply(self, text, options="", status=OK):
+        return self.command(f"apply -f - {options}", text, status)
+
+    def export(self):
+        return json.loads(self.command("export -o json"))
+
+
+class Apply(Commands, worker_api.Case):
+    def setUp(self):
+        super().setUp()
+        self.begin(settings={**acls.RULES, "super.users": "User:ANONYMOUS"})
+
+    def ask(self, method, route, body=None):
+        return http_api.send(self.cluster.admin_ports[1], method, "/v1/groups/g" + route, body)
+
+    def test_a_dry_run_shows_the_changes_and_prune_keeps_what_is_not_named(self):
+        planned = self.apply(GUIDE, "--dry-run").splitlines()
+        self.assertIn("~ topic jobs partitions: 4 -> 10", planned)
+        self.assertEqual(self.apply(GUIDE).splitlines()[:-1], planned[:-1])
+        self.assertEqual(self.apply(GUIDE, "--prune"), UNCHANGED)
+        self.apply("groups: {other: {max_shards: 1}}\nacls: {other: [{role: monitor}]}")
+        self.command("acl add crawler --allow read --topic jobs --host 10.0.0.1")
+        expected = self.export()
+        kept = {
+            "groups": {"crew": {"max_shards": 4}},
+            "acls": {"crawler": [{"allow": ["read"], "topics": ["jobs"], "host": "10.0.0.1"}]},
+        }
+        text = json.dumps({**kept, "topics": {"jobs": {"partitions": 1}, "bots": {"shards": []}}})
+        self.assertEqual(self.apply(text), UNCHANGED)
+        self.assertIn("- group crew rebalance_delay: 30s\n", self.apply(text, "--prune"))
+        for section, entries in kept.items():
+            expected[section].update(entries)
+        expected["quotas"] = [{"ip": "<default>", "connection_creation_rate": 200}]
+        self.assertEqual(self.export(), expected)
+
+    def test_it_keeps_the_interventions_of_an_operator(self):
+        text = "groups: {g: {max_shards: 9}}\ntopics: {bots: {shards: [a, b, c]}}"
+        self.apply(text)
+        self.command("group pause g bots/a")
+        self.command("topic split bots b=0 --children b1,b2")
+        member = worker_api.Member(self.cluster, name="one", topics=["bots"])
+        self.settle([member], [3])
+        self.command("group pin g bots/b1 one")
+        self.assertEqual(self.ask("POST", "/drain", {"member": "one"}).status, 202)
+        self.command("shard delete bots c --execute")
+        policy = self.ask("GET", "/policy").json
+        self.assertTrue(policy["pauses"] and policy["pins"] and policy["drains"])
+        self.assertEqual(self.apply(text, "--prune"), UNCHANGED)
+        self.assertEqual(self.export()["topics"]["bots"], {"shards": ["a", "b1", "b2"]})
+        self.apply("groups: {g: {}}", "--prune")
+        policy["settings"]["max_shards"] = None
+        self.assertEqual(self.ask("GET", "/policy").json, policy)
+
+    def test_an_export_changes_nothing_and_configures_another_cluster(self):
+        self.apply(AMBIGUOUS)
+        with self.cluster.connect(1) as connection:
+            acls.create(connection, [acls.allow("*", acls.WRITE, TRANSACTIONAL_ID, "t")])
+        text, expected = self.command("export"), self.export()
+        self.assertIn('"no":', text)
+        self.assertIn('"007": 1000000', text)
+        for manifest in AMBIGUOUS, text, json.dumps(expected):
+            self.assertEqual(self.apply(manifest, "--prune"), UNCHANGED)
+        self.assertIn("transactional_id", self.command("acl list -o json"))
+        self.begin()
+        self.apply(text)
+        self.assertEqual(self.export(), expected)
+
+    def test_the_cluster_validates_before_the_first_change(self):
+        for rest, message in (
+            (" h: {disabled_findings: [staled]}", "Only these findings"),
+            (" h: {session_timeout: 1ms}", "must be from"),
+            ("topics: {jobs: {shards: [a]}}", "has numbered shards"),
+        ):
+            error = self.apply("groups:\n g: {max_shards: 1}\n" + rest, status=REJECTED)
+            self.assertRegex(error, f"{message}.*\n.*-:3: ")
+        self.assertEqual(json.loads(self.command("group list -o json"))["groups"], [])
+
+
+class Secured(Commands, https_api.Case):
+    def log_in(self, user):
+        token = self.file("token", https_api.token(user))
+        self.login = f"--ca-file {self.ca.ca} --token-file {token}"
+
+    def test_permissions_and_if_not_exists(self):
+        self.begin(tokens=["team", "ci"])
+        self.log_in("root")
+        self.apply("acls: {ci: [{role: monitor}], team: [{allow: [all], topics: [a]}]}")
+        self.assertEqual(self.command("user add bob --generate --if-not-exists --role monitor"), "")
+        self.assertEqual(self.send("GET", "/v1/acls", who=https_api.basic("bob")).status, 200)
+        self.assertTrue(self.command("user add new --generate --if-not-exists"))
+        self.log_in("team")
+        error = self.apply("topics:\n a: {partitions: 2}\n b: {partitions: 2}", status=UNKNOWN)
+        self.assertRegex(error, "-:3: topic b.*\n.*partially applied")
+        self.assertEqual(self.command("topic create a --if-not-exists"), "topic a exists\n")
+        self.command("topic create a", status=REJECTED)
+        self.command("topic create b --if-not-exists", status=REJECTED)
+        self.log_in("ci")
+        self.assertEqual(self.export()["topics"], {"a": {"partitions": 2}})
+        self.assertIn(
+            {"kind": "group", "name": "crew", "field": "max_shards", "from": None, "to": 4},
+            json.loads(self.apply(GUIDE, "--dry-run -o json"))["changes"],
+        )
+        self.log_in("root")
+        self.apply(GUIDE)
+        self.log_in("ci")  # any write would be denied
+        self.assertEqual(self.apply(GUIDE, "--prune"), UNCHANGED)
