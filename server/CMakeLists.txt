@@ -51,6 +51,7 @@ add_library(server_base STATIC
     system/alarm.c
     system/datadir.c
     system/entropy.c
+    system/exposition.c
     system/ip_text.c
     system/shell.c
     system/signals.c
@@ -64,6 +65,31 @@ add_library(server_base STATIC
     system/tasks/lazy_free.c
     system/tasks/scheduler.c)
 target_link_libraries(server_base PUBLIC threads core raftlog)
+
+# A library of its own, so that rosterctl and its fuzzer need no node.
+add_library(http_request_parser STATIC system/http_parser.c)
+target_link_libraries(http_request_parser PUBLIC roster_options)
+
+# Debian 12 has llhttp only as C sources, in node-llhttp.
+pkg_check_modules(LLHTTP IMPORTED_TARGET GLOBAL libllhttp>=8.1)
+if(LLHTTP_FOUND)
+    target_link_libraries(http_request_parser PUBLIC PkgConfig::LLHTTP)
+else()
+    find_path(LLHTTP_SOURCE_DIR llhttp.c PATHS /usr/share/llhttp)
+    find_path(LLHTTP_HEADER_DIR llhttp.h PATHS /usr/share/include/llhttp)
+    if(NOT LLHTTP_SOURCE_DIR OR NOT LLHTTP_HEADER_DIR)
+        message(FATAL_ERROR "llhttp was not found. Install libllhttp-dev, or node-llhttp on Debian 12.")
+    endif()
+    add_library(llhttp STATIC
+        ${LLHTTP_SOURCE_DIR}/api.c ${LLHTTP_SOURCE_DIR}/http.c ${LLHTTP_SOURCE_DIR}/llhttp.c)
+    target_include_directories(llhttp SYSTEM PUBLIC ${LLHTTP_HEADER_DIR})
+    target_compile_definitions(llhttp PRIVATE LLHTTP_STRICT_MODE=1)
+    # It gets Roster's hardening and sanitizers, but not its warnings.
+    target_link_libraries(llhttp PRIVATE roster_options)
+    target_compile_options(llhttp PRIVATE -w $<$<BOOL:${ROSTER_FUZZ}>:-fsanitize=fuzzer-no-link>)
+    target_link_options(llhttp INTERFACE $<$<BOOL:${ROSTER_FUZZ}>:-fsanitize=fuzzer-no-link>)
+    target_link_libraries(http_request_parser PUBLIC llhttp)
+endif()
 
 # TLS. Simulated nodes do not use it.
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET GLOBAL libssl>=3.0)
@@ -109,12 +135,12 @@ add_library(server STATIC
     net/conns.c
     net/conns_reaper.c
     net/inbox.c
-    net/listen_socket.c
     net/listener.c
     net/loop_budget.c
     net/outbox.c
     net/read_poller.c
-    net/sources.c)
+    net/sources.c
+    system/listen_socket.c)
 target_link_libraries(server PUBLIC tls server_base kafka_local PkgConfig::PCRE2)
 
 # Backups and restores. Simulated nodes have none.

@@ -19,7 +19,6 @@ add_library(admin STATIC
     health/health.c
     health/report.c
     health/shard_status.c
-    metrics/exposition.c
     metrics/family_groups.c
     metrics/family_kafka.c
     metrics/family_node.c

@@ -20,7 +20,7 @@
 #include "rpc/base/buf.h"
 #include "server/auth/login.h"
 #include "server/core/request/request.h"
-#include "server/http/conn/parser.h"
+#include "server/system/http_parser.h"
 #include "server/http/forward/forward.h"
 #include "server/http/query.h"
 #include "server/http/route.h"

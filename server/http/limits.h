@@ -3,8 +3,6 @@
 #define SERVER_HTTP_LIMITS_H
 
 enum {
-    /* A longer request line gets status 414. */
-    HTTP_REQUEST_LINE_BYTES = 16 << 10,
     /* The request line and the headers together (status 431). This leaves room for a bearer token
      * of LOGIN_TOKEN_BYTES. */
     HTTP_HEAD_BYTES = 40 << 10,

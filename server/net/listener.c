@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
-#include "server/net/listen_socket.h"
+#include "server/system/listen_socket.h"
 #include "server/net/loop_budget.h"
 #include "server/system/socket_priority.h"
 

@@ -2,7 +2,7 @@
 
 #include "rpc/base/minmax.h"
 #include "server/admin/health/report.h"
-#include "server/admin/metrics/exposition.h"
+#include "server/system/exposition.h"
 #include "server/admin/metrics/top_k.h"
 #include "server/core/group/consumer/placement/failures.h"
 #include "server/core/request/state_quota.h"

@@ -6,7 +6,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "server/gateway/proxy/downstream.h"
-#include "server/net/listen_socket.h"
+#include "server/system/listen_socket.h"
 
 struct broker_listener_port {
     uv_poll_t poll;

@@ -9,7 +9,7 @@
 #define SERVER_HTTP_CONN_KEEPALIVE_H
 
 #include "rpc/base/buf.h"
-#include "server/http/conn/parser.h"
+#include "server/system/http_parser.h"
 
 struct http_conn;
 struct exchange;

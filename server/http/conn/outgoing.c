@@ -40,7 +40,7 @@ static void put_number(struct buf *out, const char *before, size_t number)
     json_writer_digits(out, number);
 }
 
-/* Writes nothing if [value] is NULL. No value has a line's end, since parser.h lets none in. */
+/* Writes nothing if [value] is NULL. No value has a line's end, since the parser lets none in. */
 static void put_header(struct buf *out, const char *before, const char *value)
 {
     if (value != NULL) {

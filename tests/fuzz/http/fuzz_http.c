@@ -2,7 +2,7 @@
  * must never need more than a request head to be buffered. */
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
-#include "server/http/conn/parser.h"
+#include "server/system/http_parser.h"
 
 enum { HEAD_BYTES = 200 };
 

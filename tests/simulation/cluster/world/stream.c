@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
-#include "server/net/listen_socket.h"
+#include "server/system/listen_socket.h"
 #include "tests/simulation/cluster/world/kernel.h"
 
 enum { READS_PER_TURN = 32, SUGGESTED_BYTES = 65536 };
@@ -262,7 +262,7 @@ int uv_tcp_connect(uv_connect_t *request,
     return 0;
 }
 
-/* ---- Sockets without a stream, in place of server/net/listen_socket.c ---- */
+/* ---- Sockets without a stream, in place of server/system/listen_socket.c ---- */
 
 static void on_backlog_changed(void *ctx, struct endpoint *endpoint)
 {

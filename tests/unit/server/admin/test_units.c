@@ -6,7 +6,7 @@
 #include "server/admin/admin.h"
 #include "server/admin/health/backlog.h"
 #include "server/admin/limits.h"
-#include "server/admin/metrics/exposition.h"
+#include "server/system/exposition.h"
 #include "server/admin/metrics/top_k.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"

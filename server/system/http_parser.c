@@ -1,10 +1,9 @@
-#include "server/http/conn/parser.h"
+#include "server/system/http_parser.h"
 
 #include <ctype.h>
 #include <strings.h>
 
 #include "rpc/base/minmax.h"
-#include "server/http/limits.h"
 
 static const char *const header_names[HEADERS_COUNT] = {
     [HEADER_AUTHORIZATION] = "Authorization",

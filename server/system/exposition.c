@@ -1,4 +1,4 @@
-#include "server/admin/metrics/exposition.h"
+#include "server/system/exposition.h"
 
 #include <stdarg.h>
 #include <stdio.h>

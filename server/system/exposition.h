@@ -1,6 +1,6 @@
 /* Writes Prometheus's text format, version 0.0.4. */
-#ifndef SERVER_ADMIN_METRICS_EXPOSITION_H
-#define SERVER_ADMIN_METRICS_EXPOSITION_H
+#ifndef SERVER_SYSTEM_EXPOSITION_H
+#define SERVER_SYSTEM_EXPOSITION_H
 
 #include <stdint.h>
 

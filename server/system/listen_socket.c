@@ -1,4 +1,4 @@
-#include "server/net/listen_socket.h"
+#include "server/system/listen_socket.h"
 
 #include <errno.h>
 #include <netinet/in.h>

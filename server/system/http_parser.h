@@ -4,13 +4,16 @@
  * Releases of llhttp differ in what they tolerate, so it gets only unambiguous lines: they end in
  * CR LF, have no other control character but tabs, are not folded, and have nothing between a
  * header name and its colon. */
-#ifndef SERVER_HTTP_CONN_PARSER_H
-#define SERVER_HTTP_CONN_PARSER_H
+#ifndef SERVER_SYSTEM_HTTP_PARSER_H
+#define SERVER_SYSTEM_HTTP_PARSER_H
 
 #include <llhttp.h>
 #include <stdbool.h>
 
 #include "rpc/base/span.h"
+
+/* A longer request line gets status 414. */
+enum { HTTP_REQUEST_LINE_BYTES = 16 << 10 };
 
 /* The headers that the node looks at. */
 enum parser_header {

@@ -1,6 +1,6 @@
 /* The system calls for a listening TCP socket. The simulation replaces this module. */
-#ifndef SERVER_NET_LISTEN_SOCKET_H
-#define SERVER_NET_LISTEN_SOCKET_H
+#ifndef SERVER_SYSTEM_LISTEN_SOCKET_H
+#define SERVER_SYSTEM_LISTEN_SOCKET_H
 
 #include <stddef.h>
 #include <sys/socket.h>
