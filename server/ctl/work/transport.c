@@ -1,6 +1,7 @@
 #include "server/ctl/work/transport.h"
 
 #include <curl/curl.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 
@@ -18,6 +19,16 @@
 
 enum { PAUSE_FIRST_MS = 2, PAUSE_MAX_MS = 200, RESPONSE_BYTES_MAX = 256 << 20 };
 
+/* The timeout of a TCP handshake. It grows with each expiry until a request succeeds, so that a
+ * distant node is reached, too. libcurl's connect timeout cannot be as short, because it includes
+ * the name lookup and the TLS handshake. */
+enum { CONNECT_FIRST_MS = 150, CONNECT_STEP_MS = 25 };
+
+struct watched_socket {
+    uv_poll_t poll;
+    uv_timer_t connect_timer;
+};
+
 struct transfer {
     CURL *curl; /* NULL: none is under way */
     struct addresses addresses;
@@ -27,7 +38,9 @@ struct transfer {
 
 struct work_transport {
     uv_timer_t timer;
-    CURLM *multi;
+    CURLM *multi; /* owns the connections */
+    CURLSH *dns_cache;
+    bool must_reconnect;
     struct curl_slist *headers;
     const struct nodes *nodes;
     size_t at;                  /* the last one of [nodes] that was tried */
@@ -39,6 +52,7 @@ struct work_transport {
     struct backoff pause;
     int64_t timeout_min_ms;
     int64_t timeout_ms;
+    uint64_t connect_ms;
     struct log_dedup failure_log;
 };
 
@@ -120,6 +134,9 @@ static void deliver_response(struct work_transport *transport,
     bool has_failed = code != CURLE_OK || response.status >= 500 ||
                       (response.status / 100 == 2 && !transport->request.is_valid(&response));
     if (has_failed) {
+        /* An idle connection may lead to the same node. */
+        transport->must_reconnect =
+            code == CURLE_OPERATION_TIMEDOUT || transport->nodes->count == 1;
         log_dedup_warn(&transport->failure_log, clock_boottime_ms(),
                        "request_failed node=%s reason=\"%s\"", nodes_address(transport->node),
                        response.message);
@@ -132,6 +149,7 @@ static void deliver_response(struct work_transport *transport,
     if (response.status == 0) {
         choose_node(transport, transfer->curl, response.body);
     } else {
+        transport->connect_ms = CONNECT_FIRST_MS;
         backoff_reset(&transport->pause);
         log_dedup_reset(&transport->failure_log);
     }
@@ -181,6 +199,31 @@ static void on_closed(uv_handle_t *handle)
     free(handle);
 }
 
+static void on_connect_timer_closed(uv_handle_t *timer)
+{
+    free(timer->data);
+}
+
+static void on_poll_closed(uv_handle_t *poll)
+{
+    struct watched_socket *watched = (struct watched_socket *)poll;
+    uv_close((uv_handle_t *)&watched->connect_timer, on_connect_timer_closed);
+}
+
+/* Aborts an unfinished TCP handshake. libcurl then tries the name's next address, or fails. */
+static void on_connect_timeout(uv_timer_t *timer)
+{
+    struct watched_socket *watched = timer->data;
+    struct work_transport *transport = watched->poll.data;
+    struct sockaddr peer;
+    uv_os_fd_t socket;
+    if (uv_fileno((uv_handle_t *)&watched->poll, &socket) == 0 &&
+        getpeername(socket, &peer, &(socklen_t){sizeof peer}) != 0 && errno == ENOTCONN) {
+        shutdown(socket, SHUT_RDWR);
+        transport->connect_ms += CONNECT_STEP_MS;
+    }
+}
+
 static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, void *assigned)
 {
     struct work_transport *transport = ctx;
@@ -188,12 +231,19 @@ static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, v
     (void)curl;
     if (what == CURL_POLL_REMOVE) {
         if (poll != NULL) {
-            uv_close((uv_handle_t *)poll, on_closed);
+            uv_close((uv_handle_t *)poll, on_poll_closed);
         }
         return 0;
     }
     if (poll == NULL) {
-        poll = memory_alloc(sizeof *poll);
+        struct watched_socket *watched = memory_alloc(sizeof *watched);
+        uv_timer_init(transport->timer.loop, &watched->connect_timer);
+        watched->connect_timer.data = watched;
+        if (what & CURL_POLL_OUT) {
+            uv_update_time(transport->timer.loop);
+            uv_timer_start(&watched->connect_timer, on_connect_timeout, transport->connect_ms, 0);
+        }
+        poll = &watched->poll;
         ensure(uv_poll_init(transport->timer.loop, poll, socket) == 0);
         poll->data = transport;
         curl_multi_assign(transport->multi, socket, poll);
@@ -214,35 +264,50 @@ static int set_timer(CURLM *multi, long ms, void *ctx)
                   : uv_timer_start(&transport->timer, on_due, ms == 0 ? 0 : (uint64_t)ms + 2, 0);
 }
 
+static void open_pool(struct work_transport *transport)
+{
+    transport->multi = curl_multi_init();
+    ensure(transport->multi != NULL);
+    curl_multi_setopt(transport->multi, CURLMOPT_SOCKETFUNCTION, watch_socket);
+    curl_multi_setopt(transport->multi, CURLMOPT_SOCKETDATA, transport);
+    curl_multi_setopt(transport->multi, CURLMOPT_TIMERFUNCTION, set_timer);
+    curl_multi_setopt(transport->multi, CURLMOPT_TIMERDATA, transport);
+}
+
+static void close_pool(struct work_transport *transport)
+{
+    end_transfer(transport, &transport->transfers[0]);
+    end_transfer(transport, &transport->transfers[1]);
+    curl_multi_cleanup(transport->multi);
+}
+
 struct work_transport *transport_new(uv_loop_t *loop, const struct nodes *nodes, int64_t timeout_ms)
 {
     struct work_transport *transport = memory_alloc(sizeof *transport);
     ensure(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
     *transport = (struct work_transport){
         .timer.data = transport,
-        .multi = curl_multi_init(),
+        .dns_cache = curl_share_init(),
         .headers = curl_slist_append(NULL, "Content-Type: application/json"),
         .nodes = nodes,
         .pause = {.first_ms = PAUSE_FIRST_MS, .max_ms = PAUSE_MAX_MS},
         .timeout_min_ms = timeout_ms,
         .timeout_ms = timeout_ms,
+        .connect_ms = CONNECT_FIRST_MS,
     };
-    ensure(transport->multi != NULL && transport->headers != NULL);
+    ensure(transport->dns_cache != NULL && transport->headers != NULL);
     memcpy(transport->node, nodes->urls[0], sizeof transport->node);
     uv_timer_init(loop, &transport->timer);
-    curl_multi_setopt(transport->multi, CURLMOPT_SOCKETFUNCTION, watch_socket);
-    curl_multi_setopt(transport->multi, CURLMOPT_SOCKETDATA, transport);
-    curl_multi_setopt(transport->multi, CURLMOPT_TIMERFUNCTION, set_timer);
-    curl_multi_setopt(transport->multi, CURLMOPT_TIMERDATA, transport);
+    curl_share_setopt(transport->dns_cache, CURLSHOPT_SHARE, CURL_LOCK_DATA_DNS);
+    open_pool(transport);
     return transport;
 }
 
 void transport_free(struct work_transport *transport)
 {
-    end_transfer(transport, &transport->transfers[0]);
-    end_transfer(transport, &transport->transfers[1]);
+    close_pool(transport);
     log_dedup_reset(&transport->failure_log);
-    curl_multi_cleanup(transport->multi);
+    curl_share_cleanup(transport->dns_cache);
     curl_slist_free_all(transport->headers);
     uv_close((uv_handle_t *)&transport->timer, on_closed); /* the timer is the first field */
 }
@@ -259,6 +324,11 @@ static size_t on_data(char *data, size_t size, size_t count, void *ctx)
 void transport_send(struct work_transport *transport, const struct transport_request *request)
 {
     char *url;
+    if (transport->must_reconnect) {
+        transport->must_reconnect = false;
+        close_pool(transport);
+        open_pool(transport);
+    }
     transport->request = *request;
     transport->newest = 1 - transport->newest;
     struct transfer *transfer = &transport->transfers[transport->newest];
@@ -267,6 +337,7 @@ void transport_send(struct work_transport *transport, const struct transport_req
     ensure(curl != NULL && asprintf(&url, "%s%s", transport->node, request->path) > 0);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     free(url);
+    curl_easy_setopt(curl, CURLOPT_SHARE, transport->dns_cache);
     curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, transport->headers);

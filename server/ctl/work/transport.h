@@ -2,7 +2,10 @@
  *
  * A request goes to the node that responded last, the target of a redirect, or the next node of
  * --bootstrap. The client never retries by itself, because a lease starts at the send time of the
- * heartbeat that was accepted. */
+ * heartbeat that was accepted.
+ *
+ * One name or virtual address may lead to several nodes, of which one is silent. So TCP handshakes
+ * have a short timeout of their own, and a retry uses a new connection. */
 #ifndef SERVER_CTL_WORK_TRANSPORT_H
 #define SERVER_CTL_WORK_TRANSPORT_H
 
