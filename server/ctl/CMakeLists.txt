@@ -4,7 +4,6 @@ add_executable(rosterctl
     commands.c
     main.c
     ../config/cluster_id.c
-    ../config/endpoint.c
     ../config/grant.c
     ../config/roles.c
     ../core/state/security/acl.c

@@ -20,10 +20,10 @@
 #include "rpc/base/buf.h"
 #include "server/auth/login.h"
 #include "server/core/request/request.h"
-#include "server/system/http_parser.h"
 #include "server/http/forward/forward.h"
 #include "server/http/query.h"
 #include "server/http/route.h"
+#include "server/system/http_parser.h"
 #include "server/system/tasks/request_quotas.h"
 
 struct http_conn;

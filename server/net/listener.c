@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
-#include "server/system/listen_socket.h"
 #include "server/net/loop_budget.h"
+#include "server/system/listen_socket.h"
 #include "server/system/socket_priority.h"
 
 enum { RETRY_MS = 100 };

@@ -3,9 +3,9 @@
 #define SERVER_ADMIN_METRICS_FAMILY_H
 
 #include "server/admin/admin.h"
-#include "server/system/exposition.h"
 #include "server/admin/metrics/group_scan.h"
 #include "server/core/request/counters.h"
+#include "server/system/exposition.h"
 #include "server/system/log/audit_log.h"
 
 enum family_column { FAMILY_MAX, FAMILY_USED, FAMILY_QUOTA };

@@ -2,7 +2,6 @@
 
 #include "rpc/base/minmax.h"
 #include "server/admin/health/report.h"
-#include "server/system/exposition.h"
 #include "server/admin/metrics/top_k.h"
 #include "server/core/group/consumer/placement/failures.h"
 #include "server/core/request/state_quota.h"
@@ -11,6 +10,7 @@
 #include "server/http/exchange.h"
 #include "server/server.h"
 #include "server/system/clock.h"
+#include "server/system/exposition.h"
 
 enum {
     SMALL_LAG = 1000, /* a lag below this does not raise a group's rank */

@@ -1,4 +1,4 @@
-# rosterctl work: a client of the worker protocol. It takes only three files from the daemon's
+# rosterctl work: a client of the worker protocol. It takes only a few files from the daemon's
 # library, so that machines with workers need none of the daemon's packages.
 add_library(ctlwork STATIC
     assignment.c
@@ -18,14 +18,19 @@ add_library(ctlwork STATIC
     member.c
     options.c
     output.c
+    probe_port.c
     shim.c
     stall.c
+    stats.c
     task.c
     transport.c
     watchdog.c
     work.c
     worker.c
+    ../../config/endpoint.c
     ../../system/entropy.c
+    ../../system/exposition.c
+    ../../system/listen_socket.c
     ../../system/worker_id.c
     ../../system/log/log.c
     ../cli/duration.c
@@ -33,5 +38,5 @@ add_library(ctlwork STATIC
     ../client/credentials.c
     ../client/kafka_port.c
     ../client/nodes.c)
-target_link_libraries(ctlwork PUBLIC rpc roster_options PkgConfig::UV PkgConfig::CURL
+target_link_libraries(ctlwork PUBLIC http_request_parser rpc roster_options PkgConfig::UV PkgConfig::CURL
     PkgConfig::JANSSON PkgConfig::CRYPTO)

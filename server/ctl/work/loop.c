@@ -45,6 +45,7 @@ static void check_lease(struct worker *worker, int64_t now_ms)
     if (!worker->is_disconnected && worker->member.has_joined &&
         worker->member.state == MEMBER_ACTIVE && !lease_is_valid(&worker->lease, now_ms)) {
         worker->is_disconnected = true;
+        worker->stats.contact_losses++;
         log_event(LOG_LEVEL_WARN, "contact_lost group=%s effect=\"the commands are stopped\"",
                   worker->options.group);
     }
@@ -162,6 +163,7 @@ static void close_worker(struct worker *worker)
 {
     member_close(worker);
     transport_free(worker->transport);
+    probe_port_free(worker->probe_port);
     uv_close((uv_handle_t *)&worker->prepare, NULL);
     uv_close((uv_handle_t *)&worker->timer, NULL);
     for (size_t i = 0; i < WORKER_SIGNALS; i++) {
@@ -204,8 +206,6 @@ static void tick(uv_prepare_t *prepare)
 
 static void open_worker(struct worker *worker)
 {
-    int error = uv_loop_init(&worker->loop);
-    ensure(error == 0);
     uv_prepare_init(&worker->loop, &worker->prepare);
     uv_timer_init(&worker->loop, &worker->timer);
     worker->prepare.data = worker;
@@ -243,6 +243,11 @@ int loop_run(struct worker *worker)
         return WORK_REJECTED;
     }
     raise_files_limit(worker);
+    ensure(uv_loop_init(&worker->loop) == 0);
+    if (worker->options.metrics_address.port != 0 &&
+        (worker->probe_port = probe_port_new(worker)) == NULL) {
+        return WORK_REJECTED;
+    }
     open_worker(worker);
     log_event(LOG_LEVEL_INFO, "working group=%s member=%s command=%s", worker->options.group,
               worker->member.id, worker->options.argv[0]);

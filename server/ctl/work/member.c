@@ -125,6 +125,7 @@ static void handle_heartbeat(struct worker *worker, json_t *response)
         log_event(LOG_LEVEL_INFO, "joined group=%s member=%s", worker->options.group, member->id);
     }
     member->has_joined = worker->has_ever_joined = true;
+    worker->stats.heartbeats++;
     log_dedup_reset(&error_log);
     assignment_apply(worker, response);
     member->version = json_integer_value(json_object_get(response, "version"));
@@ -168,6 +169,7 @@ static void on_response(void *ctx, const struct transport_response *response)
     struct work_member *member = &worker->member;
     member->is_in_flight = false;
     member->has_failed = response->status / 100 != 2;
+    worker->stats.request_failures += member->has_failed;
     member->retry_at_ms = clock_boottime_ms() + response->pause_ms;
     if (member->state == MEMBER_LEAVING) {
         handle_leave(worker, response);

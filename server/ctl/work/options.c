@@ -66,6 +66,12 @@ static const char *parse_missed(struct options *options)
     return is("latest") || is("all") || is("none") ? NULL : "must be latest, all or none";
 }
 
+static const char *parse_kill_mode(struct options *options)
+{
+    options->kill_mode = is("mixed") ? SHIM_KILL_MIXED : SHIM_KILL_CONTROL_GROUP;
+    return is("control-group") || is("mixed") ? NULL : "must be control-group or mixed";
+}
+
 static const char *parse_option(struct options *options, int option)
 {
     switch (option) {
@@ -114,8 +120,7 @@ static const char *parse_option(struct options *options, int option)
         case 'T':
             return duration_parse(optarg, 0, DAY_MS, &options->stop_timeout_ms);
         case 'k':
-            options->kill_mode = is("mixed") ? SHIM_KILL_MIXED : SHIM_KILL_CONTROL_GROUP;
-            return is("control-group") || is("mixed") ? NULL : "must be control-group or mixed";
+            return parse_kill_mode(options);
         case 'p':
             return duration_parse(optarg, 1, DAY_MS, &options->restart_pause_max_ms);
         case 'c':
@@ -124,6 +129,8 @@ static const char *parse_option(struct options *options, int option)
             return duration_parse(optarg, 1, DAY_MS, &options->session_ms);
         case 'R':
             return duration_parse(optarg, 1, DAY_MS, &options->run_timeout_ms);
+        case 'M':
+            return endpoint_parse(span_from_cstr(optarg), &options->metrics_address);
         case 'x':
             options->restarts_stalled = true;
             return NULL;

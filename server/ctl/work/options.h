@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "server/config/endpoint.h"
 #include "server/ctl/client/nodes.h"
 #include "server/ctl/work/cron.h"
 #include "server/ctl/work/shim.h"
@@ -25,7 +26,8 @@ struct options {
     const char *address;
     const char *rack;
     const char *start;
-    char **argv; /* the command; ends with NULL */
+    char **argv;                     /* the command; ends with NULL */
+    struct endpoint metrics_address; /* port 0: none */
     int64_t capacity;
     int64_t back_ms;
     int64_t drain_ms;

@@ -77,6 +77,7 @@ static bool handle_report(struct work_task *task, struct span line)
                !span_equal(line, SPAN_LITERAL("alive"))) {
         return false;
     }
+    task->worker->stats.has_succeeded |= task->offset > old_offset;
     if (task->state == TASK_RUNNING) { /* a hung command may still report on SIGTERM */
         int64_t now_ms = clock_boottime_ms();
         bool has_recovered =
@@ -151,10 +152,12 @@ static void on_end(void *ctx, int status, int leftovers)
     }
     if (is_timeout || (status != 0 && !was_stopped)) {
         failures_add(&task->failures, how);
+        task->worker->stats.command_failures++;
     } else if (was_stopped) {
         warn_if_no_offset(task);
     } else {
         task->failures.count = 0;
+        task->worker->stats.has_succeeded = true;
     }
     if (status == 0 || task->has_reported) {
         backoff_reset(&task->restarts);
@@ -240,11 +243,13 @@ static void start(struct work_task *task, int64_t now_ms)
                   (long long)task->offset);
     } else if (task->command != NULL) {
         task->state = TASK_RUNNING;
+        worker->stats.command_starts++;
         log_event(LOG_LEVEL_INFO, "started shard=%s shim=%d offset=%lld owner_epoch=%lld",
                   task->shard, (int)command_shim_pid(task->command), (long long)task->offset,
                   (long long)task->owner_epoch);
     } else {
         failures_add(&task->failures, uv_strerror(error));
+        worker->stats.command_failures += !task->is_warmup;
         task->may_finish = false;
         task->restart_at_ms = now_ms + backoff_next(&task->restarts);
         log_event(LOG_LEVEL_ERROR, "cannot_start shard=%s reason=\"%s\" retry_in_ms=%lld",
@@ -291,6 +296,7 @@ static int64_t check_health(struct work_task *task, int64_t now_ms)
         return task->started_ms + HEALTHY_MS;
     }
     task->failures.count = 0;
+    task->worker->stats.has_succeeded = true;
     backoff_reset(&task->restarts);
     warn_if_no_offset(task);
     return INT64_MAX;

@@ -12,6 +12,8 @@
 #include "server/ctl/work/member.h"
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/output.h"
+#include "server/ctl/work/probe_port.h"
+#include "server/ctl/work/stats.h"
 #include "server/ctl/work/task.h"
 #include "server/ctl/work/transport.h"
 #include "server/ctl/work/watchdog.h"
@@ -28,6 +30,8 @@ struct worker {
     uv_signal_t signals[WORKER_SIGNALS];
     struct options options;
     struct work_transport *transport;
+    struct probe_port *probe_port; /* NULL without --metrics-address */
+    struct work_stats stats;
     struct lease lease;
     struct work_member member;
     struct watchdog watchdog;

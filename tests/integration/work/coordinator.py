@@ -22,6 +22,7 @@ HOLD_S = 0.3
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_PUT(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"] or 0)) or "{}")
+        self.server.authorization = self.headers["Authorization"]
         status, response = self.server.respond(self.command, self.path, body)
         if status:
             self.send_response(status)
@@ -48,6 +49,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
         self.mute = self.closed = False  # requests get no response; their connections end
         self.deny, self.message, self.leader = 0, "no", None
         self.error = None  # Kafka's name for what is denied
+        self.authorization = None  # of the last request
         self.extra = {}  # further fields of responses
         self.rejection = None  # why progress is rejected
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()

@@ -6,7 +6,6 @@
 #include "server/admin/admin.h"
 #include "server/admin/health/backlog.h"
 #include "server/admin/limits.h"
-#include "server/system/exposition.h"
 #include "server/admin/metrics/top_k.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
@@ -14,6 +13,7 @@
 #include "server/http/percent.h"
 #include "server/http/query.h"
 #include "server/http/respond.h"
+#include "server/system/exposition.h"
 
 static struct span text(const char *of)
 {

@@ -1,0 +1,53 @@
+#include "server/ctl/work/stats.h"
+
+#include "server/ctl/work/worker.h"
+#include "server/system/clock.h"
+#include "server/system/exposition.h"
+
+const char *stats_unready_reason(const struct worker *worker)
+{
+    if (!worker->has_ever_joined) {
+        return "the worker has not joined its group; see its log";
+    }
+    return worker->stats.command_failures > 0 && !worker->stats.has_succeeded
+               ? "the command has failed and never succeeded; see the worker's log"
+               : NULL;
+}
+
+void stats_write_metrics(const struct worker *worker, struct buf *text)
+{
+    const struct work_stats *stats = &worker->stats;
+    uint64_t shards = 0;
+    uint64_t failing = 0;
+    uint64_t stalled = 0;
+    for (const struct work_task *task = worker->tasks; task != NULL; task = task->next) {
+        shards += !task->is_warmup;
+        failing += !task->is_warmup && task->failures.count > 0;
+        stalled += stall_is_detected(&task->stall, worker->stall_ms);
+    }
+    const struct {
+        const char *type, *name, *help;
+        uint64_t value;
+    } metrics[] = {
+        {"gauge", "roster_work_ready", "1 if /readyz succeeds.",
+         stats_unready_reason(worker) == NULL},
+        {"gauge", "roster_work_lease_valid", "1 if the lease permits work.",
+         lease_is_valid(&worker->lease, clock_boottime_ms())},
+        {"gauge", "roster_work_shards", "Shards that the worker holds.", shards},
+        {"gauge", "roster_work_shards_failing", "Shards whose command is failing.", failing},
+        {"gauge", "roster_work_shards_stalled", "Shards whose command is stalled.", stalled},
+        {"counter", "roster_work_command_starts_total", "Commands started.", stats->command_starts},
+        {"counter", "roster_work_command_failures_total",
+         "Commands that failed or could not start.", stats->command_failures},
+        {"counter", "roster_work_heartbeats_total", "Accepted heartbeats.", stats->heartbeats},
+        {"counter", "roster_work_request_failures_total", "Requests without a successful response.",
+         stats->request_failures},
+        {"counter", "roster_work_contact_losses_total",
+         "Times that the lease was not renewed in time.", stats->contact_losses},
+    };
+    struct exposition out = {.text = text};
+    for (size_t i = 0; i < sizeof metrics / sizeof metrics[0]; i++) {
+        exposition_family(&out, metrics[i].type, metrics[i].name, metrics[i].help);
+        exposition_whole(&out, "", metrics[i].value);
+    }
+}

@@ -1,0 +1,27 @@
+/* A worker's readiness and Prometheus metrics (docs/guides/deploys.md). */
+#ifndef SERVER_CTL_WORK_STATS_H
+#define SERVER_CTL_WORK_STATS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "rpc/base/buf.h"
+
+struct worker;
+
+/* Since the start of the process, across all shards and memberships. */
+struct work_stats {
+    uint64_t heartbeats;
+    uint64_t request_failures;
+    uint64_t contact_losses;
+    uint64_t command_starts;
+    uint64_t command_failures;
+    bool has_succeeded; /* a command has exited with 0, advanced its offset, or kept running */
+};
+
+/* Returns NULL if the worker is ready. */
+const char *stats_unready_reason(const struct worker *worker);
+
+void stats_write_metrics(const struct worker *worker, struct buf *text);
+
+#endif
