@@ -143,6 +143,13 @@ add_library(server STATIC
     system/listen_socket.c)
 target_link_libraries(server PUBLIC tls server_base kafka_local PkgConfig::PCRE2)
 
+# Whole files and HTTP transfers, for rosterctl and the node's threads. Simulated nodes have none.
+add_library(blocking_io STATIC
+    system/atomic_file.c
+    system/libcurl.c)
+target_include_directories(blocking_io SYSTEM PUBLIC ${CURL_INCLUDE_DIRS})
+target_link_libraries(blocking_io PUBLIC rpc roster_options ${CMAKE_DL_LIBS})
+
 # Backups and restores. Simulated nodes have none.
 add_library(backup STATIC
     backup/backup_dir.c
@@ -150,7 +157,7 @@ add_library(backup STATIC
     backup/backup_schedule.c
     backup/restore.c
     system/backup_file.c)
-target_link_libraries(backup PUBLIC server PkgConfig::JANSSON PRIVATE PkgConfig::CRYPTO)
+target_link_libraries(backup PUBLIC blocking_io server PkgConfig::JANSSON PRIVATE PkgConfig::CRYPTO)
 
 add_subdirectory(auth)
 add_subdirectory(http)

@@ -1,4 +1,4 @@
-# SASL, passwords and tokens. Simulated nodes have none. libcurl is loaded when it is needed.
+# SASL, passwords and tokens. Simulated nodes have none.
 pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET GLOBAL cjose>=0.6.2)
 
 # Parsers of client input. The fuzzers build their own copy.
@@ -24,5 +24,4 @@ add_library(auth STATIC
     sasl_response.c
     sasl_mechanism.c
     read_wait.c)
-target_include_directories(auth PRIVATE ${CURL_INCLUDE_DIRS})
-target_link_libraries(auth PUBLIC auth_parsers ${CMAKE_DL_LIBS})
+target_link_libraries(auth PUBLIC auth_parsers blocking_io)

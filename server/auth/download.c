@@ -1,22 +1,10 @@
 #include "server/auth/download.h"
 
-#define CURL_DISABLE_TYPECHECK
-#include <curl/curl.h>
-#include <dlfcn.h>
 #include <errno.h>
 #include <stdio.h>
 
 #include "server/auth/limits.h"
-
-#define LIBRARY "libcurl.so.4"
-
-static struct {
-    CURLcode (*global_init)(long flags);
-    CURL *(*init)(void);
-    CURLcode (*setopt)(CURL *easy, CURLoption option, ...);
-    CURLcode (*perform)(CURL *easy);
-    void (*cleanup)(CURL *easy);
-} curl;
+#include "server/system/libcurl.h"
 
 /* NULL: the URL names no file. Kafka's documents write file:/path, and others file:///path. */
 static const char *path_of(const char *url)
@@ -24,30 +12,9 @@ static const char *path_of(const char *url)
     return strncmp(url, "file:", 5) == 0 ? url + 5 : NULL;
 }
 
-static bool find(void *library, const char *name, void *function)
+const char *download_prepare(const struct download *download)
 {
-    void *symbol = dlsym(library, name);
-    memcpy(function, &symbol, sizeof symbol);
-    return symbol != NULL;
-}
-
-bool download_prepare(struct download *download)
-{
-    if (path_of(download->url) != NULL) {
-        return true;
-    }
-    void *library = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
-    if (library == NULL || !find(library, "curl_global_init", &curl.global_init) ||
-        !find(library, "curl_easy_init", &curl.init) ||
-        !find(library, "curl_easy_setopt", &curl.setopt) ||
-        !find(library, "curl_easy_perform", &curl.perform) ||
-        !find(library, "curl_easy_cleanup", &curl.cleanup) ||
-        curl.global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
-        snprintf(download->why, sizeof download->why,
-                 LIBRARY " cannot be loaded; install libcurl4, or use a file");
-        return false;
-    }
-    return true;
+    return path_of(download->url) != NULL ? NULL : libcurl_load();
 }
 
 static size_t take(char *bytes, size_t size, size_t count, void *ctx)
@@ -89,23 +56,23 @@ static int is_cancelled(void *ctx, curl_off_t a, curl_off_t b, curl_off_t c, cur
 static bool read_http(struct download *download)
 {
     char error[CURL_ERROR_SIZE] = "libcurl failed";
-    CURL *easy = curl.init();
-    curl.setopt(easy, CURLOPT_URL, download->url);
-    curl.setopt(easy, CURLOPT_NOSIGNAL, 1L);
-    curl.setopt(easy, CURLOPT_FAILONERROR, 1L);
-    curl.setopt(easy, CURLOPT_TIMEOUT_MS, (long)LOGIN_FETCH_MS);
-    curl.setopt(easy, CURLOPT_ERRORBUFFER, error);
-    curl.setopt(easy, CURLOPT_WRITEFUNCTION, take);
-    curl.setopt(easy, CURLOPT_WRITEDATA, download);
-    curl.setopt(easy, CURLOPT_NOPROGRESS, 0L);
-    curl.setopt(easy, CURLOPT_XFERINFOFUNCTION, is_cancelled);
-    curl.setopt(easy, CURLOPT_XFERINFODATA, download);
+    CURL *easy = libcurl.init();
+    libcurl.setopt(easy, CURLOPT_URL, download->url);
+    libcurl.setopt(easy, CURLOPT_NOSIGNAL, 1L);
+    libcurl.setopt(easy, CURLOPT_FAILONERROR, 1L);
+    libcurl.setopt(easy, CURLOPT_TIMEOUT_MS, (long)LOGIN_FETCH_MS);
+    libcurl.setopt(easy, CURLOPT_ERRORBUFFER, error);
+    libcurl.setopt(easy, CURLOPT_WRITEFUNCTION, take);
+    libcurl.setopt(easy, CURLOPT_WRITEDATA, download);
+    libcurl.setopt(easy, CURLOPT_NOPROGRESS, 0L);
+    libcurl.setopt(easy, CURLOPT_XFERINFOFUNCTION, is_cancelled);
+    libcurl.setopt(easy, CURLOPT_XFERINFODATA, download);
     if (download->ca_file[0] != '\0') {
-        curl.setopt(easy, CURLOPT_CAINFO, download->ca_file);
-        curl.setopt(easy, CURLOPT_CAPATH, (const char *)NULL);
+        libcurl.setopt(easy, CURLOPT_CAINFO, download->ca_file);
+        libcurl.setopt(easy, CURLOPT_CAPATH, (const char *)NULL);
     }
-    CURLcode code = curl.perform(easy);
-    curl.cleanup(easy);
+    CURLcode code = libcurl.perform(easy);
+    libcurl.cleanup(easy);
     if (code != CURLE_OK && download->why[0] == '\0') {
         snprintf(download->why, sizeof download->why, "%s", error);
     }

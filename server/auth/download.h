@@ -1,7 +1,4 @@
-/* Gets a small document from a file: or http(s): URL. It blocks, so call it in a thread.
- *
- * libcurl needs some thirty other libraries, which would slow the start of every node. So only a
- * node with such a URL loads it. */
+/* Gets a small document from a file: or http(s): URL. It blocks, so call it in a thread. */
 #ifndef SERVER_AUTH_DOWNLOAD_H
 #define SERVER_AUTH_DOWNLOAD_H
 
@@ -17,8 +14,8 @@ struct download {
     char why[300];
 };
 
-/* Call this once, before the first download. False: [why] says what is missing. */
-bool download_prepare(struct download *download);
+/* Call this once, before the first download. Returns NULL or an error. */
+const char *download_prepare(const struct download *download);
 /* Replaces [text] by up to LOGIN_KEY_SET_BYTES. False: [why] says what has failed. */
 bool download_run(struct download *download);
 

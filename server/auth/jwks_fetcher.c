@@ -83,9 +83,9 @@ bool jwks_fetcher_open(struct jwks_fetcher *source, char *message, size_t messag
     if (source->download.url[0] == '\0') {
         return true;
     }
-    if (!download_prepare(&source->download)) {
-        snprintf(message, message_len, "sasl.oauthbearer.jwks.endpoint.url: %s",
-                 source->download.why);
+    const char *error = download_prepare(&source->download);
+    if (error != NULL) {
+        snprintf(message, message_len, "sasl.oauthbearer.jwks.endpoint.url: %s", error);
         return false;
     }
     if (strncmp(source->download.url, "http:", 5) == 0) {

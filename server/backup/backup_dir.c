@@ -11,7 +11,7 @@
 
 #include "rpc/base/memory.h"
 #include "server/core/containers/ids.h"
-#include "server/system/backup_file.h"
+#include "server/system/atomic_file.h"
 
 #define SUFFIX "-%Y%m%dT%H%M%SZ.backup"
 
@@ -103,7 +103,7 @@ int backup_dir_add(const struct config *config,
         return errno;
     }
     unlink(part); /* a crash may have left it */
-    return would_fill_data_disk(config, file.len) ? ENOSPC : backup_file_write(path, part, file);
+    return would_fill_data_disk(config, file.len) ? ENOSPC : atomic_file_write(path, part, file);
 }
 
 /* The lock file is created with the data directory and never modified. */

@@ -63,7 +63,7 @@ add_executable(rosterctl
     manifest/export.c
     manifest/manifest.c
     manifest/manifest_read.c)
-target_link_libraries(rosterctl PRIVATE ctlwork rpc roster_options PkgConfig::CURL PkgConfig::JANSSON
+target_link_libraries(rosterctl PRIVATE blocking_io ctlwork rpc roster_options PkgConfig::CURL PkgConfig::JANSSON
     PkgConfig::CRYPTO PkgConfig::YAML)
 set_target_properties(rosterctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/server)
 install(TARGETS rosterctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

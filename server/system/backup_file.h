@@ -31,8 +31,4 @@ struct backup_file {
 /* Returns NULL, or an error message that reads as a sentence after the file name. */
 const char *backup_file_read(struct span bytes, struct backup_file *file);
 
-/* Writes [path] atomically and durably through the temporary file [part]. Returns 0, or an errno
- * after removing [part]. */
-int backup_file_write(const char *path, const char *part, struct span bytes);
-
 #endif

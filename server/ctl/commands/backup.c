@@ -8,6 +8,7 @@
 
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/restore.h"
+#include "server/system/atomic_file.h"
 
 enum { CHUNK_BYTES = 1 << 20 };
 
@@ -68,7 +69,7 @@ static enum ctl_status save(const char *name, struct span bytes)
                    : CTL_UNREACHABLE;
     }
     snprintf(part, sizeof part, "%s.%d.part", name, (int)getpid());
-    int error = backup_file_write(name, part, bytes);
+    int error = atomic_file_write(name, part, bytes);
     if (error != 0) {
         ctl_error("cannot write %s (%zu bytes): %s", name, bytes.len, strerror(error));
     }
