@@ -29,8 +29,16 @@ static size_t take(char *bytes, size_t size, size_t count, void *ctx)
     return size * count;
 }
 
-static bool read_file(struct download *download, const char *path)
+static void reset(struct download *download)
 {
+    download->text.len = 0;
+    download->why[0] = '\0';
+    buf_reserve(&download->text, 1);
+}
+
+bool download_file(struct download *download, const char *path)
+{
+    reset(download);
     FILE *file = fopen(path, "re");
     char chunk[4096];
     size_t len = 0;
@@ -38,7 +46,7 @@ static bool read_file(struct download *download, const char *path)
            take(chunk, 1, len, download) > 0) {
     }
     if (file == NULL || ferror(file)) {
-        snprintf(download->why, sizeof download->why, "%s", strerror(errno));
+        snprintf(download->why, sizeof download->why, "%.200s: %s", path, strerror(errno));
     }
     if (file != NULL) {
         fclose(file);
@@ -57,6 +65,7 @@ static bool read_http(struct download *download)
 {
     char error[CURL_ERROR_SIZE] = "libcurl failed";
     CURL *easy = libcurl.init();
+    reset(download);
     libcurl.setopt(easy, CURLOPT_URL, download->url);
     libcurl.setopt(easy, CURLOPT_NOSIGNAL, 1L);
     libcurl.setopt(easy, CURLOPT_FAILONERROR, 1L);
@@ -71,6 +80,10 @@ static bool read_http(struct download *download)
         libcurl.setopt(easy, CURLOPT_CAINFO, download->ca_file);
         libcurl.setopt(easy, CURLOPT_CAPATH, (const char *)NULL);
     }
+    if (download->token != NULL) {
+        libcurl.setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        libcurl.setopt(easy, CURLOPT_XOAUTH2_BEARER, download->token);
+    }
     CURLcode code = libcurl.perform(easy);
     libcurl.cleanup(easy);
     if (code != CURLE_OK && download->why[0] == '\0') {
@@ -82,8 +95,5 @@ static bool read_http(struct download *download)
 bool download_run(struct download *download)
 {
     const char *path = path_of(download->url);
-    download->text.len = 0;
-    download->why[0] = '\0';
-    buf_reserve(&download->text, 1);
-    return path != NULL ? read_file(download, path) : read_http(download);
+    return path != NULL ? download_file(download, path) : read_http(download);
 }

@@ -9,6 +9,7 @@
 struct download {
     const char *url;
     const char *ca_file;      /* empty: the machine's authorities */
+    const char *token;        /* sent as a bearer token; NULL: none */
     atomic_bool is_cancelled; /* any thread may set it */
     struct buf text;
     char why[300];
@@ -18,5 +19,7 @@ struct download {
 const char *download_prepare(const struct download *download);
 /* Replaces [text] by up to LOGIN_KEY_SET_BYTES. False: [why] says what has failed. */
 bool download_run(struct download *download);
+/* The same for the file at [path], whatever [url] is. */
+bool download_file(struct download *download, const char *path);
 
 #endif

@@ -72,6 +72,7 @@ void jwks_release(struct jwks *set)
     for (size_t i = 0; i < set->count; i++) {
         cjose_jwk_release(set->keys[i]);
     }
+    free(set->issuer);
     free(set);
 }
 

@@ -12,7 +12,8 @@
 struct jwks {
     cjose_jwk_t *keys[LOGIN_KEYS];
     size_t count;
-    uint64_t hash; /* of its text */
+    char *issuer;  /* whose keys these are. The fetcher sets it, and the set frees it */
+    uint64_t hash; /* of its text and issuer */
     int refs;      /* changed only on the loop thread */
 };
 

@@ -1,6 +1,6 @@
 /* Keeps the key set of sasl.oauthbearer.jwks.endpoint.url up to date. It fetches the set at the
  * start, at intervals, and when a token names a key that it lacks. If a fetch fails, the old set
- * stays. */
+ * stays. A copy in data.dir serves a node that starts while the provider is down. */
 #ifndef SERVER_AUTH_JWKS_FETCHER_H
 #define SERVER_AUTH_JWKS_FETCHER_H
 
@@ -16,14 +16,17 @@ struct jwks_fetcher {
     const struct config *config;
     struct download download;
     struct jwks *fetched; /* the result of the job */
-    struct jwks *keys;    /* NULL: no fetch has succeeded yet */
-    int64_t keys_ms;      /* when the fetch of [keys] began, by the loop's clock */
-    int64_t began_ms;     /* when the last fetch began */
+    bool has_failed;      /* so [fetched] is the saved set, or NULL */
+    int save_error;       /* an errno of the job */
+    uint64_t saved_hash;
+    struct jwks *keys; /* NULL: there are none yet */
+    int64_t keys_ms;   /* when the fetch of [keys] began, by the loop's clock; 0: saved ones */
+    int64_t began_ms;  /* when the last fetch began */
     uint64_t failures;
     bool is_fetching;
     struct alarm alarm;
     struct log_rate failure_log;
-    void (*arrived)(void *ctx); /* a fetch has succeeded */
+    void (*arrived)(void *ctx); /* [keys] was replaced */
     void *ctx;
 };
 

@@ -127,3 +127,19 @@ struct jwt_result jwt_check(struct span token,
     ERR_clear_error();
     return token_result;
 }
+
+char *jwt_issuer(struct span token)
+{
+    cjose_jws_t *jws = cjose_jws_import((const char *)token.data, token.len, NULL);
+    char *issuer = NULL;
+    uint8_t *payload;
+    size_t len;
+    if (jws != NULL && cjose_jws_get_plaintext(jws, &payload, &len, NULL)) {
+        json_t *claims = json_loadb((const char *)payload, len, JSON_REJECT_DUPLICATES, NULL);
+        const json_t *claim = json_object_get(claims, "iss");
+        issuer = json_string_length(claim) > 0 ? strdup(json_string_value(claim)) : NULL;
+        json_decref(claims);
+    }
+    cjose_jws_release(jws);
+    return issuer;
+}

@@ -26,4 +26,7 @@ struct jwt_result jwt_check(struct span token,
                             const struct jwt_rules *rules,
                             int64_t now_ms);
 
+/* Returns the issuer that a token claims, without verifying it, or NULL. The caller frees it. */
+char *jwt_issuer(struct span token);
+
 #endif

@@ -253,7 +253,7 @@ static void prepare_token(struct login *login)
     login->jwks = jwks_hold(source->keys);
     login->basis = source->keys->hash;
     login->is_current = source->keys_ms > login->began_ms;
-    login->rules = (struct jwt_rules){.issuer = config->token_issuer,
+    login->rules = (struct jwt_rules){.issuer = source->keys->issuer,
                                       .audiences = config->token_audience,
                                       .name_claim = config->token_name_claim,
                                       .skew_ms = config->token_skew_s * 1000};

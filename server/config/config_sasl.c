@@ -66,7 +66,11 @@ static void check_tokens(const struct config *config, struct buf *errors)
         !begins_with(url, "file:/")) {
         config_error(errors, URL ": must begin with https://, http:// or file:/");
     }
-    if (config->token_issuer[0] == '\0' || config->token_audience[0] == '\0') {
+    bool has_token = config->jwks_token_file[0] != '\0';
+    if (has_token && !begins_with(url, "https://")) {
+        config_error(errors, "sasl.oauthbearer.jwks.token.file: requires https:// in " URL);
+    }
+    if ((config->token_issuer[0] == '\0' && !has_token) || config->token_audience[0] == '\0') {
         config_error(errors, URL
                      ": set sasl.oauthbearer.expected.issuer and "
                      "sasl.oauthbearer.expected.audience, too; otherwise a token for any other "

@@ -4,6 +4,7 @@
  *   lock    locked with flock() while the node runs
  *   format  "roster-data 1", then the lines cluster.id=... and node.id=...
  *   raft/   belongs to the replicated log (raftlog.h)
+ *   jwks-HASH  the saved keys of tokens (auth/jwks_fetcher.h)
  *   former-ID/  the data directory of the cluster before a restore; the node never reads it
  *
  * The version is the cluster's feature level, so a build that is too old does not start. */

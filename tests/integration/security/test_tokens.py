@@ -153,11 +153,14 @@ class Tokens(sasl.SaslTest):
         renewed.metadata([])
         self.assertEqual(self.tries(brief), FAILED)
 
-    def provider(self, certificate):
+    def provider(self, certificate, admits=lambda authorization: authorization is None):
         path = self.path
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):  # pylint: disable=invalid-name
+                if not admits(self.headers["Authorization"]):
+                    self.send_error(401)
+                    return
                 body = path.read_bytes()
                 self.wfile.write(
                     b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
@@ -193,3 +196,52 @@ class Tokens(sasl.SaslTest):
         self.assertEqual(self.tries(self.curve.token("alice")), 0)
         self.assertEqual(self.tries(old), FAILED)
         self.assertEqual(self.tries(self.rsa.token("alice")), FAILED)
+
+    def test_service_accounts(self):
+        """The provider acts as Kubernetes' API server, which wants the node's current token."""
+
+        def rotate(key):
+            token = key.token("system:serviceaccount:jobs:roster", aud=[tokens.ISSUER])
+            write(own, token + "\n")
+            valid[:] = ["Bearer " + token]
+            return token
+
+        def expect(token, outcome):  # a login that waits too long for keys is closed
+            decided = self.wait(lambda: {self.tries(token)} - {"closed"}, 30, "no decision")
+            self.assertEqual(decided, {outcome})
+
+        def restart(settings):
+            self.cluster.kill(1)
+            self.configure(settings)
+            self.cluster.spawn(1)
+            self.cluster.wait_leader()
+
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        authority, own, valid = Authority(folder), folder / "token", []
+        url = self.provider(authority.node(), valid.__contains__)
+        pod = "system:serviceaccount:jobs:worker"
+        for_api_server = rotate(self.rsa)
+        self.serve(
+            self.rsa,
+            **{
+                "sasl.oauthbearer.jwks.endpoint.url": url,
+                "sasl.oauthbearer.jwks.ca.file": authority.ca,
+                "sasl.oauthbearer.jwks.token.file": own,
+                "sasl.oauthbearer.expected.issuer": "",
+            },
+        )
+        expect(self.rsa.token(pod), 0)
+        expect(for_api_server, FAILED)
+        for issuer in None, "", "https://other.test":
+            expect(self.rsa.token(pod, iss=issuer), FAILED)
+
+        rotate(self.curve)
+        tokens.publish(self.path, self.curve)
+        expect(self.curve.token(pod), 0)
+
+        valid.clear()
+        restart({})
+        expect(self.curve.token(pod), 0)
+        self.assertEqual(self.tries(self.rsa.token(pod)), "closed", "saved keys may be stale")
+        restart({"sasl.oauthbearer.jwks.endpoint.url": url + "/other"})
+        self.assertEqual(self.tries(self.curve.token(pod)), "closed")
