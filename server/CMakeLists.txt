@@ -146,9 +146,10 @@ target_link_libraries(server PUBLIC tls server_base kafka_local PkgConfig::PCRE2
 # Whole files and HTTP transfers, for rosterctl and the node's threads. Simulated nodes have none.
 add_library(blocking_io STATIC
     system/atomic_file.c
-    system/libcurl.c)
+    system/libcurl.c
+    system/s3.c)
 target_include_directories(blocking_io SYSTEM PUBLIC ${CURL_INCLUDE_DIRS})
-target_link_libraries(blocking_io PUBLIC rpc roster_options ${CMAKE_DL_LIBS})
+target_link_libraries(blocking_io PUBLIC rpc roster_options PkgConfig::CRYPTO ${CMAKE_DL_LIBS})
 
 # Backups and restores. Simulated nodes have none.
 add_library(backup STATIC

@@ -27,6 +27,7 @@
 #include "server/system/log/async_writer.h"
 #include "server/system/log/audit_log.h"
 #include "server/system/log/log.h"
+#include "server/system/s3.h"
 #include "server/system/signals.h"
 #include "server/system/tasks/thread_pool.h"
 #include "server/workers/workers.h"
@@ -96,6 +97,14 @@ static void format_audit_log_error(const struct config *config, char *message, s
     snprintf(message, message_len,
              "audit.log.file=%s cannot be opened: %s; create its directory, and make it writable",
              config->audit_log_file, strerror(errno));
+}
+
+static void prepare_bucket(const struct config *config, struct buf *errors)
+{
+    const char *error = s3_is_url(config->backup_dir) ? s3_prepare(config->backup_dir) : NULL;
+    if (error != NULL) {
+        config_error(errors, "backup.dir: %s", error);
+    }
 }
 
 /* Only a warning, since a node can serve without backups. */
@@ -292,6 +301,7 @@ int main(int argc, char **argv)
     }
     if (action == CONFIG_RUN || action == CONFIG_CHECK) {
         config_check(&config, &errors);
+        prepare_bucket(&config, &errors);
     }
     if (action == CONFIG_CHECK && errors.len == 0) {
         check_machine(&config, &errors);

@@ -17,7 +17,9 @@
 
 static void make_path(const struct config *config, const char *suffix, char path[PATH_MAX])
 {
-    snprintf(path, PATH_MAX, "%s/%s-node%lld%s", config->backup_dir, config->cluster_id,
+    const char *dir = config->backup_dir;
+    const char *slash = dir[strlen(dir) - 1] == '/' ? "" : "/";
+    snprintf(path, PATH_MAX, "%s%s%s-node%lld%s", dir, slash, config->cluster_id,
              (long long)config->node_id, suffix);
 }
 
@@ -45,8 +47,11 @@ static time_t time_of(const struct config *config, const char *name)
 static int32_t list(const struct config *config, uint64_t **seconds)
 {
     int32_t count = 0;
-    DIR *dir = opendir(config->backup_dir);
     *seconds = NULL;
+    if (s3_is_url(config->backup_dir)) {
+        return 0;
+    }
+    DIR *dir = opendir(config->backup_dir);
     if (dir == NULL) {
         return -1;
     }
@@ -65,7 +70,7 @@ int backup_dir_check(const struct config *config)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/", config->backup_dir); /* so that a file gives ENOTDIR */
-    if (access(path, R_OK | W_OK | X_OK) == 0) {
+    if (s3_is_url(path) || access(path, R_OK | W_OK | X_OK) == 0) {
         return 0;
     }
     return errno == ENOENT && access(dirname(path), W_OK | X_OK) == 0 ? 0 : errno;
@@ -91,19 +96,31 @@ static bool would_fill_data_disk(const struct config *config, size_t bytes)
            disk.f_bavail * disk.f_frsize / 2 < bytes / 2 + (uint64_t)config->disk_free_min_bytes;
 }
 
-int backup_dir_add(const struct config *config,
-                   int64_t at_ms,
-                   struct span file,
-                   char path[PATH_MAX])
+static int write_file(const struct config *config, const char *path, struct span file)
 {
     char part[PATH_MAX];
     make_path(config, ".part", part);
-    path_at(config, at_ms / 1000, path);
     if (mkdir(config->backup_dir, 0750) != 0 && errno != EEXIST) {
         return errno;
     }
     unlink(part); /* a crash may have left it */
     return would_fill_data_disk(config, file.len) ? ENOSPC : atomic_file_write(path, part, file);
+}
+
+bool backup_dir_add(const struct config *config,
+                    int64_t at_ms,
+                    struct span file,
+                    char path[PATH_MAX],
+                    char error[S3_ERROR_BYTES])
+{
+    path_at(config, at_ms / 1000, path);
+    if (s3_is_url(path)) {
+        return s3_put(path, file, false, error); /* some stores reject conditional writes */
+    }
+    int code = write_file(config, path, file);
+    snprintf(error, S3_ERROR_BYTES, "%s; check free space and permissions of backup.dir",
+             strerror(code));
+    return code == 0;
 }
 
 /* The lock file is created with the data directory and never modified. */

@@ -1,11 +1,13 @@
 /* Manages this node's files in backup.dir, named CLUSTER-nodeN-20261225T053000Z.backup. Other files
- * are ignored. The functions block on disk I/O: do not call them on the event loop. */
+ * are ignored. A bucket is only written to, never listed or pruned. The functions block: do not
+ * call them on the event loop. */
 #ifndef SERVER_BACKUP_BACKUP_DIR_H
 #define SERVER_BACKUP_BACKUP_DIR_H
 
 #include <limits.h>
 
 #include "server/config/config.h"
+#include "server/system/s3.h"
 
 /* For --check-config: checks that the directory is usable or can be created. Returns 0 or an
  * errno. */
@@ -14,12 +16,13 @@ int backup_dir_check(const struct config *config);
 /* Returns the Unix time of the newest backup, or 0 if there is none. */
 int64_t backup_dir_newest_ms(const struct config *config);
 
-/* Writes a backup and stores its name in [path]. Returns 0 or an errno; ENOSPC if less than twice
+/* Writes a backup and stores its name in [path]. Also fails if less than twice
  * disk.free.min.bytes would remain on the disk of data.dir. */
-int backup_dir_add(const struct config *config,
-                   int64_t at_ms,
-                   struct span file,
-                   char path[PATH_MAX]);
+bool backup_dir_add(const struct config *config,
+                    int64_t at_ms,
+                    struct span file,
+                    char path[PATH_MAX],
+                    char error[S3_ERROR_BYTES]);
 
 /* Deletes the oldest backups beyond backup.keep, except the one at [spared_ms], which may look old
  * after a clock change. Backups older than data.dir are neither deleted nor counted: they may be

@@ -35,8 +35,8 @@ static void write_in_thread(uv_work_t *work)
 {
     struct backup_schedule *s = work->data;
     const struct config *config = s->config;
-    s->write_error = backup_dir_add(config, s->at_ms, buf_span(&s->file), s->path);
-    s->prune_error = s->write_error == 0 ? backup_dir_prune(config, s->at_ms) : 0;
+    s->is_written = backup_dir_add(config, s->at_ms, buf_span(&s->file), s->path, s->write_error);
+    s->prune_error = s->is_written ? backup_dir_prune(config, s->at_ms) : 0;
     s->bytes = s->file.len;
     buf_close(&s->file);
 }
@@ -46,13 +46,15 @@ static void on_written(uv_work_t *work, int status)
     struct backup_schedule *schedule = work->data;
     ensure(status == 0);
     audit_log_node("backup_written", "file", schedule->path,
-                   schedule->write_error == 0 ? NULL : strerror(schedule->write_error));
-    if (schedule->write_error != 0) {
+                   schedule->is_written ? NULL : schedule->write_error);
+    if (!schedule->is_written) {
+        struct log_sentence reason;
         schedule->status->failures++;
-        log_event(LOG_LEVEL_ERROR,
-                  "backup_failed file=%s bytes=%zu reason=\"%s; check free space and permissions "
-                  "of backup.dir; the older backups are kept\"",
-                  schedule->path, schedule->bytes, strerror(schedule->write_error));
+        log_event(
+            LOG_LEVEL_ERROR,
+            "backup_failed file=%s bytes=%zu reason=\"%s\" effect=\"the older backups are kept\"",
+            schedule->path, schedule->bytes,
+            log_sentence(&reason, span_from_cstr(schedule->write_error)));
         wait_for(schedule, RETRY_MS);
         return;
     }

@@ -8,6 +8,7 @@
 #include "server/backup/backup_status.h"
 #include "server/config/config.h"
 #include "server/driver/driver.h"
+#include "server/system/s3.h"
 #include "server/system/stop_phase.h"
 
 struct backup_schedule {
@@ -25,7 +26,8 @@ struct backup_schedule {
     struct buf file;
     size_t bytes;
     char path[PATH_MAX];
-    int write_error;
+    bool is_written;
+    char write_error[S3_ERROR_BYTES];
     int prune_error;
 };
 

@@ -9,6 +9,7 @@
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/restore.h"
 #include "server/system/atomic_file.h"
+#include "server/system/s3.h"
 
 enum { CHUNK_BYTES = 1 << 20 };
 
@@ -41,11 +42,43 @@ static void describe(const struct ctl *ctl, const struct backup_file *file, FILE
             ctl_text(about, "feature_level"));
 }
 
+static bool prepare_bucket(const char *url)
+{
+    const char *error = s3_prepare(url);
+    if (error != NULL) {
+        ctl_error("%s: %s", url, error);
+    }
+    return error == NULL;
+}
+
+static enum ctl_status download(const char *url, struct buf *bytes, struct backup_file *file)
+{
+    char error[S3_ERROR_BYTES];
+    if (!s3_get(url, bytes, BACKUP_FILE_BYTES_MAX, error)) {
+        ctl_error("cannot read %s: %s", url, error);
+        return CTL_UNREACHABLE;
+    }
+    return check(url, buf_span(bytes), file);
+}
+
+static enum ctl_status upload(const char *url, struct span bytes)
+{
+    char error[S3_ERROR_BYTES];
+    if (!s3_put(url, bytes, true, error)) {
+        ctl_error("cannot write %s (%zu bytes): %s", url, bytes.len, error);
+        return CTL_UNREACHABLE;
+    }
+    return CTL_OK;
+}
+
 enum ctl_status backup_load(const char *name, struct buf *bytes, struct backup_file *file)
 {
-    FILE *in = strcmp(name, "-") == 0 ? stdin : fopen(name, "r");
     *bytes = BUF_EMPTY;
     file->about = NULL;
+    if (s3_is_url(name)) {
+        return prepare_bucket(name) ? download(name, bytes, file) : CTL_USAGE;
+    }
+    FILE *in = strcmp(name, "-") == 0 ? stdin : fopen(name, "r");
     while (in != NULL && feof(in) == 0 && ferror(in) == 0 && bytes->len <= BACKUP_FILE_BYTES_MAX) {
         uint8_t *to = buf_reserve(bytes, CHUNK_BYTES);
         bytes->len += fread(to, 1, CHUNK_BYTES, in);
@@ -67,6 +100,9 @@ static enum ctl_status save(const char *name, struct span bytes)
         return fwrite(bytes.data, bytes.len, 1, stdout) == 1 && fflush(stdout) == 0
                    ? CTL_OK
                    : CTL_UNREACHABLE;
+    }
+    if (s3_is_url(name)) {
+        return prepare_bucket(name) ? upload(name, bytes) : CTL_USAGE;
     }
     snprintf(part, sizeof part, "%s.%d.part", name, (int)getpid());
     int error = atomic_file_write(name, part, bytes);

@@ -1,5 +1,5 @@
-/* Reads, verifies and downloads backup files. The name "-" is standard input or output. All
- * functions print their errors. */
+/* Reads, verifies and downloads backup files. The name "-" is standard input or output, and
+ * s3://BUCKET/KEY an object. All functions print their errors. */
 #ifndef SERVER_CTL_COMMANDS_BACKUP_H
 #define SERVER_CTL_COMMANDS_BACKUP_H
 

@@ -1,16 +1,21 @@
 """docs/operations/backup.md with real nodes: backup, schedule, restore and recovery."""
 
 import hashlib
+import http.server
 import json
+import os
 import random
 import re
 import resource
 import signal
 import socket
 import subprocess
+import threading
+from unittest import mock
 
 from tests.harness import base, consumers, groups, http_api
 from tests.harness.lifecycle import LifecycleTest
+from tests.harness.metrics import Metrics
 from tests.harness.programs import OK, REJECTED, ROSTERCTL, ROSTERD, UNREACHABLE, USAGE, rosterctl
 
 UNKNOWN_MEMBER_ID = 25
@@ -116,6 +121,42 @@ class Backup(BackupTest):
         self.assertEqual(list(self.cluster.directory.glob("full*")), [])
         with open("/dev/full", "wb") as full:
             self.assertEqual(rosterctl(*command[1:], "-", stdout=full).returncode, UNREACHABLE)
+
+    def test_only_a_confirmed_upload_counts(self):
+        """test_backup_s3.py has a real store."""
+        responses = [
+            b"307 Moved\r\nETag: a\r\nLocation: /other\r\n\r\n",
+            b"200 OK\r\n\r\n",
+            b"200 OK\r\nETag: a\r\n\r\n<html>",
+            b'403 Forbidden\r\n\r\n<Message>Access "denied"</Message>',
+        ]
+
+        class Store(http.server.BaseHTTPRequestHandler):
+            def do_PUT(self):
+                self.rfile.read(int(self.headers["Content-Length"]))
+                self.wfile.write(
+                    b"HTTP/1.0 " + (responses.pop(0) if responses[1:] else responses[0])
+                )
+
+        store = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Store))
+        threading.Thread(target=store.serve_forever, args=(0.02,)).start()
+        self.addCleanup(store.shutdown)
+        self.enterContext(
+            mock.patch.dict(
+                os.environ,
+                AWS_ENDPOINT_URL=f"http://127.0.0.1:{store.server_port}",
+                AWS_ACCESS_KEY_ID="id",
+                AWS_SECRET_ACCESS_KEY="secret",
+            )
+        )
+        self.start(1, {"backup.dir": "s3://backups", "backup.interval.ms": 1000})
+        self.wait_line(1, "backup_failed .*HTTP 403: Access .x22denied")
+        metrics = Metrics(self.cluster, 1)  # the operands of RosterBackupOld
+        self.assertEqual(metrics("roster_backup_last_timestamp_seconds"), 0)
+        self.assertEqual(metrics("roster_backup_interval_seconds"), 1)
+        responses.append(b"200 OK\r\nETag: a\r\n\r\n")
+        self.wait_line(1, "backup_written file=s3://backups/")
+        self.assertGreater(Metrics(self.cluster, 1)("roster_backup_last_timestamp_seconds"), 0)
 
     def test_clients_that_stall_or_vanish(self):
         """The backup is larger than the buffers of a socket."""
