@@ -59,6 +59,7 @@ add_library(server_base STATIC
     system/log/audit_log.c
     system/log/log.c
     system/log/log_hint.c
+    system/log/log_json.c
     system/log/ocsf.c
     system/tasks/coroutine.c
     system/tasks/fair_queue.c

@@ -215,6 +215,7 @@ static int run(struct config *config, struct throwaway *throwaway)
     static struct port *ports[] = {&admin.port, &workers.port, NULL};
     char message[2048];
     log_set_level(config->level);
+    log_set_json(strcmp(config->log_format, "json") == 0);
     log_event(LOG_LEVEL_INFO, "starting version=%s node=%lld cluster=%s nodes=%zu data_dir=%s",
               ROSTER_VERSION, (long long)config->node_id, config->cluster_id, config->peers_count,
               config->data_dir);

@@ -175,7 +175,8 @@ static void save_feature_level(struct server *server)
     int32_t level = state_totals(driver_state(&server->driver))->feature_level;
     if (level > server->datadir.feature_level &&
         !datadir_set_feature_level(&server->datadir, level, message, sizeof message)) {
-        log_event(LOG_LEVEL_WARN, "feature_level_not_saved level=%d reason=\"%s\"", level, message);
+        log_event(LOG_LEVEL_WARN, "feature_level_not_saved feature_level=%d reason=\"%s\"", level,
+                  message);
     }
 }
 

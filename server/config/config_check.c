@@ -56,6 +56,9 @@ void config_check(struct config *config, struct buf *errors)
         config_error(errors, "log.level: \"%.60s\": must be debug, info, warn or error",
                      config->log_level);
     }
+    if (strcmp(config->log_format, "text") != 0 && strcmp(config->log_format, "json") != 0) {
+        config_error(errors, "log.format: \"%.60s\": must be text or json", config->log_format);
+    }
     check_cluster_id(config, errors);
     check_node(config, errors);
     config_access_check(config, errors);

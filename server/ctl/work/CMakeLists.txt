@@ -33,6 +33,7 @@ add_library(ctlwork STATIC
     ../../system/listen_socket.c
     ../../system/worker_id.c
     ../../system/log/log.c
+    ../../system/log/log_json.c
     ../cli/duration.c
     ../client/addresses.c
     ../client/credentials.c

@@ -74,7 +74,7 @@ int64_t cron_job_check_run(struct work_task *task, int64_t now_ms, int64_t wall_
     int64_t limit_ms = task->worker->options.run_timeout_ms;
     int64_t running_ms = now_ms - task->started_ms;
     if (running_ms >= limit_ms) {
-        log_event(LOG_LEVEL_WARN, "run_timeout shard=%s time=%s limit_ms=%lld", task->shard,
+        log_event(LOG_LEVEL_WARN, "run_timeout shard=%s scheduled=%s limit_ms=%lld", task->shard,
                   date_of(cron_job_time_s(task)).text, (long long)limit_ms);
         task->job.has_timed_out = true;
         task_stop(task, now_ms);
@@ -83,7 +83,7 @@ int64_t cron_job_check_run(struct work_task *task, int64_t now_ms, int64_t wall_
     if (!task->job.is_overdue && running_ms >= SECOND_MS &&
         wall_ms / SECOND_MS >= task->job.next_s) {
         task->job.is_overdue = true;
-        log_event(LOG_LEVEL_WARN, "run_overdue shard=%s time=%s effect=\"%s\"", task->shard,
+        log_event(LOG_LEVEL_WARN, "run_overdue shard=%s scheduled=%s effect=\"%s\"", task->shard,
                   date_of(cron_job_time_s(task)).text,
                   "the next run waits for its end, or for --run-timeout");
     }
@@ -137,8 +137,9 @@ static void check_clock(struct work_task *task, int64_t now_s)
 static void recover_interrupted(struct work_task *task)
 {
     bool repeats = task->worker->options.repeats_interrupted;
-    log_event(LOG_LEVEL_WARN, "run_interrupted shard=%s time=%s effect=\"it is %s\"", task->shard,
-              date_of(cron_job_time_s(task)).text, repeats ? "repeated" : "not repeated");
+    log_event(LOG_LEVEL_WARN, "run_interrupted shard=%s scheduled=%s effect=\"it is %s\"",
+              task->shard, date_of(cron_job_time_s(task)).text,
+              repeats ? "repeated" : "not repeated");
     record_run(task, cron_job_time_s(task), repeats ? BEGUN : OVER,
                repeats ? "begun" : "interrupted");
 }

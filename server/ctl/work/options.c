@@ -58,6 +58,12 @@ static const struct option table[] = {
     {NULL, 0, NULL, 0},
 };
 
+static const char *parse_log_format(struct options *options)
+{
+    options->logs_json = is("json");
+    return is("text") || is("json") ? NULL : "must be text or json";
+}
+
 static const char *parse_missed(struct options *options)
 {
     options->missed = is("all")    ? CRON_MISSED_ALL
@@ -134,6 +140,8 @@ static const char *parse_option(struct options *options, int option)
         case 'x':
             options->restarts_stalled = true;
             return NULL;
+        case 'J':
+            return parse_log_format(options);
         case 'P':
             options->omits_prefix = true;
             return NULL;

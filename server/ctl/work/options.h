@@ -40,6 +40,7 @@ struct options {
     enum shim_kill_mode kill_mode;
     bool restarts_stalled;
     bool omits_prefix;
+    bool logs_json;
     bool is_quiet; /* log only warnings and errors */
 
     const char *schedule; /* the text of [cron] */

@@ -19,7 +19,7 @@ enum {
     TIMEOUT_MS = 300,
 };
 
-enum { ARGUMENT_NODES = 1, ARGUMENT_SESSION_MS, ARGUMENTS };
+enum { ARGUMENT_NODES = 1, ARGUMENT_SESSION_MS, ARGUMENT_LOG_FORMAT, ARGUMENTS };
 
 /* ---- In the worker ---- */
 
@@ -71,7 +71,8 @@ int64_t watchdog_tick(struct watchdog *watchdog,
     }
     char session_ms[24];
     snprintf(session_ms, sizeof session_ms, "%lld", (long long)options->session_ms);
-    const char *argv[ARGUMENTS + 1] = {WATCHDOG_NAME, options->bootstrap, session_ms};
+    const char *argv[ARGUMENTS + 1] = {WATCHDOG_NAME, options->bootstrap, session_ms,
+                                       options->logs_json ? "json" : "text"};
     uv_stdio_container_t stdio[] = {
         {.flags = UV_INHERIT_FD, .data.fd = watchdog->pipe},
         {.flags = UV_IGNORE},
@@ -153,6 +154,7 @@ int watchdog_run(int argc, char **argv)
         dprintf(STDERR_FILENO, WATCHDOG_NAME ": only rosterctl work can start this program\n");
         return EXIT_FAILURE;
     }
+    log_set_json(strcmp(argv[ARGUMENT_LOG_FORMAT], "json") == 0);
     /* systemd sends SIGTERM to what is left of a service whose main process has died. */
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);

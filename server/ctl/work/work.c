@@ -24,6 +24,7 @@ int work_run(int argc, char **argv)
         case OPTIONS_RUN:
             break;
     }
+    log_set_json(worker.options.logs_json);
     log_set_level(worker.options.is_quiet ? LOG_LEVEL_WARN : LOG_LEVEL_INFO);
     return loop_run(&worker);
 }

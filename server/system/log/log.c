@@ -11,15 +11,17 @@
 
 #include "rpc/base/minmax.h"
 #include "server/system/clock.h"
+#include "server/system/log/log_json.h"
 
 enum { LINE_BYTES = 8192 };
-/* A line has at most so many bytes before and behind its text. */
+/* A line of a batch has at most so many bytes before and behind its text. */
 enum { HEAD_BYTES = 48, TAIL_BYTES = 64 };
 
 static enum log_level min_level = LOG_LEVEL_INFO;
 static uint32_t lost;   /* lines that were lost since the last one that was written */
 static bool is_cut_off; /* only the beginning of the last line was written */
 static bool is_journal;
+static bool is_json;
 
 static const char *const level_names[] = {"debug", "info", "warn", "error"};
 static const char *const level_marks[] = {"DEBUG", "INFO", "WARN", "ERROR"};
@@ -43,6 +45,11 @@ void log_set_level(enum log_level level)
     min_level = level;
 }
 
+void log_set_json(bool is_on)
+{
+    is_json = is_on;
+}
+
 bool log_has_level(enum log_level level)
 {
     return level >= min_level;
@@ -61,13 +68,19 @@ bool log_parse_level(const char *name, enum log_level *level)
 
 static size_t put_head(char *line, size_t size, enum log_level level)
 {
-    if (is_journal) {
+    if (is_journal && !is_json) {
         return (size_t)snprintf(line, size, "<%d>%s ", level_priorities[level], level_marks[level]);
     }
     int64_t now_ms = clock_wall_ms();
     time_t seconds = (time_t)(now_ms / 1000);
     struct tm utc;
     gmtime_r(&seconds, &utc);
+    if (is_json) {
+        size_t len = is_journal ? (size_t)snprintf(line, size, "<%d>", level_priorities[level]) : 0;
+        len += strftime(line + len, size - len, "{\"time\":\"%Y-%m-%dT%H:%M:%S", &utc);
+        return len + (size_t)snprintf(line + len, size - len, ".%03dZ\",\"level\":\"%s\"",
+                                      (int)(now_ms % 1000), level_names[level]);
+    }
     size_t len = strftime(line, size, "%Y-%m-%dT%H:%M:%S", &utc);
     int more =
         snprintf(line + len, size - len, ".%03dZ %s ", (int)(now_ms % 1000), level_marks[level]);
@@ -102,10 +115,15 @@ static size_t put_tail(char *at, uint32_t suppressed, uint32_t lost_before)
 {
     size_t len = 0;
     if (suppressed > 0) {
-        len += (size_t)snprintf(at, TAIL_BYTES, " suppressed=%u", suppressed);
+        len += (size_t)snprintf(at, TAIL_BYTES,
+                                is_json ? ",\"suppressed\":\"%u\"" : " suppressed=%u", suppressed);
     }
     if (lost_before > 0) {
-        len += (size_t)snprintf(at + len, TAIL_BYTES - len, " lost=%u", lost_before);
+        len += (size_t)snprintf(at + len, TAIL_BYTES - len,
+                                is_json ? ",\"lost\":\"%u\"" : " lost=%u", lost_before);
+    }
+    if (is_json) {
+        at[len++] = '}';
     }
     at[len] = '\n';
     return len + 1;
@@ -129,11 +147,18 @@ static void write_line(enum log_level level,
 {
     char line[LINE_BYTES];
     size_t room = sizeof line - TAIL_BYTES - sizeof "...";
-    size_t len = put_head(line, room, level);
+    size_t head = put_head(line, room, level);
+    size_t len = head;
     int more = vsnprintf(line + len, room - len, format, arguments);
     len = more < 0 ? len : len + (size_t)more;
     if (len >= room) {
         len = room - 1 + (size_t)snprintf(line + room - 1, 16, "...");
+    }
+    if (is_json) {
+        char text[LINE_BYTES];
+        memcpy(text, line + head, len - head);
+        text[len - head] = '\0';
+        len = head + log_json_members(line + head, room - head, text);
     }
     len += put_tail(line + len, suppressed, lost);
     put_lines(line, len, 1);
@@ -171,7 +196,7 @@ void log_batch_add(struct log_batch *batch,
     if (batch->len + max_bytes > sizeof batch->bytes) {
         log_batch_write(batch);
     }
-    if (max_bytes > sizeof batch->bytes) {
+    if (is_json || max_bytes > sizeof batch->bytes) {
         write_plain(level, suppressed, "%s", line);
         return;
     }

@@ -19,6 +19,10 @@ enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARN, LOG_LEVEL_ERRO
  * the time, which the journal adds: "<6>INFO listening ...". */
 void log_detect_journal(void);
 
+/* Writes each line as a JSON object (log_json.h), so no key may be named time, level or event.
+ * Such lines are not batched. */
+void log_set_json(bool is_on);
+
 /* Sets the lowest level that is written. At the start it is LOG_LEVEL_INFO. */
 void log_set_level(enum log_level level);
 bool log_has_level(enum log_level level);

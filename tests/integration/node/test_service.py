@@ -1,5 +1,6 @@
 """rosterd under a service manager: a reload, the messages to systemd, lines for the journal."""
 
+import json
 import os
 import pathlib
 import resource
@@ -117,6 +118,14 @@ class Systemd(ServiceTest):
         self.spawn(node, NOTIFY_SOCKET=f"@{self.directory}", WATCHDOG_USEC="400000")
         for _ in range(4):
             self.assertRegex(manager.recv(1000), rb"^STATUS=.+\nWATCHDOG=1\n$")
+
+    def test_json_log(self):
+        node = self.make()
+        self.spawn(node, ROSTER_LOG_FORMAT="json")
+        node.wait_for('Z","level":"info","event":"leading","term":"')
+        node.end()
+        events = [json.loads(line)["event"] for line in node.text().splitlines()]
+        self.assertEqual((events[0], events[-1]), ("starting", "stopped"))
 
     def test_priorities_are_for_the_journal_alone(self):
         node = self.make()

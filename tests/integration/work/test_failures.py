@@ -1,5 +1,6 @@
 """No command outlives its worker or its session, whatever is killed or stopped."""
 
+import json
 import os
 import signal
 import time
@@ -76,6 +77,14 @@ class Failures(fixtures.WorkTest):
         worker.process.kill()
         self.wait(lambda: "worker_died" in worker.log(), "the watchdog does not leave")
         self.assertNotIn(secret, worker.log())
+
+    def test_worker_and_watchdog_log_json(self):
+        worker = self.work("sleep 600", "--log-format", "json")
+        self.wait(worker.watchdog, "no watchdog")
+        worker.process.kill()
+        self.wait(lambda: "worker_died" in worker.log(), "the watchdog does not leave")
+        lines = [json.loads(line) for line in worker.log().splitlines()]
+        self.assertEqual((lines[-1]["level"], lines[-1]["event"]), ("warn", "worker_died"))
 
     def test_watchdog_is_killed(self):
         """Another one takes its place, and outlasts SIGTERM and nodes that do not respond."""

@@ -20,11 +20,12 @@ add_executable(test_server
     net/test_inbox.c
     net/test_limits.c
     net/test_listener.c
+    system/test_log_json.c
     driver/test_pattern.c
     driver/test_pattern_limits.c
     driver/test_scheduler.c
     net/test_loop_budget.c)
-target_link_libraries(test_server PRIVATE server PkgConfig::CRITERION)
+target_link_libraries(test_server PRIVATE server PkgConfig::JANSSON PkgConfig::CRITERION)
 target_link_options(test_server PRIVATE LINKER:--wrap=raftlog_propose,--wrap=raftlog_close,--wrap=raftlog_open)
 add_test(NAME server.unit COMMAND test_server)
 
