@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -36,10 +37,10 @@ class Worker:
         self.proxy = self.add_node(intercept)
         self.process, self.is_short, self.may_end = None, False, False
 
-    def add_node(self, intercept, host="127.0.0.1"):
+    def add_node(self, intercept, host="127.0.0.1", port=0):
         harness = self.harness
         return harness.enter_context(
-            Proxy(harness.node["workers"], harness.checker, self.name, intercept, host)
+            Proxy(harness.node["workers"], harness.checker, self.name, intercept, host, port)
         )
 
     def start(self, mode="plain", is_short=False, nodes=None, topic=TOPIC, wrapper=()):
@@ -169,6 +170,31 @@ class Harness(contextlib.ExitStack):
         unused = self.enter_context(socket.socket())
         unused.bind(("127.0.0.1", 0))
         return f"127.0.0.1:{unused.getsockname()[1]}"
+
+    @contextlib.contextmanager
+    def black_hole(self, host, port=0):
+        """Yields a port that drops connection requests, since its backlog is full."""
+        with socket.create_server((host, port), backlog=0) as listener:
+            with socket.create_connection(listener.getsockname()):
+                yield listener.getsockname()[1]
+
+    def etc(self, name, text):
+        """Returns a wrapper under which /etc/NAME has this text. Another call changes it."""
+        (self.folder / name).write_text(text)
+        script = f'mount --bind "$0" /etc/{name} && exec "$@"'
+        wrapper = [
+            *"unshare --map-root-user --mount /bin/sh -c".split(),
+            script,
+            self.folder / name,
+        ]
+        if not shutil.which("unshare") or subprocess.call([*wrapper, "true"]) != 0:
+            raise Unsupported("It needs unshare(1) and user namespaces.")
+        return wrapper
+
+    def hosts(self, *ips):
+        """Returns a wrapper under which roster.test has these addresses."""
+        own = f"127.0.0.1 localhost {socket.gethostname()}\n"
+        return self.etc("hosts", "".join(f"{ip} roster.test\n" for ip in ips) + own)
 
     def silence(self, _call):
         self.is_over.wait()

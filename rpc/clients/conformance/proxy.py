@@ -33,6 +33,7 @@ class Request:
     def __init__(self, proxy, request, content):
         self.proxy, self.worker, self.came_at = proxy, proxy.worker, time.monotonic()
         self.method, self.path, self.content = request.command, request.path, content
+        self.connection = request.connection
         self.content_type = request.headers["Content-Type"]
         self.authorization = request.headers["Authorization"]
         self.query = dict(parse_qsl(urlsplit(self.path).query))
@@ -122,8 +123,8 @@ class Proxy(http.server.ThreadingHTTPServer):
 
     request_queue_size = 128
 
-    def __init__(self, node, checker, worker, intercept, host):
-        super().__init__((host, 0), Handler)
+    def __init__(self, node, checker, worker, intercept, host, port):
+        super().__init__((host, port), Handler)
         self.node, self.checker, self.worker, self.intercept = node, checker, worker, intercept
         self.address = f"{host}:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=[0.05], daemon=True).start()

@@ -19,6 +19,8 @@ RULES = {
     "retry": "Follow a 307. After a 5xx with any body, a 200 that is not Roster's, a broken "
     "connection or a timeout, ask the next node. "
     "After joining, also retry a 401 or 403.",
+    "connect": "After a failure, use a new connection, to the name's next address. Do not wait for "
+    "a slow connection attempt or DNS lookup.",
     "gone": "After a 410 stop all work, DELETE the member, and join with a new UUID. After "
     "FENCED_INSTANCE_ID, end with an error instead of joining.",
     "report": "Send `process`. List failing work in `failures`, and send count 0 after a success. "

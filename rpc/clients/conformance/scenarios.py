@@ -4,11 +4,11 @@ import contextlib
 import json
 import pathlib
 import re
-import shutil
+import select
 import signal
 import socket
 import statistics
-import subprocess
+import threading
 import time
 
 from proxy import Request, Response, error_response
@@ -297,46 +297,122 @@ def silent(harness):
 @scenario
 def dns(harness):
     """The node's name has three addresses. The first drops packets, and the second refuses."""
-    ips, hosts = ("127.0.0.4", "127.0.0.5", "127.0.0.6"), harness.folder / "hosts"
-    hosts.write_text(
-        "".join(f"{ip} roster.test\n" for ip in ips)
-        + f"127.0.0.1 localhost {socket.gethostname()}\n"
-    )
-    wrapper = [
-        "unshare",
-        "--map-root-user",
-        "--mount",
-        "/bin/sh",
-        "-c",
-        'mount --bind "$0" /etc/hosts && exec "$@"',
-        hosts,
-    ]
-    if not shutil.which("unshare") or subprocess.call([*wrapper, "true"]) != 0:
-        raise Unsupported("It needs unshare(1) and user namespaces.")
-    a = harness.worker()
+    ips, a = ("127.0.0.4", "127.0.0.5", "127.0.0.6"), harness.worker()
     port = a.add_node(Request.forward, ips[-1]).server_port
-    harness.enter_context(socket.create_server((ips[0], port), backlog=0))
-    harness.enter_context(socket.create_connection((ips[0], port)))  # fills the backlog
-    a.start(nodes=[f"roster.test:{port}"], wrapper=wrapper).await_shards(4, "retry").kill()
+    harness.enter_context(harness.black_hole(ips[0], port))
+    a.start(nodes=[f"roster.test:{port}"], wrapper=harness.hosts(*ips))
+    a.await_shards(4, "retry").kill()
+
+
+@scenario
+def resolver(harness):
+    """A name gets new addresses. Then the node in use fails, and the DNS server is silent."""
+
+    def intercept(call):
+        used.append(call.proxy)
+        return no_leader(call) if call.proxy in failed else call.forward()
+
+    a, used, failed = harness.worker(intercept), [], []
+    port, ips = a.proxy.server_port, ("127.0.0.7", "127.0.0.8")
+    server = harness.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+    server_ip = f"127.53.{port >> 8}.{port & 255}"
+    try:
+        server.bind((server_ip, 53))
+    except OSError as error:
+        raise Unsupported(f"It needs port 53: {error}.") from None
+    others = [a.add_node(intercept, ip, port) for ip in ips]
+    wrapper = harness.etc("resolv.conf", f"nameserver {server_ip}\noptions timeout:30 attempts:5\n")
+    a.start(nodes=[f"roster.test:{port}"], wrapper=wrapper + harness.hosts("127.0.0.1"))
+    a.await_shards(4)
+    harness.hosts(*ips)
+    failed.append(a.proxy)
+    harness.wait(lambda: used[-1] in others, "connect", "A uses a new address")
+    harness.hosts()
+    failed += others
+    harness.wait(lambda: select.select([server], [], [], 0)[0], "connect", "A asks the DNS server")
+    failed[:] = [a.proxy, used[-1]]
+    harness.call("PUT", f"/v1/topics/{TOPIC}/shards/erin")
+    a.await_shards(5, "connect")
+
+
+@scenario
+def virtual(harness):
+    """A virtual address sends the first connections to a node that drops packets."""
+    a, seen_at = harness.worker(), {}
+
+    def has_retried():
+        for table in pathlib.Path("/proc/net").glob("tcp*"):  # State 02 is SYN_SENT.
+            for source in re.findall(rf":(\w+) \w+:{port:04X} 02 ", table.read_text()):
+                seen_at.setdefault(source, time.monotonic())
+        return sum(at > time.monotonic() - 1 for at in seen_at.values()) >= 3
+
+    with harness.black_hole("127.0.0.9") as port:
+        a.start(nodes=[f"127.0.0.9:{port}"])
+        harness.wait(has_retried, "connect", "A tries three connections within a second")
+    a.add_node(Request.forward, "127.0.0.9", port)
+    a.await_shards(4, "connect")
+
+
+@scenario
+def pooled(harness):
+    """A worker has two connections through a virtual address, and the node behind them fails."""
+    connections, held, failed, overtaken = set(), [], [], threading.Event()
+
+    def hold_a_long_poll(call):
+        connections.add(call.connection)
+        response = call.forward()
+        if call.heartbeat.get("draining"):
+            overtaken.set()
+        elif call.heartbeat.get("wait_ms") != 0:
+            held.append(call)
+            overtaken.wait(harness.timeout_s)
+        return response
+
+    def fail(call):
+        if failed and call.connection not in connections:
+            return call.forward()
+        if failed:
+            harness.checker.fail("connect", "A has retried on a connection to the failed node.")
+        failed.append(call)
+        return no_leader(call)
+
+    a = harness.worker().start("drain").await_shards(4)
+    a.proxy.intercept = hold_a_long_poll
+    harness.wait(lambda: held, "assignment", "A sends a long poll")
+    a.signal(signal.SIGTERM)
+    a.await_heartbeats(ROUNDS, "drain")
+    a.proxy.intercept = fail
+    a.await_heartbeats(ROUNDS, "connect")
 
 
 @scenario
 def token(harness):
-    """`ROSTER_TOKEN_FILE` names a token of 10 KB. The worker and its watchdog send it."""
-    secret, path, deletes = "e30." + "aZ09_-" * 1706, harness.folder / "token", []
+    """`ROSTER_TOKEN_FILE` names a rotating token of 10 KB. The worker and its watchdog send it."""
+    path, headers, last = harness.folder / "token", [], {}
+
+    def rotate(name):
+        """Replaces a symbolic link, as the kubelet does."""
+        secret = f"{name}." + "aZ09_-" * 1706
+        headers.append(f"Bearer {secret}")
+        path.with_name(name).write_text(secret + "\n")
+        path.with_name("link").symlink_to(name)
+        path.with_name("link").replace(path)
 
     def intercept(call):
-        if call.authorization != f"Bearer {secret}":
+        if call.authorization not in headers:
             harness.checker.fail("join", f"A has sent a {call.method} without the whole token.")
-        if call.method == "DELETE":
-            deletes.append(call)
+        last[call.method] = call.authorization
         return call.forward()
 
-    path.write_text(secret + "\n")
+    rotate("v1")
     a = harness.worker(intercept)
     a.start(nodes=[f"http://{a.proxy.address}"], wrapper=["env", f"ROSTER_TOKEN_FILE={path}"])
-    a.await_shards(4, "join").kill()
-    harness.wait(lambda: deletes, "watchdog", "the DELETE of A arrives")
+    a.await_shards(4, "join")
+    rotate("v2")
+    harness.wait(lambda: last["PUT"] == headers[-1], "join", "A sends the new token")
+    rotate("v3")
+    a.kill()
+    harness.wait(lambda: last.get("DELETE") == headers[-1], "watchdog", "DELETE has the new token")
 
 
 @scenario

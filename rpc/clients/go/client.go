@@ -112,7 +112,7 @@ func (c *Client) attempt(ctx context.Context, method, path string, body, respons
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	node, result := (*c.nodes.Load())[0], new(Error)
-	stored, _ := c.endpoints.LoadOrStore(node, newEndpoint(&c.credentials, nil))
+	stored, _ := c.endpoints.LoadOrStore(node, newEndpoint(&c.credentials, new(dialer)))
 	via := stored.(*endpoint)
 	err := c.exchange(ctx, via, method, node+path, body, response, result)
 	lacksFiles := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
@@ -127,7 +127,9 @@ func (c *Client) attempt(ctx context.Context, method, path string, body, respons
 		c.failures.Store(0)
 		return result
 	}
-	c.endpoints.CompareAndSwap(node, via, via.next())
+	if c.endpoints.CompareAndSwap(node, via, newEndpoint(&c.credentials, via.dialer)) {
+		via.retire()
+	}
 	next := strings.Fields(result.redirect)
 	for _, other := range *c.nodes.Load() {
 		if other != node && other != result.redirect {

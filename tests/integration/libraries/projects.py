@@ -96,7 +96,7 @@ class Go:
 class Java:
     java = "java -XX:TieredStopAtLevel=1 -XX:-UsePerfData -cp .:target/dependency/*"
     example = [*java.split(), "Example"]
-    counter = [*java.split(), "Counter"]
+    counter = [*java.split(), "-Dsun.net.inetaddr.ttl=1", "Counter"]
 
     def install(self):
         for program, package in ("javac", "default-jdk-headless"), ("mvn", "maven"):

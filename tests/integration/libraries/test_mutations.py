@@ -19,7 +19,7 @@ COUNTER, TRANSPORT, WATCHDOG, MEMBER, SHARD, WARMUP = (
     "tests/counter.py",
     *(f"roster/{name}.py" for name in ("transport", "watchdog", "member", "shard", "warmup")),
 )
-EXECUTION, HEALTH = "roster/execution.py", "roster/health.py"
+EXECUTION, HEALTH, DIALER = "roster/execution.py", "roster/health.py", "roster/dialer.py"
 UNSAVED = "for s in self.batch}"
 
 # scenario, rule, words of the verdict, file, old text, new text
@@ -118,6 +118,18 @@ BUGS = [
         '.call("DELETE", path)',
         '.attempt("DELETE", path, None, 3)',
     ),
+    ("virtual", "connect", "three connections", DIALER, "0.1, 10", "0.1, 1"),
+    ("resolver", "connect", "a new address", DIALER, "self.addresses != [host]", "False"),
+    ("resolver", "connect", "works on 5", DIALER, "join(LOOKUP_WAIT_S)", "join()"),
+    (
+        "pooled",
+        "connect",
+        "has retried",
+        TRANSPORT,
+        "conn.close()\n        self.idle = {}",
+        "idle[node] = conn",
+    ),
+    ("token", "join", "the new token", "roster/credentials.py", "os.fspath(", "os.path.realpath("),
     ("ousted", "gone", "joined again", MEMBER, '"FENCED_INSTANCE_ID"', '""'),
     ("denied", "contract", "has exited", MEMBER, "(401, 403)", "(401,)"),
     (

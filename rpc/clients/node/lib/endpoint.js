@@ -1,30 +1,37 @@
 'use strict';
-// HTTP requests to one URL. Its DNS name may have several addresses: one is used until a request
-// fails, and then the name is resolved again and the next one is used.
+// The connections to one URL, until a request fails.
 
-const dns = require('node:dns/promises');
 const { once } = require('node:events');
 const http = require('node:http');
 const https = require('node:https');
+const tls = require('node:tls');
+const { Dialer } = require('./dialer');
 
-const AGENT = new http.Agent({ keepAlive: true });
-const TLS_AGENT = new https.Agent({ keepAlive: true });
+const IDLE_TIMEOUT_MS = 60000;
 
 exports.Endpoint = class Endpoint {
   #url;
   #credentials;
-  #failedAddress;
-  #address;
+  #dialer;
+  #agent;
 
-  constructor(url, credentials, failedAddress) {
+  constructor(url, credentials, dialer = new Dialer()) {
     this.#url = url;
     this.#credentials = credentials;
-    this.#failedAddress = failedAddress;
+    this.#dialer = dialer;
+    const { Agent } = /^http:/i.test(url) ? http : https;
+    this.#agent = new Agent({ keepAlive: true, timeout: IDLE_TIMEOUT_MS });
+    this.#agent.createConnection = (options, done) => {
+      this.#connect(options).then((socket) => done(null, socket), done);
+    };
   }
 
-  // Returns the endpoint to use after this one has failed.
+  // Returns the endpoint to use after this one has failed. Running requests continue.
   next() {
-    return new Endpoint(this.#url, this.#credentials, this.#address ?? this.#failedAddress);
+    this.#agent.maxFreeSockets = 0;
+    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket.destroy();
+    this.#dialer.demote();
+    return new Endpoint(this.#url, this.#credentials, this.#dialer);
   }
 
   // The timeout also covers name resolution and the token provider.
@@ -48,14 +55,11 @@ exports.Endpoint = class Endpoint {
     const url = new URL(this.#url + path);
     options.headers = {
       'Content-Type': 'application/json', 'User-Agent': 'roster-node',
-      Host: url.host, // Node also takes the TLS server name from this header.
       ...await this.#credentials.headers(),
     };
-    this.#address ??= await this.#resolve(url.hostname.replace(/^\[|\]$/g, ''));
-    options.hostname = this.#address;
     const request = url.protocol === 'http:'
-      ? http.request(url, { ...options, agent: AGENT })
-      : https.request(url, { ...options, agent: TLS_AGENT, ...this.#credentials.tlsOptions() });
+      ? http.request(url, { ...options, agent: this.#agent })
+      : https.request(url, { ...options, agent: this.#agent, ...this.#credentials.tlsOptions() });
     const response = await new Promise((resolve, reject) => {
       request.on('response', resolve).on('error', reject).end(content);
     });
@@ -63,10 +67,10 @@ exports.Endpoint = class Endpoint {
     return { status: response.statusCode, location: response.headers.location, text };
   }
 
-  async #resolve(name) {
-    const addresses = (await dns.lookup(name, { all: true })).map(({ address }) => address);
-    if (!this.#failedAddress) return addresses[0];
-    addresses.sort(); // DNS servers shuffle them.
-    return addresses.find((address) => address > this.#failedAddress) ?? addresses[0];
+  async #connect({ host, port, servername, ca, cert, key }) {
+    const secureContext = this.#agent instanceof https.Agent
+      && tls.createSecureContext({ ca, cert, key });
+    const socket = await this.#dialer.dial(host, port);
+    return secureContext ? tls.connect({ socket, host, servername, secureContext }) : socket;
   }
 };

@@ -12,10 +12,10 @@ from collections.abc import Callable
 from typing import Any
 
 from .credentials import Credentials, CredentialsError
+from .dialer import Dialer
 
 RETRY_S = 10  # A request is retried for this long.
 TIMEOUT_S = 3  # Per attempt, in addition to any long poll.
-NEXT_ADDRESS_S = 0.5  # The connect timeout while a host name has further addresses.
 MAX_WAIT_S = 25  # The longest long poll that a node allows.
 Json = dict[str, Any]
 log = logging.getLogger("roster")
@@ -43,7 +43,7 @@ class Transport:
     def __init__(self, nodes: list[str], credentials: Credentials) -> None:
         self.nodes, self.credentials = nodes, credentials
         self.idle: dict[str, http.client.HTTPConnection] = {}
-        self.failed_at: dict[tuple[Any, ...], float] = {}  # by IP address and port
+        self.dialers: dict[str, Dialer] = {}
         self.failures = 0
 
     def call(
@@ -81,6 +81,7 @@ class Transport:
         A success without the `required` fields is not from a node, and counts as a failure.
         """
         node, leaders, conn, peer = self.nodes[0], [], None, None
+        idle = self.idle
         try:
             self.credentials.refresh_token(token_wait_s)
             headers = {
@@ -88,8 +89,8 @@ class Transport:
                 "User-Agent": "roster-python",
                 **self.credentials.headers(),
             }
-            conn = self.idle.pop(node, None) or self.connect(node, min(timeout_s, TIMEOUT_S))
-            peer = conn.sock.getpeername()[:2]
+            conn = idle.pop(node, None) or self.connect(node, min(timeout_s, TIMEOUT_S))
+            peer = conn.sock.getpeername()[0]
             conn.sock.settimeout(timeout_s)
             conn.request(method, path, content, headers)
             on_sent()
@@ -102,7 +103,7 @@ class Transport:
             if response.status != 307 and response.status < 500:
                 self.failures = 0
                 if conn.sock:
-                    self.idle[node] = conn
+                    idle[node] = conn
                 return response.status, result
             failure = f"{node}: status {response.status} {result.get('message', '')}"
             to = response.getheader("Location", "")
@@ -114,9 +115,10 @@ class Transport:
         except Exception as error:
             failure = f"{node}: {error}"
         if conn:
-            conn.close()  # Behind one address, a new connection may reach another node.
+            conn.close()
+        self.idle = {}  # Behind one address, a new connection may reach another node.
         if peer:
-            self.failed_at[peer] = time.monotonic()
+            self.dialers[node].demote(peer)
         others = [other for other in self.nodes if other != node]
         self.nodes = list(dict.fromkeys([*leaders, *others, node]))
         time.sleep(min(0.02 * self.failures, 0.25))
@@ -129,7 +131,6 @@ class Transport:
         return 503, {"message": failure}
 
     def connect(self, node: str, timeout_s: float) -> http.client.HTTPConnection:
-        """Tries the host's addresses, the most recently failed one last."""
         scheme, authority = node.split("://")
         context = None if scheme == "http" else self.credentials.tls_context()
         conn = (
@@ -137,24 +138,16 @@ class Transport:
             if context
             else http.client.HTTPConnection(authority)
         )
-        found = socket.getaddrinfo(conn.host, conn.port, type=socket.SOCK_STREAM)
-        peers = sorted(
-            ((str(entry[4][0]), conn.port) for entry in found),
-            key=lambda peer: self.failed_at.get(peer, 0),
-        )
-        while not conn.sock:
-            peer = peers.pop(0)
-            try:
-                sock = socket.create_connection(peer, NEXT_ADDRESS_S if peers else timeout_s)
-                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                sock.settimeout(timeout_s)
-                if context:
-                    sock = context.wrap_socket(sock, server_hostname=conn.host)
-                conn.sock = sock
-            except OSError:
-                self.failed_at[peer] = time.monotonic()
-                if not peers:
-                    raise
+        dialer = self.dialers.setdefault(node, Dialer())
+        sock = dialer.dial(conn.host, conn.port, timeout_s)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        sock.settimeout(timeout_s)
+        peer = sock.getpeername()[0]
+        try:
+            conn.sock = context.wrap_socket(sock, server_hostname=conn.host) if context else sock
+        except OSError:
+            dialer.demote(peer)
+            raise
         weakref.finalize(conn, conn.sock.close)
         return conn
 

@@ -1,15 +1,9 @@
 package roster;
 
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.Proxy;
-import java.net.Socket;
 import java.net.URISyntaxException;
 import java.nio.charset.StandardCharsets;
 import java.security.KeyException;
-import java.util.Arrays;
-import java.util.Comparator;
 import java.util.Queue;
 import java.util.concurrent.ArrayBlockingQueue;
 import javax.net.ssl.SSLSocket;
@@ -25,10 +19,7 @@ import org.apache.hc.core5.http.protocol.HttpCoreContext;
 import org.apache.hc.core5.io.CloseMode;
 import org.apache.hc.core5.util.Timeout;
 
-/**
- * The connections to one URL. Its DNS name may have several addresses: one is used until a request
- * fails, and then the name is resolved again and the next one is used.
- */
+/** The connections to one URL, until a request fails. */
 final class Endpoint {
     record RawResponse(int status, String location, String text) {}
 
@@ -36,27 +27,28 @@ final class Endpoint {
 
     private final String url;
     private final Authenticator authenticator;
-    private final InetAddress failedAddress;
+    private final Dialer dialer;
     private final Queue<DefaultBHttpClientConnection> idle =
             new ArrayBlockingQueue<>(MAX_IDLE_CONNECTIONS);
-    private volatile InetAddress address;
     private volatile boolean hasFailed;
 
-    Endpoint(String url, Authenticator authenticator, InetAddress failedAddress) {
+    Endpoint(String url, Authenticator authenticator, Dialer dialer) {
         this.url = url;
         this.authenticator = authenticator;
-        this.failedAddress = failedAddress;
+        this.dialer = dialer;
     }
 
     /** Returns the endpoint to use after this one has failed. */
     Endpoint next() {
         hasFailed = true;
         for (var one = idle.poll(); one != null; one = idle.poll()) one.close(CloseMode.IMMEDIATE);
-        return new Endpoint(url, authenticator, address);
+        dialer.demoteFirst();
+        return new Endpoint(url, authenticator, dialer);
     }
 
     RawResponse send(String method, String path, Object body, String authorization, int timeoutMs)
-            throws IOException, HttpException, KeyException, URISyntaxException {
+            throws IOException, HttpException, KeyException, URISyntaxException,
+            InterruptedException {
         var host = HttpHost.create(url);
         var request = new BasicClassicHttpRequest(method, host, path);
         request.setHeader("Host", host.toHostString());
@@ -86,20 +78,18 @@ final class Endpoint {
     }
 
     private DefaultBHttpClientConnection connect(HttpHost host, int timeoutMs)
-            throws IOException, KeyException {
+            throws IOException, KeyException, InterruptedException {
         for (var one = idle.poll(); one != null; one = idle.poll()) {
             if (!one.isStale()) return one;
             one.close(CloseMode.IMMEDIATE);
         }
         var tls = url.startsWith("http:") ? null : authenticator.sockets();
         int port = host.getPort() >= 0 ? host.getPort() : tls == null ? 80 : 443;
-        if (address == null) address = resolve(host.getHostName());
         var connection = new DefaultBHttpClientConnection(Http1Config.DEFAULT);
-        var socket = new Socket(Proxy.NO_PROXY);
+        var socket = dialer.dial(host.getHostName(), port, timeoutMs);
         try {
             socket.setTcpNoDelay(true);
             socket.setSoTimeout(timeoutMs);
-            socket.connect(new InetSocketAddress(address, port), timeoutMs);
             if (tls == null) {
                 connection.bind(socket);
             } else {
@@ -115,14 +105,5 @@ final class Endpoint {
             socket.close();
             throw error;
         }
-    }
-
-    private InetAddress resolve(String name) throws IOException {
-        var addresses = InetAddress.getAllByName(name);
-        if (failedAddress == null) return addresses[0];
-        var order = Comparator.comparing(InetAddress::getHostAddress);
-        Arrays.sort(addresses, order); // DNS servers shuffle them.
-        return Arrays.stream(addresses).filter(one -> order.compare(one, failedAddress) > 0)
-                .findFirst().orElse(addresses[0]);
     }
 }

@@ -64,7 +64,8 @@ public class Nodes {
             int tokenWaitMs, String... required) {
         var node = urls.get(0);
         var next = new LinkedHashSet<String>();
-        var endpoint = endpoints.computeIfAbsent(node, it -> new Endpoint(it, authenticator, null));
+        var endpoint = endpoints.computeIfAbsent(node,
+                it -> new Endpoint(it, authenticator, new Dialer()));
         Object failure;
         try {
             var authorization = authenticator.authorization(tokenWaitMs);
@@ -86,9 +87,10 @@ public class Nodes {
             return new Response(401,
                     Map.of("message", "unreadable credentials: " + error.getMessage()));
         } catch (Exception error) {
+            if (error instanceof InterruptedException) Thread.currentThread().interrupt();
             failure = error;
         }
-        endpoints.replace(node, endpoint, endpoint.next());
+        endpoints.compute(node, (it, current) -> endpoint.equals(current) ? current.next() : current);
         next.addAll(urls);
         next.remove(node);
         next.add(node);
