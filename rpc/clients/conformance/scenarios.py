@@ -13,7 +13,7 @@ import time
 
 from proxy import Request, Response, error_response
 from rules import Violation
-from harness import SHORT_SESSION_MS, TOPIC, Unsupported
+from harness import NAMES, SHORT_SESSION_MS, TOPIC, Unsupported
 
 SCENARIOS = {}
 ROUNDS = 3
@@ -541,6 +541,73 @@ def failing(harness):
             raise Violation("report", f"{shard} failed twice, but the reports are {reports}.")
         if not any(process.endswith(f":{a.process.pid}") for process in processes):
             raise Violation("report", f"A has pid {a.process.pid}, but `process` is {processes}.")
+
+
+def is_ready(harness):
+    probe = harness.folder / "probe"
+    probe.touch()
+    harness.wait(lambda: not probe.exists(), "ready", "the worker responds to a probe")
+    (result,) = harness.folder.glob("*ready")
+    result.unlink()
+    return result.name == "ready"
+
+
+def await_ready(harness, when):
+    deadline = time.monotonic() + harness.timeout_s
+    while not is_ready(harness):  # In harness.wait(), probes would block the proxy.
+        if time.monotonic() > deadline:
+            raise Violation("ready", f"The worker is unready {when}.")
+
+
+def start_unready(harness):
+    """Returns a worker without shards, whose work has failed and has never succeeded."""
+
+    def expect(expected, when):
+        a.await_heartbeats(ROUNDS, "retry")
+        if is_ready(harness) != expected:
+            raise Violation("ready", f"{a.name} is {'unready' if expected else 'ready'} {when}.")
+
+    def remove(call):
+        if call.heartbeat and len(a.members()) == 1:
+            return error_response(410, "UNKNOWN_MEMBER_ID", 25)
+        return call.forward()
+
+    shards = f"/v1/topics/{TOPIC}/shards"
+    harness.call("POST", shards, {"delete": NAMES})
+    a = harness.worker(no_leader).start("probed")
+    expect(False, "before it has joined")
+    a.proxy.intercept = Request.forward
+    await_ready(harness, "as a spare")
+    a.proxy.intercept = no_leader
+    expect(True, "in an outage")
+    a.proxy.intercept = Request.forward
+    harness.call("POST", shards, {"create": ["idle", "broken"]})
+    harness.wait(lambda: any(a.sent("failures")), "report", f"{a.name} reports a failure")
+    expect(False, "after a failure")
+    harness.call("POST", shards, {"delete": ["idle", "broken"]})
+    a.proxy.intercept = remove
+    harness.wait(lambda: len(a.members()) > 1, "gone", f"{a.name} joins again")
+    expect(False, "after it has lost its shards and joined again")
+    return a
+
+
+@scenario
+def ready(harness):
+    """Workers are probed before joining, in an outage, after a failure, and after a success."""
+    for name, when in ("alice", "after progress"), ("bob", "after its work has returned"):
+        a = start_unready(harness)
+        harness.call("PUT", f"/v1/topics/{TOPIC}/shards/{name}")
+        await_ready(harness, when)
+        a.stop()
+
+
+@scenario
+def steady(harness):
+    """A worker whose work has failed is ready when other work has run for a minute."""
+    start_unready(harness)
+    harness.call("POST", f"/v1/topics/{TOPIC}/shards", {"create": ["idle", "broken"]})
+    harness.timeout_s += 60
+    await_ready(harness, "after its work has run for a minute")
 
 
 @scenario

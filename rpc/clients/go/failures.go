@@ -34,9 +34,11 @@ type failures struct {
 	startedAt  time.Duration
 }
 
+func (f *failures) hasRunLong() bool { return now()-f.startedAt >= recoveryTime }
+
 // ended records the result of the work, and returns the back-off.
 func (f *failures) ended(err error) time.Duration {
-	if err == nil || now()-f.startedAt >= recoveryTime {
+	if err == nil || f.hasRunLong() {
 		f.count, f.lastError = 0, ""
 	}
 	f.startedAt = never
@@ -50,7 +52,7 @@ func (f *failures) ended(err error) time.Duration {
 
 // report returns the shard's entry for the heartbeat with the number seq.
 func (f *failures) report(ownerEpoch int64, seq int) object {
-	if f.count == 0 || now()-f.startedAt >= recoveryTime {
+	if f.count == 0 || f.hasRunLong() {
 		f.count, f.lastError, f.resetSeq = 0, "", seq
 	}
 	return object{"owner_epoch": ownerEpoch, "count": f.count, "error": f.lastError}

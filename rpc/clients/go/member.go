@@ -283,6 +283,7 @@ func (m *member) applyResponse(result response, sent time.Duration) {
 		m.maxTextBytes.Store(result.MaxTextBytes)
 	}
 	if m.ackedSeq == 0 {
+		m.readiness.hasJoined.Store(true)
 		m.log.Info("joined")
 	} else if !m.hasLeader {
 		m.log.Info("reached a leader again")
@@ -309,6 +310,9 @@ func (m *member) stopLostShards() {
 	var revoked []string
 	for id, s := range m.shards {
 		s.failures.acknowledged(m.ackedSeq)
+		if m.running[id] != nil && s.failures.hasRunLong() {
+			m.readiness.hasSucceeded.Store(true)
+		}
 		if reason := m.lastResponse.Refused[id]; reason != "" {
 			m.log.Warn("an offset was rejected", "shard", id, "reason", reason)
 			s.rejectedSeq = m.sentSeq
@@ -373,7 +377,13 @@ func (m *member) onWorkDone(s *Shard, err error) {
 	}
 	m.Lock()
 	defer m.Unlock()
-	if delay := s.failures.ended(err); s.isMine() || s.isFinished {
+	wasStopped := !s.isMine() && !s.isFinished
+	if s.failures.hasRunLong() || err == nil && !wasStopped {
+		m.readiness.hasSucceeded.Store(true)
+	} else if err != nil {
+		m.readiness.hasFailed.Store(true)
+	}
+	if delay := s.failures.ended(err); !wasStopped {
 		s.restartAt = now() + delay
 	}
 	if !s.isMine() || err != nil {

@@ -95,6 +95,9 @@ func (s *Shard) Save(p OffsetAndMetadata) error {
 	if !s.isUnacked() {
 		s.queuedSeq = s.member.sentSeq + 1
 	}
+	if p.Offset > s.saved.Offset {
+		s.member.readiness.hasSucceeded.Store(true)
+	}
 	s.saved, s.savedSeq = p, s.member.sentSeq+1
 	if s.member.shards[s.ID] != s {
 		s.rejectedSeq = s.savedSeq // Already released, so this is never sent.

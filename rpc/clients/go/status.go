@@ -18,6 +18,7 @@ const (
 // Status describes a worker for health checks.
 type Status struct {
 	Healthy   bool // The state is Active.
+	Ready     bool // The worker has joined, and its work has not failed or has succeeded once.
 	State     State
 	LastError error // of a heartbeat or of the work; it is kept after recovery
 }
@@ -34,6 +35,8 @@ func (w *Worker) Status() Status {
 		status.LastError = *err
 	}
 	status.Healthy = status.State == Active
+	r := &w.readiness
+	status.Ready = r.hasJoined.Load() && (!r.hasFailed.Load() || r.hasSucceeded.Load())
 	return status
 }
 

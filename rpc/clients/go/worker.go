@@ -54,6 +54,7 @@ type Worker struct {
 	// Another worker may then work on them AT THE SAME TIME, so all writes must be fenced.
 	OnLeaseExpired func(shards []string)
 
+	readiness    struct{ hasJoined, hasFailed, hasSucceeded atomic.Bool }
 	current      atomic.Pointer[member]
 	endState     atomic.Pointer[State]
 	lastError    atomic.Pointer[error]

@@ -28,8 +28,14 @@ async def lifespan(app: FastAPI) -> AsyncIterator[None]:
 app = FastAPI(lifespan=lifespan)
 
 
-@app.get("/healthz")
-async def health(response: Response) -> dict[str, object]:
+@app.get("/livez")
+async def live() -> Response:
+    """The server outlives a worker that has ended with an error, so it needs a restart then."""
+    return Response(status_code=503 if app.state.worker.status().state == "failed" else 200)
+
+
+@app.get("/readyz")
+async def ready(response: Response) -> dict[str, object]:
     status = app.state.worker.status()
-    response.status_code = 200 if status.healthy else 503
+    response.status_code = 200 if status.ready else 503
     return {"state": status.state, "shards": app.state.worker.shards()}

@@ -6,7 +6,7 @@ python_test(libraries.routing integration ${clients}/python/tests/test_routing.p
 python_test(libraries.stalls integration ${clients}/python/tests/test_stalls.py)
 # The other scenarios have sessions of two seconds, which a stall of the machine ends.
 set(scenarios alone handover slow finish lossy unseen nodes removed ousted denied proxy failing late
-    killed dns token empty final drain deadline prepare discard pinned stalled resolver virtual pooled)
+    killed dns token empty final drain deadline prepare discard pinned stalled resolver virtual pooled ready)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.conformance COMMAND ${Python3_EXECUTABLE} ${clients}/conformance/run ${scenarios}
     -- ${Python3_EXECUTABLE} ${clients}/python/tests/counter.py)

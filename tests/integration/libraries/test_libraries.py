@@ -1,10 +1,11 @@
 """Tests each library of rpc/clients as an installed package. Select a language with -k.
 
-The short form runs four conformance scenarios, and leaves out the longest tests, staticcheck and
+The short form runs some conformance scenarios, and leaves out the longest tests, staticcheck and
 PMD.
 """
 
 import contextlib
+import http.client
 import http.server
 import json
 import os
@@ -12,6 +13,7 @@ import re
 import shlex
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -84,7 +86,8 @@ def test_unit(project):
 
 
 def test_conformance(project):
-    only = [f"--scenario={name}" for name in ("slow", "lossy", "nodes", "stalled") if not IS_FULL]
+    short = "slow", "lossy", "nodes", "stalled", "resolver", "virtual", "pooled", "token", "ready"
+    only = [f"--scenario={name}" for name in short if not IS_FULL]
     command = [ROOT / "rpc/clients/conformance/run", *only, "--", *project.counter]
     result = subprocess.run(command, stdout=subprocess.PIPE, text=True)
     print(result.stdout)
@@ -124,6 +127,25 @@ def test_example(project):
             assert 0 not in starts, "the next worker goes on where the first one has stopped"
             os.kill(watchdog, signal.SIGKILL)
             assert worker.wait() == 1, "a worker does not go on without its watchdog"
+
+
+def test_probes_of_the_example(project, monkeypatch):
+    def status(path):
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as conn:
+            with contextlib.suppress(ConnectionRefusedError):
+                conn.request("GET", path)
+                return conn.getresponse().status
+
+    with socket.create_server(("", 0)) as unused:
+        port = unused.getsockname()[1]
+    monkeypatch.setenv("PROBE_PORT", str(port))
+    with spawn([*project.example, "127.0.0.1:1"]) as worker:
+        while not status("/livez") and worker.poll() is None:
+            time.sleep(0.05)
+        assert (status("/livez"), status("/readyz")) == (200, 503)
+        assert worker.wait() == 1, "the probes do not keep a failed worker alive"
+    with roster.Throwaway() as node, working(project, node):
+        assert (status("/livez"), status("/readyz")) == (200, 200)
 
 
 @only_full

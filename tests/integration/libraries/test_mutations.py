@@ -130,6 +130,11 @@ BUGS = [
         "idle[node] = conn",
     ),
     ("token", "join", "the new token", "roster/credentials.py", "os.fspath(", "os.path.realpath("),
+    ("ready", "ready", "before it has", "roster/worker.py", "events.has_joined and ", ""),
+    ("ready", "ready", "after a failure", SHARD, "offset > self.offset", "True"),
+    ("ready", "ready", "after progress", SHARD, "offset > self.offset", "False"),
+    ("ready", "ready", "lost its shards", MEMBER, "None and (shard._may_run()", "None and (True"),
+    ("ready", "ready", "has returned", MEMBER, "None and (shard._may_run()", "None and (False"),
     ("ousted", "gone", "joined again", MEMBER, '"FENCED_INSTANCE_ID"', '""'),
     ("denied", "contract", "has exited", MEMBER, "(401, 403)", "(401,)"),
     (

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"net/http"
 	"os"
 	"os/signal"
 	"syscall"
@@ -22,6 +23,16 @@ func work(_ context.Context, shard *roster.Shard) error {
 	return nil
 }
 
+func serveProbes(port string, worker *roster.Worker) {
+	http.HandleFunc("/livez", func(http.ResponseWriter, *http.Request) {})
+	http.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if !worker.Status().Ready {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})
+	log.Fatal(http.ListenAndServe(":"+port, nil))
+}
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
@@ -30,10 +41,13 @@ func main() {
 		nodes = []string{"127.0.0.1:9095"}
 	}
 	client := roster.NewClient(nodes...)
+	worker := roster.Worker{Client: client, Group: "crew", Topics: []string{"bots"}, Work: work}
+	if port := os.Getenv("PROBE_PORT"); port != "" {
+		go serveProbes(port, &worker)
+	}
 	if err := client.CreateShards(ctx, "bots", "alice", "bob", "carol", "dave"); err != nil {
 		log.Fatal(err)
 	}
-	worker := roster.Worker{Client: client, Group: "crew", Topics: []string{"bots"}, Work: work}
 	if err := worker.Run(ctx); err != nil {
 		log.Fatal(err)
 	}

@@ -3,6 +3,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ForkJoinPool;
 import roster.IncomingShard;
 import roster.Nodes;
 import roster.Shard;
@@ -44,6 +45,13 @@ public class Counter {
         Files.writeString(Path.of(System.getenv("SCENARIO"), shard.name() + ".discarded"), "");
     }
 
+    static Void serveProbes() throws Exception {
+        for (var probe = Path.of(System.getenv("SCENARIO"), "probe"); ; Thread.sleep(10)) {
+            if (!Files.exists(probe)) continue;
+            Files.move(probe, probe.resolveSibling(worker.status().ready() ? "ready" : "unready"));
+        }
+    }
+
     public static void main(String[] args) throws Exception {
         String mode = args[4];
         var nodes = new Nodes(List.of(args[0].split(",")));
@@ -53,6 +61,12 @@ public class Counter {
         if (mode.equals("pinned")) options.put("capacity", 0);
         if (mode.equals("prepare")) options.put("prepare_ms", 300000);
         worker = new Worker(nodes, args[1], List.of(args[2]), options, shard -> {
+            if (mode.equals("probed") && !shard.name().equals("alice")) {
+                shard.save(shard.offset());
+                if (shard.name().equals("broken")) throw new Exception("it fails");
+                if (shard.name().equals("idle")) shard.sleep(3_600_000);
+                return;
+            }
             if (mode.equals("hanging")) hang(shard);
             while (shard.isMine() || mode.equals("stubborn")) {
                 step(shard);
@@ -63,6 +77,7 @@ public class Counter {
             for (int i = 0; mode.equals("slow") && i < 20; i++) step(shard);
         });
         if (mode.equals("prepare")) worker.prepare(Counter::prepare).discard(Counter::discard);
+        if (mode.equals("probed")) ForkJoinPool.commonPool().submit(Counter::serveProbes);
         worker.run();
     }
 }

@@ -27,9 +27,13 @@ class Failures {
     this.#startedAt = now();
   }
 
+  hasRunLong() {
+    return now() - this.#startedAt >= RECOVERY_MS;
+  }
+
   // `error` is undefined after a success. Returns the back-off in milliseconds.
   ended(error) {
-    if (error === undefined || now() - this.#startedAt >= RECOVERY_MS) this.#reset();
+    if (error === undefined || this.hasRunLong()) this.#reset();
     this.#startedAt = Infinity;
     if (error === undefined) return BACKOFF_MS;
     const count = (this.#report?.count ?? 0) + 1;
@@ -40,7 +44,7 @@ class Failures {
 
   // Returns what the next heartbeat reports, if anything.
   report(hasRoom) {
-    if (this.#report && now() - this.#startedAt >= RECOVERY_MS) this.#reset();
+    if (this.#report && this.hasRunLong()) this.#reset();
     this.#sent = hasRoom ? this.#report : undefined;
     return this.#sent;
   }

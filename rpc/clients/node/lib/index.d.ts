@@ -160,6 +160,8 @@ export interface WorkerOptions {
 export interface Status {
   /** The state is "active": the worker is a member, and its lease permits work. */
   healthy: boolean;
+  /** The worker has joined, and its work has not failed or has succeeded once. */
+  ready: boolean;
   state: 'joining' | 'active' | 'paused' | 'leaving' | 'stopped' | 'failed';
   /** The latest error of a heartbeat or of the work. It is kept after recovery. */
   lastError?: Error;

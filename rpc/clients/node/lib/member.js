@@ -42,10 +42,10 @@ class Member extends EventEmitter {
   warmup = new Warmup(this);
   drainTimer; // set once it is draining
 
-  constructor(client, group, topics, work, settings) {
+  constructor(client, group, topics, work, settings, readiness) {
     const { backMs = 0, drainMs = 0, prepareMs = 60000, ...options } = settings;
     super().setMaxListeners(0);
-    Object.assign(this, { client, group, work, backMs, drainMs });
+    Object.assign(this, { client, group, work, backMs, drainMs, readiness });
     this.joinFields = { topics, process: `${hostname()}:${process.pid}` };
     for (const [name, value] of Object.entries(options)) {
       if (OPTIONS.includes(name)) this.joinFields[name.replace(/Ms$/, '_ms')] = value;
@@ -244,7 +244,7 @@ class Member extends EventEmitter {
     const isFirst = this.leaseEnd === 0;
     this.renewLease(sent, validMs);
     if (!this.hasLeader) this.info(isFirst ? 'joined' : 'reached a leader again');
-    this.hasLeader = true;
+    this.hasLeader = this.readiness.hasJoined = true;
     if (this.drainTimer && response.drained) this.leave();
     this.latest = { version, shards: this.isLeaving ? {} : shards, release };
     this.latest.stallMs = response.stall_ms;
@@ -253,6 +253,7 @@ class Member extends EventEmitter {
     const revoked = [];
     for (const [id, shard] of this.shards) {
       shard.failures.acknowledged();
+      this.readiness.hasSucceeded ||= shard.failures.hasRunLong();
       if (refused?.[id]) {
         this.warn(`the offset of ${id} was rejected: ${refused[id]}`);
         shard.isFinished &&= this.running.has(id); // Not sent while work runs.
@@ -308,8 +309,11 @@ class Member extends EventEmitter {
         this.warn(`the work on ${shard.id} failed: ${inspect(failure)}`, failure);
       }
     }
+    const wasStopped = !shard.mayRun() && !shard.isFinished;
+    this.readiness.hasSucceeded ||= shard.failures.hasRunLong() || (!failure && !wasStopped);
+    if (failure) this.readiness.hasFailed = true;
     const backoffMs = shard.failures.ended(failure);
-    if (shard.mayRun() || shard.isFinished) shard.restartAt = now() + backoffMs;
+    if (!wasStopped) shard.restartAt = now() + backoffMs;
     if (!shard.mayRun() || failure) this.wakeup();
     this.running.delete(shard.id);
     this.overdue.delete(shard.id);

@@ -57,6 +57,7 @@ exports.Shard = class Shard {
     if (Buffer.byteLength(text) > limit) {
       throw new RangeError(`text must have at most ${limit} bytes`);
     }
+    this.#member.readiness.hasSucceeded ||= offset > this.offset;
     const saved = { owner_epoch: this.ownerEpoch, offset, text, time: timeMs };
     Object.assign(this, { offset, text, timeMs, saved, savedSeq: this.savedSeq + 1 });
     // No heartbeat takes the offset of a shard that is given up.

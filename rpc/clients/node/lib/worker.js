@@ -11,9 +11,10 @@ exports.Worker = class Worker {
   #isStopping = false;
   #endState;
   #lastError;
+  #readiness = { hasJoined: false, hasFailed: false, hasSucceeded: false };
 
   constructor(client, group, topics, work, options = {}) {
-    this.#newMember = () => new Member(client, group, topics, work, options)
+    this.#newMember = () => new Member(client, group, topics, work, options, this.#readiness)
       .on('failure', (error) => { this.#lastError = error; });
     this.#member = this.#newMember();
   }
@@ -51,6 +52,8 @@ exports.Worker = class Worker {
 
   status() {
     const state = this.#endState ?? this.#member.state();
-    return { healthy: state === 'active', state, lastError: this.#lastError };
+    const { hasJoined, hasFailed, hasSucceeded } = this.#readiness;
+    const ready = hasJoined && (hasSucceeded || !hasFailed);
+    return { healthy: state === 'active', ready, state, lastError: this.#lastError };
   }
 };

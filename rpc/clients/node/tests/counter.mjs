@@ -1,6 +1,6 @@
 // The program that the conformance suite tests.
 
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, Worker } from 'roster-client';
 
@@ -39,6 +39,12 @@ const options = {
   prepare: { prepare, discard, prepareMs: 300000 },
 }[mode];
 const worker = new Worker(new Client(nodes.split(',')), group, [topic], async (shard) => {
+  if (mode === 'probed' && shard.name !== 'alice') {
+    shard.save(shard.offset);
+    if (shard.name === 'broken') throw new Error('this work fails');
+    if (shard.name === 'idle') await shard.sleep(3600000);
+    return;
+  }
   if (mode === 'hanging') await hang(shard);
   while (shard.isMine() || mode === 'stubborn') {
     await step(shard);
@@ -48,5 +54,12 @@ const worker = new Worker(new Client(nodes.split(',')), group, [topic], async (s
   }
   for (let more = mode === 'slow' ? 20 : 0; more > 0; more--) await step(shard);
 }, { sessionMs: Number(sessionMs), ...options });
+if (mode === 'probed') {
+  setInterval(() => {
+    const folder = process.env.SCENARIO;
+    if (!existsSync(`${folder}/probe`)) return;
+    renameSync(`${folder}/probe`, `${folder}/${worker.status().ready ? 'ready' : 'unready'}`);
+  }, 10).unref();
+}
 process.on('SIGTERM', () => worker.stop());
 await worker.run();

@@ -27,6 +27,10 @@ class Events:
     discard: WarmupCallback | None
     loop: asyncio.AbstractEventLoop | None = None  # for `async def` callbacks
     last_error: BaseException | None = None
+    # For readiness. They outlast a membership, and are never reset.
+    has_joined: bool = False
+    has_failed: bool = False
+    has_succeeded: bool = False
     pending: queue.SimpleQueue[Callable[[], None] | None] = dataclasses.field(
         default_factory=queue.SimpleQueue
     )

@@ -252,6 +252,7 @@ class Member:
     def apply_response(self, result: Json, sent: float) -> None:
         """Renews the lease, stops work on revoked shards, and starts work on assigned ones."""
         if not self.acked_seq:
+            self.events.has_joined = True
             log.info(
                 "joined the group %s as %s", self.group, self.join_fields.get("name", self.process)
             )
@@ -274,6 +275,7 @@ class Member:
                 if not execution:  # Otherwise "finished" was not sent.
                     shard._is_finished = False
             if execution and sent >= execution.started_at + RECOVERED_S:
+                self.events.has_succeeded = True
                 self.clear_failures(shard)
             if self.assignment.get(shard.id, {}).get("owner_epoch") != shard.owner_epoch:
                 shard._revoke()
@@ -303,7 +305,9 @@ class Member:
             log.error("the work on %s failed", shard.id, exc_info=error)
             self.events.last_error = error
         with self.changed:
-            del self.running[shard.id]
+            ran_s = now() - self.running.pop(shard.id).started_at
+            if ran_s >= RECOVERED_S or (error is None and (shard._may_run() or shard._is_finished)):
+                self.events.has_succeeded = True
             if len(self.running) <= MAX_LOGGED_SHARDS:
                 self.update_watchdog()
             if error is None:
@@ -312,6 +316,7 @@ class Member:
                 text = "".join(traceback.format_exception_only(type(error), error)).strip()
                 shard._error = text.replace("\0", " ").encode(errors="replace")
                 shard._failures += 1
+                self.events.has_failed = True
             if shard._may_run() or shard._is_finished:
                 backoff_s = BACKOFF_S << max(shard._failures - 1, 0)
                 shard._restart_at = now() + min(backoff_s, MAX_BACKOFF_S)

@@ -69,6 +69,7 @@ class BaseShard:
                 "(the cluster's offset.metadata.max.bytes, less any time)"
             )
         with self._member.changed:
+            self._member.events.has_succeeded |= offset > self.offset
             self.offset, self.text, self.time_ms = offset, text, time_ms
             self._commit = {
                 "owner_epoch": self.owner_epoch,

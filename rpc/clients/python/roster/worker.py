@@ -25,10 +25,12 @@ State = Literal["joining", "active", "paused", "leaving", "stopped", "failed"]
 class Status:
     """`healthy` means that the state is "active": the worker has a lease, with or without shards.
 
+    `ready` means that it has joined, and its work has not failed or has succeeded once.
     `last_error` is the latest error of a heartbeat or of the work. It is kept after recovery.
     """
 
     healthy: bool
+    ready: bool
     state: State
     last_error: BaseException | None
 
@@ -145,7 +147,9 @@ class Worker:
             state = "joining"
         else:
             state = "active" if now() < member.stop_at else "paused"
-        return Status(state == "active", state, error)
+        events = self._events
+        is_ready = events.has_joined and (events.has_succeeded or not events.has_failed)
+        return Status(state == "active", is_ready, state, error)
 
     def __enter__(self) -> Worker:
         self._thread.start()

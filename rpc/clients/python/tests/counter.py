@@ -2,6 +2,7 @@
 
 import os
 import sys
+import threading
 import time
 from pathlib import Path
 
@@ -30,7 +31,22 @@ def hang(shard):
         time.sleep(0.01)
 
 
+def serve_probes():
+    probe = Path(os.environ["SCENARIO"], "probe")
+    while True:
+        if probe.exists():
+            probe.rename(probe.with_name("ready" if worker.status().ready else "unready"))
+        time.sleep(0.01)
+
+
 def work(shard):
+    if mode == "probed" and shard.name != "alice":
+        shard.save(shard.offset)
+        if shard.name == "broken":
+            raise RuntimeError("this work fails")
+        if shard.name == "idle":
+            shard.sleep(3600)
+        return
     if mode == "hanging":
         hang(shard)
     while shard.is_mine() or mode == "stubborn":
@@ -66,4 +82,6 @@ options = {
 }.get(mode, {})
 client = roster.Client(nodes.split(","))
 worker = roster.Worker(client, group, [topic], work, session_ms=int(session_ms), **options)
+if mode == "probed":
+    threading.Thread(target=serve_probes, daemon=True).start()
 worker.run()

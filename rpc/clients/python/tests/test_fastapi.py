@@ -22,9 +22,14 @@ with roster.Throwaway() as node, socket.create_server(("127.0.0.1", 0)) as liste
         try:
             assert any(b"alice is at 1" in line for line in server.stdout), "the work runs"
             conn = http.client.HTTPConnection(*listener.getsockname())
-            conn.request("GET", "/healthz")
+            conn.request("GET", "/readyz")
             health = json.load(conn.getresponse())
             assert (health["state"], len(health["shards"])) == ("active", 4), health
+            for path in "/readyz", "/livez":
+                conn.request("GET", path)
+                response = conn.getresponse()
+                assert response.status == 200, path
+                response.read()
         finally:
             server.terminate()
             server.communicate()

@@ -54,6 +54,16 @@ func hang(shard *roster.Shard) error {
 
 func work(ctx context.Context, shard *roster.Shard) error {
 	mode := os.Args[5]
+	if mode == "probed" && shard.Name != "alice" {
+		must(shard.Save(shard.Saved()))
+		switch shard.Name {
+		case "broken":
+			return errors.New("this work fails")
+		case "idle":
+			shard.Sleep(time.Hour)
+		}
+		return nil
+	}
 	if mode == "hanging" {
 		if err := hang(shard); err != nil {
 			return err
@@ -93,6 +103,15 @@ func discard(shard roster.IncomingShard) {
 	must(os.WriteFile(os.Getenv("SCENARIO")+"/"+shard.Name+".discarded", nil, 0o600))
 }
 
+func serveProbes(folder string) {
+	names := map[bool]string{true: "/ready", false: "/unready"}
+	for ; ; time.Sleep(10 * time.Millisecond) {
+		if _, err := os.Stat(folder + "/probe"); err == nil {
+			must(os.Rename(folder+"/probe", folder+names[worker.Status().Ready]))
+		}
+	}
+}
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -106,6 +125,8 @@ func main() {
 		worker.Drain = 5 * time.Minute
 	case "deadline":
 		worker.Drain = 500 * time.Millisecond
+	case "probed":
+		go serveProbes(os.Getenv("SCENARIO"))
 	case "pinned":
 		worker.Capacity = roster.PinnedOnly
 	case "prepare":

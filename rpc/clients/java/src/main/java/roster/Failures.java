@@ -11,14 +11,16 @@ final class Failures {
     boolean mustReport; // until the cluster has acknowledged a count of 0
     private int count;
     private String lastError;
-    private long startedAt;
+    private long startedAt = Long.MAX_VALUE;
     private long resetSeq; // the last heartbeat that carried a count of 0
 
     void started() { startedAt = Watchdog.now(); }
 
+    boolean hasRunLong() { return Watchdog.now() - startedAt >= RECOVERY_MS; }
+
     /** The error is null after a success. Returns the back-off in milliseconds. */
     long ended(Throwable error) {
-        if (error == null || Watchdog.now() - startedAt >= RECOVERY_MS) count = 0;
+        if (error == null || hasRunLong()) count = 0;
         startedAt = Long.MAX_VALUE;
         if (error == null) return Member.BACKOFF_MS;
         lastError = describe(error);
@@ -38,7 +40,7 @@ final class Failures {
 
     /** Returns the shard's entry for the heartbeat with the number seq. */
     Map<String, Object> report(long ownerEpoch, long seq) {
-        if (count == 0 || Watchdog.now() - startedAt >= RECOVERY_MS) {
+        if (count == 0 || hasRunLong()) {
             count = 0;
             lastError = "";
             resetSeq = seq;

@@ -263,7 +263,7 @@ final class Member {
         if (lastResponse.get("max_text_bytes") instanceof Long limit) worker.maxTextBytes = limit;
         updateWatchdog();
         if (!hasLeader) events.info(ackedSeq == 0 ? "joined" : "reached a leader again");
-        hasLeader = true;
+        hasLeader = worker.hasJoined = true;
         ackedSeq = sentSeq;
         if (drainEnd > 0 && Boolean.TRUE.equals(lastResponse.get("drained"))) leave();
         assignment = isLeaving ? Map.of()
@@ -285,6 +285,7 @@ final class Member {
     private void stopIfLost(String id, Shard shard) {
         if (shard.sentSeq == ackedSeq) shard.ackedSeq = ackedSeq;
         shard.failures.acknowledged(ackedSeq);
+        if (shard.failures.hasRunLong()) worker.hasSucceeded = true;
         if (Json.object(lastResponse.get("refused")).get(id) instanceof String why) {
             events.warn("the offset of %s was rejected: %s".formatted(id, why), null);
             shard.rejectedSeq = sentSeq;
@@ -321,8 +322,13 @@ final class Member {
             synchronized (this) {
                 running.remove(shard.id());
                 updateWatchdog();
+                boolean wasStopped = !shard.mayRun() && !shard.isFinished;
+                if (shard.failures.hasRunLong() || failure == null && !wasStopped) {
+                    worker.hasSucceeded = true;
+                }
+                if (failure != null) worker.hasFailed = true;
                 long backoffMs = shard.failures.ended(failure);
-                if (shard.mayRun() || shard.isFinished) shard.restartAt = now() + backoffMs;
+                if (!wasStopped) shard.restartAt = now() + backoffMs;
                 if (!shard.mayRun() || failure != null) wakeup();
                 notifyAll();
             }

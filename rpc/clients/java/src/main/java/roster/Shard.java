@@ -112,6 +112,7 @@ public final class Shard {
                     + " bytes, and no NUL or unpaired surrogate");
         }
         synchronized (member) {
+            if (offset > offset()) member.worker.hasSucceeded = true;
             saved = Map.of("owner_epoch", ownerEpoch(), "offset", offset, "text", text,
                     "time", timeMs);
             savedSeq = member.sentSeq + 1;

@@ -37,6 +37,7 @@ public final class Worker {
     final Events events;
     volatile WarmupStep onPrepare, onDiscard;
     volatile long maxTextBytes = 4096; // until the cluster has stated its limit
+    volatile boolean hasJoined, hasFailed, hasSucceeded; // for readiness; never reset
     private volatile Member member;
     private volatile Status.State stateWithoutMember = Status.State.JOINING;
 
@@ -110,7 +111,8 @@ public final class Worker {
 
     public Status status() {
         var current = member;
-        return new Status(current == null ? stateWithoutMember : current.state(), events.lastError);
+        return new Status(current == null ? stateWithoutMember : current.state(),
+                hasJoined && (!hasFailed || hasSucceeded), events.lastError);
     }
 
     /**
@@ -122,9 +124,9 @@ public final class Worker {
     public void runUntil(CompletableFuture<?> stop) throws Exception {
         stateWithoutMember = Status.State.JOINING;
         try {
-            for (boolean hasJoined = false; !stop.isDone(); hasJoined = true) {
+            for (boolean wasMember = false; !stop.isDone(); wasMember = true) {
                 member = new Member(this);
-                member.runSession(stop, hasJoined);
+                member.runSession(stop, wasMember);
                 member = null;
                 if (!stop.isDone()) Thread.sleep(Member.BACKOFF_MS);
             }
