@@ -1,4 +1,4 @@
-"""Each failure around the gateway has the outcome that docs/guides/gateway.md promises.
+"""Each failure around the gateway has the outcome that docs/reference/gateway.md promises.
 
 A producer and three groups work all the time. After each event every record must arrive once, the
 groups must commit, and no member may have rebalanced.
