@@ -29,13 +29,13 @@ class Tutorial:
         brokers.install()
         kafka = stack.enter_context(brokers.Kafka(1, base + KAFKA))
         GatewayCluster.is_detached = True
-        self.cluster = stack.enter_context(
-            GatewayCluster(kafka, 3, binary, base, {"gateway.log.ends.interval.ms": 500})
-        )
+        settings = {"gateway.groups": "readers", "gateway.log.ends.interval.ms": 500}
+        self.cluster = stack.enter_context(GatewayCluster(kafka, 3, binary, base, settings))
         self.profile = self.write_profile(pathlib.Path(binary).parent)
         print(
-            f"Three nodes run with gateway.bootstrap.servers={kafka.bootstrap()}."
-            f" Clients know only them:\n\n$ ROSTER={self.cluster.bootstrap()}"
+            f"Three nodes run with gateway.bootstrap.servers={kafka.bootstrap()}"
+            " and gateway.groups=readers."
+            f"\nClients know only them:\n\n$ ROSTER={self.cluster.bootstrap()}"
         )
 
     def write_profile(self, programs):

@@ -50,6 +50,7 @@ NODE_SETTINGS = {
     "gateway.sasl.mechanism": MECHANISM,
     "gateway.sasl.username": "roster",
     "gateway.sasl.password": USERS["roster"],
+    "gateway.groups": "*",
     "gateway.threads": 1,
     "gateway.request.timeout.ms": 5000,
     "gateway.offsets.mirror.interval.ms": 2000,

@@ -511,6 +511,7 @@ class GatewayCluster(Cluster):
         self.first_ports = {i: base_port + 3 + self.SLOTS * i for i in range(1, n + 1)}
         settings = {
             "gateway.bootstrap.servers": kafka.bootstrap(),
+            "gateway.groups": "*",
             "gateway.threads": 1,
             "gateway.refresh.interval.ms": 100,
             "shutdown.linger.ms": 0,

@@ -64,6 +64,7 @@ def test_responses_equal_those_of_kafka(mode):
             settings = {
                 **ROSTER,
                 "gateway.bootstrap.servers": upstream.bootstrap(),
+                "gateway.groups": "*",
                 "gateway.ports": f"{ROSTER_PORTS + 10}-{ROSTER_PORTS + 19}",
             }
         cluster = stack.enter_context(Cluster(1, ROSTERD, ROSTER_PORTS, settings=settings))

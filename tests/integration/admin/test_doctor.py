@@ -136,6 +136,7 @@ class Nodes(Case):
             1,
             {
                 "gateway.bootstrap.servers": kafka.bootstrap(),
+                "gateway.groups": "*",
                 "gateway.ports": f"{self.ports.base + 70}-{self.ports.base + 79}",
                 "gateway.refresh.interval.ms": 100,
             },

@@ -409,6 +409,7 @@ class Alerts(Watched):
             1,
             {
                 "gateway.bootstrap.servers": kafka.bootstrap(),
+                "gateway.groups": "*",
                 "gateway.ports": "31710-31719",
                 "gateway.refresh.interval.ms": 100,
                 "gateway.offsets.mirror.interval.ms": 100,
