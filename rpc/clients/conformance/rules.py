@@ -25,8 +25,8 @@ RULES = {
     "FENCED_INSTANCE_ID, end with an error instead of joining.",
     "report": "Send `process`. List failing work in `failures`, and send count 0 after a success. "
     "List work in `stalled` while it has been silent for `stall_ms`, and send its `lag`.",
-    "ready": "Be ready after the first 200, also without shards and in an outage, unle"
-    "ss work has failed and none has ever succeeded.",
+    "ready": "Be ready after the first 200, also without shards and in an outage, "
+    "unless work has failed and none has ever succeeded.",
     "leave": "To end, stop all work, send the last offset, and only then DELETE the member.",
     "drain": "To drain, say `draining` and keep working. Leave after `drained`, or at a deadline.",
     "prepare": "Load each shard of `prepare`, then name it in `ready`, also after an error. Start "

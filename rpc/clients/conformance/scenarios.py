@@ -567,6 +567,13 @@ def start_unready(harness):
         if is_ready(harness) != expected:
             raise Violation("ready", f"{a.name} is {'unready' if expected else 'ready'} {when}.")
 
+    def await_sent(field, name, rule):
+        harness.wait(
+            lambda: any(f"{TOPIC}/{name}" in sent for sent in a.sent(field)),
+            rule,
+            f"{a.name} lists {name} in `{field}`",
+        )
+
     def remove(call):
         if call.heartbeat and len(a.members()) == 1:
             return error_response(410, "UNKNOWN_MEMBER_ID", 25)
@@ -581,8 +588,13 @@ def start_unready(harness):
     a.proxy.intercept = no_leader
     expect(True, "in an outage")
     a.proxy.intercept = Request.forward
+    harness.call("POST", shards, {"create": ["aborted"]})
+    await_sent("offsets", "aborted", "report")
+    harness.call("POST", shards, {"delete": ["aborted"]})
+    await_sent("released", "aborted", "assignment")
+    expect(True, "after an error of work that it has told to stop")
     harness.call("POST", shards, {"create": ["idle", "broken"]})
-    harness.wait(lambda: any(a.sent("failures")), "report", f"{a.name} reports a failure")
+    await_sent("failures", "broken", "report")
     expect(False, "after a failure")
     harness.call("POST", shards, {"delete": ["idle", "broken"]})
     a.proxy.intercept = remove

@@ -380,7 +380,7 @@ func (m *member) onWorkDone(s *Shard, err error) {
 	wasStopped := !s.isMine() && !s.isFinished
 	if s.failures.hasRunLong() || err == nil && !wasStopped {
 		m.readiness.hasSucceeded.Store(true)
-	} else if err != nil {
+	} else if !wasStopped {
 		m.readiness.hasFailed.Store(true)
 	}
 	if delay := s.failures.ended(err); !wasStopped {

@@ -133,8 +133,9 @@ BUGS = [
     ("ready", "ready", "before it has", "roster/worker.py", "events.has_joined and ", ""),
     ("ready", "ready", "after a failure", SHARD, "offset > self.offset", "True"),
     ("ready", "ready", "after progress", SHARD, "offset > self.offset", "False"),
-    ("ready", "ready", "lost its shards", MEMBER, "None and (shard._may_run()", "None and (True"),
-    ("ready", "ready", "has returned", MEMBER, "None and (shard._may_run()", "None and (False"),
+    ("ready", "ready", "lost its shards", MEMBER, "None and not was_stopped", "None and True"),
+    ("ready", "ready", "has returned", MEMBER, "None and not was_stopped", "None and False"),
+    ("ready", "ready", "told to stop", MEMBER, "|= not was_stopped", "= True"),
     ("ousted", "gone", "joined again", MEMBER, '"FENCED_INSTANCE_ID"', '""'),
     ("denied", "contract", "has exited", MEMBER, "(401, 403)", "(401,)"),
     (

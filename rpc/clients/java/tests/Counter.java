@@ -63,8 +63,8 @@ public class Counter {
         worker = new Worker(nodes, args[1], List.of(args[2]), options, shard -> {
             if (mode.equals("probed") && !shard.name().equals("alice")) {
                 shard.save(shard.offset());
-                if (shard.name().equals("broken")) throw new Exception("it fails");
-                if (shard.name().equals("idle")) shard.sleep(3_600_000);
+                if (shard.name().matches("idle|aborted")) shard.sleep(3_600_000);
+                if (shard.name().matches("broken|aborted")) throw new Exception("it fails");
                 return;
             }
             if (mode.equals("hanging")) hang(shard);

@@ -311,7 +311,7 @@ class Member extends EventEmitter {
     }
     const wasStopped = !shard.mayRun() && !shard.isFinished;
     this.readiness.hasSucceeded ||= shard.failures.hasRunLong() || (!failure && !wasStopped);
-    if (failure) this.readiness.hasFailed = true;
+    if (failure && !wasStopped) this.readiness.hasFailed = true;
     const backoffMs = shard.failures.ended(failure);
     if (!wasStopped) shard.restartAt = now() + backoffMs;
     if (!shard.mayRun() || failure) this.wakeup();

@@ -41,8 +41,8 @@ const options = {
 const worker = new Worker(new Client(nodes.split(',')), group, [topic], async (shard) => {
   if (mode === 'probed' && shard.name !== 'alice') {
     shard.save(shard.offset);
-    if (shard.name === 'broken') throw new Error('this work fails');
-    if (shard.name === 'idle') await shard.sleep(3600000);
+    if (['idle', 'aborted'].includes(shard.name)) await shard.sleep(3600000);
+    if (['broken', 'aborted'].includes(shard.name)) throw new Error('this work fails');
     return;
   }
   if (mode === 'hanging') await hang(shard);

@@ -306,7 +306,8 @@ class Member:
             self.events.last_error = error
         with self.changed:
             ran_s = now() - self.running.pop(shard.id).started_at
-            if ran_s >= RECOVERED_S or (error is None and (shard._may_run() or shard._is_finished)):
+            was_stopped = not shard._may_run() and not shard._is_finished
+            if ran_s >= RECOVERED_S or (error is None and not was_stopped):
                 self.events.has_succeeded = True
             if len(self.running) <= MAX_LOGGED_SHARDS:
                 self.update_watchdog()
@@ -316,8 +317,8 @@ class Member:
                 text = "".join(traceback.format_exception_only(type(error), error)).strip()
                 shard._error = text.replace("\0", " ").encode(errors="replace")
                 shard._failures += 1
-                self.events.has_failed = True
-            if shard._may_run() or shard._is_finished:
+                self.events.has_failed |= not was_stopped
+            if not was_stopped:
                 backoff_s = BACKOFF_S << max(shard._failures - 1, 0)
                 shard._restart_at = now() + min(backoff_s, MAX_BACKOFF_S)
             if error is not None or not shard._may_run():

@@ -42,10 +42,10 @@ def serve_probes():
 def work(shard):
     if mode == "probed" and shard.name != "alice":
         shard.save(shard.offset)
-        if shard.name == "broken":
-            raise RuntimeError("this work fails")
-        if shard.name == "idle":
+        if shard.name in ("idle", "aborted"):
             shard.sleep(3600)
+        if shard.name in ("broken", "aborted"):
+            raise RuntimeError("this work fails")
         return
     if mode == "hanging":
         hang(shard)

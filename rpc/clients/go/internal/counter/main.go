@@ -57,6 +57,9 @@ func work(ctx context.Context, shard *roster.Shard) error {
 	if mode == "probed" && shard.Name != "alice" {
 		must(shard.Save(shard.Saved()))
 		switch shard.Name {
+		case "aborted":
+			shard.Sleep(time.Hour)
+			fallthrough
 		case "broken":
 			return errors.New("this work fails")
 		case "idle":

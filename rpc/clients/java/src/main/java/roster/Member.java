@@ -326,7 +326,7 @@ final class Member {
                 if (shard.failures.hasRunLong() || failure == null && !wasStopped) {
                     worker.hasSucceeded = true;
                 }
-                if (failure != null) worker.hasFailed = true;
+                if (failure != null && !wasStopped) worker.hasFailed = true;
                 long backoffMs = shard.failures.ended(failure);
                 if (!wasStopped) shard.restartAt = now() + backoffMs;
                 if (!shard.mayRun() || failure != null) wakeup();
