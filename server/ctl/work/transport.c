@@ -3,6 +3,8 @@
 #include <curl/curl.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <string.h>
 
 #include "rpc/base/buf.h"
@@ -19,9 +21,9 @@
 
 enum { PAUSE_FIRST_MS = 2, PAUSE_MAX_MS = 200, RESPONSE_BYTES_MAX = 256 << 20 };
 
-/* The timeout of a TCP handshake. It grows with each expiry until a request succeeds, so that a
- * distant node is reached, too. libcurl's connect timeout cannot be as short, because it includes
- * the name lookup and the TLS handshake. */
+/* The timeout of a TCP handshake. It starts above the last round-trip time, and grows with each
+ * expiry until a request succeeds, so that a distant node is reached, too. libcurl's connect
+ * timeout cannot be as short, because it includes the name lookup and the TLS handshake. */
 enum { CONNECT_FIRST_MS = 150, CONNECT_STEP_MS = 25 };
 
 struct watched_socket {
@@ -52,7 +54,8 @@ struct work_transport {
     struct backoff pause;
     int64_t timeout_min_ms;
     int64_t timeout_ms;
-    uint64_t connect_ms;
+    int64_t connect_ms;
+    int64_t rtt_ms; /* of the connection that was used last */
     struct log_dedup failure_log;
 };
 
@@ -149,7 +152,7 @@ static void deliver_response(struct work_transport *transport,
     if (response.status == 0) {
         choose_node(transport, transfer->curl, response.body);
     } else {
-        transport->connect_ms = CONNECT_FIRST_MS;
+        transport->connect_ms = max(CONNECT_FIRST_MS, transport->rtt_ms * 3 / 2);
         backoff_reset(&transport->pause);
         log_dedup_reset(&transport->failure_log);
     }
@@ -224,6 +227,15 @@ static void on_connect_timeout(uv_timer_t *timer)
     }
 }
 
+static void record_rtt(struct work_transport *transport, curl_socket_t socket)
+{
+    struct tcp_info info;
+    if (getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info}) == 0 &&
+        info.tcpi_rtt > 0) {
+        transport->rtt_ms = info.tcpi_rtt / 1000;
+    }
+}
+
 static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, void *assigned)
 {
     struct work_transport *transport = ctx;
@@ -231,6 +243,7 @@ static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, v
     (void)curl;
     if (what == CURL_POLL_REMOVE) {
         if (poll != NULL) {
+            record_rtt(transport, socket);
             uv_close((uv_handle_t *)poll, on_poll_closed);
         }
         return 0;
@@ -241,7 +254,8 @@ static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, v
         watched->connect_timer.data = watched;
         if (what & CURL_POLL_OUT) {
             uv_update_time(transport->timer.loop);
-            uv_timer_start(&watched->connect_timer, on_connect_timeout, transport->connect_ms, 0);
+            uv_timer_start(&watched->connect_timer, on_connect_timeout,
+                           (uint64_t)transport->connect_ms, 0);
         }
         poll = &watched->poll;
         ensure(uv_poll_init(transport->timer.loop, poll, socket) == 0);

@@ -2,12 +2,17 @@
 
 import contextlib
 import ctypes
+import fcntl
 import http.server
+import os
 import pathlib
+import select
 import socket
 import struct
 import subprocess
 import threading
+
+import pytest
 
 from tests.harness.programs import ROSTERCTL
 from tests.integration.work import fixtures
@@ -23,6 +28,8 @@ WITH_HOSTS = (
 )
 BAD, REJECTING, GOOD = "127.0.0.4", "127.0.0.5", "127.0.0.6"
 SO_ATTACH_FILTER, BPF_RET = 26, 6
+TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000
+NEAR, FAR = "198.18.77.1", "198.18.77.2"
 JOINED = 200, b'{"version": 1, "valid_ms": 9000, "topics": []}'
 
 
@@ -36,8 +43,38 @@ def black_hole(address):
     return listener
 
 
+@contextlib.contextmanager
+def slow_link(rtt_s):
+    """Connections to FAR reach NEAR, with this round-trip time. Needs root."""
+
+    def reflect():
+        timers = []
+        while not is_over.is_set():
+            if select.select([device], [], [], 0.02)[0]:
+                packet = device.read(65536)
+                swapped = packet[:12] + packet[16:20] + packet[12:16] + packet[20:]
+                timers.append(threading.Timer(rtt_s / 2, device.write, [swapped]))
+                timers[-1].start()
+        for timer in timers:
+            timer.join()
+
+    name, is_over = f"slow{os.getpid()}", threading.Event()
+    with open("/dev/net/tun", "r+b", buffering=0) as device:
+        fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TUN | IFF_NO_PI))
+        subprocess.run(["ip", "address", "add", NEAR, "peer", FAR, "dev", name], check=True)
+        subprocess.run(["ip", "link", "set", name, "up"], check=True)
+        thread = threading.Thread(target=reflect)
+        thread.start()
+        try:
+            yield
+        finally:
+            is_over.set()
+            thread.join()
+
+
 class Server(http.server.ThreadingHTTPServer):
     allow_reuse_port = True
+    connection = "keep-alive"
 
 
 class Node(http.server.BaseHTTPRequestHandler):
@@ -49,6 +86,7 @@ class Node(http.server.BaseHTTPRequestHandler):
         self.server.requests += 1
         self.send_response(status)
         self.send_header("Content-Length", len(body))
+        self.send_header("Connection", self.server.connection)
         self.end_headers()
         self.wfile.write(body)
 
@@ -117,3 +155,17 @@ class Addresses(fixtures.WorkTest):
         self.wait(lambda: server.requests, "no request")
         server.response = JOINED
         worker.wait_log("joined group=g")
+
+    @pytest.mark.slow
+    def test_a_distant_node_is_reconnected_at_the_first_attempt(self):
+        def has_reconnected():
+            log, requests = worker.log(), server.requests
+            self.wait(lambda: server.requests >= requests + 3, "no heartbeats", 60)
+            return worker.log() == log
+
+        self.enterContext(slow_link(0.3))
+        server = self.serve(NEAR, *JOINED)
+        server.connection = "close"
+        worker = self.work("true", "--session-timeout=1m", host=FAR)
+        worker.wait_log("joined group=g")
+        self.wait(has_reconnected, "each new connection fails at first")
