@@ -101,6 +101,7 @@ class Apply(Commands, worker_api.Case):
         self.assertEqual(self.apply(GUIDE).splitlines()[:-1], planned[:-1])
         self.assertEqual(self.apply(GUIDE, "--prune"), UNCHANGED)
         self.apply("groups: {other: {max_shards: 1}}\nacls: {other: [{role: monitor}]}")
+        self.apply("quotas: [{user: other, request_percentage: 5}]")
         self.command("acl add crawler --allow read --topic jobs --host 10.0.0.1")
         expected = self.export()
         kept = {
@@ -112,8 +113,23 @@ class Apply(Commands, worker_api.Case):
         self.assertIn("- group crew rebalance_delay: 30s\n", self.apply(text, "--prune"))
         for section, entries in kept.items():
             expected[section].update(entries)
-        expected["quotas"] = [{"ip": "<default>", "connection_creation_rate": 200}]
+        expected["quotas"].remove({"user": "crawler", "request_percentage": 50})
         self.assertEqual(self.export(), expected)
+
+    def test_no_step_allows_what_the_old_and_the_new_acls_deny(self):
+        text = "acls: {ann: [{allow: [all], topics: [X*]}, {deny: [read], topics: [X1]}]}"
+        self.apply(text.replace("X", "a"))
+        self.assertEqual(
+            self.apply(text.replace("X", "b"), "--prune").splitlines()[:-1],
+            [
+                "+ acl ann topic=b1 host=* deny: read",
+                "+ acl ann topic=b* host=* allow: all",
+                "- acl ann topic=a* host=* allow: all",
+                "- acl ann topic=a1 host=* deny: read",
+            ],
+        )
+        self.apply("acls: {ann: []}", "--prune")
+        self.assertEqual(self.export()["acls"], {})
 
     def test_it_keeps_the_interventions_of_an_operator(self):
         text = "groups: {g: {max_shards: 9}}\ntopics: {bots: {shards: [a, b, c]}}"
