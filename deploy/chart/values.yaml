@@ -15,19 +15,33 @@ imagePullSecrets: []
 clusterId: ""
 # The DNS domain of this Kubernetes.
 clusterDomain: cluster.local
+# Further DNS names of the nodes, such as a load balancer's, for the certificate and the Host check.
+extraHosts: []
 
-# The chart needs users (security.usersSecret), unless this is true. Without users, every pod that
-# reaches the nodes can read and delete all data.
+# Disables logins, and TLS unless you supply a certificate. Anyone who reaches the nodes can then
+# read and delete all data.
 insecure: false
 
-# Name the first two, and every port has TLS, logins and rules.
+# Every port has TLS, logins and ACLs. The chart generates each secret that you do not name, and
+# keeps it over upgrades. With `helm template` or Argo CD it cannot, so you must name them.
 security:
-  # An existing secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. The certificate
-  # names NAME.NAMESPACE.svc.DOMAIN and *.NAME-nodes.NAMESPACE.svc.DOMAIN. Renewing it restarts no pod.
+  # An existing secret with tls.crt, tls.key and ca.crt. Empty: a certificate of the chart's own CA.
   tlsSecret: ""
+  # Has cert-manager issue the certificate, for example {kind: ClusterIssuer, name: internal}.
+  issuerRef: {}
+  # Existing namespaces that get the chart's own CA as the ConfigMap NAME-ca, besides the release's.
+  caNamespaces: []
   # An existing secret whose key `users` has the first users, in lines of NAME:PASSWORD.
+  # Empty: the user admin, with a random password.
   usersSecret: ""
-  # With users: ACLs say what each may do. With false, each of them may do everything.
+  # Pods log in with a projected token, as the user system:serviceaccount:NAMESPACE:NAME.
+  serviceAccountLogin:
+    enabled: true
+    # Use one that nothing else accepts, and never the API server's.
+    audience: roster
+    # How long a key that the API server has withdrawn stays valid. New keys are fetched on demand.
+    keyRefreshSeconds: 300
+  # ACLs say what each user may do. With false, each of them may do everything.
   authorizer: true
   superUsers: ["User:admin"]
   # The chart's jobs, and rosterctl in the pods, log in as the super user roster-chart, by a token. If
@@ -38,11 +52,40 @@ security:
   peerCertificates: false
 
 # The nodes prove to each other with this secret that they belong together, and encrypt their
-# connections with it. If you name none, the chart makes one and keeps it over upgrades.
-# With `helm template` it cannot keep it, so name one.
+# connections with it. If you name none, the chart generates one.
 peerSecret:
   existingSecret: ""
   key: peer.secret
+
+# Takes the sections of `rosterctl apply`: topics, groups, acls and quotas. A job applies them after
+# each install, upgrade and rollback.
+provisioning:
+  # Also removes the undeclared settings, ACLs and quotas of the groups and users that are named.
+  prune: false
+
+# The Service NAME. The headless Service NAME-nodes always exists.
+service:
+  type: ClusterIP
+  annotations: {}
+  loadBalancerSourceRanges: []
+
+# Exposes the web UI and the admin API. Not allowed with `insecure`.
+ingress:
+  enabled: false
+  host: ""
+  className: ""
+  # The certificate for `host`. Empty: the controller's default.
+  tlsSecret: ""
+  # The controller must connect to the nodes with HTTPS.
+  annotations:
+    nginx.ingress.kubernetes.io/backend-protocol: HTTPS
+
+# The ServiceAccount of the chart's pods. It needs no role.
+serviceAccount:
+  create: true
+  # Empty: the name of the StatefulSet, or `default` without `create`.
+  name: ""
+  annotations: {}
 
 # With bootstrapServers, the nodes are a gateway in front of that Kafka (gateway.md of Roster).
 # Its other keys, such as gateway.security.protocol, go under `config`.
@@ -53,13 +96,15 @@ gateway:
   firstPort: 19200
   ports: 100
 
-# Names of other existing secrets. Each is mounted at /etc/roster/secrets/NAME.
-extraSecrets: []
-
-# Keys of rosterd, such as `log.level: debug`. A change restarts the nodes one by one.
+# Keys of rosterd, such as `log.format: json`. A change restarts the nodes one by one.
 config: {}
 # Flags of rosterd, which win over all else. $(POD_NAME) and $(ROSTER_NODE_ID) are replaced.
 extraArgs: []
+# Added to the nodes' env, envFrom, volumes and volumeMounts.
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []
 
 # Kubernetes does not let an upgrade change these.
 storage:
@@ -67,11 +112,17 @@ storage:
   # Empty: the default class. Each commit waits for this disk.
   className: ""
 
-# Scheduled backups. Set backup.interval.ms and backup.keep under `config`.
+# Scheduled backups, to one of two destinations. Set backup.interval.ms under `config`.
 backup:
-  enabled: false
-  # A claim that all nodes can write to. Backups need one: on a node's own volume they would be lost
-  # together with its data.
+  s3:
+    # s3://BUCKET or s3://BUCKET/PREFIX. Expire old backups with the bucket's lifecycle rule.
+    url: ""
+    # The URL of an S3-compatible store. Empty: AWS.
+    endpoint: ""
+    region: us-east-1
+    # A secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+    existingSecret: ""
+  # A ReadWriteMany claim.
   existingClaim: ""
 
 # A node needs four times its state_bytes of memory. Set no limit for the processor: a node that is
@@ -115,7 +166,7 @@ podSecurityContext:
 networkPolicy:
   enabled: false
   clients: []
-  # Operators, and Prometheus.
+  # Operators, Prometheus and the ingress controller.
   admins: []
 
 monitoring:
@@ -124,7 +175,7 @@ monitoring:
   rules: false
   # The URL of your copy of the runbook. Each alert links to its section.
   runbookUrl: docs/operations/runbook.md
-  # With security.usersSecret: an existing secret with the `username` and `password` of a user who
+  # Unless `insecure`: an existing secret with the `username` and `password` of a user who
   # has the role monitor. Prometheus logs in with it.
   userSecret: ""
   # A ConfigMap with the label grafana_dashboard.

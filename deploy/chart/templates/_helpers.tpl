@@ -12,9 +12,25 @@
 {{ include "roster.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
-{{/* The host name at which clients begin. */}}
+{{/* The host name of the virtual address. */}}
 {{- define "roster.service" -}}
 {{ include "roster.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{/* The names of the certificate, which the Host check also accepts, separated by commas. */}}
+{{- define "roster.hosts" -}}
+{{- $name := include "roster.name" . -}}
+{{- $hosts := list -}}
+{{- range list $name (print $name "-nodes") -}}
+{{- $short := print . "." $.Release.Namespace -}}
+{{- $hosts = concat $hosts (list . $short (print $short ".svc") (print $short ".svc." $.Values.clusterDomain)) -}}
+{{- end -}}
+{{- $hosts = concat $hosts (list (print "*." (include "roster.domain" .)) "localhost") .Values.extraHosts -}}
+{{- ternary .Values.ingress.host "" .Values.ingress.enabled | append $hosts | compact | uniq | join "," -}}
+{{- end -}}
+
+{{- define "roster.serviceAccount" -}}
+{{ .Values.serviceAccount.name | default (ternary (include "roster.name" .) "default" .Values.serviceAccount.create) | quote }}
 {{- end -}}
 
 {{- define "roster.release" -}}
@@ -39,6 +55,7 @@ labels:
 
 {{/* What all pods have in common. */}}
 {{- define "roster.pod" -}}
+serviceAccountName: {{ include "roster.serviceAccount" . }}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
@@ -61,9 +78,9 @@ securityContext:
     drop: [ALL]
 {{- end -}}
 
-{{/* The gateway as JSON, with servers, first and last; empty if it is off. Older values have none. */}}
+{{/* The gateway as JSON, with servers, first and last; empty if it is off. */}}
 {{- define "roster.gateway" -}}
-{{- $all := mergeOverwrite (dict "firstPort" 19200 "ports" 100) (.Values.gateway | default dict) -}}
+{{- $all := .Values.gateway -}}
 {{- with $all.bootstrapServers -}}
 {{- dict "servers" (join "," .) "first" $all.firstPort "last" (add $all.firstPort $all.ports -1) | toJson -}}
 {{- else -}}
@@ -75,7 +92,7 @@ securityContext:
 {{- define "roster.settings" -}}
 {{- $own := list "node.id" "cluster.id" "cluster.nodes" "cluster.nodes.strict" "peer.secret.file" "data.dir"
     "backup.dir" "listeners" "advertised.listeners" "admin.listen" "admin.advertised" "workers.listen"
-    "gateway.bootstrap.servers" "gateway.ports" -}}
+    "gateway.bootstrap.servers" "gateway.ports" "http.allowed.hosts" -}}
 {{- $secure := include "roster.securitySettings" . -}}
 {{- range splitList "\n" $secure | compact -}}
 {{- $own = splitList "=" . | first | append $own -}}
@@ -86,54 +103,50 @@ cluster.nodes.strict=false
 peer.secret.file=/etc/roster/peer/secret
 data.dir=/var/lib/roster/data
 admin.listen=:9094
+http.allowed.hosts={{ include "roster.hosts" . }}
 {{- $secure }}
 {{- with include "roster.gateway" . | fromJson }}
 gateway.bootstrap.servers={{ .servers }}
 gateway.ports={{ .first }}-{{ .last }}
 {{- end }}
-{{- if .Values.backup.enabled }}
-{{- if not .Values.backup.existingClaim }}
-{{- fail "backup.enabled needs backup.existingClaim, a claim that all nodes can write to; backups on the data volumes would be lost with them" }}
-{{- end }}
+{{- if and .Values.backup.s3.url .Values.backup.existingClaim }}
+{{- fail "backup: set either s3.url or existingClaim" }}
+{{- else if .Values.backup.s3.url }}
+backup.dir={{ .Values.backup.s3.url }}
+{{- else if .Values.backup.existingClaim }}
 backup.dir=/var/backups/roster
 {{- end }}
 {{- range $key, $value := .Values.config }}
 {{- if has $key $own }}
-{{- fail (printf "config: the chart sets %s itself; see clusterId, replicas, security, peerSecret, gateway, backup and extraArgs" $key) }}
+{{- fail (printf "config: the chart sets %s itself; see clusterId, replicas, security, peerSecret, gateway, backup, extraHosts and extraArgs" $key) }}
 {{- end }}
 {{- /* Helm reads numbers as floats, and would print a million as 1e+06. */}}
 {{ $key }}={{ kindIs "float64" $value | ternary (int64 $value) $value }}
 {{- end }}
 {{- end -}}
 
-{{/* The pod of a job, without its containers. */}}
+{{/* The pod of a job, without its containers. Further volumes may follow. */}}
 {{- define "roster.job" -}}
 metadata:
   labels:
     {{- include "roster.release" . | nindent 4 }}
-    app.kubernetes.io/component: change
+    app.kubernetes.io/component: job
 spec:
   {{- include "roster.pod" . | nindent 2 }}
-  {{- with include "roster.credentialVolumes" (list . "ca.crt") }}
-  volumes: {{- trim . | nindent 4 }}
-  {{- end }}
+  volumes: {{- include "roster.credentialVolumes" (list . "ca.crt") | trim | nindent 4 }}
 {{- end -}}
 
-{{/* A container that runs `rosterctl cluster VERB ID...`. It takes (list $ VERB IDS). */}}
-{{- define "roster.change" -}}
+{{/* A container that runs rosterctl. It takes (list $ NAME ARGUMENTS). Further mounts may follow. */}}
+{{- define "roster.ctl" -}}
 - name: {{ index . 1 }}
   {{- include "roster.container" (first .) | nindent 2 }}
-  command: [rosterctl, --bootstrap, {{ include "roster.service" (first .) }}, --timeout, "240s", cluster, {{ index . 1 }}]
+  command: [rosterctl, --bootstrap, {{ include "roster.service" (first .) }}, --timeout, "240s"]
   args: {{ last . | toStrings | toJson }}
-  {{- with include "roster.credentials" (first .) }}
-  env: {{- trim . | nindent 4 }}
-  {{- end }}
-  {{- with include "roster.credentialMounts" (first .) }}
-  volumeMounts: {{- trim . | nindent 4 }}
-  {{- end }}
   resources:
     requests: {cpu: 10m, memory: 32Mi}
-    limits: {memory: 64Mi}
+    limits: {memory: 256Mi}
+  env: {{- include "roster.credentials" (first .) | trim | nindent 4 }}
+  volumeMounts: {{- include "roster.credentialMounts" (first .) | trim | nindent 4 }}
 {{- end -}}
 
 {{/* The value of `replicas` before this upgrade, or 0 if Helm cannot look it up. */}}

@@ -1,14 +1,34 @@
-{{/* The values under `security`, as JSON. `helm upgrade --reuse-values` from an older chart has none. */}}
+{{/* The values under `security` as JSON, with the names of all secrets in use. `generated` lists
+     the keys whose secrets the chart generates. */}}
 {{- define "roster.security" -}}
-{{- $all := mergeOverwrite (dict "authorizer" true "superUsers" (list "User:admin")) (.Values.security | default dict) -}}
-{{- if and (or $all.usersSecret $all.peerCertificates) (not $all.tlsSecret) -}}
-{{- fail "security: usersSecret and peerCertificates need tlsSecret" -}}
+{{- $all := deepCopy .Values.security -}}
+{{- $name := include "roster.name" . -}}
+{{- if and $all.issuerRef (not $all.tlsSecret) -}}
+{{- $_ := set $all "tlsSecret" (print $name "-certificate") -}}
 {{- end -}}
-{{- if not (or $all.usersSecret .Values.insecure) -}}
-{{- fail "without users, every pod can read and delete all data of Roster; set security.tlsSecret and security.usersSecret, or accept that with insecure=true" -}}
+{{- $generated := list -}}
+{{- range $key := list "tlsSecret" "usersSecret" "tokenSecret" -}}
+{{- if not (or $.Values.insecure (get $all $key)) -}}
+{{- $_ := set $all $key (print $name "-" (trimSuffix "Secret" $key)) -}}
+{{- $generated = append $generated $key -}}
+{{- end -}}
+{{- end -}}
+{{- if and .Values.insecure $all.usersSecret -}}
+{{- fail "insecure=true disables logins; remove it, or security.usersSecret" -}}
+{{- end -}}
+{{- if and $all.peerCertificates (not $all.tlsSecret) -}}
+{{- fail "security.peerCertificates needs a certificate; set security.tlsSecret or security.issuerRef" -}}
+{{- end -}}
+{{- if and $all.caNamespaces (not (has "tlsSecret" $generated)) -}}
+{{- fail "security.caNamespaces distributes only the chart's own CA; remove it, and distribute yours, for example with trust-manager" -}}
+{{- end -}}
+{{- $login := and $all.serviceAccountLogin.enabled (not .Values.insecure) -}}
+{{- if and $login (not $all.authorizer) -}}
+{{- fail "security: without the authorizer, every pod could log in and delete all data; also set serviceAccountLogin.enabled=false" -}}
 {{- end -}}
 {{- $_ := set $all "protocol" ($all.usersSecret | empty | ternary ($all.tlsSecret | empty | ternary "PLAINTEXT" "SSL") "SASL_SSL") -}}
-{{- $_ = set $all "token" ($all.tokenSecret | default (print (include "roster.name" .) "-token")) -}}
+{{- $_ = set $all.serviceAccountLogin "enabled" $login -}}
+{{- $_ = set $all "generated" $generated -}}
 {{- toJson $all -}}
 {{- end -}}
 
@@ -23,6 +43,13 @@ ssl.key.location=/etc/roster/tls/tls.key
 peer.ssl.keystore.location=/etc/roster/tls/tls.crt
 peer.ssl.key.location=/etc/roster/tls/tls.key
 peer.ssl.truststore.location=/etc/roster/tls/ca.crt
+{{- end }}
+{{- if $security.serviceAccountLogin.enabled }}
+sasl.oauthbearer.jwks.endpoint.url=https://kubernetes.default.svc/openid/v1/jwks
+sasl.oauthbearer.jwks.endpoint.refresh.ms={{ mul $security.serviceAccountLogin.keyRefreshSeconds 1000 }}
+sasl.oauthbearer.jwks.ca.file=/etc/roster/kubernetes/ca.crt
+sasl.oauthbearer.jwks.token.file=/etc/roster/kubernetes/token
+sasl.oauthbearer.expected.audience={{ $security.serviceAccountLogin.audience }}
 {{- end }}
 {{- if $security.usersSecret }}
 scram.bootstrap.file=/etc/roster/users/users
@@ -71,6 +98,6 @@ super.users={{ append $security.superUsers "User:roster-chart" | join ";" }}
 {{- end }}
 {{- if $security.usersSecret }}
 - name: token
-  secret: {secretName: {{ quote $security.token }}, defaultMode: 0440}
+  secret: {secretName: {{ quote $security.tokenSecret }}, defaultMode: 0440}
 {{- end }}
 {{- end -}}

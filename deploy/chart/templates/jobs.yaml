@@ -1,6 +1,6 @@
 {{- $beyond := add1 .Values.replicas | int }}
-{{- $add := include "roster.change" (list . "add" (untilStep 1 $beyond 1)) }}
-{{- $remove := include "roster.change" (list . "remove" (untilStep $beyond 10 1)) }}
+{{- $add := include "roster.ctl" (list . "add" (untilStep 1 $beyond 1 | concat (list "cluster" "add"))) }}
+{{- $remove := include "roster.ctl" (list . "remove" (untilStep $beyond 10 1 | concat (list "cluster" "remove"))) }}
 {{- $pod := include "roster.job" . }}
 # Adds the pods that do not belong to the cluster yet. This is no hook, because `helm --wait` runs
 # hooks when all pods are ready, and a pod is ready only after it was added. A job cannot be changed,

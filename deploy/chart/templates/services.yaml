@@ -1,18 +1,27 @@
-# Clients and operators begin here, at any node that is ready.
+{{- $scheme := empty (include "roster.security" . | fromJson).tlsSecret | ternary "http" "https" }}
+# A virtual address for the nodes that are ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "roster.name" . }}
   {{- include "roster.metadata" . | nindent 2 }}
+  {{- with .Values.service.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
+  type: {{ .Values.service.type }}
+  {{- with .Values.service.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   selector:
     {{- include "roster.nodes" . | nindent 4 }}
   ports:
     - {name: kafka, port: 9092}
-    - {name: admin, port: 9094}
-    - {name: workers, port: 9095}
+    - {name: admin, port: 9094, appProtocol: {{ $scheme }}}
+    - {name: workers, port: 9095, appProtocol: {{ $scheme }}}
 ---
-# This gives each node its host name. The nodes must find each other before they can be ready.
+# This gives each node its host name, and clients the addresses of all nodes. The nodes must find
+# each other before they can be ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -26,5 +35,10 @@ spec:
   ports:
     - {name: kafka, port: 9092}
     - {name: peer, port: 9093}
-    - {name: admin, port: 9094}
-    - {name: workers, port: 9095}
+    - {name: admin, port: 9094, appProtocol: {{ $scheme }}}
+    - {name: workers, port: 9095, appProtocol: {{ $scheme }}}
+    {{- with include "roster.gateway" . | fromJson }}
+    {{- range untilStep (int .first) (add1 .last | int) 1 }}
+    - {name: gateway-{{ . }}, port: {{ . }}, appProtocol: tcp}
+    {{- end }}
+    {{- end }}

@@ -74,11 +74,26 @@ spec:
             {{- if $security.tlsSecret }}
             - name: ROSTER_LISTENERS
               value: {{ $security.protocol }}://:9092
-            # For `kubectl exec POD -- rosterctl`. The certificate does not name localhost.
+            # For `kubectl exec POD -- rosterctl`. The certificate need not name localhost.
             - name: ROSTER_BOOTSTRAP
               value: $(POD_NAME).{{ include "roster.domain" . }}
             {{- include "roster.credentials" . | trim | nindent 12 }}
             {{- end }}
+            {{- $envFrom := .Values.extraEnvFrom }}
+            {{- with .Values.backup.s3 }}
+            {{- if .url }}
+            - {name: AWS_REGION, value: {{ quote .region }}}
+            - {name: AWS_ENDPOINT_URL, value: {{ quote .endpoint }}}
+            {{- $secret := required "backup.s3.url needs backup.s3.existingSecret" .existingSecret }}
+            {{- $envFrom = dict "secretRef" (dict "name" $secret) | prepend $envFrom }}
+            {{- end }}
+            {{- end }}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          {{- with $envFrom }}
+          envFrom: {{ toJson . }}
+          {{- end }}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: peer, containerPort: 9093}
@@ -121,8 +136,11 @@ spec:
             {{- if .Values.backup.existingClaim }}
             - {name: backups, mountPath: /var/backups/roster}
             {{- end }}
-            {{- range $i, $secret := .Values.extraSecrets }}
-            - {name: secret-{{ $i }}, mountPath: /etc/roster/secrets/{{ $secret }}, readOnly: true}
+            {{- if $security.serviceAccountLogin.enabled }}
+            - {name: kubernetes, mountPath: /etc/roster/kubernetes, readOnly: true}
+            {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
             {{- end }}
       volumes:
         - name: config
@@ -143,9 +161,17 @@ spec:
         - name: backups
           persistentVolumeClaim: {claimName: {{ quote . }}}
         {{- end }}
-        {{- range $i, $secret := .Values.extraSecrets }}
-        - name: secret-{{ $i }}
-          secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
+        {{- if $security.serviceAccountLogin.enabled }}
+        # To fetch the API server's public keys, which every ServiceAccount may read.
+        - name: kubernetes
+          projected:
+            defaultMode: 0440
+            sources:
+              - serviceAccountToken: {path: token}
+              - configMap: {name: kube-root-ca.crt}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
     - apiVersion: v1
