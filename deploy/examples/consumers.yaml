@@ -1,12 +1,19 @@
 # Unmodified Kafka consumers whose partitions move once in a rolling deploy
-# (docs/guides/deploys.md). The image needs sh and curl. First run:
-#   rosterctl group set billing --rebalance-delay 60s
+# (docs/guides/deploys.md). values.yaml has their topic, rebalance delay and ACLs.
+#
+# The image needs sh, cat, date, sleep, curl and a numeric USER. The consumer uses SASL_SSL and
+# OAUTHBEARER, with the first three variables below, and reads the token file for each login.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: billing
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: billing
 spec:
-  replicas: 10
+  replicas: 2
   selector:
     matchLabels: {app: billing}
   template:
@@ -14,15 +21,32 @@ spec:
       labels: {app: billing}
     spec:
       terminationGracePeriodSeconds: 120  # covers the hook's 90 s and the consumer's shutdown
+      serviceAccountName: billing
+      volumes:
+        - name: roster
+          projected:
+            sources:
+              - serviceAccountToken: {audience: roster, path: token}
+              - configMap: {name: roster-ca}
       containers:
         - name: consumer
-          image: REGISTRY/billing:VERSION
+          image: REGISTRY/billing:1
           env:
+            - {name: BOOTSTRAP_SERVERS, value: "roster-nodes.roster:9092"}
+            - {name: ROSTER_CA_FILE, value: /var/run/secrets/roster/ca.crt}
+            - {name: ROSTER_TOKEN_FILE, value: /var/run/secrets/roster/token}
             - name: DRAIN_URL
-              value: http://roster:9095/v1/groups/billing/drain
+              value: https://roster.roster:9095/v1/groups/billing/drain
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
+          volumeMounts:
+            - {name: roster, mountPath: /var/run/secrets/roster, readOnly: true}
+          securityContext:
+            runAsNonRoot: true
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            seccompProfile: {type: RuntimeDefault}
           lifecycle:
             preStop:
               exec:
@@ -32,7 +56,8 @@ spec:
                   - |
                     end=$(($(date +%s) + 90))
                     while [ "$(date +%s)" -lt "$end" ]; do
-                      status=$(curl -sL -m 5 -o /dev/null -w '%{http_code}' "$DRAIN_URL" \
+                      status=$(curl -s -m 5 -o /dev/null -w '%{http_code}' "$DRAIN_URL" \
+                        --cacert "$ROSTER_CA_FILE" --oauth2-bearer "$(cat "$ROSTER_TOKEN_FILE")" \
                         -H 'Content-Type: application/json' \
                         -d "{\"host\": \"$POD_IP\", \"wait_for_spare\": true}")
                       case $status in

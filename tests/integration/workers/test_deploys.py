@@ -28,8 +28,9 @@ class KafkaPod:
 
     def begin_drain(self):
         url = f"http://127.0.0.1:{self.deploy.cluster.workers_ports[1]}/v1/groups/g/drain"
+        login = {"ROSTER_CA_FILE": os.devnull, "ROSTER_TOKEN_FILE": os.devnull}
         self.hook = subprocess.Popen(
-            ["sh", "-c", HOOK], env={**os.environ, "DRAIN_URL": url, "POD_IP": self.host}
+            ["sh", "-c", HOOK], env={**os.environ, **login, "DRAIN_URL": url, "POD_IP": self.host}
         )
 
     def is_drained(self):
