@@ -1,15 +1,27 @@
-"""A real Kubernetes of one machine, in the namespaces and the directory that commands.main() makes.
+"""A real Kubernetes of one machine, in the namespaces and the directory that run_isolated() makes.
 Its programs come from conda-forge and Debian, and none of them is installed."""
 
+import contextlib
 import hashlib
 import json
 import os
 import pathlib
+import shlex
+import signal
 
-from tests.integration.deploy.commands import CACHE, ROOT, conda, run, spawn, wait_for
+from tests.integration.deploy.commands import (
+    CACHE,
+    ROOT,
+    attempt,
+    conda,
+    log_progress,
+    run,
+    spawn,
+    wait_for,
+)
 
 ADDRESS, PODS = "10.88.0.1", "10.88.0.0/16"
-CGROUPS = ["kubepods", "k8s.io"]
+CGROUPS = ["k8s.io"]
 RUNTIME = CACHE / "containerd"
 # The kubelet would change these settings of the whole machine, so it is shown the values it wants.
 SYSCTLS = {
@@ -20,6 +32,7 @@ SYSCTLS = {
     "kernel/keys/root_maxkeys": 1000000,
     "kernel/keys/root_maxbytes": 25000000,
 }
+daemons = {}
 
 
 def fetch():
@@ -49,7 +62,16 @@ def write(name, content):
 
 
 def daemon(command):
-    spawn(command, command.split()[0] + ".log")
+    """Starts a program, in place of any earlier one of that name."""
+    name = command.split()[0]
+    if name in daemons:
+        daemons[name].kill()
+        daemons[name].wait()
+    daemons[name] = spawn(command, f"{name}.log")
+
+
+def restart(name):
+    daemon(shlex.join(daemons[name].args))
 
 
 def item(kind, name, labels=None, api="v1", **fields):
@@ -68,8 +90,41 @@ def load_image(path):
     run(f"ctr -n k8s.io images import {path}")
 
 
+def is_ready(pod):
+    return "deletionTimestamp" not in pod["metadata"] and any(
+        (condition["type"], condition["status"]) == ("Ready", "True")
+        for condition in pod["status"].get("conditions", [])
+    )
+
+
+@contextlib.contextmanager
+def silenced(address, probe_port):
+    """Drops a pod's packets but for the kubelet's probes, and keeps it in its Services, as when its
+    machine has failed and Kubernetes has not noticed yet."""
+    daemons["kube-controller-manager"].send_signal(signal.SIGSTOP)
+    run(f"""nft add table silence
+        nft add chain silence sent '{{ type filter hook prerouting priority raw; }}'
+        nft add chain silence received '{{ type filter hook postrouting priority filter; }}'
+        nft add rule silence sent ip saddr {address} tcp sport != {probe_port} drop
+        nft add rule silence received ip daddr {address} ip saddr != {ADDRESS} drop""")
+    yield
+    run("nft delete table silence")
+    daemons["kube-controller-manager"].send_signal(signal.SIGCONT)
+
+
+def start_api_server(key, *older_keys):
+    """It signs the tokens of ServiceAccounts with this key, and also accepts the older ones."""
+    run(f"[ -f {key} ] || openssl genrsa -out {key} 2048; cat {key} {' '.join(older_keys)} >keys")
+    daemon(f"""kube-apiserver --etcd-servers http://127.0.0.1:2379 --cert-dir pki
+        --advertise-address {ADDRESS} --service-cluster-ip-range 10.96.0.0/16
+        --authorization-mode RBAC --token-auth-file {write("tokens", "test,admin,1,system:masters")}
+        --kubelet-preferred-address-types InternalIP
+        --service-account-issuer https://kubernetes.default.svc
+        --service-account-key-file keys --service-account-signing-key-file {key}""")
+    wait_for("kubectl get --raw /readyz")
+
+
 def start_control_plane():
-    run("openssl genrsa -out accounts.key 2048")
     os.environ["KUBECACHEDIR"] = os.path.abspath("cache")
     os.environ["KUBECONFIG"] = str(
         write(
@@ -93,14 +148,9 @@ def start_control_plane():
         )
     )
     daemon("etcd --data-dir /run/etcd")
-    daemon(f"""kube-apiserver --etcd-servers http://127.0.0.1:2379 --cert-dir pki
-        --advertise-address {ADDRESS} --service-cluster-ip-range 10.96.0.0/16
-        --authorization-mode RBAC --token-auth-file {write("tokens", "test,admin,1,system:masters")}
-        --kubelet-preferred-address-types InternalIP
-        --service-account-issuer https://kubernetes.default.svc
-        --service-account-key-file accounts.key --service-account-signing-key-file accounts.key""")
-    wait_for("kubectl get --raw /readyz")
-    daemon("kube-controller-manager --kubeconfig kubeconfig --leader-elect=false")
+    start_api_server("accounts.key")
+    daemon("""kube-controller-manager --kubeconfig kubeconfig --leader-elect=false
+        --root-ca-file pki/apiserver.crt""")
     daemon("kube-scheduler --kubeconfig kubeconfig --leader-elect=false")
 
 
@@ -164,6 +214,9 @@ def start_machine():
             "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}},
             "authorization": {"mode": "AlwaysAllow"},
             "failSwapOn": False,
+            # Otherwise it kills the pods of any other kubelet on this machine, as orphans.
+            "cgroupsPerQOS": False,
+            "enforceNodeAllocatable": [],
             "clusterDNS": [ADDRESS],
             "clusterDomain": "cluster.local",
             "resolvConf": "",
@@ -217,15 +270,25 @@ def make_volumes(count):
     )
 
 
-def start():
-    """Afterwards kubectl and helm work, and this process resolves the names of services."""
+@contextlib.contextmanager
+def cluster():
+    """Within it kubectl and helm work, and this process resolves the names of Services."""
+    resolver = f"nameserver {ADDRESS}\nsearch svc.cluster.local cluster.local\noptions ndots:5\n"
     run(f"""mkdir -p var/lib var/log
         mount --bind var/lib /var/lib
         mount --bind var/log /var/log
-        mount --bind {write("resolv.conf", f"nameserver {ADDRESS}")} /etc/resolv.conf
+        mount --bind {write("resolv.conf", resolver)} /etc/resolv.conf
         ip link add nowhere up type bridge
         ip address add {ADDRESS}/32 dev nowhere
         ip route add default dev nowhere""")
     start_control_plane()
     start_runtime()
     start_machine()
+    make_volumes(20)
+    run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
+    log_progress("Kubernetes runs")
+    try:
+        yield
+    except BaseException:  # this Kubernetes ends with the test, and only files stay
+        attempt("kubectl describe -A pods,pvc,jobs >described; kubectl get -A events >events")
+        raise

@@ -84,9 +84,9 @@ def docker(commands, directory=FOLDER):
     """Runs lines of the shell that are written for Docker."""
     return run(
         f"cd {directory}\n"
-        + commands.replace("docker compose", "docker-compose").replace(
-            "docker build", "buildah build --network host"
-        )
+        + commands.replace("docker compose", "docker-compose")
+        .replace("docker build", "buildah build --network host")
+        .replace("docker push", "buildah push")
     )
 
 

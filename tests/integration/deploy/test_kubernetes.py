@@ -10,19 +10,20 @@ Needs root and micromamba.
 import base64
 import json
 import os
+import pathlib
 import re
 import socket
 import time
 
 import pytest
 
-from tests.harness import apis, wire
+from tests.harness import apis, s3, wire
 from tests.harness.certificates import Authority, read
 from tests.harness.fake_kafka import FakeKafka
 from tests.integration.deploy import kube
 from tests.integration.deploy.commands import (
     ROOT,
-    attempt,
+    conda,
     log_progress,
     rejected,
     run,
@@ -37,8 +38,12 @@ pytestmark = [pytest.mark.slow, pytest.mark.root]
 
 CHART = "roster-*.tgz"
 OPEN = f"{CHART} --set insecure=true"
+# `helm template` cannot keep generated secrets.
+NAMED = "--set peerSecret.existingSecret=s --set=security.{users,token}Secret=s"
+TEMPLATE = f"helm template roster {CHART} {NAMED} --set security.issuerRef.name=ours"
 WAIT = "--wait=legacy --wait-for-jobs"
 DELAY_S = 3
+S3_PORT = 9000
 INSTALL = (
     f"helm install roster {CHART} {WAIT} "
     f"--set spread.machines=ScheduleAnyway,stopDelaySeconds={DELAY_S}"
@@ -52,20 +57,14 @@ CTL = "kubectl exec -i roster-1 -- rosterctl --timeout 120s"
 
 def prepare(build):
     kube.fetch()
-    run(f"{ROOT}/deploy/need python3-yaml")
+    conda(s3.PACKAGE)
+    run(f"{ROOT}/deploy/need curl python3-yaml")
     run(f"{ROOT}/deploy/package --build {build} --out . image chart")
 
 
 def pods(release="roster"):
     selector = f"app.kubernetes.io/instance={release},app.kubernetes.io/component=node"
     return kube.get(f"pods -l {selector}")["items"]
-
-
-def is_ready(pod):
-    return "deletionTimestamp" not in pod["metadata"] and any(
-        (condition["type"], condition["status"]) == ("Ready", "True")
-        for condition in pod["status"].get("conditions", [])
-    )
 
 
 def uids():
@@ -78,7 +77,7 @@ def cluster():
 
 def settle(count=3):
     """Waits until just so many pods are ready and vote. Kubernetes has restarted none of them."""
-    wait(f"{count} pods are ready", lambda: list(map(is_ready, pods())) == [True] * count)
+    wait(f"{count} pods are ready", lambda: list(map(kube.is_ready, pods())) == [True] * count)
     wait(
         f"{count} nodes vote",
         lambda: [node["may_vote"] for node in cluster()["nodes"]] == [True] * count,
@@ -128,10 +127,10 @@ def secure():
 
 def wrong_values():
     """wrong values are rejected"""
-    for value in "insecure=false", "security.tlsSecret=t", "networkPolicy.enabled=true":
-        rejected(f"helm template {CHART} --set {value}", "insecure=true")
-    run(f"helm template {CHART} --set security.tlsSecret=t,security.usersSecret=u")
-    run(f"helm lint --strict {OPEN}; helm template {'r' * 43} {OPEN}")
+    rejected(f"helm template {CHART}", "would replace the generated secrets")
+    rejected(f"helm template {CHART} {NAMED}", "set security.tlsSecret (or security.issuerRef),")
+    rejected(f"helm install i {OPEN} --set ingress.enabled=true,ingress.host=h", "admin API")
+    run(f"helm lint --strict {CHART}; helm template {'r' * 43} {CHART} --dry-run=server")
     rejected(f"helm template {'r' * 44} {OPEN}", "shorter name")
     for value, reason in (
         ("replicas=2", "replicas"),
@@ -139,24 +138,39 @@ def wrong_values():
         (r"config.data\\.dir=/tmp", "sets data.dir itself"),
         ("gateway.bootstrapServers={kafka}", "bootstrapServers"),
         (r"config.gateway\\.ports=1-2", "sets gateway.ports itself"),
-        ("backup.enabled=true", "needs backup.existingClaim"),
-        ("security.usersSecret=u", "need tlsSecret"),
+        ("backup.s3.url=s3://b", "needs backup.s3.existingSecret"),
+        ("backup.s3.url=s3://b,backup.existingClaim=c", "either"),
+        ("insecure=true", "disables logins"),
+        ("ingress.enabled=true", "needs ingress.host"),
+        ("provisioning.topic.jobs.partitions=1", "topic"),
+        ("security.authorizer=false", "every pod could log in"),
+        ("security.caNamespaces={apps}", "trust-manager"),
         ("security.superUsers={admin}", "superUsers"),
-        (r"security.tlsSecret=t,config.ssl\\.key\\.location=k", "itself"),
-        (
-            "security.tlsSecret=t,security.usersSecret=u,monitoring.podMonitor=true",
-            "Prometheus must log in",
-        ),
+        (r"config.ssl\\.key\\.location=k", "itself"),
+        ("monitoring.podMonitor=true", "Prometheus must log in"),
     ):
-        rejected(f"helm template {OPEN} --set {value}", reason)
+        rejected(f"{TEMPLATE} --set {value}", reason)
+
+
+def template():
+    """with cert-manager and named secrets, every rendering is the same"""
+    import yaml  # prepare() has installed it by now
+
+    text = run(TEMPLATE)
+    assert text == run(TEMPLATE)
+    made = {found["kind"]: found for found in yaml.safe_load_all(text)}
+    assert not {"Secret", "Ingress"} & set(made)
+    certificate = made["Certificate"]["spec"]
+    assert {"roster.default", SERVICE, NODES, f"*.{NODES}"} < set(certificate["dnsNames"])
+    assert certificate["secretName"] in str(made["StatefulSet"])
 
 
 def monitoring():
     """the chart brings the dashboard, and the alerts with links to the runbook"""
-    import yaml  # prepare() has installed it by now
+    import yaml
 
     text = run(
-        f"helm template {OPEN} -s templates/monitoring.yaml --set monitoring.labels.a=b "
+        f"{TEMPLATE} -s templates/monitoring.yaml --set=monitoring.{{labels.a,userSecret}}=b "
         "--set=monitoring.{podMonitor,rules,dashboard}=true --set monitoring.runbookUrl=http://r"
     )
     made = {found["kind"]: found for found in yaml.safe_load_all(text)}
@@ -167,24 +181,25 @@ def monitoring():
     assert made["ConfigMap"]["data"]["roster.json"] == (files / "dashboard.json").read_text()
 
 
-def form():
+def form(store):
     """a cluster forms from empty volumes"""
-    kube.create(
-        kube.item(
-            "PersistentVolumeClaim",
-            "backups",
-            spec={"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
-        )
-    )
+    put_secret("s3", AWS_ACCESS_KEY_ID=s3.KEY_ID, AWS_SECRET_ACCESS_KEY=s3.SECRET)
     values = {
         "config": {
             "coordinator.max.groups": 2000000,
-            "backup.interval.ms": 60000,
+            "backup.interval.ms": 10000,
             "peer.tls": "require",
             "ssl.reload.interval.ms": 1000,
         },
         "security": SECURE,
-        "backup": {"enabled": True, "existingClaim": "backups"},
+        "backup": {
+            "s3": {
+                "url": f"s3://{s3.BUCKET}/hourly",
+                "endpoint": store["AWS_ENDPOINT_URL"],
+                "region": s3.REGION,
+                "existingSecret": "s3",
+            }
+        },
         "networkPolicy": {"enabled": True, "clients": [{"podSelector": {}}]},
     }
     run(f"{INSTALL} -f -", json.dumps(values))
@@ -196,7 +211,7 @@ def scrape(authority):
     import yaml
 
     text = run(
-        f"helm template roster {CHART} -s templates/monitoring.yaml -f -",
+        f"helm template roster {CHART} {NAMED} -s templates/monitoring.yaml -f -",
         json.dumps(
             {"security": SECURE, "monitoring": {"podMonitor": True, "userSecret": "prometheus"}}
         ),
@@ -303,7 +318,7 @@ def roll():
     upgrade("--set image.tag=next")
 
     def is_over():
-        ready = {pod["metadata"]["uid"] for pod in pods() if is_ready(pod)}
+        ready = {pod["metadata"]["uid"] for pod in pods() if kube.is_ready(pod)}
         assert len(ready) >= 2, "two pods were down at once"
         return len(ready - old) == 3
 
@@ -347,44 +362,84 @@ def lose_volume():
 def lose_majority():
     """a node without a majority is not ready, and no probe restarts it"""
     run("kubectl cordon machine; kubectl delete pod roster-{2,3}")
-    wait("no pod is ready", lambda: not any(map(is_ready, pods())))
+    wait("no pod is ready", lambda: not any(map(kube.is_ready, pods())))
+    rejected("helm test roster --timeout 20s", "Failed")
+    run("kubectl delete pod roster-test --now")
     probe = pods()[0]["spec"]["containers"][0]["livenessProbe"]
     time.sleep(probe["periodSeconds"] * (probe["failureThreshold"] + 1))
     run("kubectl uncordon machine")
     settle()
 
 
+def failed_upload():
+    """an upload that fails does not count as a backup"""
+
+    def last_backup():
+        metrics = run(
+            f"curl -f --noproxy '*' --cacert $ROSTER_CA_FILE -u admin:{PASSWORD} "
+            f"https://roster-1.{NODES}:9094/metrics"
+        )
+        return float(re.search(r"^roster_backup_last_timestamp_seconds (.*)", metrics, re.M)[1])
+
+    def await_failure():
+        count = "kubectl logs roster-1 | awk /backup_failed/ | wc -l"
+        before = run(count)
+        wait("a backup fails", lambda: run(count) != before)
+
+    run(f"""nft add table store
+        nft add chain store input '{{ type filter hook input priority filter; }}'
+        nft add rule store input tcp dport {S3_PORT} reject with tcp reset""")
+    await_failure()
+    before = last_backup()  # RosterBackupOld fires on its age
+    await_failure()
+    assert last_backup() == before
+    run("nft delete table store")
+    wait("a backup succeeds", lambda: last_backup() > before)
+
+
 def restore():
-    """the nodes write scheduled backups, and a backup brings a deleted topic back"""
-    volume = kube.get("pvc backups")["spec"]["volumeName"]
-    wait_for(f"ls volumes/{volume}/roster-node{{1,2,3}}-*.backup")
+    """a scheduled backup in object storage brings a deleted topic back"""
+    saved = re.findall(r'backup_written file="?([^"\s]+)', run("kubectl logs roster-1"))[-1]
     offsets = run(f"{CTL} group export classic")
-    run(f"{CTL} backup create - >saved; {CTL} topic delete jobs --execute")
+    run(f"{CTL} topic delete jobs --execute")
     ctl = f"{CTL} -b {','.join(f'roster-{n}.{NODES}' for n in (1, 2, 3))}"
     upgrade(
-        "--set clusterId=" + json.loads(run(f"{ctl} backup verify -o json - <saved"))["restore_as"]
+        "--no-hooks --set clusterId="
+        + json.loads(run(f"{ctl} backup verify -o json {saved}"))["restore_as"]
     )
     run("kubectl delete pod -l app.kubernetes.io/instance=roster,app.kubernetes.io/component=node")
     wait_for(f"{CTL} --version")
-    run(f"{ctl} backup restore - <saved")
+    run(f"{ctl} backup restore {saved}")
     settle()
     assert run(f"{CTL} group export classic") == offsets
 
 
 def grow_from_one():
-    """a single node without TLS, with existing secrets, becomes three and keeps its data"""
+    """a single node without TLS, with extra volumes, becomes three and keeps its data"""
     for name in "ROSTER_CA_FILE", "ROSTER_USER", "ROSTER_PASSWORD":
         del os.environ[name]
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    kube.create(kube.item("PersistentVolumeClaim", "backups", spec=claim))
+    values = {
+        "insecure": True,
+        "replicas": 1,
+        "peerSecret": {"existingSecret": "ours", "key": "word"},
+        "backup": {"existingClaim": "backups"},
+        "provisioning": {"topics": {"jobs": {"partitions": 1}}},
+        "extraEnv": [{"name": "ROSTER_BACKUP_INTERVAL_MS", "value": "10000"}],
+        "extraVolumes": [{"name": "other", "secret": {"secretName": "other"}}],
+        "extraVolumeMounts": [{"name": "other", "mountPath": "/other"}],
+    }
     run(f"""helm uninstall roster --wait=legacy
         kubectl delete secret roster-peer
         kubectl delete pvc -l app.kubernetes.io/instance=roster
         kubectl create secret generic ours --from-literal=word={"s" * 16}
         kubectl create secret generic other --from-literal=offsets=jobs,0,7
-        {INSTALL} --set insecure=true,replicas=1,extraSecrets={{other}} \
-            --set peerSecret.existingSecret=ours,peerSecret.key=word""")
+        {INSTALL} -f {kube.write("values.json", values)}""")
     settle(1)
-    run(f"""{CTL} topic create jobs
-        {CTL} group import g /etc/roster/secrets/other/offsets --execute""")
+    run(f"{CTL} group import g /other/offsets --execute; helm test roster")
+    volume = pathlib.Path("volumes", kube.get("pvc backups")["spec"]["volumeName"])
+    wait("there are two backups", lambda: len(list(volume.glob("*.backup"))) >= 2)
     run(re.search("kubectl .* delete pod .*", upgrade("--set replicas=3"))[0])
     settle()
     assert run(f"{CTL} group export g") == "jobs,0,7"
@@ -414,15 +469,16 @@ def gateway():
                     "gateway": {
                         "bootstrapServers": kafka.bootstrap().split(","),
                         "firstPort": 19300,
-                        "ports": 3,
                     }
                 }
             ),
         )
         wait("all pods are new", lambda: not uids() & old)
         settle()
+        listed = [port["port"] for port in kube.get("service roster-nodes")["spec"]["ports"]]
+        assert listed[4:] == list(range(19300, 19400))
         for broker, (host, port) in wait("each pod serves a broker", endpoints).items():
-            assert host.endswith(NODES) and port in range(19300, 19303), (host, port)
+            assert host.endswith(NODES) and port in listed[4:], (host, port)
             partition = topic.leaders.index(broker)
             with wire.Connection(host, port) as connection:
                 apis.call(
@@ -468,15 +524,14 @@ def spread():
     wait("two pods are rejected", lambda: sum("spread" in str(p["status"]) for p in pods("z")) == 2)
 
 
-def play_steps():
-    kube.make_volumes(20)
+def play_steps(store):
     kube.load_image("roster-*-image-*.tar")
-    run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
-    log_progress("Kubernetes runs")
     authority, login = secure()
-    for step in wrong_values, monitoring, form:
+    for step in wrong_values, template, monitoring:
         step()
         log_progress(step.__doc__)
+    form(store)
+    log_progress(form.__doc__)
     members = Members([SERVICE], login)
     for step in scrape, renew:
         step(authority)
@@ -485,18 +540,18 @@ def play_steps():
         step()
         members.check(step.__doc__)
     members.stop()
-    for step in lose_majority, restore, grow_from_one, gateway, spread:
+    for step in lose_majority, failed_upload, restore, grow_from_one, gateway, spread:
         step()
         log_progress(step.__doc__)
 
 
 def play():
-    kube.start()
-    try:
-        play_steps()
-    except BaseException:  # this Kubernetes ends with the test, and only files stay
-        attempt("kubectl describe pods,pvc,jobs >described; kubectl get events >events")
-        raise
+    address = f"{kube.ADDRESS}:{S3_PORT}"
+    with (
+        kube.cluster(),
+        s3.serve(conda(s3.PACKAGE), pathlib.Path("s3").resolve(), address) as store,
+    ):
+        play_steps(store)
 
 
 def test_kubernetes():
