@@ -19,7 +19,7 @@ from jepsen.checkers.verdict import Violation, seconds
 
 BEGINNING = (0, 0)
 END = (1 << 60, 0)
-ROUTE_KAFKA = 3  # of enum group_route_kind; from here on a route removes the group from Roster
+KAFKA_ROUTES = (3, 4, 5)  # of enum group_route_kind; these remove the group from Roster
 
 
 class Timeline:
@@ -98,7 +98,7 @@ class Replay:
             self._clear(lambda key: key[0] == group, position)
         elif kind == "group_released":
             self.generations.pop(group, None)
-        elif kind == "group_routed" and body["kind"] >= ROUTE_KAFKA:
+        elif kind == "group_routed" and body["kind"] in KAFKA_ROUTES:
             self.generations.pop(body["name"], None)
         elif kind == "topic_deleted":
             self._clear(lambda key: key[1] == body.get("topic_name"), position)

@@ -33,6 +33,7 @@ add_library(core STATIC
     gateway/import_waits.c
     gateway/kafka_forget.c
     gateway/kafka_update.c
+    gateway/leaving_group.c
     gateway/offset_sync_requests.c
     group/admin/consumer_describe.c
     group/admin/delete_groups.c

@@ -2,6 +2,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/gateway/import_waits.h"
+#include "server/core/gateway/leaving_group.h"
 #include "server/core/gateway/offset_sync_requests.h"
 #include "server/core/group/admin/linearizable_read.h"
 #include "server/core/group/consumer/consumer_runtime.h"
@@ -408,8 +409,10 @@ static bool intercept_commit(struct import_check *check,
                              const struct offset_commit_request *request)
 {
     select_group(check, request->group_id);
-    enum import_kind kind =
-        import_for_write(check, false, request->generation_id_or_member_epoch < 0);
+    /* For a former member of a moving group, GROUP_ID_NOT_FOUND would be fatal. */
+    bool creates = request->generation_id_or_member_epoch < 0 ||
+                   group_routes_kind(check->c->state, check->name) == GROUP_ROUTE_MOVING_IN;
+    enum import_kind kind = import_for_write(check, false, creates);
     return kind != IMPORT_NONE &&
            (kafka_cluster_of(check->c->state) == NULL || has_offset(check, request)) &&
            wait_for_import(check, kind);
@@ -430,15 +433,9 @@ static bool intercept_seek(struct import_check *check, const struct group_seek_r
 
 /* Whether a request for a single group belongs to Kafka. HTTP clients need not be in gateway.groups
  * to use Roster's own topics. */
-static bool is_for_kafka(struct import_check check)
+static bool is_for_kafka(struct import_check check, struct span name)
 {
     const struct request *req = check.req;
-    const struct request_permission *permission = &req->handler->permission;
-    struct span name;
-    if (permission->is_checked_by_handler) {
-        return false;
-    }
-    memcpy(&name, (const char *)req->body + permission->name_at, sizeof name);
     if (!group_routes_is_upstream(check.c->state, name)) {
         return false;
     }
@@ -459,8 +456,15 @@ static bool intercept(struct coordinator *c, struct request *req, struct buf *mi
     const struct worker_heartbeat_request *worker = req->body;
     const struct offset_commit_request *commit = req->body;
     const struct offset_delete_request *deletion = req->body;
-    if (is_for_kafka(check)) {
-        return import_waits_redirect(c, req);
+    if (!req->handler->permission.is_checked_by_handler) {
+        struct span name;
+        memcpy(&name, (const char *)req->body + req->handler->permission.name_at, sizeof name);
+        if (is_for_kafka(check, name)) {
+            return import_waits_redirect(c, req);
+        }
+        if (leaving_group_intercept(c, req, name)) {
+            return true;
+        }
     }
     switch (req->api_key) {
         case API_JoinGroup:

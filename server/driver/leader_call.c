@@ -8,7 +8,7 @@
 #include "server/core/topics/shard_requests.h"
 
 enum { TIMEOUT_MS = 2 * LIMIT_PROPOSAL_TIMEOUT_MS };
-enum call_kind { CALL_POLICY, CALL_NOTICE };
+enum { CALL_POLICY, CALL_NOTICE /* plus its enum notice_kind */ };
 
 /* NULL: malformed. */
 static void *decode(const struct kafka_schema *schema, struct reader *in, struct arena *arena)
@@ -57,17 +57,18 @@ static void on_timeout(uv_timer_t *timer)
     raftlog_channel_close(((struct call *)timer->data)->channel);
 }
 
-/* Returns false if no other node is known to lead. */
+/* Returns false unless [node_id] is another known node. */
 static bool send_call(const struct driver *driver,
-                      enum call_kind kind,
+                      uint64_t node_id,
+                      unsigned kind,
                       struct span body,
                       struct request *req)
 {
     static const struct raftlog_channel_events events = {on_received, on_closed};
     struct call *call = memory_alloc(sizeof *call);
     *call = (struct call){.req = req, .timer.data = call};
-    if (driver->log != NULL && driver->leader_id != 0 && driver->leader_id != driver->node_id) {
-        call->channel = raftlog_channel_dial(driver->log, driver->leader_id, &events, call);
+    if (driver->log != NULL && node_id != 0 && node_id != driver->node_id) {
+        call->channel = raftlog_channel_dial(driver->log, node_id, &events, call);
     }
     if (call->channel == NULL) {
         free(call);
@@ -90,15 +91,18 @@ void leader_call_policy(struct driver *driver, struct request *req)
     buf_put_span(&body, req->principal->name);
     buf_put_span(&body, req->client_id);
     codec_encode(group_policy_request_schema(), 0, req->body, &body);
-    if (!send_call(driver, CALL_POLICY, buf_span(&body), req)) {
+    if (!send_call(driver, driver->leader_id, CALL_POLICY, buf_span(&body), req)) {
         driver_request(driver, req);
     }
     buf_close(&body);
 }
 
-void leader_call_notice(const struct driver *driver, struct span bytes)
+void leader_call_notice(const struct driver *driver,
+                        uint64_t node_id,
+                        enum notice_kind kind,
+                        struct span bytes)
 {
-    send_call(driver, CALL_NOTICE, bytes, NULL);
+    send_call(driver, node_id, CALL_NOTICE + (unsigned)kind, bytes, NULL);
 }
 
 /* ---- The leader ---- */
@@ -171,8 +175,8 @@ struct served_call *leader_call_serve(const struct leader_call_targets *targets,
         return NULL;
     }
     struct span body = span_of(in.at, reader_left(&in));
-    if (kind == CALL_NOTICE) {
-        targets->notice(targets->ctx, body);
+    if (kind >= CALL_NOTICE) {
+        targets->notice(targets->ctx, (enum notice_kind)(kind - CALL_NOTICE), body);
     }
     return kind == CALL_POLICY ? serve_policy(targets->driver, channel, body) : NULL;
 }

@@ -1,5 +1,5 @@
 /* The gateway's requests from a follower to the leader. Kafka clients alter a group's settings and
- * delete topics at any broker, and do not follow a redirect.
+ * delete topics at any broker, and do not follow a redirect. Notices can also go to a follower.
  *
  * Such requests are rare, so each has its own channel (raftlog/channel.h), with at most one message
  * in each direction. A request is sent once, and never forwarded again. */
@@ -17,14 +17,19 @@ enum { LEADER_CALL_TYPE = 0x80 };
  * has a principal. Its responded() gets NULL if the leader has not responded in time; the outcome
  * is then unknown. */
 void leader_call_policy(struct driver *driver, struct request *req);
-/* Sends [bytes] to the leader's notice(), if another node leads. Best effort. */
-void leader_call_notice(const struct driver *driver, struct span bytes);
 
-/* ---- On the leader ---- */
+enum notice_kind { NOTICE_TOPICS_DELETED, NOTICE_ACTIVITY_QUERY, NOTICE_ACTIVITY_RESULT };
+/* Sends [bytes] to the notice() of [node_id], if that is another node. Best effort. */
+void leader_call_notice(const struct driver *driver,
+                        uint64_t node_id,
+                        enum notice_kind kind,
+                        struct span bytes);
+
+/* ---- On the receiver ---- */
 
 struct leader_call_targets {
     struct driver *driver;
-    void (*notice)(void *ctx, struct span bytes);
+    void (*notice)(void *ctx, enum notice_kind kind, struct span bytes);
     void *ctx;
 };
 

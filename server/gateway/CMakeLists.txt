@@ -51,6 +51,7 @@ add_library(gateway STATIC
     listener/upstream_conn.c
 
     # Offset import and mirroring
+    offsets/activity.c
     offsets/conflict_check.c
     offsets/group_scan.c
     offsets/group_sync.c
@@ -59,6 +60,7 @@ add_library(gateway STATIC
     offsets/ledger.c
     offsets/mirror.c
     offsets/move.c
+    offsets/move_check.c
     offsets/offset_batch.c
     offsets/offset_sync.c
     offsets/sync_task.c

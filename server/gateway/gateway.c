@@ -3,6 +3,7 @@
 #include "server/gateway/client/kafka_client.h"
 #include "server/gateway/listener/sasl_relay.h"
 #include "server/gateway/metadata/metadata_sync.h"
+#include "server/gateway/offsets/activity.h"
 #include "server/gateway/proxy/proxy.h"
 #include "server/system/log/log.h"
 
@@ -24,11 +25,16 @@ static void report_deleted(void *metadata_sync, struct span ids)
     metadata_sync_report_deleted(metadata_sync, ids);
 }
 
-void gateway_notice(void *gateway, struct span ids)
+void gateway_notice(void *gateway, enum notice_kind kind, struct span bytes)
 {
     const struct gateway *self = gateway;
-    if (self->server != NULL && driver_is_leading(&self->server->driver)) {
-        metadata_sync_report_deleted(self->metadata_sync, ids);
+    if (self->server == NULL) {
+        return;
+    }
+    if (kind != NOTICE_TOPICS_DELETED) {
+        activity_on_notice(self->offset_sync, kind, bytes);
+    } else if (driver_is_leading(&self->server->driver)) {
+        metadata_sync_report_deleted(self->metadata_sync, bytes);
     }
 }
 

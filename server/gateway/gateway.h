@@ -10,6 +10,7 @@
 #ifndef SERVER_GATEWAY_GATEWAY_H
 #define SERVER_GATEWAY_GATEWAY_H
 
+#include "server/driver/leader_call.h"
 #include "server/gateway/listener/frontend.h"
 #include "server/server.h"
 
@@ -30,8 +31,7 @@ bool gateway_open(struct gateway *gateway,
                   char *message,
                   size_t message_len);
 
-/* A leader_call_targets.notice: another node reports the ids of topics that Kafka has deleted.
- * [gateway] is zeroed if it is off. */
-void gateway_notice(void *gateway, struct span ids);
+/* A leader_call_targets.notice. [gateway] is zeroed if it is off. */
+void gateway_notice(void *gateway, enum notice_kind kind, struct span bytes);
 
 #endif

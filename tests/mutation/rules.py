@@ -295,6 +295,16 @@ RULES = {
         "a move to Kafka does not wait for unanswered mirror writes",
         "gateway.moves OneNode.test_listed_group_waits_for_a_pending_write",
     ),
+    2323: part(
+        "R32",
+        "a move removes a member that still owns partitions",
+        "gateway.running_moves ThreeNodes.test_listed_group_is_moved_by_the_next_leader",
+    ),
+    2324: part(
+        "R32",
+        "a new leader does not resume a move",
+        "gateway.running_moves ThreeNodes.test_listed_group_is_moved_by_the_next_leader",
+    ),
     2331: part(
         "R33",
         "what Kafka denies is allowed",

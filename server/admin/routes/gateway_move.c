@@ -56,9 +56,10 @@ void gateway_move_respond(struct exchange *exchange, const void *response)
         json_writer_set_text(out, "group", request->group_id);
         json_writer_set_string(out, "to", request->to_kafka ? "kafka" : "roster");
         json_writer_set_bool(out, "dry_run", request->is_dry_run);
-        json_writer_set_string(out, "message",
-                               is_done ? warning_of(exchange, request)
-                                       : "Waiting for Kafka, the nodes, or commits to stop.");
+        json_writer_set_string(
+            out, "message",
+            is_done ? warning_of(exchange, request)
+                    : "Waiting for the members, Kafka, the nodes, or commits to stop.");
         respond_end_json(exchange, is_done ? 200 : 202);
     } else {
         reject_with_error(exchange, result->error, result->text);

@@ -31,7 +31,7 @@ static const char *find_rejection(const struct coordinator *c, const struct requ
     if (!import_waits_has_observer(c) || kafka_cluster_of(c->state) == NULL) {
         return "no-kafka: the leader is not a gateway, or has not reached Kafka yet";
     }
-    if ((is_mark || request->to_kafka) && slot != NULL && !deletable_group(slot)) {
+    if (is_mark && slot != NULL && !deletable_group(slot)) {
         return "members-in-roster: stop the group's members, or wait until their sessions expire";
     }
     if (is_mark && !group_routes_has_room(c->state, request->group_id, GROUP_ROUTE_MARKED)) {

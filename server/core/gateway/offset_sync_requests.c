@@ -136,7 +136,8 @@ static void route(struct coordinator *c, struct request *req, const struct group
     const struct offset_sync_request *request = req->body;
     struct record_group_routed record = {request->group_id, (uint64_t)request->route,
                                          (uint64_t)request->index};
-    if (slot != NULL && request->route >= GROUP_ROUTE_KAFKA && !begin_release(c, req, slot)) {
+    if (slot != NULL && group_routes_leads_to_kafka((enum group_route_kind)request->route) &&
+        !begin_release(c, req, slot)) {
         return;
     }
     struct audit *audit = audit_new(c, req, offset_sync_error(req, KAFKA_NONE));

@@ -27,10 +27,17 @@ enum group_route_kind group_routes_kind(const struct state *state, struct span n
     return route == NULL ? GROUP_ROUTE_NONE : route->kind;
 }
 
+bool group_routes_is_leaving(const struct state *state, struct span name)
+{
+    enum group_route_kind kind = group_routes_kind(state, name);
+    return kind == GROUP_ROUTE_LEAVING_KAFKA || kind == GROUP_ROUTE_LEAVING_ROSTER;
+}
+
 const char *group_routes_kind_name(enum group_route_kind kind)
 {
-    static const char *const names[GROUP_ROUTE_KINDS] = {"default", "moved-in", "moving-in",
-                                                         "moved-out", "share-or-streams"};
+    static const char *const names[GROUP_ROUTE_KINDS] = {
+        "default",          "moved-in",      "moving-in",     "moved-out",
+        "share-or-streams", "leaving-kafka", "leaving-roster"};
     return names[kind];
 }
 
@@ -68,7 +75,7 @@ bool group_routes_is_upstream(const struct state *state, struct span name)
     }
     enum group_route_kind kind = group_routes_kind(state, name);
     if (kind != GROUP_ROUTE_NONE || group_routes_is_listed(state, name)) {
-        return kind >= GROUP_ROUTE_KAFKA;
+        return group_routes_leads_to_kafka(kind);
     }
     const struct group_slot *slot = state_group(state, name);
     return slot == NULL ||

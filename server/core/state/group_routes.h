@@ -25,8 +25,17 @@ enum group_route_kind {
     GROUP_ROUTE_MOVING_IN, /* Roster's, but some nodes may not know it yet */
     GROUP_ROUTE_KAFKA,
     GROUP_ROUTE_MARKED, /* Kafka's for as long as it is a share or streams group there */
+    /* Still that side's, while a move removes the members (gateway/leaving_group.h). */
+    GROUP_ROUTE_LEAVING_KAFKA,
+    GROUP_ROUTE_LEAVING_ROSTER,
     GROUP_ROUTE_KINDS
 };
+
+static inline bool group_routes_leads_to_kafka(enum group_route_kind kind)
+{
+    return kind == GROUP_ROUTE_KAFKA || kind == GROUP_ROUTE_MARKED ||
+           kind == GROUP_ROUTE_LEAVING_KAFKA;
+}
 
 /* Immutable; valid until the next apply. */
 struct group_route {
@@ -44,6 +53,7 @@ struct group_routes {
 
 /* False without a known Kafka cluster. Allocates nothing. */
 bool group_routes_is_upstream(const struct state *state, struct span name);
+bool group_routes_is_leaving(const struct state *state, struct span name);
 /* Whether the group has members or offsets, and has used only Roster's own topics. */
 bool group_routes_is_native(const struct group *group);
 /* Whether gateway.groups matches the name. */

@@ -83,6 +83,11 @@ struct client *client_new(const char *nodes, int64_t timeout_ms, const char **pr
     return client;
 }
 
+void client_set_timeout(struct client *client, int64_t timeout_ms)
+{
+    client->timeout_ms = timeout_ms;
+}
+
 void client_free(struct client *client)
 {
     if (client == NULL) {

@@ -22,6 +22,7 @@ enum {
 
 /* [nodes] is as for nodes_parse(). Returns NULL if it is invalid, with a message in [*problem]. */
 struct client *client_new(const char *nodes, int64_t timeout_ms, const char **problem);
+void client_set_timeout(struct client *client, int64_t timeout_ms);
 void client_free(struct client *client);
 
 /* Sends one request; [body] may be NULL. With CTL_OK, [*response] is the JSON body or NULL, and the

@@ -150,6 +150,8 @@ enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
         ctl_error("gateway move requires --to roster or --to kafka");
         return CTL_USAGE;
     }
+    enum { MOVE_TIMEOUT_MS = 120000 }; /* above the default of gateway.move.timeout.ms */
+    client_set_timeout(ctl->client, ctl->timeout_ms > 0 ? ctl->timeout_ms : MOVE_TIMEOUT_MS);
     json_t *response;
     json_t *body = json_pack("{s:s,s:b}", "to", ctl->to, "dry_run", !ctl->executes);
     char *path = client_path("/v1/gateway/groups/", argv[0], "/move");

@@ -5,6 +5,7 @@
 #include "server/core/topics/shard_requests.h"
 #include "server/driver/leader_call.h"
 #include "server/gateway/listener/frontend.h"
+#include "server/gateway/offsets/activity.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_response.h"
@@ -118,6 +119,9 @@ static void end(struct intercept *c)
     }
     if (c->step == REWRITE_RESPOND && c->client.conn != NULL && a->api != NULL) {
         conn_response_count(conns, a->api, a->error);
+    }
+    if (a->is_at_endpoint && c->step != REWRITE_CLOSE && a->request != NULL) {
+        activity_note(c->frontend->offset_sync, &a->req);
     }
     charge_for(c, 0);
     c->client.conn = NULL; /* end() may close it */

@@ -186,7 +186,8 @@ void metadata_sync_report_deleted(struct metadata_sync *sync, struct span ids)
         buf_append(&sync->refresher->gone, ids.data, ids.len - ids.len % sizeof(struct uuid));
         wake(sync);
     } else {
-        leader_call_notice(&sync->server->driver, ids);
+        leader_call_notice(&sync->server->driver, sync->server->driver.leader_id,
+                           NOTICE_TOPICS_DELETED, ids);
     }
 }
 

@@ -151,6 +151,20 @@ static bool drop_unseen(struct copy *copy)
     return true;
 }
 
+static bool describe(struct sync_task *task)
+{
+    const struct group_sync *group_sync = task->group_sync;
+    if (!kafka_group_describe(task) ||
+        (group_sync->direct_members == 0 && !kafka_group_find_type(task))) {
+        return reject(task, group_sync->error, "check that the gateway can describe the group");
+    }
+    if (task->is_share_or_streams) {
+        return reject(task, "share-or-streams",
+                      "leave it to Kafka, which alone coordinates such groups");
+    }
+    return true;
+}
+
 /* Members still in Kafka would commit after the import, and share partitions with Roster's. */
 static bool is_empty_in_kafka(struct sync_task *task)
 {
@@ -160,13 +174,8 @@ static bool is_empty_in_kafka(struct sync_task *task)
         sync_tasks_now_ms(task->sync) < group_sync->direct_members_ms + OFFSET_SYNC_REJECTED_MS) {
         return false;
     }
-    if (!kafka_group_describe(task) ||
-        (group_sync->direct_members == 0 && !kafka_group_find_type(task))) {
-        return reject(task, group_sync->error, "check that the gateway can describe the group");
-    }
-    if (task->is_share_or_streams) {
-        return reject(task, "share-or-streams",
-                      "leave it to Kafka, which alone coordinates such groups");
+    if (!describe(task)) {
+        return false;
     }
     if (group_sync->direct_members > 0) {
         task->sync->counters.imports_rejected++;
@@ -217,7 +226,7 @@ static bool await_kafka(struct sync_task *task)
 bool import_is_possible(struct sync_task *task)
 {
     struct kafka_group_offsets offsets = {0};
-    bool ok = fetch(task, &offsets);
+    bool ok = describe(task) && fetch_all(task, &offsets);
     kafka_group_offsets_close(&offsets);
     return ok;
 }

@@ -48,7 +48,8 @@ static void add_name(struct group_sync *group_sync, struct span client_id, struc
 }
 
 /* DescribeGroups covers only classic groups. A broker without this API has no other kind. */
-static bool describe_consumer_group(struct sync_task *task)
+static bool describe_consumer_group(struct sync_task *task,
+                                    const struct kafka_group_visitor *visitor)
 {
     struct kafka_request *req = kafka_request_new(task->sync->kafka, API_ConsumerGroupDescribe);
     struct consumer_group_describe_request *request = req->request;
@@ -71,10 +72,17 @@ static bool describe_consumer_group(struct sync_task *task)
             add_name(task->group_sync, group->members[i].client_id, group->members[i].client_host);
         }
     }
-    return finish(task, req, response, error);
+    bool ok =
+        error != KAFKA_NONE || visitor == NULL || visitor->consumer(visitor->ctx, response->groups);
+    return finish(task, req, response, error) && ok;
 }
 
 bool kafka_group_describe(struct sync_task *task)
+{
+    return kafka_group_visit(task, NULL);
+}
+
+bool kafka_group_visit(struct sync_task *task, const struct kafka_group_visitor *visitor)
 {
     struct kafka_request *req = kafka_request_new(task->sync->kafka, API_DescribeGroups);
     struct describe_groups_request *request = req->request;
@@ -93,8 +101,9 @@ bool kafka_group_describe(struct sync_task *task)
             add_name(task->group_sync, group->members[i].client_id, group->members[i].client_host);
         }
     }
-    return finish(task, req, response, unless_missing(group->error_code)) &&
-           (has_members || describe_consumer_group(task));
+    bool ok = !has_members || visitor == NULL || visitor->classic(visitor->ctx, group);
+    return finish(task, req, response, unless_missing(group->error_code)) && ok &&
+           (has_members || describe_consumer_group(task, visitor));
 }
 
 bool kafka_group_find_type(struct sync_task *task)

@@ -7,6 +7,13 @@
 
 /* Updates group_sync.direct_members. */
 bool kafka_group_describe(struct sync_task *task);
+/* The same. If the group has members, calls the function for its type, which may yield or fail. */
+struct kafka_group_visitor {
+    bool (*classic)(void *ctx, const struct describe_groups_response_group *group);
+    bool (*consumer)(void *ctx, const struct consumer_group_describe_response_group *group);
+    void *ctx;
+};
+bool kafka_group_visit(struct sync_task *task, const struct kafka_group_visitor *visitor);
 /* Updates task->is_share_or_streams. kafka_group_describe() does not see such groups. */
 bool kafka_group_find_type(struct sync_task *task);
 

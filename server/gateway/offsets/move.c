@@ -1,21 +1,24 @@
 /* Moves a group between Kafka and Roster: R32 (moves). Each step leaves the group with one
- * coordinator that has all its offsets, so a new leader has nothing to resume. */
+ * coordinator that has all its offsets. Only an empty group changes sides, so a running one is
+ * emptied first (core/gateway/leaving_group.h). Its route is in turn:
+ *
+ *   KAFKA  -> LEAVING_KAFKA  -> MOVING_IN -> ROSTER
+ *   ROSTER -> LEAVING_ROSTER -> KAFKA
+ *
+ * A move that fails restores the first route. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "rpc/kafka/errors.h"
 #include "server/gateway/offsets/kafka_group.h"
 
-enum { NODES_POLL_MS = 20 };
+enum { NODES_POLL_MS = 20, MEMBERS_POLL_MS = 200 };
 
-static bool reject(struct sync_task *task, const char *why, const char *what_to_do)
-{
-    return group_sync_warn(task, "move_rejected", why, what_to_do);
-}
+static bool finish_leaving(struct sync_task *task);
 
 static bool reject_open_transaction(struct sync_task *task)
 {
-    return reject(task, "open-transaction", "wait until Kafka has ended the transaction");
+    return move_reject(task, "open-transaction", "wait until Kafka has ended the transaction");
 }
 
 static enum group_route_kind route_of(const struct sync_task *task)
@@ -30,11 +33,21 @@ static bool set_route(struct sync_task *task, enum group_route_kind kind, uint64
         .group_id = task->group_sync->name, .index = (int64_t)index, .route = (int8_t)kind};
     int16_t error = sync_task_call(task, REQUEST_OFFSET_SYNC_ROUTE, &request).error_code;
     if (error == KAFKA_POLICY_VIOLATION) {
-        return reject(task, "over-limit",
-                      "too many groups are exceptions to gateway.groups; make the list agree with "
-                      "some, and repeat their moves");
+        return move_reject(
+            task, "over-limit",
+            "too many groups are exceptions to gateway.groups; make the list agree with "
+            "some, and repeat their moves");
     }
     return error == KAFKA_NONE;
+}
+
+/* A proposal that has timed out may still be applied, and the group must not stay stopped then. */
+static bool begin_leaving(struct sync_task *task, enum group_route_kind kind)
+{
+    set_route(task, kind, 0);
+    while (sync_task_read_barrier(task) < 0 && sync_task_sleep(task, MEMBERS_POLL_MS)) {
+    }
+    return route_of(task) == kind && finish_leaving(task);
 }
 
 /* ---- To Roster ---- */
@@ -69,7 +82,7 @@ static bool await_nodes(struct sync_task *task)
         if (sync_tasks_now_ms(task->sync) >= until_ms) {
             char why[64];
             snprintf(why, sizeof why, "node-behind node=%" PRIu64, node);
-            return reject(task, why, "start this node, let it catch up, or remove it");
+            return move_reject(task, why, "start this node, let it catch up, or remove it");
         }
     }
     return false;
@@ -80,8 +93,9 @@ static bool is_batch_stable(struct sync_task *task, struct offset_batch *batch)
 {
     struct kafka_group_offsets offsets = {0};
     offset_batch_sort(batch);
-    bool ok = kafka_group_fetch(task, batch, true, &offsets) ||
-              reject(task, task->group_sync->error, "check that the gateway can read its offsets");
+    bool ok =
+        kafka_group_fetch(task, batch, true, &offsets) ||
+        move_reject(task, task->group_sync->error, "check that the gateway can read its offsets");
     for (struct kafka_group_offset offset;
          ok && kafka_group_next_offset(task, &offsets, &offset);) {
         ok = offset.error != KAFKA_UNSTABLE_OFFSET_COMMIT || reject_open_transaction(task);
@@ -135,7 +149,10 @@ bool move_in(struct sync_task *task, bool is_dry_run)
         return is_dry_run || set_route(task, GROUP_ROUTE_ROSTER, 0);
     }
     if (!task->sync->server->config->gateway.imports) {
-        return reject(task, "import-off", "set gateway.offsets.import to true");
+        return move_reject(task, "import-off", "set gateway.offsets.import to true");
+    }
+    if (route_of(task) == GROUP_ROUTE_LEAVING_KAFKA) {
+        return is_dry_run || finish_leaving(task);
     }
     if (!is_dry_run && !sync_task_is_upstream(task)) {
         return (route_of(task) == GROUP_ROUTE_MOVING_IN || are_all_partitions_stable(task)) &&
@@ -144,6 +161,10 @@ bool move_in(struct sync_task *task, bool is_dry_run)
     /* Checked first, so that a rejected move does not disturb the group's clients. */
     if (!import_is_possible(task) || !are_all_partitions_stable(task) || !await_nodes(task)) {
         return false;
+    }
+    if (task->group_sync->direct_members > 0) {
+        return move_check_in_kafka(task) &&
+               (is_dry_run || begin_leaving(task, GROUP_ROUTE_LEAVING_KAFKA));
     }
     return is_dry_run || (set_route(task, GROUP_ROUTE_MOVING_IN, 0) && move_import(task));
 }
@@ -168,7 +189,8 @@ static bool can_mirror_all(struct sync_task *task)
     bool is_open = pending.count > 0 && sync_task_owned_group(task) != NULL;
     offset_batch_close(&pending);
     if (cursor.has_own) {
-        return reject(task, "own-topics", "delete the group's offsets for Roster's own topics");
+        return move_reject(task, "own-topics",
+                           "delete the group's offsets for Roster's own topics");
     }
     return !is_open || reject_open_transaction(task);
 }
@@ -179,11 +201,11 @@ static bool check_move_out(struct sync_task *task)
         return can_mirror_all(task);
     }
     if (!task->sync->server->config->gateway.mirrors) {
-        return reject(task, "mirror-off", "set gateway.offsets.mirror to true");
+        return move_reject(task, "mirror-off", "set gateway.offsets.mirror to true");
     }
     if (!txn_outcome_resolve(task, TXN_OUTCOME_ALL) || !kafka_group_describe(task)) {
         return task->group_sync->error != NULL &&
-               reject(task, task->group_sync->error, "check that the gateway can reach Kafka");
+               move_reject(task, task->group_sync->error, "check that the gateway can reach Kafka");
     }
     return can_mirror_all(task);
 }
@@ -200,12 +222,8 @@ static uint64_t mirrored_index(const struct group *group)
                : cutover->mirrored;
 }
 
-bool move_out(struct sync_task *task, enum group_route_kind kind, bool is_dry_run)
+static bool hand_over(struct sync_task *task, enum group_route_kind kind)
 {
-    bool is_possible = check_move_out(task);
-    if (!is_possible || is_dry_run) {
-        return is_possible;
-    }
     if (sync_task_owned_group(task) == NULL) {
         return set_route(task, kind, 0);
     }
@@ -221,6 +239,36 @@ bool move_out(struct sync_task *task, enum group_route_kind kind, bool is_dry_ru
            set_route(task, kind, index);
 }
 
+static const struct member *first_member(const struct sync_task *task)
+{
+    const struct group *group = sync_task_group(task);
+    return group == NULL || group->members_count == 0 ? NULL : group->members[0];
+}
+
+static bool move_out_running(struct sync_task *task, bool is_dry_run)
+{
+    if (task->group_sync->direct_members > 0) {
+        return group_sync_warn_of_direct_members(task, "move_rejected",
+                                                 "stop the members that bypass the gateway");
+    }
+    /* The members stop only once Kafka has shown that it accepts their offsets. */
+    return is_dry_run ||
+           (sync_tasks_now_ms(task->sync) >= task->sync->writes_settle_ms &&
+            mirror_write(task, MIRROR_ALL) && begin_leaving(task, GROUP_ROUTE_LEAVING_ROSTER));
+}
+
+bool move_out(struct sync_task *task, enum group_route_kind kind, bool is_dry_run)
+{
+    if (kind == GROUP_ROUTE_KAFKA && route_of(task) == GROUP_ROUTE_LEAVING_ROSTER) {
+        return is_dry_run || finish_leaving(task);
+    }
+    if (kind == GROUP_ROUTE_KAFKA && first_member(task) != NULL) {
+        return move_check_in_roster(task) && check_move_out(task) &&
+               move_out_running(task, is_dry_run);
+    }
+    return check_move_out(task) && (is_dry_run || hand_over(task, kind));
+}
+
 /* A mark routes a share or streams group to Kafka. It stays while Kafka has anything under that
  * name, since dropping it may move the name to Roster. */
 void move_unmark(struct sync_task *task)
@@ -233,4 +281,99 @@ void move_unmark(struct sync_task *task)
         set_route(task, GROUP_ROUTE_NONE, 0);
     }
     kafka_group_offsets_close(&offsets);
+}
+
+/* ---- A group that is leaving ---- */
+
+static bool reject_late(struct sync_task *task, struct span client_id, struct span client_host)
+{
+    return move_reject_member(task, "member-timeout", client_id, client_host,
+                              "this member has not released its partitions; restart it, or raise "
+                              "gateway.move.timeout.ms");
+}
+
+static bool try_leave_kafka(struct sync_task *task, bool is_late)
+{
+    struct group_sync *group_sync = task->group_sync;
+    if (!kafka_group_describe(task)) {
+        return false;
+    }
+    if (group_sync->direct_members == 0) {
+        return set_route(task, GROUP_ROUTE_MOVING_IN, 0) && move_import(task);
+    }
+    if (is_late) {
+        reject_late(task, group_sync_text(&group_sync->client_id),
+                    group_sync_text(&group_sync->client_host));
+    }
+    /* Monitoring would report them as bypassing the gateway. */
+    group_sync_set_direct_members(task->sync, group_sync, 0, SPAN_EMPTY, SPAN_EMPTY);
+    return false;
+}
+
+static bool try_leave_roster(struct sync_task *task, bool is_late)
+{
+    const struct member *member = first_member(task);
+    return move_check_features(task) &&
+           (member == NULL ? check_move_out(task) && hand_over(task, GROUP_ROUTE_KAFKA)
+                           : is_late && reject_late(task, member->client_id, member->client_host));
+}
+
+/* Returns false only on cancellation. */
+static bool sleep_and_lock(struct sync_task *task)
+{
+    while (sync_task_sleep(task, MEMBERS_POLL_MS) && !group_sync_lock(task)) {
+    }
+    return !task->is_cancelled;
+}
+
+/* Runs until the group has moved or is restored, whether or not a request still waits. The lock is
+ * free between attempts, for the mirror and for other moves: a repeated one runs this too, and the
+ * opposite one restores the route. */
+static bool finish_leaving(struct sync_task *task)
+{
+    enum group_route_kind route = route_of(task);
+    bool is_inbound = route == GROUP_ROUTE_LEAVING_KAFKA;
+    int64_t until_ms = sync_tasks_now_ms(task->sync) + task->sync->server->config->gateway_move_ms;
+    sync_task_mark_stalled(task);
+    do {
+        bool is_late = sync_tasks_now_ms(task->sync) >= until_ms;
+        if (task->warning.len > 0) {
+            set_route(task, is_inbound ? GROUP_ROUTE_KAFKA : GROUP_ROUTE_ROSTER, 0);
+        } else if (is_inbound ? try_leave_kafka(task, is_late) : try_leave_roster(task, is_late)) {
+            return true;
+        } else if (is_late && task->warning.len == 0) {
+            move_reject(task, "timeout",
+                        "check that Kafka responds, and that only members commit to the group");
+        }
+        task->group_sync->is_locked = false;
+    } while (sleep_and_lock(task) && route_of(task) == route);
+    if (is_inbound ? sync_task_owned_group(task) != NULL : sync_task_is_upstream(task)) {
+        return true;
+    }
+    return !task->is_cancelled && task->warning.len == 0 &&
+           route_of(task) != GROUP_ROUTE_MOVING_IN &&
+           move_reject(task, "cancelled",
+                       "another move of the group has ended this one; see the leader's log");
+}
+
+static void resume(struct sync_task *task)
+{
+    if (sleep_and_lock(task)) {
+        if (group_routes_is_leaving(offset_sync_state(task->sync), task->group_sync->name)) {
+            finish_leaving(task);
+        }
+        task->group_sync->is_locked = false;
+    }
+}
+
+/* R1 (state implies action). A group that is moving in needs no task: its next join imports it. */
+void move_resume_all(struct offset_sync *sync)
+{
+    const struct state *state = offset_sync_state(sync);
+    uint64_t at = 0;
+    for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
+        if (group_routes_is_leaving(state, route->name)) {
+            sync_task_new(sync, group_sync_hold(sync, route->name), resume);
+        }
+    }
 }

@@ -181,6 +181,7 @@ static void follow_leadership(struct offset_sync *sync)
         sync->writes_settle_ms =
             sync_tasks_now_ms(sync) + OFFSET_SYNC_FRESH_MS + OFFSET_SYNC_WRITE_MS;
         sync->term_index = totals->index;
+        move_resume_all(sync);
         sync_task_new(sync, NULL, group_scan_local);
         sync_task_new(sync, NULL, group_scan_kafka);
         sync_task_new(sync, NULL, group_scan_lag);

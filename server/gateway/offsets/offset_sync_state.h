@@ -5,6 +5,7 @@
 #include "server/core/gateway/import_waits.h"
 #include "server/core/state/group_routes.h"
 #include "server/core/state/state.h"
+#include "server/gateway/offsets/activity.h"
 #include "server/gateway/offsets/group_sync.h"
 #include "server/gateway/offsets/limits.h"
 #include "server/gateway/offsets/offset_sync.h"
@@ -16,6 +17,7 @@ struct offset_sync {
     struct sync_tasks tasks;
     struct group_syncs groups;
     struct offset_sync_counters counters;
+    struct activity activity;
     struct log_hints hints;
     struct deadline tick;
 
@@ -64,7 +66,7 @@ static inline bool sync_task_is_restored(const struct sync_task *task)
 
 /* Replaces the group's offsets for Kafka topics with Kafka's. [takes] also imports the group. */
 bool import_group(struct sync_task *task, bool takes);
-/* A dry run of an import. */
+/* A dry run of an import, which counts the members in Kafka but accepts them. */
 bool import_is_possible(struct sync_task *task);
 /* Deletes the group in Kafka, and leaves it CUTOVER_COPIED if either side had it. */
 bool import_for_deletion(struct sync_task *task);
@@ -79,6 +81,18 @@ bool move_import(struct sync_task *task);
 bool move_in(struct sync_task *task, bool is_dry_run);
 /* [kind] is GROUP_ROUTE_KAFKA or GROUP_ROUTE_MARKED. */
 bool move_out(struct sync_task *task, enum group_route_kind kind, bool is_dry_run);
+/* Whether the running members can follow a move. */
+bool move_check_in_kafka(struct sync_task *task);
+bool move_check_in_roster(struct sync_task *task);
+/* The part of the latter that needs no assignments. Never yields. */
+bool move_check_features(struct sync_task *task);
+/* Log why a move fails, and keep that for its response. */
+bool move_reject(struct sync_task *task, const char *why, const char *what_to_do);
+bool move_reject_member(struct sync_task *task,
+                        const char *why,
+                        struct span client_id,
+                        struct span client_host,
+                        const char *what_to_do);
 /* Drops the group's mark if Kafka no longer has the group. */
 void move_unmark(struct sync_task *task);
 
@@ -103,6 +117,9 @@ bool txn_outcome_resolve(struct sync_task *task, enum txn_outcome_scope scope);
 
 /* Implements offset_sync_commit(). sync->term must be current. */
 void txn_commit_begin(struct offset_sync *sync, struct request *req, offset_sync_done *done);
+
+/* Starts a task for each group that an earlier leader's move has left leaving. */
+void move_resume_all(struct offset_sync *sync);
 
 /* Tasks that run for the whole term. The first resumes an earlier leader's work, then schedules
  * periodic audits. The second finds groups with members in Kafka. The third updates

@@ -184,9 +184,9 @@ static void on_kafka_response(void *ctx, struct kafka_request *req)
     resume(ctx, req->response);
 }
 
-static void mark_stalled(struct sync_task *task)
+void sync_task_mark_stalled(struct sync_task *task)
 {
-    if (task->sync->stalled < OFFSET_SYNC_STALLED) {
+    if (task->slot_count != NULL && task->sync->stalled < OFFSET_SYNC_STALLED) {
         --*task->slot_count;
         task->slot_count = &task->sync->stalled;
         ++*task->slot_count;
@@ -202,7 +202,7 @@ static const void *await(struct sync_task *task, const struct kafka_request *req
         }
         coroutine_pause(&task->coroutine);
         if (has_slot && task->is_waiting && kafka_request_is_stalled(req)) {
-            mark_stalled(task);
+            sync_task_mark_stalled(task);
         }
     }
     return task->is_cancelled ? NULL : task->response;

@@ -62,6 +62,8 @@ struct sync_task *sync_task_new(struct offset_sync *sync,
 
 /* ---- Waits ---- */
 
+/* Gives up the slot before a long wait; see OFFSET_SYNC_STALLED. */
+void sync_task_mark_stalled(struct sync_task *task);
 /* Returns false if the task is cancelled. */
 bool sync_task_sleep(struct sync_task *task, int64_t ms);
 /* Sends a request of offset_sync_requests.h to the coordinator, and waits for the response. */

@@ -15,7 +15,7 @@ static struct handler handler_of(enum route_action action, int16_t key)
 {
     if (action == ROUTE_GROUP) {
         return api_find(key) != NULL
-                   ? (struct handler){rewrite_groups_begin, NULL}
+                   ? (struct handler){rewrite_groups_begin, rewrite_groups_end}
                    : (struct handler){rewrite_redirect_begin, rewrite_redirect_end};
     }
     switch (key) {

@@ -3,7 +3,9 @@
  * An endpoint passes a request on if Kafka coordinates all its groups. Otherwise it responds with
  * NOT_COORDINATOR, and the client looks each of them up again. Every request is checked, so a
  * connection that stays open follows a group that moves. */
+#include "server/core/gateway/leaving_group.h"
 #include "server/core/handlers.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/state/ledger_prefix.h"
 #include "server/gateway/rewrite/rewrite_message.h"
 #include "server/kafka/txn_offset_commit.h"
@@ -27,6 +29,11 @@ static bool fetches_from_kafka(const struct rewrite *a, const struct offset_fetc
                                   : i > 0 && i == request->groups_count;
 }
 
+static const struct span *group_id_of(const struct rewrite *a)
+{
+    return (const void *)((const uint8_t *)a->request + a->req.handler->permission.name_at);
+}
+
 static bool is_for_kafka(const struct rewrite *a)
 {
     const struct describe_groups_request *classic = a->request;
@@ -44,22 +51,69 @@ static bool is_for_kafka(const struct rewrite *a)
             return are_upstream(a, deletion->groups_names, deletion->groups_names_count);
         case API_TxnOffsetCommit:
             return are_upstream(a, &transaction->group_id, 1);
-        default: {
-            size_t id_at = handlers_find(a->api->key)->permission.name_at;
-            return are_upstream(a, (const void *)((const uint8_t *)a->request + id_at), 1);
-        }
+        default:
+            return are_upstream(a, group_id_of(a), 1);
     }
+}
+
+/* Sent in place of the member's join, so Kafka authorizes it as the client's own. Without an
+ * instance id, a static member leaves permanently too. */
+static enum rewrite_step forward_leave(struct rewrite *a, struct span member_id)
+{
+    struct leave_group_request classic = {.group_id = *group_id_of(a), .member_id = member_id};
+    struct consumer_group_heartbeat_request *consumer =
+        codec_new(a->arena, consumer_group_heartbeat_request_schema(), 1);
+    consumer->group_id = classic.group_id;
+    consumer->member_id = member_id;
+    consumer->member_epoch = -1;
+    bool is_classic = a->api->key == API_JoinGroup;
+    const struct api *api = is_classic ? api_find(API_LeaveGroup) : a->api;
+    size_t start =
+        frame_begin_request(&a->out, api, 0, a->header.correlation_id, a->header.client_id);
+    codec_encode(api->request(), 0, is_classic ? (void *)&classic : consumer, &a->out);
+    frame_end_response(&a->out, start);
+    return REWRITE_FORWARD;
+}
+
+static enum rewrite_step begin_leaving(struct rewrite *a)
+{
+    if (a->api->key == API_Heartbeat) {
+        return rewrite_message_pass_request(a);
+    }
+    struct leaving_step step = leaving_group_step(&a->req);
+    a->own = step.response;
+    if (step.member_id.len > 0) {
+        return forward_leave(a, step.member_id);
+    }
+    return step.response == NULL ? REWRITE_PASS : rewrite_message_respond(a, step.response);
+}
+
+/* A leave that has failed is repeated with the member's next join. */
+enum rewrite_step rewrite_groups_end(struct rewrite *a, struct span encoded)
+{
+    if (a->api->key != API_Heartbeat) {
+        return rewrite_message_respond(a, a->own);
+    }
+    struct heartbeat_response *response = rewrite_message_decode(a, encoded);
+    if (response != NULL && response->error_code == KAFKA_NONE) {
+        response->error_code = KAFKA_REBALANCE_IN_PROGRESS;
+    }
+    return rewrite_message_respond(a, response);
 }
 
 enum rewrite_step rewrite_groups_begin(struct rewrite *a)
 {
+    a->req.handler = handlers_find(a->api->key);
     if (is_for_kafka(a)) {
-        return REWRITE_PASS;
+        /* Without a leader the move cannot end, so the members return to Kafka meanwhile. */
+        bool is_leaving = a->local.leader_id != 0 && a->req.handler != NULL &&
+                          !a->req.handler->permission.is_checked_by_handler &&
+                          group_routes_is_leaving(a->local.state, *group_id_of(a));
+        return is_leaving ? begin_leaving(a) : REWRITE_PASS;
     }
     if (a->api->key == API_TxnOffsetCommit) {
         return rewrite_message_respond(a, txn_offset_commit_error(&a->req, KAFKA_NOT_COORDINATOR));
     }
-    a->req.handler = handlers_find(a->api->key);
     return rewrite_message_respond(a, a->req.handler->error(&a->req, KAFKA_NOT_COORDINATOR));
 }
 

@@ -30,7 +30,7 @@ rewrite_response_fn rewrite_alter_end, rewrite_cluster_end, rewrite_configs_end,
 
 /* ROUTE_GROUP, and ListGroups. */
 rewrite_request_fn rewrite_groups_begin, rewrite_redirect_begin;
-rewrite_response_fn rewrite_groups_list_end, rewrite_redirect_end;
+rewrite_response_fn rewrite_groups_end, rewrite_groups_list_end, rewrite_redirect_end;
 
 /* ROUTE_DECLINE. */
 rewrite_request_fn rewrite_decline;

@@ -106,7 +106,7 @@ class OneNode(Moves):
         client = self.client()
         self.assertEqual(client.fetched(), 5)
         client.commit_as_member(9)
-        self.assertIn("members-in-roster", self.ctl(*move, "kafka"))
+        self.assertIn("connect-or-custom-protocol", self.ctl(*move, "kafka"))
         client.leave()
         self.move("kafka", dry_run=True)
         self.assertEqual(client.fetched(), 9)
@@ -225,7 +225,7 @@ class SlowKafka(Moves):
             response = self.step("roster")
             return time.sleep(1) if response.status == 202 else response
 
-        self.assertIn("old-billing", wait(request_slowly, self.cluster.tails).json["message"])
+        self.assertIn("cannot move", wait(request_slowly, self.cluster.tails).json["message"])
         del self.kafka.members[self.group], self.kafka.hooks["DescribeGroups"]
         self.move("roster")
 

@@ -8,6 +8,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
+#include "server/core/state/group_routes.h"
 
 static int32_t session_timeout_ms(const struct group *group, const struct member_session *session)
 {
@@ -34,7 +35,8 @@ void heartbeat(struct coordinator *c, struct group_slot *slot, struct request *r
             session_touch(c, session, session_timeout_ms(slot->committed, session));
         }
         c->counters.heartbeats++;
-        if (runtime_phase(slot) == GROUP_PREPARING) {
+        if (runtime_phase(slot) == GROUP_PREPARING ||
+            group_routes_is_leaving(c->state, request->group_id)) {
             request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
         } else {
             respond_ok(c, req);

@@ -9,6 +9,7 @@
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_owners.h"
+#include "server/core/state/group_routes.h"
 
 /* Whether no other member holds any partition of the target. */
 static bool is_released(const struct group *group, const struct member *member)
@@ -68,6 +69,8 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct requ
     if (must_rejoin(group, member)) {
         /* Heartbeats alone must not let a stuck client keep partitions that it has to revoke. */
         mixed_join_start_timeout(c, session, member);
+        request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
+    } else if (group_routes_is_leaving(c->state, group->name)) {
         request_reject(c, req, KAFKA_REBALANCE_IN_PROGRESS);
     } else {
         respond_ok(c, req);

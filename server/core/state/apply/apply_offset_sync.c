@@ -154,7 +154,7 @@ void apply_group_routed(struct apply *apply, const void *body)
         stored_kind(state, record->name, (enum group_route_kind)record->kind);
     if (!group_routes_has_room(state, record->name, kind)) {
         apply->result.error = KAFKA_POLICY_VIOLATION;
-    } else if (slot != NULL && record->kind >= GROUP_ROUTE_KAFKA) {
+    } else if (slot != NULL && group_routes_leads_to_kafka((enum group_route_kind)record->kind)) {
         release_to_kafka(apply, slot->committed, record->index);
     }
     if (apply->result.error == KAFKA_NONE) {
