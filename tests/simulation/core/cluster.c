@@ -77,7 +77,11 @@ static void drain(struct sim *sim, struct machine *machine)
     for (struct effect *effect; (effect = effects_next(effects)) != NULL;) {
         switch (effect->kind) {
             case EFFECT_RESPONSE:
-                wire_on_response(sim, machine->at, effect->req, effect->response);
+                if (effect->req->responded != NULL) {
+                    effect->req->responded(effect->req, effect->response);
+                } else {
+                    wire_on_response(sim, machine->at, effect->req, effect->response);
+                }
                 break;
             case EFFECT_PROPOSE:
                 propose(sim, machine, effect);

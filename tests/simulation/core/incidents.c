@@ -4,8 +4,11 @@
 #include <inttypes.h>
 
 #include "rpc/kafka/errors.h"
+#include "server/core/gateway/kafka_requests.h"
+#include "server/core/gateway/offset_sync_requests.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/state/group/group_seek.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/topics/shard_requests.h"
 #include "tests/simulation/cluster/clients/classic_leader.h"
 #include "tests/simulation/cluster/clients/policy_admin.h"
@@ -16,6 +19,7 @@
 #define GROUP SPAN_LITERAL("c0")
 
 enum { STEP_MS = 100, ELECTION_MS = 1000, SEEK_MS = 2000, CRASHES = 4, RETURN_MS = 15000 };
+enum { MOVE_MS = 20000 };
 
 /* ---- Steps ---- */
 
@@ -254,10 +258,53 @@ static void delete_group(struct sim *sim)
     restart(sim, stopped);
 }
 
+static void on_gateway_response(struct request *req, const void *response)
+{
+    (void)response;
+    req->body = NULL;
+}
+
+/* Calls the leader without a connection, as its gateway does. */
+static void call_as_gateway(struct sim *sim, int16_t key, const void *body)
+{
+    struct machine *leader = &sim->machines[sim->cluster->leader];
+    struct message *message = message_alloc(sim, key, 0, "gateway");
+    message->req.body = body;
+    message->req.responded = on_gateway_response;
+    cluster_begin_input(sim, leader);
+    coordinator_request(leader->core, &message->req, sim->now_ms);
+    cluster_end_input(sim, leader);
+    while (message->req.body != NULL) {
+        run_for(sim, 1);
+    }
+    message_unref(message);
+}
+
+/* A move to Kafka empties the group, or is cancelled earlier. Forgetting Kafka cancels it. */
+static void begin_move(struct sim *sim)
+{
+    struct record_kafka_cluster kafka = {.cluster_id = SPAN_LITERAL("kafka")};
+    struct offset_sync_request route = {.group_id = GROUP, .route = GROUP_ROUTE_LEAVING_ROSTER};
+    call_as_gateway(sim, REQUEST_KAFKA_UPDATE, &(struct kafka_update_request){.cluster = &kafka});
+    call_as_gateway(sim, REQUEST_OFFSET_SYNC_ROUTE, &route);
+    run_for(sim, rng_below(&sim->rng, sim->options.session_ms / 2));
+    maybe_fail_over(sim);
+    int64_t until_ms = sim->now_ms + MOVE_MS;
+    bool waits = rng_per_mille(&sim->rng, 500);
+    while (waits && group_of(sim) != NULL && group_of(sim)->members_count > 0) {
+        if (sim->now_ms > until_ms) {
+            sim_fail(sim, "a group that is leaving keeps its members");
+        }
+        run_for(sim, STEP_MS);
+    }
+    call_as_gateway(sim, REQUEST_KAFKA_FORGET, &(struct kafka_forget_request){kafka.cluster_id});
+}
+
 void incidents_run(struct sim *sim)
 {
     static void (*const incidents[])(struct sim *) = {
-        pause_shard, seek_shard, drain_during_restart, crash_all, stop_when_quiet, delete_group};
+        pause_shard,  seek_shard, drain_during_restart, crash_all, stop_when_quiet,
+        delete_group, begin_move};
     /* At a limit, controls and joins may be rejected. */
     if (group_of(sim) != NULL && group_of(sim)->members_count > 0 &&
         !sim->options.has_small_limits) {

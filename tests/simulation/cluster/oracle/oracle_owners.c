@@ -7,6 +7,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/state/consumer/consumer_protocol.h"
+#include "server/core/state/group_routes.h"
 #include "tests/simulation/cluster/oracle/oracle_mixed.h"
 #include "tests/simulation/cluster/oracle/oracle_policy.h"
 #include "tests/simulation/cluster/oracle/oracle_shards.h"
@@ -634,6 +635,7 @@ void owners_received(struct sim *sim, const struct machine *machine, struct mess
         left_key(key, group, member);
         dict_set_number(sim->oracle->dict, key, 1);
     } else if (request->member_epoch == member->consumer->epoch &&
+               !group_routes_is_leaving(coordinator_state(machine->core), group->name) &&
                !oracle_has_reason(sim, machine, group, member)) { /* a removal ends the renewals */
         oracle_renew_session(sim, machine, group, member, 0);
         received_key(key, machine, member);
@@ -678,6 +680,10 @@ void owners_on_response(struct sim *sim,
         bool has_gone = dict_number(sim->oracle->dict, key, -1) >= message->started_ms;
         bool is_mistaken = member != NULL && member->consumer->is_classic; /* it uses other APIs */
         is_wrong = !is_mistaken && (member != NULL || (request->member_epoch == 0 && !has_gone));
+    } else if (response->error_code == KAFKA_FENCED_MEMBER_EPOCH &&
+               group_routes_is_leaving(coordinator_state(machine->core), request->group_id)) {
+        is_wrong = request->member_epoch <= 0;
+        owners_reordered(sim, id); /* likewise explains one such error to the client */
     } else if (response->error_code == KAFKA_FENCED_MEMBER_EPOCH) {
         is_wrong = member == NULL || request->member_epoch == member->consumer->epoch ||
                    request->member_epoch == 0;

@@ -7,6 +7,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/topics/shard_requests.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/oracle/oracle_mixed.h"
@@ -491,6 +492,12 @@ static void check_heartbeat(struct sim *sim,
     }
 }
 
+/* Members of a group that moves are told of an empty assignment, which is not in the state. */
+static bool is_leaving(const struct machine *machine, const struct message *message)
+{
+    return group_routes_is_leaving(coordinator_state(machine->core), caller_of(message).group);
+}
+
 void oracle_on_response(struct sim *sim,
                         const struct machine *machine,
                         struct message *message,
@@ -504,7 +511,7 @@ void oracle_on_response(struct sim *sim,
         case API_JoinGroup:
             error = ((const struct join_group_response *)response)->error_code;
             check_error(sim, machine, message, error);
-            if (error == KAFKA_NONE) {
+            if (error == KAFKA_NONE && !is_leaving(machine, message)) {
                 check_join(sim, machine, message, response);
             } else if (error == KAFKA_GROUP_MAX_SIZE_REACHED) {
                 track_size(sim, machine, message);
@@ -514,7 +521,7 @@ void oracle_on_response(struct sim *sim,
             error = ((const struct sync_group_response *)response)->error_code;
             check_error(sim, machine, message, error);
             check_heartbeat_error(sim, machine, message, error);
-            if (error == KAFKA_NONE) {
+            if (error == KAFKA_NONE && !is_leaving(machine, message)) {
                 check_sync(sim, machine, message, response);
             }
             break;
