@@ -16,7 +16,7 @@ const own = args.certificate && fs.readFileSync(args.certificate)
 const tls = args.ca && { ca: [fs.readFileSync(args.ca)], ...(own && { key: own, cert: own }) }
 const sasl = args.mechanism && { mechanism: args.mechanism, username: args.user, password: args.password }
 
-const emit = (event, fields = {}) => process.stdout.write(JSON.stringify({ event, ...fields }) + '\n')
+const emit = (event, fields = {}) => process.stdout.write(JSON.stringify({ event, wall_ms: Date.now(), ...fields }) + '\n')
 
 // "topic:partition" and back.
 const name = ({ topic, partition }) => `${topic}:${partition}`

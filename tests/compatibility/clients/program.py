@@ -42,6 +42,7 @@ def security(args):
 
 
 def emit(event, **fields):
+    fields["wall_ms"] = time.time_ns() // 1_000_000
     sys.stdout.write(json.dumps({"event": event, **fields}) + "\n")  # one write: threads call this
     sys.stdout.flush()
 

@@ -47,7 +47,7 @@ var (
 func Emit(event string, more Fields) {
 	output.Lock()
 	defer output.Unlock()
-	line := Fields{"event": event}
+	line := Fields{"event": event, "wall_ms": time.Now().UnixMilli()}
 	for name, value := range more {
 		line[name] = value
 	}

@@ -239,7 +239,8 @@ public class Client implements ConsumerRebalanceListener {
     }
 
     private static synchronized void emit(String event, String fields) {
-        System.out.println("{\"event\":\"" + event + "\"" + (fields.isEmpty() ? "" : ",") + fields + "}");
+        System.out.println("{\"event\":\"" + event + "\",\"wall_ms\":" + System.currentTimeMillis()
+            + (fields.isEmpty() ? "" : ",") + fields + "}");
         System.out.flush();
     }
 }
