@@ -203,6 +203,7 @@ SUITES = {
                 "aborted": 5,
                 "moved_to_kafka": 4,
                 "moved_to_roster": 4,
+                "moved_running": 6,
             },
             lab=GatewayLab,
             seconds=300,

@@ -40,7 +40,13 @@ def read(directory):
 
 
 def count(journal):
-    return {} if journal is None else {what: len(journal[what]) for what in COUNTED}
+    if journal is None:
+        return {}
+    moves = journal["moved_to_kafka"] + journal["moved_to_roster"]
+    return {
+        **{what: len(journal[what]) for what in COUNTED},
+        "moved_running": sum("-running-" in line.group for line in moves),
+    }
 
 
 def check(journal):

@@ -6,7 +6,8 @@ import org.apache.kafka.common.TopicPartition;
 
 /**
  * Starts and stops the members of the group records-KIND-PROTOCOL until it has committed all input.
- * It is empty between two rounds, and can move then.
+ * It is empty between two rounds, and can move then. The members of the kind "running" stay until
+ * the input ends.
  */
 final class Group extends Thread {
     final Records records;
@@ -48,6 +49,9 @@ final class Group extends Thread {
                 sleep(Records.PERIOD.toMillis());
             }
             sleep(random.nextInt(2000, 8000));
+        }
+        while (getName().contains("-running-") && records.ends == null) {
+            sleep(Records.PERIOD.toMillis());
         }
         isActive = false;
         for (var member : members) {

@@ -20,7 +20,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 CLASSES = HERE.parents[1] / ".build/jepsen-records"
 GROUPS = [
     f"records-{kind}-{protocol}"
-    for kind in ("plain", "transactional")
+    for kind in ("plain", "running", "transactional")
     for protocol in ("classic", "consumer")
 ]
 WAIT_S = 180 * timing.TIMEOUT_FACTOR
