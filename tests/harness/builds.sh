@@ -6,7 +6,7 @@ dev=$PWD/.build/dev
 shipped=$PWD/.build/shipped
 
 deploy/need "${build_tools[@]}" "${build_libraries[@]}" libcriterion-dev curl procps iproute2 strace \
-    libfaketime tzdata python3 python3-{pytest,pytest-xdist,jsonschema,prometheus-client} \
+    git libfaketime tzdata python3 python3-{pytest,pytest-xdist,jsonschema,prometheus-client} \
     python3-{gevent,kafka,confluent-kafka,pyflakes}
 
 # CI compiles the server several times. With the cache, a machine compiles only what has changed

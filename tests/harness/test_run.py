@@ -1,4 +1,4 @@
-"""What tests/run prints, and its exit status, on a small CMake project."""
+"""What tests/run and .ci/full print, and their exit status, on a small CMake project."""
 
 import os
 import pathlib
@@ -10,10 +10,12 @@ import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 COPIED = (
+    ".ci/full",
     "CMakePresets.json",
     "deploy/dependencies.sh",
     "tests/run",
     "tests/harness/builds.sh",
+    "tests/harness/results.sh",
     "tests/harness/steps.sh",
     "tests/harness/summary.py",
 )
@@ -56,10 +58,10 @@ def run(tmp_path):
     with open(tmp_path / "tests/harness/builds.sh", "a") as builds:
         builds.write("pytest_slow() { true; }\n")
 
-    def run(*arguments, tests=""):
+    def run(*arguments, tests="", script="tests/run"):
         (tmp_path / "CMakeLists.txt").write_text(PROJECT + tests)
         done = subprocess.run(
-            [tmp_path / "tests/run", *arguments],
+            [tmp_path / script, *arguments],
             env={"PATH": os.environ["PATH"]},
             stdout=subprocess.PIPE,
             text=True,
@@ -116,3 +118,23 @@ def test_a_failed_build_ends_the_run(run, tmp_path):
 
 def test_a_selection_must_match(run):
     assert run("nothing") == (2, [])
+
+
+def test_the_full_run_resumes_on_the_same_code(run, tmp_path):
+    def full(*arguments):
+        status, lines = run(*arguments, "web", "churn", script=".ci/full")
+        rows = [line.split()[:2] for line in lines if line]
+        ran = [row[1] for row in rows if row[0] in ("ok", "FAILED") and row[1] in ("web", "churn")]
+        return status, ran, [row[1] for row in rows if row[0] in ("web", "churn", "tidy")]
+
+    with open(tmp_path / "tests/harness/builds.sh", "a") as builds:
+        builds.write("pytest_slow() { [[ $2 != */web || -e .build/repaired ]]; }\n")
+    (tmp_path / ".gitignore").write_text(".build\n")
+    commit = "git -c user.name=test -c user.email=test@localhost commit -q --allow-empty -m test"
+    subprocess.run(f"git init -q && {commit}", shell=True, cwd=tmp_path, check=True)
+    assert full() == (1, ["web", "churn"], ["FAILED", "ok", "not"])
+    (tmp_path / ".build/repaired").touch()
+    assert full("--resume") == (0, ["web"], ["ok", "ok", "not"])
+    assert full()[1] == ["web", "churn"]
+    (tmp_path / "changed").touch()
+    assert full("--resume")[1] == ["web", "churn"]
