@@ -115,6 +115,28 @@ json_t *group_members_history_index(struct client *client, const char *name, con
     return names;
 }
 
+void group_members_warn_of_racks(struct client *client, const char *name, bool is_planned)
+{
+    char *path = client_path("/v1/groups/", name, "");
+    json_t *group = client_probe(client, path);
+    const json_t *members = json_object_get(group, "members");
+    bool has_rack = false;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        has_rack |= strcmp(ctl_text(member, "protocol"), "classic") == 0 &&
+                    json_string_length(json_object_get(member, "rack")) > 0;
+    }
+    bool is_classic = strcmp(ctl_text(group, "type"), "classic") == 0;
+    if (has_rack && (is_planned || !is_classic)) {
+        ctl_error(
+            "group %s %s server-assigned, without rack-aware assignment (KIP-881); "
+            "traffic between zones may grow unless each zone has a replica of each partition",
+            name, is_classic ? "would become" : "is");
+    }
+    json_decref(group);
+    free(path);
+}
+
 const char *group_members_lookup(json_t *index, const char *id)
 {
     if (strstr(id, TABLE_ELLIPSIS) != NULL) {

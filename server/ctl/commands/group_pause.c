@@ -82,7 +82,11 @@ static enum ctl_status run(struct ctl *ctl,
 
 enum ctl_status group_pause_run(struct ctl *ctl, int argc, char **argv)
 {
-    return run(ctl, argc, argv, "/pause", "paused");
+    enum ctl_status status = run(ctl, argc, argv, "/pause", "paused");
+    if (status == CTL_OK) {
+        group_members_warn_of_racks(ctl->client, argv[0], false);
+    }
+    return status;
 }
 
 enum ctl_status group_resume_run(struct ctl *ctl, int argc, char **argv)

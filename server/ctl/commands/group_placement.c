@@ -131,6 +131,7 @@ static enum ctl_status change_drain(struct ctl *ctl, int argc, char **argv, bool
         status = change(ctl, "POST", argv[0], drains ? "/drain" : "/undrain", body, &response);
     }
     if (status == CTL_OK && drains) {
+        group_members_warn_of_racks(ctl->client, argv[0], false);
         status = wait_for_drain(ctl, argv[0], json_object_get(response, "members"));
     }
     if (status == CTL_OK) {
@@ -172,6 +173,9 @@ enum ctl_status group_pin_run(struct ctl *ctl, int argc, char **argv)
     }
     if (status == CTL_OK) {
         ctl_print_done(ctl, "shard", argv[1], pins ? "pinned" : "unpinned");
+    }
+    if (status == CTL_OK && pins) {
+        group_members_warn_of_racks(ctl->client, argv[0], false);
     }
     json_decref(body);
     free(route);

@@ -5,6 +5,7 @@
 
 #include "server/ctl/cli/duration.h"
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
 
 static const char *parse_count(const char *text, json_t **value)
 {
@@ -101,6 +102,7 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
         (status = client_request(ctl->client, "PUT", path, body, &response)) == CTL_OK) {
         ctl_print_done(ctl, "group", argv[0], "configured");
         warn_if_empty(ctl, argv[0]);
+        group_members_warn_of_racks(ctl->client, argv[0], false);
     }
     free(path);
     json_decref(response);

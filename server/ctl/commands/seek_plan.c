@@ -287,6 +287,9 @@ enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan)
     if (status == CTL_OK) {
         status = ctl->executes ? execute(ctl, plan, &report) : seek_report_print(ctl, &report);
     }
+    if (status == CTL_OK && report.has_members) {
+        group_members_warn_of_racks(ctl->client, group, !ctl->executes);
+    }
     json_decref(report.rows);
     return status;
 }

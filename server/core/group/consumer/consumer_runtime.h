@@ -44,6 +44,7 @@ struct consumer_runtime {
     struct deadline delayed_due; /* the first deadline in for_epoch, for_removal and ready */
     struct deadline resume;      /* continues unfinished work */
     bool yields; /* the next iteration starts no job, so that requests and removals get in */
+    bool has_warned_of_racks;
 
     /* Worker heartbeats in a long poll (long_poll.h). */
     int32_t polled_epoch; /* the assignment epoch when all were checked; -1 forces a check */

@@ -20,6 +20,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/group/runtime/session.h"
 #include "server/core/request/read_barrier.h"
+#include "server/core/state/kafka_cluster.h"
 
 /* The first subscription version that has the generation. */
 enum { GENERATION_SINCE = 2 };
@@ -182,6 +183,20 @@ static void join(struct coordinator *c,
     }
 }
 
+/* A classic client with a rack expects rack-aware assignment (KIP-881) of Kafka's partitions. */
+static void warn_of_rack(struct coordinator *c, struct group_runtime *runtime, struct span rack)
+{
+    if (rack.len > 0 && !runtime->consumer->has_warned_of_racks &&
+        kafka_cluster_of(c->state) != NULL) {
+        runtime->consumer->has_warned_of_racks = true;
+        effects_log(
+            &c->effects, EFFECT_WARN,
+            "assignment_ignores_racks group=%s hint=\"the group is server-assigned; traffic "
+            "between zones may grow unless each zone has a replica of each partition\"",
+            effect_text(&c->effects, runtime->slot->committed->name));
+    }
+}
+
 void mixed_join(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
     const struct join_group_request *request = req->body;
@@ -205,6 +220,7 @@ void mixed_join(struct coordinator *c, struct group_slot *slot, struct request *
     if (!classic_joiner_read_subscription(&joiner, c, req)) {
         return;
     }
+    warn_of_rack(c, runtime, joiner.subscription.rack_id);
     if (is_known) {
         continue_join(c, runtime, req, &joiner);
         return;
