@@ -357,8 +357,10 @@ static bool intercept_worker(struct import_check *check,
             note_if_missing(check, &topic);
         }
     }
-    return wait_for_import(check,
-                           kind == IMPORT_NONE && check->missing->len > 0 ? IMPORT_MERGE : kind);
+    if ((kind == IMPORT_NONE || kind == IMPORT_MERGE) && check->missing->len > 0) {
+        kind = request->starts_latest ? IMPORT_START_LATEST : IMPORT_START_EARLIEST;
+    }
+    return wait_for_import(check, kind);
 }
 
 /* After a deletion the mirror removes from Kafka all visible offsets that Roster lacks. So the

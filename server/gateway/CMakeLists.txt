@@ -63,6 +63,7 @@ add_library(gateway STATIC
     offsets/move_check.c
     offsets/offset_batch.c
     offsets/offset_sync.c
+    offsets/start_offsets.c
     offsets/sync_task.c
     offsets/txn_commit.c
     offsets/txn_outcome.c

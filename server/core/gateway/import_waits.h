@@ -24,6 +24,9 @@ enum import_kind {
     /* For a group that was imported: add the offsets that only Kafka has, or that are newer there
      * after a restore. Includes IMPORT_TXN_OUTCOME. */
     IMPORT_MERGE,
+    /* IMPORT_MERGE, then store where a worker starts in the topics that still have no offset. */
+    IMPORT_START_EARLIEST,
+    IMPORT_START_LATEST,
     /* For group_move.h. The checks are dry runs. */
     IMPORT_MARK,
     IMPORT_MOVE_IN,

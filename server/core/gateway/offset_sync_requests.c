@@ -93,6 +93,7 @@ static void copy(struct coordinator *c, struct request *req, const struct group 
     struct record_offsets_copied record = {.group = group == NULL ? 0 : group->id,
                                            .takes = request->takes,
                                            .merges = request->merges,
+                                           .starts = request->starts,
                                            .topics = request->topics,
                                            .topics_count = request->topics_count};
     propose(c, req, &records, RECORD_OFFSETS_COPIED, &record);

@@ -76,6 +76,9 @@ bool import_merge(struct sync_task *task);
 /* Whether an import will see the group's offsets in all of import_spec.topics. */
 bool import_covers(struct sync_task *task, struct span topics);
 
+/* Commits the log start or end in those of import_spec.topics that are new to the group. */
+bool start_offsets_store(struct sync_task *task, struct span topics, bool at_end);
+
 /* Imports the group. If it is moving in, a failure returns it to Kafka. */
 bool move_import(struct sync_task *task);
 bool move_in(struct sync_task *task, bool is_dry_run);

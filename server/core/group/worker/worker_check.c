@@ -56,15 +56,7 @@ static struct request_error check_topics(const struct worker_heartbeat *hb)
                                          "letters, digits, '.', '_' and '-'.",
                                          i + 1, LIMIT_TOPIC_NAME_BYTES);
         }
-        const struct topic *topic = state_topic(hb->c->state, request->topics[i]);
-        if (topic != NULL && topic->is_upstream && request->starts_latest) {
-            return response_format_error(
-                hb->req, KAFKA_INVALID_REQUEST,
-                "The topic %.*s is a Kafka topic, so start cannot be \"latest\". Omit it, and "
-                "first run: rosterctl group seek GROUP end TOPIC",
-                RESPONSE_SPAN(topic->name));
-        }
-        has_one = has_one || topic != NULL;
+        has_one = has_one || state_topic(hb->c->state, request->topics[i]) != NULL;
     }
     if (has_one) {
         return REQUEST_ERROR_NONE;

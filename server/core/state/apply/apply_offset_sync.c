@@ -20,6 +20,15 @@ static void notify_changed(struct state *state, const struct group_slot *slot)
     }
 }
 
+static void set_changed(struct state *state, struct group_slot *slot, struct group_cutover cutover)
+{
+    if (cutover.stage == CUTOVER_TAKEN) {
+        cutover.changed = state->totals.index;
+        set_cutover(state, slot, cutover);
+        notify_changed(state, slot);
+    }
+}
+
 void apply_offset_sync_forgotten(struct state *state)
 {
     uint64_t at = 0;
@@ -224,9 +233,32 @@ static void merge(struct apply *apply, const struct record_offsets_copied *recor
     }
 }
 
+static bool start_item(const struct item *item)
+{
+    return item->row != NULL || copy_item(item);
+}
+
+/* A member that has joined since the proposal may be reading below these offsets. */
+static void start(struct apply *apply, const struct record_offsets_copied *record)
+{
+    struct group_slot *slot = find_taken(apply, record->group);
+    for (int32_t i = 0; slot != NULL && i < record->topics_count; i++) {
+        const struct topic *topic = state_topic_by_id(apply->state, record->topics[i].topic);
+        if (topic != NULL && !group_subscribes(slot->committed, topic)) {
+            each_item((struct item){.state = apply->state, .slot = slot}, &record->topics[i], 1,
+                      start_item);
+            set_changed(apply->state, slot, *group_cutover_of(slot->committed));
+        }
+    }
+}
+
 void apply_offsets_copied(struct apply *apply, const void *body)
 {
     const struct record_offsets_copied *record = body;
+    if (record->starts) {
+        start(apply, record);
+        return;
+    }
     if (record->merges) {
         merge(apply, record);
         return;
@@ -274,15 +306,6 @@ void apply_group_released(struct apply *apply, const void *body)
 }
 
 /* ---- R29 (mirror) ---- */
-
-static void set_changed(struct state *state, struct group_slot *slot, struct group_cutover cutover)
-{
-    if (cutover.stage == CUTOVER_TAKEN) {
-        cutover.changed = state->totals.index;
-        set_cutover(state, slot, cutover);
-        notify_changed(state, slot);
-    }
-}
 
 /* A row with a pending transaction may be behind the real offset, so it cannot be compared. */
 static bool advances_offset(const struct item *item)
