@@ -1,5 +1,6 @@
 """What the leader learns of Kafka, and what operators see of it."""
 
+import concurrent.futures
 import contextlib
 import json
 import re
@@ -9,7 +10,7 @@ import threading
 import unittest
 import uuid
 
-from tests.harness import consumers, groups, http_api
+from tests.harness import consumers, groups, http_api, wire
 from tests.harness.fake_kafka import HANG_UP, SILENCE, FakeKafka, GatewayCluster, wait
 from tests.harness.json_schema import Schemas
 from tests.harness.metrics import Metrics
@@ -27,12 +28,17 @@ SETTINGS = {
 }
 
 
+class NodesInRacks(GatewayCluster):
+    def settings_of(self, i):
+        return {**super().settings_of(i), "broker.rack": f"zone-{i}"}
+
+
 class MetadataSync(unittest.TestCase):
-    def begin(self, settings=None, nodes=1):
+    def begin(self, settings=None, nodes=1, cluster_class=GatewayCluster):
         self.kafka = self.enterContext(FakeKafka(3, KAFKA_PORT))
         self.jobs = self.kafka.create_topic("jobs", 3)
         self.cluster = self.enterContext(
-            GatewayCluster(
+            cluster_class(
                 self.kafka,
                 nodes,
                 ROSTERD,
@@ -152,16 +158,128 @@ class MetadataSync(unittest.TestCase):
             self.until(lambda: connection.metadata(["jobs-2"]) and "jobs-2" in self.topics())
         consumers.settle([member], 7)
 
-        def send_heartbeat(**more):
-            body = {"version": 0, "topics": ["work"], "session_ms": 600_000, "wait_ms": 0, **more}
+        def send_heartbeat():
+            body = {"version": 0, "topics": ["work"], "session_ms": 600_000, "wait_ms": 0}
             return http_api.send(
                 WORKERS_PORT + 1, "PUT", f"/v1/groups/w/members/{worker}", body
             ).json
 
         worker = uuid.uuid4()
         self.kafka.create_topic("work", 2)
-        self.until(lambda: "group seek" in send_heartbeat(start="latest")["message"])
         self.until(lambda: sorted(send_heartbeat().get("shards", [])) == ["work/0", "work/1"])
+
+    def starts(self, group, start, topics=("jobs",)):
+        """The offsets that a worker gets. It leaves without saving any."""
+        path = f"/v1/groups/{group}/members/{uuid.uuid4()}"
+        body = {"version": 0, "topics": topics, "session_ms": 600_000, "wait_ms": 0, "start": start}
+        shards = self.until(
+            lambda: http_api.send(WORKERS_PORT + 1, "PUT", path, body).json.get("shards")
+        )
+        self.until(lambda: http_api.send(WORKERS_PORT + 1, "DELETE", path).status == 204)
+        return [shards[shard]["offset"] for shard in sorted(shards)]
+
+    def test_a_worker_starts_at_either_end(self):
+        def list_offsets(call):
+            response = self.kafka.respond(call)
+            for requested, reported in zip(call.request["topics"], response["topics"]):
+                for part, received in zip(requested["partitions"], reported["partitions"]):
+                    received["offset"] = 2 if part["timestamp"] == -2 else end
+                    if is_offline and part["partition_index"] == 1:
+                        received["error_code"] = 5
+            return response
+
+        end, is_offline = 9, False
+        self.begin({"gateway.metadata.timeout.ms": 600_000})
+        self.kafka.hooks["ListOffsets"] = list_offsets
+        self.assertEqual(self.starts("first", "earliest"), [2] * 3)
+        self.assertEqual(self.starts("g", "latest"), [9] * 3)
+        self.until(lambda: [row[0] for row in self.kafka.offsets.get("g", {}).values()] == [9] * 3)
+
+        end = 20
+        self.jobs.leaders.append(1)
+        self.kafka.create_topic("wide", 600)
+        self.until(
+            lambda: "wide" in self.topics() and self.topics()["jobs"]["partition_count"] == 4
+        )
+        self.assertEqual(self.starts("g", "latest", ["wide", "jobs"]), [9, 9, 9, 0] + [20] * 600)
+        self.kafka.offsets["moved"] = {("wide", 99): (7, -1, "")}
+        self.assertEqual(self.starts("moved", "latest", ["wide"]), [0] * 599 + [7])
+
+        is_offline = True
+        self.assertEqual(self.starts("partial", "earliest"), [2, 0, 2, 2])
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            blocked = pool.submit(self.starts, "blocked", "latest")
+            self.cluster.wait_logged(1, "start_blocked", "LEADER_NOT_AVAILABLE")
+            is_offline = False
+            self.assertEqual(blocked.result(), [20] * 4)
+
+    def test_endpoints_are_in_their_brokers_racks(self):
+        def advertised(i):
+            with self.cluster.connect(i) as connection:
+                named = connection.metadata([])["brokers"]
+            return {
+                broker: node
+                for broker, (_, port) in named.items()
+                for node, first in self.cluster.first_ports.items()
+                if 0 <= port - first < self.cluster.SLOTS
+            }
+
+        self.begin(nodes=3, cluster_class=NodesInRacks)
+        for nodes in {1: 2, 2: 3, 3: 1}, {1: 3, 2: 1, 3: 2}:
+            for broker, node in nodes.items():
+                self.kafka.brokers[broker].rack = f"zone-{node}"
+            self.until(lambda n=nodes: all(advertised(i) == n for i in self.cluster.ids))
+        self.cluster.kill(3)
+        self.until(lambda: advertised(1) in ({**nodes, 1: 1}, {**nodes, 1: 2}))
+        self.cluster.restart(3)
+        self.until(lambda: advertised(1) == nodes)
+
+    def test_controls_warn_that_racks_are_ignored(self):
+        def join(group, rack):
+            subscription = wire.int16(3) + groups.subscription(["jobs"])[2:]
+            subscription += wire.array([]) + wire.int32(-1) + wire.string(rack)
+            self.ctl("gateway", "move", group, "--to", "roster", "--execute")
+            member = groups.Member(
+                self.cluster,
+                group,
+                "m",
+                instance="m",
+                session_ms=600_000,
+                rebalance_ms=600_000,
+                protocols=[("range", subscription)],
+            ).open()
+            self.addCleanup(member.close)
+            groups.rebalance([member], [])
+            return member
+
+        self.begin({"group.initial.rebalance.delay.ms": 0, "gateway.metadata.timeout.ms": 600_000})
+        join("plain", "")
+        self.assertNotIn("KIP-881", self.ctl("group", "pause", "plain", "--all"))
+        member = join("g", "zone-1")
+        self.assertNotIn("KIP-881", self.ctl("group", "set", "g", "--session-timeout", "50s"))
+        self.assertRegex(self.ctl("group", "seek", "g", "0", "jobs"), "would become .*KIP-881")
+        for verb, *args in (
+            ("set", "--max-shards", "5"),
+            ("pause", "--all"),
+            ("pin", "jobs/0", "m"),
+            ("seek", "0", "jobs", "--execute"),
+        ):
+            self.assertRegex(self.ctl("group", verb, "g", *args), "g is server-assigned.*KIP-881")
+        command = [
+            ROSTERCTL,
+            "-b",
+            f"127.0.0.1:{self.cluster.admin_ports[1]}",
+            "group",
+            "drain",
+            "g",
+            "m",
+        ]
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as drain:
+            warning = drain.stderr.readline()
+            drain.kill()  # It would wait for the member.
+        self.assertIn("KIP-881", warning)
+        member.join_begin()
+        self.cluster.wait_logged(1, "assignment_ignores_racks group=g ")
 
     def test_what_does_not_fit_is_named_and_costs_no_entry(self):
         self.begin({"coordinator.max.topics": 260, "coordinator.max.percent.per.ip": 100})
