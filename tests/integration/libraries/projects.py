@@ -27,7 +27,7 @@ class Python:
             "/usr/bin/python3 -m venv venv",
             "venv/bin/pip wheel $LIBRARY_DIR",
             "venv/bin/pip install roster_client-*.whl mypy==2.5.0 ruff==0.17.8 fastapi==0.169.1"
-            " uvicorn==0.58.0 gevent==26.9.0",
+            " uvicorn==0.58.0 gevent==26.9.0 confluent-kafka==2.16.2",
             "cp $LIBRARY_DIR/example*.py .",
         )
 
