@@ -137,6 +137,8 @@ resources:
 spread:
   machines: DoNotSchedule
   zones: ScheduleAnyway
+# The pod's label or annotation that becomes broker.rack. Kubernetes sets this one from 1.35 on.
+rackFieldPath: metadata.labels['topology.kubernetes.io/zone']
 nodeSelector: {}
 tolerations: []
 affinity: {}

@@ -66,6 +66,9 @@ spec:
             - name: ROSTER_NODE_ID
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
+            - name: ROSTER_BROKER_RACK
+              valueFrom:
+                fieldRef: {fieldPath: {{ quote .Values.rackFieldPath }}}
             # A release without this port ignores the variable, and would reject a flag.
             - name: ROSTER_WORKERS_LISTEN
               value: ":9095"

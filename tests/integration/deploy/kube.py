@@ -118,7 +118,7 @@ def start_api_server(key, *older_keys):
     daemon(f"""kube-apiserver --etcd-servers http://127.0.0.1:2379 --cert-dir pki
         --advertise-address {ADDRESS} --service-cluster-ip-range 10.96.0.0/16
         --authorization-mode RBAC --token-auth-file {write("tokens", "test,admin,1,system:masters")}
-        --kubelet-preferred-address-types InternalIP
+        --kubelet-preferred-address-types InternalIP --feature-gates PodTopologyLabelsAdmission=true
         --service-account-issuer https://kubernetes.default.svc
         --service-account-key-file keys --service-account-signing-key-file {key}""")
     wait_for("kubectl get --raw /readyz")

@@ -460,6 +460,7 @@ def gateway():
         }
         return len({host for host, _ in found.values()}) == 3 and found
 
+    run("kubectl label node machine topology.kubernetes.io/zone=north")
     with FakeKafka(3, 9100, host=kube.ADDRESS) as kafka:
         topic, old = kafka.create_topic("records", 3), uids()
         run(
@@ -495,6 +496,7 @@ def gateway():
                 )
             assert topic.log(partition) == [b"a record"]
         assert run(f"{CTL} gateway status").count(" served ") == 3
+        wait("the zone is the rack", lambda: {n["rack"] for n in cluster()["nodes"]} == {"north"})
 
 
 def spread():
