@@ -2,6 +2,7 @@
 add_library(admin STATIC
     admin.c
     cluster_findings.c
+    gateway_check.c
     gateway_status.c
     group_topics.c
     kafka_offsets.c

@@ -1,5 +1,6 @@
 #include "server/admin/admin.h"
 
+#include "server/admin/gateway_check.h"
 #include "server/admin/handlers.h"
 #include "server/admin/metrics/status.h"
 #include "server/http/route_macros.h"
@@ -17,6 +18,7 @@ static void report(void *ctx)
 
 static void stopping(void *ctx)
 {
+    gateway_check_stop(ctx);
     kafka_offsets_stop(ctx);
 }
 

@@ -14,6 +14,7 @@ struct admin {
     int64_t started_ms; /* by the wall clock */
     int scrapes;        /* up to ADMIN_SCRAPES */
     struct kafka_offsets_lookup offset_lookups[ADMIN_OFFSET_LOOKUPS];
+    struct exchange *gateway_checks[ADMIN_GATEWAY_CHECKS]; /* NULL: unused */
     struct port port;
     struct health health;
     const struct port *workers; /* for its metrics */

@@ -24,6 +24,7 @@ show_handler owner_epoch_respond;
 show_handler owner_epoch_raise_respond;
 show_handler cluster_change_nodes_respond;
 show_handler cluster_change_leader_respond;
+show_handler gateway_check_respond;
 show_handler gateway_status_respond;
 show_handler gateway_lists_hidden;
 show_handler gateway_lists_groups;

@@ -17,6 +17,8 @@ enum {
     ADMIN_SCRAPES = 4,
     /* Requests that wait for Kafka's offsets. A further one gets status 503. */
     ADMIN_OFFSET_LOOKUPS = 16,
+    /* Concurrent gateway checks, each with a connection to every broker. Likewise. */
+    ADMIN_GATEWAY_CHECKS = 2,
     /* Shards that one request seals, or whose ends it reports. */
     ADMIN_CHANGED_SHARDS = 5000,
     /* Groups, and topics, in one ACL request. */

@@ -31,6 +31,7 @@ add_executable(rosterctl
     commands/cluster_init.c
     commands/doctor.c
     commands/gateway.c
+    commands/gateway_check.c
     commands/group_describe.c
     commands/group_export.c
     commands/group_history.c

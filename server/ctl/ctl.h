@@ -44,6 +44,7 @@ struct ctl {
     const char *allow;
     const char *deny;
     const char *group;
+    const char *transactional_id;
     const char *host;
     const char *rack;
     const char *rebalance_delay;
@@ -86,6 +87,7 @@ ctl_command cluster_change_remove;
 ctl_command cluster_change_replace;
 ctl_command cluster_change_transfer;
 ctl_command cluster_change_owner_epoch;
+ctl_command gateway_check_run;
 ctl_command gateway_run;
 ctl_command gateway_groups;
 ctl_command gateway_move;

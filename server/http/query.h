@@ -18,6 +18,8 @@ struct query {
     struct span type;
     struct span health;
     struct span topic;
+    struct span group;
+    struct span transactional_id;
     struct span shard;
     struct span cause;
     struct span search;

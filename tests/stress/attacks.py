@@ -1748,6 +1748,7 @@ ROUTES = (
     ),
     *(("GET", path, "", "", None) for path in ("/", "/web/{file}")),
     ("GET", "/metrics", "", "", None),
+    ("GET", "/node/gateway/check", "", "", None),
     *(("GET", path, "", "", None) for path in ("/node/log", "/node/backup", "/v1/backup")),
     ("PUT", "/node/backup", "", "", None),
     ("PUT", "/v1/cluster/feature-level", "", "", lambda e, i: {"level": 1}),

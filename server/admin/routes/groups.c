@@ -52,11 +52,12 @@ void group_summary_write(struct exchange *exchange, const struct group_slot *slo
 void group_summary_not_found(struct exchange *exchange)
 {
     struct span name = exchange->parts[0];
-    respond_error(exchange, 404, KAFKA_GROUP_ID_NOT_FOUND, "Group \"%.*s\" not found%s",
-                  (int)name.len, (const char *)name.data,
-                  group_routes_is_upstream(exchange_state(exchange), name)
-                      ? " in Roster. Kafka coordinates it: use Kafka's tools."
-                      : ". rosterctl group list or GET /v1/groups lists all groups.");
+    respond_error(
+        exchange, 404, KAFKA_GROUP_ID_NOT_FOUND, "Group \"%.*s\" not found%s", (int)name.len,
+        (const char *)name.data,
+        group_routes_is_upstream(exchange_state(exchange), name)
+            ? " in Roster. Kafka coordinates it: use Kafka's tools, or rosterctl gateway move."
+            : ". rosterctl group list or GET /v1/groups lists all groups.");
 }
 
 const struct group_slot *group_summary_find(struct exchange *exchange)

@@ -557,16 +557,30 @@ enum ctl_status client_post_idempotent(struct client *client,
     return post_repeatedly(client, path, body, 0, false, response);
 }
 
-json_t *client_get_from(struct client *client, const char *host, int port, const char *path)
+static json_t *get_from(struct client *client,
+                        const char *host,
+                        int port,
+                        const char *path,
+                        int64_t ms)
 {
     char *node;
     ensure(asprintf(&node, strchr(host, ':') != NULL ? "%s://[%s]:%d" : "%s://%s:%d",
                     nodes_has_tls(client->nodes.urls[client->at]) ? "https" : "http", host,
                     port) > 0);
     enum outcome outcome =
-        attempt(client, &(struct request){.method = "GET", .path = path}, node, ATTEMPT_MS);
+        attempt(client, &(struct request){.method = "GET", .path = path}, node, ms);
     free(node);
     return peek(client, outcome);
+}
+
+json_t *client_get_from(struct client *client, const char *host, int port, const char *path)
+{
+    return get_from(client, host, port, path, ATTEMPT_MS);
+}
+
+json_t *client_await_from(struct client *client, const char *host, int port, const char *path)
+{
+    return get_from(client, host, port, path, client->timeout_ms);
 }
 
 json_t *client_probe_at(struct client *client, size_t node, const char *path)

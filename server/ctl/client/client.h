@@ -60,6 +60,8 @@ enum ctl_status client_post_idempotent(struct client *client,
  * NULL.
  */
 json_t *client_get_from(struct client *client, const char *host, int port, const char *path);
+/* The same for a slow route: waits until --timeout. */
+json_t *client_await_from(struct client *client, const char *host, int port, const char *path);
 
 /* Queries each node only once, and prints nothing. Returns the first response, or NULL. The time
  * counts towards the --timeout of the next client_request(). */

@@ -118,6 +118,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
     # cause them.
     NOT_BROUGHT_ABOUT = {
         ("GET", "/node/backup", 503),
+        ("GET", "/node/gateway/check", 503),
         ("GET", "/metrics", 503),
         ("POST", "/v1/quotas", 409),
         ("DELETE", "/v1/gateway/clusters/{cluster}", 204),

@@ -18,7 +18,7 @@ NEEDS = (
         "login",
     ),
     (r"POST /v1/topics|PUT /v1/heartbeats", "login"),  # the body names the rest
-    (r"GET /(metrics|node/log|v1/users.*|v1/acls|v1/gateway.*)", "describe cluster"),
+    (r"GET /(metrics|node/log|v1/users.*|v1/acls|(node|v1)/gateway.*)", "describe cluster"),
     (r".* /(node/backup|v1/backup|v1/users.*|v1/acls.*)", "alter cluster"),
     (r"POST /v1/gateway/groups/.*/move", "alter cluster"),
     (r"GET /v1/cluster/owner-epoch", "describe cluster"),
