@@ -1,5 +1,6 @@
 """Moves of groups whose members run: R32 (moves). scenarios/moves.py has real clients."""
 
+import signal
 import struct
 
 from tests.harness import wire, worker_api
@@ -209,22 +210,22 @@ class HungMember(Running):
 class ThreeNodes(Running):
     NODES = 3
 
-    def fail_over(self):
+    def fail_over(self, how):
         leader = self.cluster.wait_leader()
-        self.cluster.kill(leader)
+        self.assertIn(self.cluster.kill(leader, how), (0, -signal.SIGKILL))
         self.cluster.restart(leader)
 
     def test_listed_group_is_moved_by_the_next_leader(self):
         member = self.run_in_roster(0)
         self.begin("kafka", member)
-        self.fail_over()
+        self.fail_over(signal.SIGKILL)
         member.connection = self.client().connection
         self.release(member, 7)
         wait(lambda: member.fetch() == -NOT_COORDINATOR, self.cluster.tails)
         self.assertEqual(self.kafka.offset(self.group), 7)
 
         self.begin("roster", self.run_in_kafka(0))
-        self.fail_over()
+        self.fail_over(signal.SIGTERM)
         self.release(self.at_endpoint(), 9)
         self.move("roster")
         stale = Member(self.client().connection, self.group)

@@ -122,7 +122,9 @@ def check_events(group):
         owned = [partition for some in owners.owned.values() for partition in some]
         expect(len(owned) == len(set(owned)), f"{group}: two owners after {event}")
         if event["event"] == "committed" and "error" not in event:
-            committed.update(event["offsets"])
+            # A command can arrive after a revocation, and Roster ignores others' partitions.
+            for name in owners.owned[event["member"]] & set(event["offsets"]):
+                committed[name] = event["offsets"][name]
         elif event["event"] == "assigned":
             starts.update({name: committed.get(name, 0) for name in event["partitions"]})
         elif event["event"] == "read":
