@@ -17,9 +17,8 @@
 #include "server/core/state/group_routes.h"
 #include "server/core/state/kafka_cluster.h"
 
-/* How many partitions are sampled to tell whether a group has offsets in a topic. Missing them all
- * only costs an import. */
-enum { SAMPLED_PARTITIONS = 16 };
+/* How many offsets a check looks up. The others count as missing, which only costs an import. */
+enum { OFFSET_LOOKUPS = 100000 };
 
 /* A request and the group of it that is being checked. */
 struct import_check {
@@ -29,6 +28,7 @@ struct import_check {
     const struct group_slot *slot; /* NULL: there is no such group */
     enum cutover_stage stage;
     int32_t lookups_left; /* budget for group and topic lookups */
+    int32_t offset_lookups;
     struct buf *missing;  /* for import_spec.topics */
 };
 
@@ -124,9 +124,10 @@ static bool has_offset(const struct import_check *check,
     return false;
 }
 
-static bool has_row(const struct import_check *check, const struct topic *topic, int32_t partition)
+static bool has_row(struct import_check *check, const struct topic *topic, int32_t partition)
 {
     return check->stage == CUTOVER_TAKEN && partition >= 0 && partition < topic->partitions_count &&
+           check->offset_lookups++ < OFFSET_LOOKUPS &&
            offsets_find(&check->slot->committed->offsets, topic->id, partition) != NULL;
 }
 
@@ -140,7 +141,8 @@ static void note_topic(struct import_check *check, struct span name)
 }
 
 /* Notes a topic for which the response might be "no offset" although Kafka has one. Kafka silently
- * omits from an import the topics that the gateway may not describe at that time. */
+ * omits from an import the topics that the gateway may not describe at that time, and the
+ * partitions whose first offset is in an open transaction. A negative count names all partitions. */
 static void note_if_missing(struct import_check *check,
                             const struct offset_fetch_request_topic *named)
 {
@@ -149,14 +151,18 @@ static void note_if_missing(struct import_check *check,
                                     ? state_topic(state, named->name)
                                     : state_topic_by_uuid(state, &named->topic_id);
     check->lookups_left--;
-    for (int32_t i = 0; topic != NULL && i < SAMPLED_PARTITIONS; i++) {
-        if (!topic->is_upstream || has_row(check, topic, i) ||
-            (i < named->partition_indexes_count &&
-             has_row(check, topic, named->partition_indexes[i]))) {
+    if (topic == NULL) {
+        note_topic(check, named->name);
+        return;
+    }
+    bool names_all = named->partition_indexes_count < 0;
+    int32_t count = names_all ? topic->partitions_count : named->partition_indexes_count;
+    for (int32_t i = 0; topic->is_upstream && i < count; i++) {
+        if (!has_row(check, topic, names_all ? i : named->partition_indexes[i])) {
+            note_topic(check, topic->name);
             return;
         }
     }
-    note_topic(check, topic == NULL ? named->name : topic->name);
 }
 
 /* ---- Choosing the import ---- */
@@ -351,7 +357,7 @@ static bool intercept_worker(struct import_check *check,
     const struct group *group = check->slot->committed;
     const struct member *oldest = group->members_count > 0 ? group->members[0] : NULL;
     for (int32_t i = 0; i < request->topics_count && i < LIMIT_IMPORT_LOOKUPS; i++) {
-        struct offset_fetch_request_topic topic = {.name = request->topics[i]};
+        struct offset_fetch_request_topic topic = {.name = request->topics[i], .partition_indexes_count = -1};
         if (oldest == NULL || !consumer_is_worker(oldest) ||
             !consumer_subscribes_by_name(oldest, topic.name)) {
             note_if_missing(check, &topic);

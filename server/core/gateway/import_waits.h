@@ -46,8 +46,8 @@ struct import_spec {
     struct span group;
     struct principal *principal; /* of the first request; may be NULL */
     struct span client_host;
-    /* Requested topics in which the group has no offset, each followed by a NUL. The import must
-     * fail if Kafka hides one of them from the gateway. */
+    /* Requested topics in which the group lacks an offset, each followed by a NUL. The import must
+     * fail if Kafka hides one of them from the gateway, or has that offset in an open transaction. */
     struct span topics;
 };
 

@@ -41,6 +41,11 @@ static bool reject(struct sync_task *task, const char *why, const char *what_to_
     return group_sync_warn(task, "import_blocked", why, what_to_do);
 }
 
+static bool reject_open_transaction(struct sync_task *task)
+{
+    return reject(task, "open-transaction", "wait until Kafka has ended the transaction");
+}
+
 static bool write_batch(struct copy *copy, bool takes)
 {
     offset_batch_sort(&copy->batch);
@@ -87,7 +92,7 @@ static bool are_usable(struct sync_task *task, struct kafka_group_offsets offset
             continue;
         }
         if (offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT) {
-            return reject(task, "open-transaction", "wait until Kafka has ended the transaction");
+            return reject_open_transaction(task);
         }
         if (offset.error != KAFKA_NONE) {
             return reject(task, kafka_error_name(offset.error),
@@ -305,6 +310,45 @@ bool import_for_deletion(struct sync_task *task)
 
 /* ---- Offsets that the import could not see ---- */
 
+/* Whether no transaction is open on the batch's partitions. Clears the batch. */
+static bool is_batch_stable(struct sync_task *task, struct offset_batch *batch)
+{
+    struct kafka_group_offsets offsets = {0};
+    offset_batch_sort(batch);
+    bool ok = kafka_group_fetch(task, batch, true, &offsets) || reject_unread(task);
+    for (struct kafka_group_offset offset;
+         ok && kafka_group_next_offset(task, &offsets, &offset);) {
+        ok = offset.error != KAFKA_UNSTABLE_OFFSET_COMMIT || is_authoritative(task, &offset) ||
+             reject_open_transaction(task);
+    }
+    kafka_group_offsets_close(&offsets);
+    offset_batch_clear(batch);
+    return ok && !task->is_cancelled;
+}
+
+/* A fetch of all offsets omits a partition whose first offset is in an open transaction. Kafka
+ * reports it only if the request names it. */
+bool import_is_stable(struct sync_task *task, const struct sorted_array *topics)
+{
+    struct offset_batch batch;
+    const struct topic *topic;
+    uint64_t at = 0;
+    bool ok = !task->is_cancelled;
+    offset_batch_init(&batch);
+    while (ok && (topic = state_next_topic(offset_sync_state(task->sync), &at)) != NULL) {
+        struct offset_batch_item item = {.topic = topic->id};
+        bool is_named = topics == NULL || sorted_array_find(topics, topic->id) != NULL;
+        uint64_t count = topic->is_upstream && is_named ? (uint64_t)topic->partitions_count : 0;
+        for (; ok && item.value.partition < count; item.value.partition++) {
+            offset_batch_add(&batch, item);
+            ok = !offset_batch_is_full(&batch) || is_batch_stable(task, &batch);
+        }
+    }
+    ok = ok && (batch.count == 0 || is_batch_stable(task, &batch));
+    offset_batch_close(&batch);
+    return ok;
+}
+
 /* A fetch of all offsets silently omits the topics that the gateway may not describe, which would
  * look like "no offset". Naming the topics makes Kafka report the denial. */
 bool import_covers(struct sync_task *task, struct span topics)
@@ -313,6 +357,7 @@ bool import_covers(struct sync_task *task, struct span topics)
         return true;
     }
     struct kafka_group_offsets offsets = {0};
+    struct sorted_array ids = {0};
     bool ok =
         await_kafka(task) && (kafka_group_probe(task, topics, &offsets) || reject_unread(task));
     for (struct kafka_group_offset offset;
@@ -322,9 +367,15 @@ bool import_covers(struct sync_task *task, struct span topics)
             char why[sizeof name.bytes + 32];
             snprintf(why, sizeof why, "topic-denied topic=%s", log_text(&name, offset.topic->name));
             ok = reject(task, why, "grant the gateway's user Describe and Read on the topic");
+        } else if (offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT && offset.item.topic == 0) {
+            ok = reject_open_transaction(task);
+        } else if (offset.item.topic != 0 && sorted_array_find(&ids, offset.item.topic) == NULL) {
+            sorted_array_put(&ids, offset.item.topic, task);
         }
     }
     kafka_group_offsets_close(&offsets);
+    ok = ok && import_is_stable(task, &ids);
+    sorted_array_close(&ids);
     return ok;
 }
 

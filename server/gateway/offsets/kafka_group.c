@@ -217,6 +217,7 @@ bool kafka_group_probe(struct sync_task *task,
     struct kafka_request *req = kafka_request_new(task->sync->kafka, API_OffsetFetch);
     struct offset_fetch_request *request = req->request;
     req->max_version = 9; /* the last one with names */
+    request->require_stable = true;
     request->topics_count = 0;
     for (size_t at = 0; at < topics.len; at++) {
         if (topics.data[at] == 0) {

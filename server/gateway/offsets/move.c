@@ -88,45 +88,6 @@ static bool await_nodes(struct sync_task *task)
     return false;
 }
 
-/* Whether no transaction is open on the batch's partitions. Clears the batch. */
-static bool is_batch_stable(struct sync_task *task, struct offset_batch *batch)
-{
-    struct kafka_group_offsets offsets = {0};
-    offset_batch_sort(batch);
-    bool ok =
-        kafka_group_fetch(task, batch, true, &offsets) ||
-        move_reject(task, task->group_sync->error, "check that the gateway can read its offsets");
-    for (struct kafka_group_offset offset;
-         ok && kafka_group_next_offset(task, &offsets, &offset);) {
-        ok = offset.error != KAFKA_UNSTABLE_OFFSET_COMMIT || reject_open_transaction(task);
-    }
-    kafka_group_offsets_close(&offsets);
-    offset_batch_clear(batch);
-    return ok && !task->is_cancelled;
-}
-
-/* A fetch of all offsets omits a partition whose first offset is in an open transaction. Kafka
- * reports it only if the request names it, so this names every partition of the cluster. */
-static bool are_all_partitions_stable(struct sync_task *task)
-{
-    struct offset_batch batch;
-    const struct topic *topic;
-    uint64_t at = 0;
-    bool ok = !task->is_cancelled;
-    offset_batch_init(&batch);
-    while (ok && (topic = state_next_topic(offset_sync_state(task->sync), &at)) != NULL) {
-        struct offset_batch_item item = {.topic = topic->id};
-        uint64_t count = topic->is_upstream ? (uint64_t)topic->partitions_count : 0;
-        for (; ok && item.value.partition < count; item.value.partition++) {
-            offset_batch_add(&batch, item);
-            ok = !offset_batch_is_full(&batch) || is_batch_stable(task, &batch);
-        }
-    }
-    ok = ok && (batch.count == 0 || is_batch_stable(task, &batch));
-    offset_batch_close(&batch);
-    return ok;
-}
-
 bool move_import(struct sync_task *task)
 {
     if (route_of(task) != GROUP_ROUTE_MOVING_IN) {
@@ -135,7 +96,7 @@ bool move_import(struct sync_task *task)
     /* Kafka's offsets are final only when no node passes commits on any more, and Kafka has handled
      * those already passed on. An earlier import would lose them. */
     if (await_nodes(task) && sync_task_sleep(task, OFFSET_SYNC_DRAIN_MS) &&
-        are_all_partitions_stable(task) && import_group(task, true)) {
+        import_is_stable(task, NULL) && import_group(task, true)) {
         return true;
     }
     /* Roster has accepted nothing for the group, so Kafka's offsets are still complete. */
@@ -155,11 +116,11 @@ bool move_in(struct sync_task *task, bool is_dry_run)
         return is_dry_run || finish_leaving(task);
     }
     if (!is_dry_run && !sync_task_is_upstream(task)) {
-        return (route_of(task) == GROUP_ROUTE_MOVING_IN || are_all_partitions_stable(task)) &&
+        return (route_of(task) == GROUP_ROUTE_MOVING_IN || import_is_stable(task, NULL)) &&
                move_import(task);
     }
     /* Checked first, so that a rejected move does not disturb the group's clients. */
-    if (!import_is_possible(task) || !are_all_partitions_stable(task) || !await_nodes(task)) {
+    if (!import_is_possible(task) || !import_is_stable(task, NULL) || !await_nodes(task)) {
         return false;
     }
     if (task->group_sync->direct_members > 0) {

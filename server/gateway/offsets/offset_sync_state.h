@@ -75,6 +75,9 @@ bool import_for_deletion(struct sync_task *task);
 bool import_merge(struct sync_task *task);
 /* Whether an import will see the group's offsets in all of import_spec.topics. */
 bool import_covers(struct sync_task *task, struct span topics);
+/* Whether Kafka has no open transaction with an offset that an import needs. The keys of [topics]
+ * are the ids of the topics to check; NULL: all. */
+bool import_is_stable(struct sync_task *task, const struct sorted_array *topics);
 
 /* Commits the log start or end in those of import_spec.topics that are new to the group. */
 bool start_offsets_store(struct sync_task *task, struct span topics, bool at_end);

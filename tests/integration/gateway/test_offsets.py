@@ -838,6 +838,18 @@ class RosterDowntime(Case):
         wait(lambda: self.kafka.offset("busy") == 901, self.cluster.tails)
 
 
+class FirstOffset(Case):
+    def test_it_is_awaited_while_its_transaction_is_open(self):
+        for group, stored in ("new", {}), ("begun", {("t", 0): (5, -1, "")}):
+            self.kafka.offsets[group] = stored
+            self.kafka.pending[group] = {("t", 2): (7, -1, "")}
+            client = self.client(group)
+            client.joined()
+            self.assertEqual(client.fetch(2), -LOADING)
+            self.kafka.end(group, commits=True)
+            self.assertEqual([client.fetched(2), client.fetched(1)], [7, -1])
+
+
 class DeniedTopic(Case):
     def test_its_offsets_are_rejected_and_imported_later(self):
         self.kafka.denied.add("t")
