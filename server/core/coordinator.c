@@ -86,6 +86,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     c->kinds = &group_types;
     c->wall_ms = -1;
     c->frozen_ms = -1;
+    c->contact_term = UINT64_MAX;
     c->state = state_new();
     state_set_events(c->state, &events, c);
     c->access = (struct access){

@@ -103,6 +103,9 @@ void coordinator_winning(struct coordinator *c, uint64_t term, int64_t now_ms);
 void coordinator_elected(struct coordinator *c, uint64_t term, int64_t now_ms);
 /* The process was paused for longer than an election timeout: R9 (frozen leader). */
 void coordinator_suspended(struct coordinator *c, int64_t now_ms);
+/* For [ms] this node could not tell whether there was a leader. Call it with the length of a pause,
+ * before coordinator_suspended(). It has no effects. */
+void coordinator_no_contact(struct coordinator *c, int64_t ms);
 /* This node has lost leadership. Frees its proposals and group runtimes, and redirects all delayed
  * requests through the ready queue (request/ready_queue.h). */
 void coordinator_deposed(struct coordinator *c, int64_t now_ms);
@@ -116,8 +119,8 @@ void coordinator_proposal_rejected(struct coordinator *c,
                                    int64_t now_ms);
 /* Returns the finished job of an EFFECT_COMPUTE to the coordinator. */
 void coordinator_computed(struct coordinator *c, struct job *job, int64_t now_ms);
-/* Sets the known leader, which may be this node; 0: none. */
-void coordinator_leader(struct coordinator *c, uint64_t node_id);
+/* Sets the known leader of [term], which may be this node; 0: none. */
+void coordinator_leader(struct coordinator *c, uint64_t node_id, uint64_t term, int64_t now_ms);
 /* A node has announced its [registration] (state/node.h). The leader writes it to the log. */
 void coordinator_node(struct coordinator *c,
                       uint64_t node_id,

@@ -29,7 +29,7 @@ struct import_check {
     enum cutover_stage stage;
     int32_t lookups_left; /* budget for group and topic lookups */
     int32_t offset_lookups;
-    struct buf *missing;  /* for import_spec.topics */
+    struct buf *missing; /* for import_spec.topics */
 };
 
 /* ---- Topics ---- */
@@ -142,7 +142,8 @@ static void note_topic(struct import_check *check, struct span name)
 
 /* Notes a topic for which the response might be "no offset" although Kafka has one. Kafka silently
  * omits from an import the topics that the gateway may not describe at that time, and the
- * partitions whose first offset is in an open transaction. A negative count names all partitions. */
+ * partitions whose first offset is in an open transaction. A negative count names all partitions.
+ */
 static void note_if_missing(struct import_check *check,
                             const struct offset_fetch_request_topic *named)
 {
@@ -199,6 +200,16 @@ static bool is_restored(const struct import_check *check)
                                      state_totals(check->c->state)->index);
 }
 
+/* For requests that return offsets. A Kafka consumer joins without waiting, since it gets
+ * its offsets from a fetch. */
+static bool must_adopt(const struct import_check *check)
+{
+    return check->stage == CUTOVER_TAKEN && import_waits_has_observer(check->c) &&
+           group_cutover_is_stale(check->slot->committed, state_totals(check->c->state)) &&
+           check->req->adopted <= check->req->moved &&
+           !import_waits_is_adoption_overdue(check->c, check->name);
+}
+
 static enum import_kind import_for_write(struct import_check *check, bool joins, bool creates)
 {
     if (is_restored(check) && !writes_native_only(check)) {
@@ -213,6 +224,13 @@ static enum import_kind import_for_write(struct import_check *check, bool joins,
         return IMPORT_NONE; /* the handler rejects it */
     }
     return writes_native_only(check) ? IMPORT_NONE : IMPORT_GROUP;
+}
+
+/* For a write that creates the group if need be, and returns its offsets. */
+static enum import_kind import_for_read_write(struct import_check *check, bool joins)
+{
+    return must_adopt(check) && !writes_native_only(check) ? IMPORT_ADOPT
+                                                           : import_for_write(check, joins, true);
 }
 
 /* For a read that names no topics. It needs an import unless Roster owns the group. */
@@ -239,6 +257,9 @@ static enum import_kind import_for_fetch(struct import_check *check,
     }
     if (native == count) {
         return IMPORT_NONE;
+    }
+    if (must_adopt(check)) {
+        return IMPORT_ADOPT;
     }
     for (int32_t i = native; i < count && i < LIMIT_IMPORT_LOOKUPS; i++) {
         note_if_missing(check, &topics[i]);
@@ -290,7 +311,7 @@ static bool import_for_item(struct import_check *check, int32_t at, enum import_
         *kind = import_for_deletion(check);
     } else if (req->api_key == REQUEST_READ && at == 0 && !span_is_null(req->about)) {
         select_group(check, req->about);
-        *kind = import_for_read(check);
+        *kind = must_adopt(check) ? IMPORT_ADOPT : import_for_read(check);
     } else {
         return false;
     }
@@ -350,14 +371,15 @@ static bool intercept_worker(struct import_check *check,
                              const struct worker_heartbeat_request *request)
 {
     select_group(check, request->group_id);
-    enum import_kind kind = import_for_write(check, true, true);
-    if (check->stage != CUTOVER_TAKEN || check->req->moved > 0) {
+    enum import_kind kind = import_for_read_write(check, true);
+    if (kind == IMPORT_ADOPT || check->stage != CUTOVER_TAKEN || check->req->moved > 0) {
         return wait_for_import(check, kind);
     }
     const struct group *group = check->slot->committed;
     const struct member *oldest = group->members_count > 0 ? group->members[0] : NULL;
     for (int32_t i = 0; i < request->topics_count && i < LIMIT_IMPORT_LOOKUPS; i++) {
-        struct offset_fetch_request_topic topic = {.name = request->topics[i], .partition_indexes_count = -1};
+        struct offset_fetch_request_topic topic = {.name = request->topics[i],
+                                                   .partition_indexes_count = -1};
         if (oldest == NULL || !consumer_is_worker(oldest) ||
             !consumer_subscribes_by_name(oldest, topic.name)) {
             note_if_missing(check, &topic);
@@ -431,7 +453,7 @@ static bool intercept_seek(struct import_check *check, const struct group_seek_r
 {
     struct seek_state seek;
     select_group(check, request->group_id);
-    enum import_kind kind = import_for_write(check, false, true);
+    enum import_kind kind = import_for_read_write(check, false);
     if (kind == IMPORT_GROUP && request->validate_only) {
         kind = check->req->moved == 0 ? import_for_read(check) : IMPORT_NONE;
     }

@@ -1,6 +1,7 @@
 /* Role transitions of a node; coordinator.h has the diagram. */
 #include "server/core/leadership.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/coordinator.h"
 #include "server/core/gateway/import_waits.h"
@@ -10,9 +11,37 @@
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"
 #include "server/core/request/response.h"
+#include "server/core/state/kafka_cluster.h"
 #include "server/core/state/records/record.h"
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
+
+/* ---- Outages: R29 (mirror) ---- */
+
+/* A node cannot rule out an outage after its start, or after LIMIT_OUTAGE_MS without a leader.
+ * [contact_term] is UINT64_MAX then, and becomes the term of the next leader that it follows. Any
+ * proposal from that term on shows that a leader has ruled the outage out, or has recorded it. */
+static bool follows_outage(const struct coordinator *c)
+{
+    return kafka_cluster_of(c->state) != NULL && state_totals(c->state)->term < c->contact_term;
+}
+
+void coordinator_no_contact(struct coordinator *c, int64_t ms)
+{
+    if (ms >= LIMIT_OUTAGE_MS) {
+        c->contact_term = UINT64_MAX;
+    }
+}
+
+static void set_leader(struct coordinator *c, uint64_t node_id)
+{
+    if (c->leader_id == 0) {
+        coordinator_no_contact(c, c->now_ms - c->leaderless_ms);
+    } else if (node_id == 0) {
+        c->leaderless_ms = c->now_ms;
+    }
+    c->leader_id = node_id;
+}
 
 /* ---- LEADING ---- */
 
@@ -30,6 +59,7 @@ static void serve(struct coordinator *c)
 {
     c->role = ROLE_LEADING;
     c->serving_ms = c->now_ms;
+    c->contact_term = 0;
     if (c->frozen_ms >= 0) {
         deadlines_shift(&c->deadlines, c->now_ms - c->frozen_ms);
         c->frozen_ms = -1;
@@ -57,7 +87,8 @@ static void serve_if_ready(struct coordinator *c)
 /* ---- The barrier: an entry that must be applied before the node serves ----
  *
  * It confirms that this node is still the leader: R9 (frozen leader). In a new cluster it also sets
- * the first feature level, so that no request sees a cluster without one. */
+ * the first feature level, so that no request sees a cluster without one. After an outage it
+ * records that. */
 
 static void barrier_applied(struct coordinator *c,
                             struct proposal *proposal,
@@ -92,6 +123,9 @@ static void propose_barrier(struct coordinator *c)
     if (first.level >= 0) {
         record_append(&records, RECORD_FEATURE_LEVEL, &first);
     }
+    if (follows_outage(c)) {
+        record_append(&records, RECORD_OUTAGE_ENDED, &(struct record_outage_ended){c->node_id});
+    }
     struct proposal *proposal = proposal_submit(c, NULL, &records, barrier_applied);
     proposal->failed = barrier_failed;
     c->barrier = proposal->number;
@@ -124,7 +158,7 @@ void coordinator_winning(struct coordinator *c, uint64_t term, int64_t now_ms)
     }
     c->role = ROLE_LOADING;
     c->term = term;
-    c->leader_id = c->node_id;
+    set_leader(c, c->node_id);
     c->next_number = 1;
     c->applied = 0;
     c->is_elected = false;
@@ -142,7 +176,7 @@ void coordinator_elected(struct coordinator *c, uint64_t term, int64_t now_ms)
     c->now_ms = now_ms;
     c->is_elected = true;
     /* If the process was paused after the election, another node may be the leader by now. */
-    c->barrier_needed = c->barrier_needed || nodes_first_level(c) >= 0;
+    c->barrier_needed = c->barrier_needed || nodes_first_level(c) >= 0 || follows_outage(c);
     if (c->barrier_needed) {
         propose_barrier(c);
     }
@@ -176,7 +210,7 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     }
     c->role = ROLE_FOLLOWING;
     if (c->leader_id == c->node_id) {
-        c->leader_id = 0;
+        set_leader(c, 0);
     }
     c->group_loading_pending = false;
     expiry_stop(c);
@@ -201,9 +235,13 @@ void coordinator_flush(struct coordinator *c)
     }
 }
 
-void coordinator_leader(struct coordinator *c, uint64_t node_id)
+void coordinator_leader(struct coordinator *c, uint64_t node_id, uint64_t term, int64_t now_ms)
 {
-    c->leader_id = node_id;
+    c->now_ms = now_ms;
+    set_leader(c, node_id);
+    if (node_id != 0 && node_id != c->node_id) {
+        c->contact_term = min(c->contact_term, term);
+    }
 }
 
 void coordinator_node(struct coordinator *c,

@@ -213,6 +213,8 @@ enum {
     LIMIT_IMPORT_TOTAL_MS = 15000, /* for all groups of a request */
     LIMIT_IMPORT_WAITERS = 2000,   /* per wait queue */
     LIMIT_IMPORT_LOOKUPS = 1000,   /* none: group lookups per request and loop iteration */
+    LIMIT_OUTAGE_MS = 30000,       /* none: this long without a leader is an outage */
+    LIMIT_ADOPTION_MS = 5000,      /* none: after an outage, then Roster's offsets are served */
 
     /* Client quotas. */
     LIMIT_QUOTAS = 10000,         /* entities that have quotas: POLICY_VIOLATION */

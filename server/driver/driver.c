@@ -90,6 +90,7 @@ static void report_pause(struct driver *driver, int64_t gap_ms)
     const struct coordinator_counters *counters = coordinator_counters(driver->coordinator);
     uint64_t before = counters->suspensions;
     int64_t now_ms = driver_now_ms(driver);
+    coordinator_no_contact(driver->coordinator, gap_ms);
     coordinator_suspended(driver->coordinator, now_ms);
     if (counters->suspensions != before) {
         log_event(LOG_LEVEL_WARN, "node_paused ms=%lld effect=\"serves after a new barrier\"",

@@ -84,7 +84,11 @@ static void on_leader(void *ctx, uint64_t node_id)
         log_event(LOG_LEVEL_INFO, "leader node=%llu", (unsigned long long)node_id);
     }
     driver->leader_id = node_id;
-    coordinator_leader(driver->coordinator, node_id);
+    struct raftlog_stats stats = {0};
+    if (driver->log != NULL) {
+        raftlog_stats(driver->log, &stats);
+    }
+    coordinator_leader(driver->coordinator, node_id, stats.term, now_ms);
     driver_end_input(driver, now_ms);
 }
 

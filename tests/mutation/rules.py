@@ -262,6 +262,9 @@ RULES = {
         "the mirror overwrites what a group has reached at Kafka",
         "gateway.offsets RosterDowntime",
     ),
+    2295: part(
+        "R29", "an outage is missed if its first leader fails at once", "scenario.cutover.outage"
+    ),
     2301: part("R30", "a mark does not check its member", "scenario.cutover.transactions"),
     2302: part("R30", "a response from before a mark settles it", "scenario.cutover.transactions"),
     2303: part(

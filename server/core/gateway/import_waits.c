@@ -18,6 +18,7 @@ struct import_wait {
     enum import_queue queue;
     bool is_open; /* further requests may join */
     bool is_started;
+    bool is_overdue;
     struct request_list requests; /* if empty, the import is only kept for a retry */
     struct deadline due;
     bool has_result;      /* a move has ended between two requests, */
@@ -125,7 +126,9 @@ static void resume_request(struct coordinator *c,
     } else if (has_failed && kind != IMPORT_CONFLICT_CHECK) {
         response_send_error(c, req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     } else {
-        if (kind != IMPORT_CONFLICT_CHECK && kind != IMPORT_GROUP) {
+        if (kind == IMPORT_ADOPT && import_result_of(req, req->moved) != IMPORT_RESULT_FAILED) {
+            req->adopted = max(req->adopted, req->moved + 1);
+        } else if (kind != IMPORT_CONFLICT_CHECK && kind != IMPORT_GROUP) {
             req->moved++;
         }
         request_dispatch(c, req);
@@ -142,7 +145,8 @@ static void resume_requests(struct coordinator *c, struct import_wait *wait, boo
 
 static void restart_timeout(struct coordinator *c, struct import_wait *wait, int64_t now_ms)
 {
-    deadline_set(&c->deadlines, &wait->due, now_ms + LIMIT_IMPORT_MS);
+    int64_t ms = wait->spec.kind == IMPORT_ADOPT ? LIMIT_ADOPTION_MS : LIMIT_IMPORT_MS;
+    deadline_set(&c->deadlines, &wait->due, now_ms + ms);
 }
 
 static void end(struct coordinator *c, struct import_wait *wait, bool has_failed)
@@ -157,6 +161,31 @@ static void end(struct coordinator *c, struct import_wait *wait, bool has_failed
     free(wait);
 }
 
+/* A request waits this long only once, however many groups it names. */
+static void skip_adoption(struct coordinator *c, struct import_wait *wait)
+{
+    effects_log(&c->effects, EFFECT_WARN,
+                "offsets_unverified group=%s hint=\"Kafka has not returned the group's offsets "
+                "since Roster's outage, so what was committed there meanwhile may be read again; "
+                "see upstream_error\"",
+                effect_text(&c->effects, wait->spec.group));
+    for (struct request *req = wait->requests.first; req != NULL; req = req->next) {
+        req->adopted = INT32_MAX;
+    }
+    wait->is_overdue = true;
+    if (wait->is_started) {
+        resume_requests(c, wait, false);
+    } else {
+        end(c, wait, false);
+    }
+}
+
+bool import_waits_is_adoption_overdue(const struct coordinator *c, struct span group)
+{
+    const struct import_wait *wait = find_open(c->import_waits, IMPORT_ADOPT, group, SPAN_EMPTY);
+    return wait != NULL && wait->is_overdue;
+}
+
 /* An import that times out in the queue keeps its position for one more timeout. Otherwise retries
  * would go to the back of a long queue, and the same clients would starve. It is kept only as long
  * as its first request waited, so LIMIT_IMPORT_WAITERS also bounds the imports without
@@ -165,7 +194,9 @@ static void expire(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
     struct import_wait *wait = container_of(deadline, struct import_wait, due);
-    if (wait->is_started && !is_move(wait)) {
+    if (wait->spec.kind == IMPORT_ADOPT) {
+        skip_adoption(c, wait);
+    } else if (wait->is_started && !is_move(wait)) {
         import_waits_finish(c, wait->spec.number, true, SPAN_EMPTY);
     } else if (wait->requests.count == 0 || wait->spec.kind == IMPORT_CONFLICT_CHECK) {
         end(c, wait, true);
@@ -267,7 +298,7 @@ bool import_waits_next(struct coordinator *c,
     if (wait == NULL) {
         return false;
     }
-    if (wait->spec.kind != IMPORT_GROUP && !is_move(wait)) {
+    if (wait->spec.kind != IMPORT_GROUP && wait->spec.kind != IMPORT_ADOPT && !is_move(wait)) {
         close_to_joiners(w, wait); /* the result would be stale for later requests */
     }
     wait->is_started = true;

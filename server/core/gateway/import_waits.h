@@ -24,6 +24,9 @@ enum import_kind {
     /* For a group that was imported: add the offsets that only Kafka has, or that are newer there
      * after a restore. Includes IMPORT_TXN_OUTCOME. */
     IMPORT_MERGE,
+    /* For a stale group: adopt Kafka's higher offsets. Includes IMPORT_CONFLICT_CHECK. Once it has
+     * taken LIMIT_ADOPTION_MS it is overdue, and requests proceed without it until it ends. */
+    IMPORT_ADOPT,
     /* IMPORT_MERGE, then store where a worker starts in the topics that still have no offset. */
     IMPORT_START_EARLIEST,
     IMPORT_START_LATEST,
@@ -47,7 +50,8 @@ struct import_spec {
     struct principal *principal; /* of the first request; may be NULL */
     struct span client_host;
     /* Requested topics in which the group lacks an offset, each followed by a NUL. The import must
-     * fail if Kafka hides one of them from the gateway, or has that offset in an open transaction. */
+     * fail if Kafka hides one of them from the gateway, or has that offset in an open transaction.
+     */
     struct span topics;
 };
 
@@ -84,6 +88,7 @@ void import_waits_add(struct coordinator *c,
                       enum import_kind kind,
                       struct span group,
                       struct span topics);
+bool import_waits_is_adoption_overdue(const struct coordinator *c, struct span group);
 /* A failed move is rejected with [rejection], unless that is empty. */
 void import_waits_finish(struct coordinator *c,
                          uint64_t number,

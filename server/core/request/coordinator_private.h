@@ -90,6 +90,8 @@ struct coordinator {
     int64_t serving_ms;         /* when it last became LEADING */
     bool group_loading_pending; /* group_loading.c has not visited all groups yet */
     uint64_t group_loading_at;  /* its cursor */
+    int64_t leaderless_ms;      /* when [leader_id] last became 0 */
+    uint64_t contact_term;      /* see follows_outage() */
 
     /* R9 (frozen leader): after a pause, the node proposes an empty entry as a barrier. */
     bool barrier_needed;   /* it has to be applied before this node serves */

@@ -38,6 +38,7 @@ void request_begin(struct coordinator *c,
     req->report = NULL;
     req->long_poll = NULL;
     req->moved = 0;
+    req->adopted = 0;
     req->import_results = NULL;
     req->has_waited_for_kafka = false;
     req->attempts = 0;

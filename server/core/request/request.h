@@ -67,6 +67,7 @@ struct request {
     struct range_set *report;       /* cache of consumer_report_of(); NULL: not computed yet */
     struct long_poll *long_poll;    /* of a worker heartbeat; else NULL */
     int32_t moved;                  /* gateway: its groups that have passed the import check */
+    int32_t adopted;                /* its groups that wait for no further IMPORT_ADOPT */
     uint8_t *import_results;        /* one per group (import_result.h), or NULL */
     bool has_waited_for_kafka;
     bool is_audited;            /* audit.h logs its changes */

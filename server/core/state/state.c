@@ -195,6 +195,7 @@ void state_update_hash(struct state *state)
     hash = hash_word(hash, totals->topics_version);
     hash = hash_word(hash, totals->epoch_base);
     hash = hash_word(hash, totals->owner_epoch);
+    hash = totals->outage == 0 ? hash : hash_word(hash, totals->outage);
     hash = hash_word(hash, state->next_id);
     totals->hash = hash_end(hash);
 }

@@ -58,6 +58,7 @@ struct state_totals {
      * (consumer/owner_epoch.h). */
     uint64_t epoch_base;
     uint64_t owner_epoch; /* the high-water mark: no grant so far is above it, and all later are */
+    uint64_t outage;      /* index of the last record outage_ended; 0: none */
     int32_t feature_level;
     uint64_t groups;
     uint64_t members;

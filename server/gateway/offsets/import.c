@@ -386,17 +386,50 @@ static bool is_newer(const struct sync_task *task, const struct kafka_group_offs
 {
     const struct group *group = sync_task_owned_group(task);
     const struct offset_row *row = offset->row;
-    if (group == NULL || offset->item.value.offset < 0 || is_authoritative(task, offset)) {
+    if (group == NULL || offset->item.topic == 0 || offset->item.value.offset < 0) {
         return false;
     }
+    if (!sync_task_is_restored(task)) {
+        return (row == NULL || task->sync->server->config->gateway.mirrors) &&
+               group_cutover_accepts(group, state_totals(offset_sync_state(task->sync)), row,
+                                     offset->item.value.offset);
+    }
     if (row == NULL) {
-        /* While a deletion is not mirrored, an offset that only Kafka has may be the deleted
-         * one. */
-        return sync_task_is_restored(task) || !group_cutover_needs_mirror(group, NULL);
+        return true;
     }
     return group_cutover_needs_mirror(group, row) ? offset->item.value.offset > row->offset
                                                   : offset_row_authority(row) != AUTHORITY_ROSTER ||
                                                         !kafka_group_offset_matches(offset);
+}
+
+/* After [is_final], the group is neither restored nor stale. */
+static bool merge_newer(struct sync_task *task,
+                        uint64_t group,
+                        struct kafka_group_offsets offsets,
+                        bool is_final)
+{
+    const char *why = sync_task_is_restored(task) ? "restore"
+                      : sync_task_is_stale(task)  ? "outage"
+                                                  : "missing";
+    struct copy copy = {.task = task, .group = (int64_t)group, .merges = true};
+    bool ok = true;
+    offset_batch_init(&copy.batch);
+    for (struct kafka_group_offset offset;
+         ok && kafka_group_next_offset(task, &offsets, &offset);) {
+        if (is_newer(task, &offset)) {
+            copy.offsets++;
+            offset_batch_add(&copy.batch, offset.item);
+        }
+        ok = !offset_batch_is_full(&copy.batch) || write_batch(&copy, false);
+    }
+    ok = ok && ((!is_final && copy.batch.count == 0) || write_batch(&copy, is_final));
+    if (ok && copy.offsets > 0) {
+        struct log_text name;
+        log_event(LOG_LEVEL_INFO, "offsets_merged group=%s why=%s offsets=%d",
+                  log_text(&name, task->group_sync->name), why, copy.offsets);
+    }
+    offset_batch_close(&copy.batch);
+    return ok;
 }
 
 bool import_merge(struct sync_task *task)
@@ -408,8 +441,7 @@ bool import_merge(struct sync_task *task)
     }
     bool is_restored = sync_task_is_restored(task);
     struct kafka_group_offsets offsets = {0};
-    struct copy copy = {.task = task, .group = (int64_t)group->id, .merges = true};
-    offset_batch_init(&copy.batch);
+    uint64_t id = group->id;
     /* After a restore, Kafka may have what the old cluster mirrored since the backup: R29 (mirror).
      * Clients may also have moved back meanwhile, so it is checked for members, as for an
      * import. */
@@ -417,22 +449,50 @@ bool import_merge(struct sync_task *task)
                   ? !config->mirrors || ((is_empty_in_kafka(task) || task->is_share_or_streams) &&
                                          fetch_all(task, &offsets))
                   : !config->imports || fetch_all(task, &offsets);
-    for (struct kafka_group_offset offset;
-         ok && kafka_group_next_offset(task, &offsets, &offset);) {
-        if (is_newer(task, &offset)) {
-            copy.offsets++;
-            offset_batch_add(&copy.batch, offset.item);
-        }
-        ok = !offset_batch_is_full(&copy.batch) || write_batch(&copy, false);
-    }
-    ok = ok && ((!is_restored && copy.batch.count == 0) || write_batch(&copy, is_restored));
-    if (ok && copy.offsets > 0) {
-        struct log_text name;
-        log_event(LOG_LEVEL_INFO, "offsets_merged group=%s why=%s offsets=%d",
-                  log_text(&name, task->group_sync->name), is_restored ? "restore" : "missing",
-                  copy.offsets);
-    }
+    ok = ok && merge_newer(task, id, offsets, is_restored);
     kafka_group_offsets_close(&offsets);
-    offset_batch_close(&copy.batch);
+    return ok;
+}
+
+/* ---- After an outage: R29 (mirror) ---- */
+
+/* A row that is pending since before the outage can adopt nothing yet, so it clears [is_final]. */
+static bool are_adoptable(struct sync_task *task,
+                          struct kafka_group_offsets offsets,
+                          bool *is_final)
+{
+    uint64_t outage = state_totals(offset_sync_state(task->sync))->outage;
+    for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
+        if (offset.row != NULL && offset_row_authority(offset.row) == AUTHORITY_PENDING) {
+            *is_final = *is_final && offset_row_version(offset.row) > outage;
+        } else if (offset.error != KAFKA_NONE) {
+            return offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT && reject_open_transaction(task);
+        }
+    }
+    return true;
+}
+
+/* Members in Kafka keep committing, so the group stays stale while it has any. They do not block
+ * it, since that would also stop the members that never left Roster. */
+bool import_adopt(struct sync_task *task)
+{
+    const struct config_gateway *config = &task->sync->server->config->gateway;
+    bool reads = config->imports && config->mirrors;
+    if (reads && sync_task_is_stale(task)) {
+        conflict_check_run(task, false); /* may release the group */
+        task->warning = SPAN_EMPTY;
+    }
+    if (!sync_task_is_stale(task)) {
+        return true;
+    }
+    uint64_t id = sync_task_group(task)->id;
+    if (reads && (!txn_outcome_resolve(task, TXN_OUTCOME_ALL) || !kafka_group_describe(task))) {
+        return false;
+    }
+    struct kafka_group_offsets offsets = {0};
+    bool is_final = !reads || task->group_sync->direct_members == 0;
+    bool ok = (!reads || kafka_group_fetch(task, NULL, is_final, &offsets)) &&
+              are_adoptable(task, offsets, &is_final) && merge_newer(task, id, offsets, is_final);
+    kafka_group_offsets_close(&offsets);
     return ok;
 }

@@ -30,6 +30,10 @@ enum {
     OFFSET_SYNC_QUIET_INTERVALS = 6,   /* without commits, before releasing a dirty group */
     OFFSET_SYNC_AUDIT_INTERVALS = 120, /* to audit every group once */
 
+    /* An adoption that Kafka does not respond to is retried with this delay, for this long. */
+    OFFSET_SYNC_ADOPT_RETRY_MS = 500,
+    OFFSET_SYNC_ADOPT_MS = 60000,
+
     /* A move to Roster. */
     OFFSET_SYNC_NODES_MS = 2500, /* for all nodes to report an entry as applied */
     OFFSET_SYNC_DRAIN_MS = 1000, /* for Kafka to handle the requests that they passed on before */

@@ -124,7 +124,8 @@ static bool write_all(struct sync_task *task, enum mirror_scope scope, bool had_
     }
     const struct group_cutover *cutover = group_cutover_of(group);
     bool was_behind = !group_cutover_is_mirrored(cutover);
-    bool was_paused = had_failed || cutover->mirrored <= task->sync->term_index;
+    bool was_paused =
+        had_failed || cutover->mirrored <= task->sync->term_index || sync_task_is_stale(task);
     struct pass pass = {.refreshes = scope == MIRROR_ALL,
                         .checks_first = was_paused || scope == MIRROR_ALL,
                         .overwrites = !was_paused || scope == MIRROR_FORCED ||

@@ -85,6 +85,30 @@ static void run_import(struct sync_task *task)
     schedule_tick(task->sync);
 }
 
+/* Retries, because a node that has just started may not reach Kafka yet. The coordinator limits how
+ * long requests wait. */
+static void run_adoption(struct sync_task *task)
+{
+    const struct import_job *import_job = task->data;
+    struct offset_sync_request done = {.import_id = (int64_t)import_job->number,
+                                       .has_failed = true};
+    int64_t until_ms = sync_tasks_now_ms(task->sync) + OFFSET_SYNC_ADOPT_MS;
+    do {
+        if (group_sync_lock(task)) {
+            done.has_failed = !import_adopt(task);
+            task->group_sync->is_locked = false;
+        }
+        sync_task_mark_stalled(task);
+    } while (done.has_failed && task->warning.len == 0 &&
+             sync_tasks_now_ms(task->sync) < until_ms &&
+             sync_task_sleep(task, OFFSET_SYNC_ADOPT_RETRY_MS));
+    /* An overdue adoption has no timeout, so the coordinator must get this. */
+    while (sync_task_call(task, REQUEST_OFFSET_SYNC_IMPORT_DONE, &done).error_code != KAFKA_NONE &&
+           sync_task_sleep(task, OFFSET_SYNC_ADOPT_RETRY_MS)) {
+    }
+    schedule_tick(task->sync);
+}
+
 static bool begin_import(struct offset_sync *sync, enum import_queue queue)
 {
     struct import_spec spec;
@@ -92,7 +116,8 @@ static bool begin_import(struct offset_sync *sync, enum import_queue queue)
                            &spec)) {
         return false;
     }
-    struct sync_task *task = sync_task_new(sync, group_sync_hold(sync, spec.group), run_import);
+    struct sync_task *task = sync_task_new(sync, group_sync_hold(sync, spec.group),
+                                           spec.kind == IMPORT_ADOPT ? run_adoption : run_import);
     struct import_job *import_job = task->data = arena_alloc(&task->arena, sizeof *import_job);
     *import_job =
         (struct import_job){spec.number, spec.kind, arena_copy(&task->arena, spec.topics)};
@@ -116,6 +141,14 @@ static int64_t begin_imports(struct offset_sync *sync, enum import_queue queue, 
 
 /* ---- Background rounds ---- */
 
+/* Whether a stale group has committed since the outage. Until then its clients may yet turn to
+ * Kafka, so only a request starts the adoption. */
+static bool has_resumed(const struct sync_task *task)
+{
+    return sync_task_is_stale(task) && group_cutover_of(sync_task_group(task))->changed >
+                                           state_totals(offset_sync_state(task->sync))->outage;
+}
+
 static void run_round(struct sync_task *task)
 {
     struct group_sync *group_sync = task->group_sync;
@@ -129,8 +162,9 @@ static void run_round(struct sync_task *task)
         if ((needs & GROUP_SYNC_RESOLVE) != 0) {
             txn_outcome_resolve(task, TXN_OUTCOME_PENDING);
         }
-        if ((needs & GROUP_SYNC_WRITE) != 0) {
-            mirror_write(task, MIRROR_DIRTY);
+        if ((needs & GROUP_SYNC_WRITE) != 0 && mirror_write(task, MIRROR_DIRTY) &&
+            has_resumed(task)) {
+            import_adopt(task);
         }
         if ((needs & (GROUP_SYNC_CHECK | GROUP_SYNC_AUDIT)) != 0 &&
             !conflict_check_run(task, (needs & GROUP_SYNC_AUDIT) != 0)) {

@@ -62,6 +62,13 @@ static inline bool sync_task_is_restored(const struct sync_task *task)
                                      state_totals(offset_sync_state(task->sync))->index);
 }
 
+static inline bool sync_task_is_stale(const struct sync_task *task)
+{
+    const struct group *group = sync_task_group(task);
+    return group != NULL &&
+           group_cutover_is_stale(group, state_totals(offset_sync_state(task->sync)));
+}
+
 /* The operations below require the group's lock, and return false on failure. */
 
 /* Replaces the group's offsets for Kafka topics with Kafka's. [takes] also imports the group. */
@@ -73,6 +80,9 @@ bool import_for_deletion(struct sync_task *task);
 /* Adds to a group that was imported the offsets that only Kafka has, and after a restore those
  * that are newer there. */
 bool import_merge(struct sync_task *task);
+/* Gives a stale group Kafka's higher offsets. A failure sets task->warning only if Kafka has
+ * responded, and clients must wait. */
+bool import_adopt(struct sync_task *task);
 /* Whether an import will see the group's offsets in all of import_spec.topics. */
 bool import_covers(struct sync_task *task, struct span topics);
 /* Whether Kafka has no open transaction with an offset that an import needs. The keys of [topics]

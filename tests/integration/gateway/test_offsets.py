@@ -838,6 +838,69 @@ class RosterDowntime(Case):
         wait(lambda: self.kafka.offset("busy") == 901, self.cluster.tails)
 
 
+class Outage(Case):
+    """Roster still lists the old members when their application returns from Kafka."""
+
+    def kill(self):
+        """No audit may be under way, whose write would follow the application's."""
+        self.kafka.hooks["OffsetCommit"] = lambda _: HANG_UP
+        self.cluster.kill(1)
+
+    def interrupt(self, *groups):
+        for group in groups:
+            self.client(group).commit_as_member(37)
+            wait(lambda: self.kafka.offset(group) == 37, self.cluster.tails)
+        self.kill()
+        self.kafka.offsets.update({group: {("t", 0): (91, -1, "")} for group in groups})
+        self.cluster.start()
+        self.kafka.hooks.clear()
+
+    def check(self, group, offset, expected):
+        """A stall of the machine can make Kafka silent, which the node must then report."""
+        if offset != expected:
+            self.cluster.wait_logged(1, "offsets_unverified", f"group={group}")
+
+    def test_the_progress_in_kafka_is_adopted(self):
+        self.interrupt("returns", "lingers", "open")
+        self.check("returns", self.client("returns").fetched(), 91)
+
+        self.kafka.members["lingers"] = DIRECT_MEMBER
+        self.check("lingers", self.client("lingers").fetched(), 91)
+        self.kafka.offsets["lingers"]["t", 0] = (95, -1, "")
+        del self.kafka.members["lingers"]
+        self.check("lingers", self.client("lingers").fetched(), 95)
+
+        self.kafka.pending["open"] = {("t", 0): (95, -1, "")}
+        self.check("open", self.client("open").fetch(), -LOADING)
+        self.kafka.end("open", commits=True)
+        self.check("open", self.client("open").fetched(), 95)
+
+    def test_an_abort_returns_to_the_adopted_offset(self):
+        client = self.client()
+        client.commit_as_member()
+        member = client.member
+        self.assertEqual(client.transact({0: 37}, **member), 0)
+        self.kill()
+        self.kafka.end(self.group, commits=True)
+        self.kafka.offsets[self.group]["t", 0] = (91, -1, "")
+        self.cluster.start()
+        self.kafka.hooks.clear()
+        client = self.client()
+        wait(lambda: client.fetched() == 91, self.cluster.tails)
+        self.assertEqual(client.transact({0: 95}, **member), 0)
+        self.kafka.end(self.group, commits=False)
+        self.assertEqual(client.fetched(), 91)
+
+    def test_a_silent_kafka_only_delays_the_adoption(self):
+        self.interrupt(self.group)
+        self.kafka.hooks["OffsetFetch"] = lambda _: HANG_UP
+        client = self.client()
+        self.assertEqual(client.fetched(), 37)
+        self.cluster.wait_logged(1, "offsets_unverified", self.group)
+        self.kafka.hooks.clear()
+        wait(lambda: client.fetched() == 91, self.cluster.tails)
+
+
 class FirstOffset(Case):
     def test_it_is_awaited_while_its_transaction_is_open(self):
         for group, stored in ("new", {}), ("begun", {("t", 0): (5, -1, "")}):

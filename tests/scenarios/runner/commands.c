@@ -242,7 +242,8 @@ static void run_kafka(struct command *cmd)
 
 static void run_import_waits(struct command *cmd)
 {
-    static const char *const kinds[] = {"none", "take", "learn", "visit", "erase", "copy", "merge"};
+    static const char *const kinds[] = {"none",  "take", "learn", "visit",
+                                        "erase", "copy", "merge", "adopt"};
     struct import_spec order;
     for (enum import_queue queue = 0; queue < IMPORT_QUEUES; queue++) {
         while (import_waits_next(coordinator_of(cmd), queue, cmd->w->now_ms, &order)) {
@@ -383,14 +384,17 @@ static void run_leader(struct command *cmd)
 {
     struct span word = parse_word(&cmd->p);
     bool is_none = span_equal(word, SPAN_LITERAL("none"));
-    coordinator_leader(coordinator_of(cmd), is_none ? 0 : cmd->w->nodes[node_of(cmd, word)].id);
+    coordinator_leader(coordinator_of(cmd), is_none ? 0 : cmd->w->nodes[node_of(cmd, word)].id,
+                       cmd->w->term, cmd->w->now_ms);
 }
 
 static void run_suspend(struct command *cmd)
 {
     if (!span_is_null(parse_peek(&cmd->p))) {
         /* no deadline fires meanwhile, because the process does not run */
-        cmd->w->now_ms += number(cmd);
+        int64_t ms = number(cmd);
+        cmd->w->now_ms += ms;
+        coordinator_no_contact(coordinator_of(cmd), ms);
     }
     coordinator_suspended(coordinator_of(cmd), cmd->w->now_ms);
 }

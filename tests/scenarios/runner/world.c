@@ -486,7 +486,8 @@ void world_start(struct world *w)
 static void notify_leader(struct world *w)
 {
     for (int i = 0; i < WORLD_NODES; i++) {
-        coordinator_leader(w->nodes[i].coordinator, w->leader < 0 ? 0 : w->nodes[w->leader].id);
+        coordinator_leader(w->nodes[i].coordinator, w->leader < 0 ? 0 : w->nodes[w->leader].id,
+                           w->term, w->now_ms);
     }
 }
 

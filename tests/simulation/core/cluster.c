@@ -304,7 +304,7 @@ static void notify_leader(struct sim *sim, void *who, uint64_t leader)
     struct machine *machine = who;
     if (machine->core != NULL && (machine->term == 0 || leader == (uint64_t)machine->at + 1)) {
         cluster_begin_input(sim, machine);
-        coordinator_leader(machine->core, leader);
+        coordinator_leader(machine->core, leader, sim->term, sim->now_ms);
         cluster_end_input(sim, machine);
     }
 }
@@ -422,7 +422,7 @@ void cluster_fail_over(struct sim *sim,
     sim_trace(sim, "n%d wins term %llu", machine + 1, (unsigned long long)sim->term);
     cluster_begin_input(sim, next);
     coordinator_winning(next->core, sim->term, sim->now_ms);
-    coordinator_leader(next->core, (uint64_t)machine + 1);
+    coordinator_leader(next->core, (uint64_t)machine + 1, sim->term, sim->now_ms);
     next->was_leading = false;
     cluster_end_input(sim, next);
     events_add(sim, sim->now_ms + settling_ms, elect, next, sim->term);

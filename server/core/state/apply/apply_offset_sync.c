@@ -209,9 +209,10 @@ static bool merge_item(const struct item *item)
     const struct group *group = item->slot->committed;
     if (item->from->offset >= 0 &&
         (group_cutover_is_restored(group_cutover_of(group), item->state->totals.index) ||
-         (item->row == NULL && !group_cutover_needs_mirror(group, NULL)))) {
+         group_cutover_accepts(group, &item->state->totals, item->row, item->from->offset))) {
         struct offset_value value = renewed(item, AUTHORITY_ROSTER);
         value.version = group_cutover_of(group)->mirrored; /* Kafka has it already */
+        value.series = 0; /* or an abort would restore the offset in the ledger */
         take_offset(&value, item->from);
         put(item, &value);
     }
@@ -335,6 +336,12 @@ void apply_offset_sync_deleted(struct state *state, struct group_slot *slot)
     struct group_cutover cutover = *group_cutover_of(slot->committed);
     cutover.erased = state->totals.index;
     set_changed(state, slot, cutover);
+}
+
+void apply_outage_ended(struct apply *apply, const void *body)
+{
+    (void)body;
+    apply->state->totals.outage = apply->state->totals.index;
 }
 
 void apply_group_mirrored(struct apply *apply, const void *body)

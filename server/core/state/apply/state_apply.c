@@ -67,6 +67,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_GROUP_POLICY] = apply_group_policy,
     [RECORD_SEEK_BEGUN] = apply_seek_begun,
     [RECORD_SEEK_ENDED] = apply_seek_ended,
+    [RECORD_OUTAGE_ENDED] = apply_outage_ended,
 };
 
 static void begin(struct state *state, uint64_t index, uint64_t term, int64_t stamp_ms)

@@ -26,6 +26,27 @@ bool group_cutover_is_restored(const struct group_cutover *cutover, uint64_t ind
            fence_restores(cutover->since) < fence_restores(index);
 }
 
+bool group_cutover_is_stale(const struct group *group, const struct state_totals *totals)
+{
+    const struct group_cutover *cutover = group_cutover_of(group);
+    return cutover->stage == CUTOVER_TAKEN && cutover->since < totals->outage &&
+           !group_cutover_is_restored(cutover, totals->index);
+}
+
+bool group_cutover_accepts(const struct group *group,
+                           const struct state_totals *totals,
+                           const struct offset_row *row,
+                           int64_t offset)
+{
+    /* Kafka may still have the offset from before a deletion or a reset. */
+    if (group_cutover_must_overwrite(group_cutover_of(group)) &&
+        group_cutover_needs_mirror(group, row)) {
+        return false;
+    }
+    return row == NULL || (group_cutover_is_stale(group, totals) && offset > row->offset &&
+                           offset_row_authority(row) != AUTHORITY_PENDING);
+}
+
 bool group_cutover_needs_mirror(const struct group *group, const struct offset_row *row)
 {
     if (row == NULL) {

@@ -21,7 +21,7 @@ enum cutover_stage {
 struct group_cutover {
     uint8_t stage;
     bool transacts;      /* a transaction has committed offsets since the import */
-    uint64_t since;      /* the import, or the merge after a restore */
+    uint64_t since;      /* the import, or the merge after a restore or an outage */
     uint64_t changed;    /* the last offset change that must be mirrored */
     uint64_t erased;     /* the last deletion among these */
     uint64_t reset;      /* the last commit among these that lowers an offset, or has no member */
@@ -47,6 +47,17 @@ bool group_cutover_is_restored(const struct group_cutover *cutover, uint64_t ind
 
 struct group;
 struct offset_row;
+struct state_totals;
+
+/* Whether the group has yet to adopt what its clients may have committed to Kafka during an outage.
+ * A restored group is not stale, since its own merge covers that. */
+bool group_cutover_is_stale(const struct group *group, const struct state_totals *totals);
+/* Whether a merge may replace [row], which may be NULL, with Kafka's [offset]. A restored group has
+ * other rules. */
+bool group_cutover_accepts(const struct group *group,
+                           const struct state_totals *totals,
+                           const struct offset_row *row,
+                           int64_t offset);
 
 /* [group] must come from state_edit_group(), and the caller updates its hash. Allocates nothing for
  * CUTOVER_NONE. */

@@ -54,6 +54,7 @@ static void put_header(struct encoding *e, const struct snapshot_view *frozen)
     struct snapshot_header header = {
         .index = frozen->totals.index,
         .epoch_base = frozen->totals.epoch_base,
+        .outage = frozen->totals.outage,
         .owner_epoch = frozen->totals.owner_epoch,
         .term = frozen->totals.term,
         .stamp_ms = frozen->totals.stamp_ms,

@@ -23,6 +23,7 @@ static bool restore_header(struct snapshot_reader *r, const void *body)
     struct state *state = r->state;
     state->totals.index = row->index;
     state->totals.epoch_base = row->epoch_base;
+    state->totals.outage = row->outage;
     state->totals.owner_epoch = row->owner_epoch;
     state->totals.term = row->term;
     state->totals.stamp_ms = row->stamp_ms;

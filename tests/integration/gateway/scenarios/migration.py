@@ -35,10 +35,16 @@ class Migration:
             self.topic,
         ]
 
-    def reads_only_new_records(self, at_kafka):
+    def produce(self):
         new_records = list(range(self.written, self.written + BATCH))
         self.testbed.produce(self.topic, [(value, value) for value in new_records])
         self.written += BATCH
+        return new_records
+
+    def reads_only_new_records(self, at_kafka):
+        self.reads(self.produce(), at_kafka)
+
+    def reads(self, new_records, at_kafka):
         if at_kafka:
             output = subprocess.check_output(
                 self.consumer(self.testbed.upstream, "at-home", "-e"), text=True, timeout=WAIT_S
