@@ -148,7 +148,8 @@ podAnnotations: {}
 # replaced before it, so this should not be shorter than the time for which they cache names.
 stopDelaySeconds: 30
 
-# The one revision of the release that may be applied although only some pods are ready.
+# The one revision of the release that may be applied although only some pods are ready, or although
+# it reverts the clusterId of a restore.
 forceRevision: 0
 
 # Set the three ids to null where the platform assigns them.

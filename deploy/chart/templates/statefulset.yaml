@@ -7,6 +7,11 @@
 {{- if and $ready (lt $ready (dig "spec" "replicas" 0 $live | int)) (ne (int .Values.forceRevision) .Release.Revision) }}
 {{- fail (printf "not all pods are ready, so an upgrade may lose the quorum; wait for them, or add --set forceRevision=%d" .Release.Revision) }}
 {{- end }}
+{{- /* A restore sets clusterId with --set, which the next upgrade from a values file would revert. */}}
+{{- $id := dig "spec" "template" "spec" "containers" list $live | toJson | regexFind `--cluster\.id=[^"]+` | trimPrefix "--cluster.id=" }}
+{{- if and (contains ".restore" $id) (not (contains ".restore" .Values.clusterId)) (ne (int .Values.forceRevision) .Release.Revision) }}
+{{- fail (printf "the cluster was restored, so your values need `clusterId: %s`; to undo the restore, add --set forceRevision=%d" $id .Release.Revision) }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -412,6 +412,7 @@ def restore():
     run(f"{ctl} backup restore {saved}")
     settle()
     assert run(f"{CTL} group export classic") == offsets
+    rejected(f"helm upgrade roster {CHART} --reuse-values --set clusterId=", "was restored")
 
 
 def grow_from_one():
