@@ -5,7 +5,8 @@ import json
 import shlex
 import subprocess
 
-from tests.harness import brokers
+from tests.harness import brokers, logins
+from tests.harness.apis import call
 from tests.harness.programs import ROSTERCTL
 from tests.integration.gateway.scenarios import permissions
 from tests.integration.gateway.testbed import expect
@@ -55,6 +56,12 @@ def play(testbed):
     expect(before and logs() == before, f"The logs were {before}, and are {logs()}.")
 
     testbed.rosterctl("gateway", "move", "billing", "--to", "roster", "--execute")
+    with testbed.roster.connect(testbed.roster.wait_leader()) as client:
+        logins.login(client, "roster", "secret", logins.SHA_512)
+        testbed.until(
+            lambda: call(client, "OffsetFetch", 7, group_id="billing", topics=None)["topics"],
+            "Roster serves the imported offset",
+        )
     testbed.rosterctl(
         "group", "seek", "billing", "7", "orders/0", "--allow-out-of-range", "--execute"
     )
