@@ -65,6 +65,7 @@ provisioning:
 
 # The Service NAME. The headless Service NAME-nodes always exists.
 service:
+  # NodePort and LoadBalancer expose the admin API, and are not allowed with `insecure`.
   type: ClusterIP
   annotations: {}
   loadBalancerSourceRanges: []
@@ -117,9 +118,10 @@ backup:
   s3:
     # s3://BUCKET or s3://BUCKET/PREFIX. Expire old backups with the bucket's lifecycle rule.
     url: ""
-    # The URL of an S3-compatible store. Empty: AWS.
+    # The URL of an S3-compatible store. Empty: the secret's AWS_ENDPOINT_URL, or AWS.
     endpoint: ""
-    region: us-east-1
+    # Empty: the secret's AWS_REGION, or us-east-1.
+    region: ""
     # A secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
     existingSecret: ""
   # A ReadWriteMany claim.

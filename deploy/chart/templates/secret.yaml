@@ -45,6 +45,9 @@ kind: Secret
 metadata:
   name: {{ $security.tokenSecret }}
   {{- include "roster.metadata" . | nindent 2 }}
+  # It stays, because security.tokenSecret may name it later.
+  annotations:
+    helm.sh/resource-policy: keep
 data:
   token: {{ b64enc $token | quote }}
   tokens: {{ printf "%s roster-chart\n" (sha256sum $token) | b64enc | quote }}

@@ -1,4 +1,7 @@
 {{- $scheme := empty (include "roster.security" . | fromJson).tlsSecret | ternary "http" "https" }}
+{{- if and .Values.insecure (ne .Values.service.type "ClusterIP") }}
+{{- fail (printf "service.type: %s exposes the admin API, so it cannot be used with insecure=true" .Values.service.type) }}
+{{- end }}
 # A virtual address for the nodes that are ready.
 apiVersion: v1
 kind: Service

@@ -87,8 +87,11 @@ spec:
             {{- $envFrom := .Values.extraEnvFrom }}
             {{- with .Values.backup.s3 }}
             {{- if .url }}
-            - {name: AWS_REGION, value: {{ quote .region }}}
-            - {name: AWS_ENDPOINT_URL, value: {{ quote .endpoint }}}
+            {{- range $variable, $value := dict "AWS_REGION" .region "AWS_ENDPOINT_URL" .endpoint }}
+            {{- if $value }}
+            - {name: {{ $variable }}, value: {{ quote $value }}}
+            {{- end }}
+            {{- end }}
             {{- $secret := required "backup.s3.url needs backup.s3.existingSecret" .existingSecret }}
             {{- $envFrom = dict "secretRef" (dict "name" $secret) | prepend $envFrom }}
             {{- end }}

@@ -130,6 +130,7 @@ def wrong_values():
     rejected(f"helm template {CHART}", "would replace the generated secrets")
     rejected(f"helm template {CHART} {NAMED}", "set security.tlsSecret (or security.issuerRef),")
     rejected(f"helm install i {OPEN} --set ingress.enabled=true,ingress.host=h", "admin API")
+    rejected(f"helm install i {OPEN} --set service.type=LoadBalancer", "admin API")
     run(f"helm lint --strict {CHART}; helm template {'r' * 43} {CHART} --dry-run=server")
     rejected(f"helm template {'r' * 44} {OPEN}", "shorter name")
     for value, reason in (
@@ -158,6 +159,8 @@ def template():
 
     text = run(TEMPLATE)
     assert text == run(TEMPLATE)
+    # An empty variable would override the secret's endpoint.
+    assert "AWS_" not in run(f"{TEMPLATE} --set=backup.s3.{{url=s3://b,existingSecret=s}}")
     made = {found["kind"]: found for found in yaml.safe_load_all(text)}
     assert not {"Secret", "Ingress"} & set(made)
     certificate = made["Certificate"]["spec"]
