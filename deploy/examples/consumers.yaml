@@ -40,6 +40,8 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
+          resources:
+            requests: {cpu: 50m}  # without a request, a busy machine starves the heartbeats
           volumeMounts:
             - {name: roster, mountPath: /var/run/secrets/roster, readOnly: true}
           securityContext:

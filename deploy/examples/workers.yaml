@@ -59,6 +59,8 @@ spec:
           livenessProbe:
             httpGet: {path: /livez, port: metrics}
             timeoutSeconds: 5
+          resources:
+            requests: {cpu: 50m}  # without a request, a busy machine starves the heartbeats
           volumeMounts:
             - {name: roster, mountPath: /var/run/secrets/roster, readOnly: true}
           securityContext:

@@ -175,7 +175,10 @@ def platform():
         "service": {"type": "NodePort", "annotations": {"a": "b"}},
         "serviceAccount": {"annotations": {"a": "b"}},
         "config": {"log.format": "json"},
-        "security": {"serviceAccountLogin": {"keyRefreshSeconds": 5}},
+        "security": {
+            "serviceAccountLogin": {"keyRefreshSeconds": 5},
+            "tokenSecret": "roster-token",  # a generated secret survives being named
+        },
     }
     run(UPGRADE, json.dumps(values))
     for kind in "service", "serviceaccount":
@@ -216,6 +219,7 @@ def rotate_keys():
 def silence_leader():
     """the leader goes silent while Kubernetes lists it, and the example's workers keep working"""
     # With the default session timeout, the result depends on the machine's speed. It is reported.
+    # These workers run at a low priority, or their TLS handshakes would starve the nodes.
     fleet = {}
     run(f"{CTL} topic create fleet --partitions {FLEET}")
     kube.write("token", token("default"))
@@ -226,8 +230,8 @@ def silence_leader():
         )
         for log in (f"{host}-{n}.log" for n in range(FLEET)):
             fleet[log] = spawn(
-                f"rosterctl work -b {host} --ca-file ca.crt --token-file token --group {host} "
-                "--topic fleet -- sleep infinity",
+                f"nice -n 15 rosterctl work -b {host} --ca-file ca.crt --token-file token "
+                f"--group {host} --topic fleet -- sleep infinity",
                 log,
             )
         await_balance(host, FLEET, 1)
