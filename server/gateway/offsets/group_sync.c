@@ -47,6 +47,7 @@ void group_sync_release(struct offset_sync *sync, struct group_sync *group_sync)
         group_sync_set_direct_members(sync, group_sync, 0, SPAN_EMPTY, SPAN_EMPTY);
         table_remove(&sync->groups.by_name, key_hash(group_sync->name), group_sync);
         sorted_array_remove(&sync->groups.by_number, group_sync->number);
+        buf_close(&group_sync->move_rejection);
         free(group_sync);
     }
 }

@@ -49,6 +49,8 @@ struct group_sync {
     int64_t direct_members_ms; /* when they were counted */
     struct group_sync_text client_id, client_host;
     struct buf direct_names; /* " CLIENT-ID@HOST" for as many as fit into a finding */
+
+    struct buf move_rejection; /* why the last move failed, for the other tasks that wait for it */
 };
 
 struct group_syncs {

@@ -44,6 +44,7 @@ static bool set_route(struct sync_task *task, enum group_route_kind kind, uint64
 /* A proposal that has timed out may still be applied, and the group must not stay stopped then. */
 static bool begin_leaving(struct sync_task *task, enum group_route_kind kind)
 {
+    buf_close(&task->group_sync->move_rejection);
     set_route(task, kind, 0);
     while (sync_task_read_barrier(task) < 0 && sync_task_sleep(task, MEMBERS_POLL_MS)) {
     }
@@ -295,6 +296,7 @@ static bool finish_leaving(struct sync_task *task)
     enum group_route_kind route = route_of(task);
     bool is_inbound = route == GROUP_ROUTE_LEAVING_KAFKA;
     int64_t until_ms = sync_tasks_now_ms(task->sync) + task->sync->server->config->gateway_move_ms;
+    struct buf *rejection = &task->group_sync->move_rejection;
     sync_task_mark_stalled(task);
     do {
         bool is_late = sync_tasks_now_ms(task->sync) >= until_ms;
@@ -306,10 +308,16 @@ static bool finish_leaving(struct sync_task *task)
             move_reject(task, "timeout",
                         "check that Kafka responds, and that only members commit to the group");
         }
+        if (rejection->len == 0 && task->warning.len > 0) {
+            buf_append(rejection, task->warning.data, task->warning.len);
+        }
         task->group_sync->is_locked = false;
     } while (sleep_and_lock(task) && route_of(task) == route);
     if (is_inbound ? sync_task_owned_group(task) != NULL : sync_task_is_upstream(task)) {
         return true;
+    }
+    if (rejection->len > 0) {
+        task->warning = arena_copy(&task->arena, buf_span(rejection));
     }
     return !task->is_cancelled && task->warning.len == 0 &&
            route_of(task) != GROUP_ROUTE_MOVING_IN &&

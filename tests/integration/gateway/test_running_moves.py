@@ -122,6 +122,18 @@ class OneNode(Running):
         self.move("kafka")
         self.assertEqual(member.heartbeat(), 0)
 
+    def test_a_resumed_move_reports_why_it_failed(self):
+        self.begin("roster", self.run_in_kafka(0))
+        self.cluster.kill(1)
+        self.cluster.restart(1)
+        wait(lambda: self.step("roster").status == 202, self.cluster.tails)
+        self.kafka.pending[self.group] = {("t", 0): (9, -1, "")}
+        self.kafka.members[self.group] = []
+        self.assert_rejected("roster", "open-transaction")
+        self.kafka.end(self.group, True)
+        self.move("roster")
+        self.assertEqual(self.cluster.logged(1, f"group={self.group} why=cancelled"), [])
+
     def test_a_fenced_member_leaves_when_it_rejoins(self):
         def heartbeat(epoch):
             fields = {"group_id": self.group, "member_id": "m", "member_epoch": epoch}
