@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "server/admin/gateway_status.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/state/state_size.h"
 #include "server/http/json/json_writer.h"
 #include "server/system/clock.h"
@@ -112,6 +113,25 @@ static void check_certificates(struct buf *out, const struct server *server)
     }
 }
 
+/* Not a finding of the group, since Roster has no group that is still Kafka's. */
+static void check_moves(struct buf *out, const struct server *server)
+{
+    const struct subject gateway = {out, "gateway", server->config->cluster_id, "rosterctl gateway groups"};
+    const struct state *state = driver_state(&server->driver);
+    uint64_t at = 0;
+    for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
+        if (group_routes_is_leaving(state, route->name)) {
+            struct log_text name;
+            char text[sizeof name.bytes + 80];
+            snprintf(text, sizeof text, "Group %s is moving to %s, and stops reading until it has moved",
+                     log_text(&name, route->name), route->kind == GROUP_ROUTE_LEAVING_KAFKA ? "Roster" : "Kafka");
+            add(&gateway, "warning", "group_moving", text,
+                "An unresponsive member delays a move by its session timeout. Wait, or cancel it with the opposite move.");
+            return;
+        }
+    }
+}
+
 static void check_gateway(struct buf *out, const struct server *server)
 {
     struct subject gateway = {out, "gateway", server->config->cluster_id, NULL};
@@ -174,6 +194,7 @@ void cluster_findings_write(struct buf *out,
     check_certificates(out, server);
     if (server->to_kafka != NULL && driver_is_leading(&server->driver)) {
         check_gateway(out, server);
+        check_moves(out, server);
     }
     json_writer_end_array(out);
 }

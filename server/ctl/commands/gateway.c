@@ -1,6 +1,7 @@
 /* rosterctl gateway status, groups, move and forget */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "server/core/limits.h"
 #include "server/ctl/cli/list.h"
@@ -152,6 +153,9 @@ enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
     }
     enum { MOVE_TIMEOUT_MS = 120000 }; /* above the default of gateway.move.timeout.ms */
     client_set_timeout(ctl->client, ctl->timeout_ms > 0 ? ctl->timeout_ms : MOVE_TIMEOUT_MS);
+    if (ctl->executes && isatty(STDERR_FILENO)) {
+        fputs("Waiting for the move. Ctrl-C does not cancel it; the opposite move does.\n", stderr);
+    }
     json_t *response;
     json_t *body = json_pack("{s:s,s:b}", "to", ctl->to, "dry_run", !ctl->executes);
     char *path = client_path("/v1/gateway/groups/", argv[0], "/move");

@@ -119,7 +119,10 @@ class OneNode(Running):
         member = self.run_in_kafka(0)
         self.begin("roster", member)
         self.assert_upstream()
+        finding = f"Group {self.group} is moving to Roster"
+        wait(lambda: finding in self.ctl("doctor", self.group), self.cluster.tails)
         self.move("kafka")
+        self.assertNotIn(finding, self.ctl("doctor"))
         self.assertEqual(member.heartbeat(), 0)
 
     def test_a_resumed_move_reports_why_it_failed(self):
