@@ -116,17 +116,21 @@ static void check_certificates(struct buf *out, const struct server *server)
 /* Not a finding of the group, since Roster has no group that is still Kafka's. */
 static void check_moves(struct buf *out, const struct server *server)
 {
-    const struct subject gateway = {out, "gateway", server->config->cluster_id, "rosterctl gateway groups"};
+    const struct subject gateway = {out, "gateway", server->config->cluster_id,
+                                    "rosterctl gateway groups"};
     const struct state *state = driver_state(&server->driver);
     uint64_t at = 0;
     for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
         if (group_routes_is_leaving(state, route->name)) {
             struct log_text name;
             char text[sizeof name.bytes + 80];
-            snprintf(text, sizeof text, "Group %s is moving to %s, and stops reading until it has moved",
-                     log_text(&name, route->name), route->kind == GROUP_ROUTE_LEAVING_KAFKA ? "Roster" : "Kafka");
+            snprintf(text, sizeof text,
+                     "Group %s is moving to %s, and stops reading until it has moved",
+                     log_text(&name, route->name),
+                     route->kind == GROUP_ROUTE_LEAVING_KAFKA ? "Roster" : "Kafka");
             add(&gateway, "warning", "group_moving", text,
-                "An unresponsive member delays a move by its session timeout. Wait, or cancel it with the opposite move.");
+                "An unresponsive member delays a move by its session timeout. Wait, or cancel it "
+                "with the opposite move.");
             return;
         }
     }

@@ -37,7 +37,8 @@ static bool reject_no_offset(struct sync_task *task, struct span topic, int32_t 
     char why[sizeof name.bytes + 64];
     snprintf(why, sizeof why, "no-offset topic=%s partition=%d", log_text(&name, topic), partition);
     return move_reject(task, why,
-                       "wait for a commit there, which may need a new record; or stop the members, move the group, and start them again");
+                       "wait for a commit there, which may need a new record; or stop the members, "
+                       "move the group, and start them again");
 }
 
 /* Only a stable group shows its assignments. Those of other assignors may contain more than
