@@ -16,7 +16,7 @@ import sys
 # is pure as well, because PCRE2 gets its memory from our functions.
 PURE = set(
     """
-    bcmp dirname memchr memcmp memmem memcpy memmove memset
+    bcmp dirname memchr memcmp memmem memcpy mempcpy memmove memset
     strcasecmp strncasecmp strcasestr strchr strcmp strcpy strcspn strlen strncmp strncpy
     strnlen strpbrk strrchr strspn strstr strtok strtol strtoll strtoul strtoull strerror
     gai_strerror snprintf vsnprintf sprintf qsort sigaddset sigemptyset sigfillset
