@@ -178,6 +178,7 @@ static void send_call(struct leader_request *req)
         req->partitions[i].timestamp = query->times[req->time];
     }
     req->request.replica_id = -1;
+    req->request.isolation_level = query->is_read_committed ? 1 : 0;
     req->request.timeout_ms = (int32_t)query->timeout_ms;
     req->req = kafka_request_new(req->owner->kafka, API_ListOffsets);
     req->req->request = &req->request;

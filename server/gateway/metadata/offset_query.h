@@ -31,7 +31,8 @@ struct offset_query {
      * after the offsets of the earlier queries. */
     int64_t times[OFFSET_QUERY_TIMES]; /* ms since 1970, TIMESTAMP_EARLIEST or TIMESTAMP_LATEST */
     int32_t times_count;
-    int64_t timeout_ms; /* of each request */
+    int64_t timeout_ms;     /* of each request */
+    bool is_read_committed; /* TIMESTAMP_LATEST is the last stable offset */
 
     struct offset_query_range *ranges;
     int32_t ranges_count;

@@ -101,6 +101,7 @@ bool start_offsets_store(struct sync_task *task, struct span topics, bool at_end
     }
     bool ok = true, is_done = false;
     query->times[query->times_count++] = at_end ? TIMESTAMP_LATEST : TIMESTAMP_EARLIEST;
+    query->is_read_committed = true; /* or the group could start inside a transaction */
     query->timeout_ms = task->sync->server->config->gateway_metadata_ms;
     offset_query_begin(query, on_offsets, &is_done);
     while (ok && !is_done) {

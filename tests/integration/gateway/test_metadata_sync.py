@@ -183,7 +183,8 @@ class MetadataSync(unittest.TestCase):
             response = self.kafka.respond(call)
             for requested, reported in zip(call.request["topics"], response["topics"]):
                 for part, received in zip(requested["partitions"], reported["partitions"]):
-                    received["offset"] = 2 if part["timestamp"] == -2 else end
+                    uncommitted = 0 if call.request["isolation_level"] == 1 else 3
+                    received["offset"] = 2 if part["timestamp"] == -2 else end + uncommitted
                     if is_offline and part["partition_index"] == 1:
                         received["error_code"] = 5
             return response
