@@ -192,7 +192,8 @@ class OneNode(Running):
         )
         self.kafka.end(self.group, True)
         self.assert_rejected("kafka", "transactions: stop")
-        self.ctl("group", "pause", self.group, "--all")
+        pause = f"/v1/groups/{self.group}/pause"  # rosterctl would wait for the member.
+        wait(lambda: self.post(pause, {"all": True}).status == 202, self.cluster.tails)
         self.assert_rejected("kafka", "paused")
         worker_api.Member(self.cluster, self.group, topics=["t"]).send()
         self.assert_rejected("kafka", "workers")
@@ -236,7 +237,7 @@ class ThreeNodes(Running):
         self.fail_over(signal.SIGKILL)
         member.connection = self.client().connection
         self.release(member, 7)
-        wait(lambda: member.fetch() == -NOT_COORDINATOR, self.cluster.tails)
+        wait(lambda: member.rejoin() and member.fetch() == -NOT_COORDINATOR, self.cluster.tails)
         self.assertEqual(self.kafka.offset(self.group), 7)
 
         self.begin("roster", self.run_in_kafka(0))
