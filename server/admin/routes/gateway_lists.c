@@ -51,7 +51,11 @@ static void write_group(struct buf *out, const struct state *state, struct span 
     json_writer_set_string(out, "route", group_routes_kind_name(group_routes_kind(state, name)));
     json_writer_set_string(out, "stage", stages[cutover->stage]);
     json_writer_set_bool(out, "transacts", cutover->transacts);
-    json_writer_set_bool(out, "is_mirrored", group_cutover_is_mirrored(cutover));
+    if (cutover->stage == CUTOVER_TAKEN) {
+        json_writer_set_bool(out, "is_mirrored", group_cutover_is_mirrored(cutover));
+    } else {
+        json_writer_set_null(out, "is_mirrored");
+    }
     json_writer_set_time(out, "mirrored_at", cutover->mirrored_ms > 0 ? cutover->mirrored_ms : -1);
     json_writer_end_object(out);
 }

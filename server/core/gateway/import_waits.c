@@ -21,8 +21,9 @@ struct import_wait {
     bool is_overdue;
     struct request_list requests; /* if empty, the import is only kept for a retry */
     struct deadline due;
-    bool has_result;      /* a move has ended between two requests, */
-    struct buf rejection; /* and has succeeded if this is empty */
+    bool has_result; /* a move has ended between two requests */
+    bool has_failed;
+    struct buf rejection; /* or the warning of a successful dry run */
 };
 
 struct import_waits {
@@ -279,8 +280,7 @@ void import_waits_add(struct coordinator *c,
         w->requests[queue]++;
         request_list_push(&wait->requests, req);
         if (wait->has_result) {
-            import_waits_finish(c, wait->spec.number, wait->rejection.len > 0,
-                                buf_span(&wait->rejection));
+            import_waits_finish(c, wait->spec.number, wait->has_failed, buf_span(&wait->rejection));
         }
     }
 }
@@ -307,8 +307,9 @@ bool import_waits_next(struct coordinator *c,
     return true;
 }
 
-/* Responds to the requests of a failed import that a retry would not help. */
-static void reject_requests(struct coordinator *c, struct import_wait *wait, struct span rejection)
+/* Responds to the requests of a failed import that a retry would not help, or of a dry run with a
+ * warning. */
+static void respond_early(struct coordinator *c, struct import_wait *wait, struct span rejection)
 {
     if (is_move(wait) ? rejection.len == 0
                       : !group_routes_is_upstream(c->state, wait->spec.group)) {
@@ -317,7 +318,8 @@ static void reject_requests(struct coordinator *c, struct import_wait *wait, str
     c->import_waits->requests[wait->queue] -= wait->requests.count;
     for (struct request *req; (req = request_list_pop(&wait->requests)) != NULL;) {
         if (is_move(wait)) {
-            struct request_error *response = req->handler->error(req, KAFKA_POLICY_VIOLATION);
+            struct request_error *response =
+                req->handler->error(req, wait->has_failed ? KAFKA_POLICY_VIOLATION : KAFKA_NONE);
             response->text = arena_copy(req->arena, rejection);
             response_send(c, req, response);
         } else {
@@ -330,9 +332,10 @@ static void reject_requests(struct coordinator *c, struct import_wait *wait, str
  * move is not kept: another move could undo it, and repeating it needs no request to Kafka. */
 static bool keep_result(struct import_wait *wait, bool has_failed, struct span rejection)
 {
+    wait->has_failed = has_failed;
     wait->has_result = is_move(wait) && wait->requests.count == 0 &&
                        (has_failed ? rejection.len > 0 : wait->spec.kind >= IMPORT_CHECK_MOVE_IN);
-    if (wait->has_result && has_failed) {
+    if (wait->has_result && rejection.len > 0) {
         buf_append(&wait->rejection, rejection.data, rejection.len);
     }
     return wait->has_result;
@@ -348,8 +351,8 @@ void import_waits_finish(struct coordinator *c,
         if (wait == NULL || keep_result(wait, has_failed, rejection)) {
             continue;
         }
-        if (has_failed) {
-            reject_requests(c, wait, rejection);
+        if (has_failed || wait->spec.kind == IMPORT_CHECK_MOVE_IN) {
+            respond_early(c, wait, rejection);
         }
         if (has_failed && wait->spec.kind != IMPORT_CONFLICT_CHECK) {
             set_results(wait, IMPORT_RESULT_FAILED, 2);

@@ -105,6 +105,18 @@ bool move_import(struct sync_task *task)
     return false;
 }
 
+/* Ends a successful dry run. */
+static bool warn_if_unknown(struct sync_task *task)
+{
+    struct kafka_group_offsets offsets = {0};
+    bool ok = kafka_group_fetch(task, NULL, false, &offsets);
+    if (ok && offsets.topics_count == 0) {
+        task->warning = SPAN_LITERAL("no-offsets");
+    }
+    kafka_group_offsets_close(&offsets);
+    return ok;
+}
+
 bool move_in(struct sync_task *task, bool is_dry_run)
 {
     if (sync_task_owned_group(task) != NULL) {
@@ -128,7 +140,8 @@ bool move_in(struct sync_task *task, bool is_dry_run)
         return move_check_in_kafka(task) &&
                (is_dry_run || begin_leaving(task, GROUP_ROUTE_LEAVING_KAFKA));
     }
-    return is_dry_run || (set_route(task, GROUP_ROUTE_MOVING_IN, 0) && move_import(task));
+    return is_dry_run ? warn_if_unknown(task)
+                      : set_route(task, GROUP_ROUTE_MOVING_IN, 0) && move_import(task);
 }
 
 /* ---- To Kafka ---- */

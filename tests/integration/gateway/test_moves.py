@@ -93,9 +93,11 @@ class OneNode(Moves):
         self.assertIn("name is empty", self.ctl("gateway", "move", "", "--to", "roster"))
 
     def test_a_mistyped_name_gets_a_warning(self):
-        move = "gateway", "move", "--to", "roster", "--execute"
-        self.assertIn("check its name", self.ctl(*move, "listde"))
-        self.assertNotIn("check its name", self.ctl(*move, "exact"))
+        move = "gateway", "move", "--to"
+        self.assertNotIn("check its name", self.ctl(*move, "roster", self.group))
+        for how in ["kafka"], ["roster"], ["roster", "--execute"]:
+            self.assertIn("check its name", self.ctl(*move, *how, "listde"))
+            self.assertNotIn("check its name", self.ctl(*move, *how, "exact"))
 
     def test_in_and_back(self):
         move = "gateway", "move", self.group, "--to"
@@ -121,7 +123,9 @@ class OneNode(Moves):
         self.kafka.end(self.group, True)
         self.move("kafka")
         self.assertEqual(self.kafka.offset(self.group), 8)
-        self.assertRegex(self.ctl("gateway", "groups"), self.group + " +kafka +moved-out")
+        self.assertRegex(
+            self.ctl("gateway", "groups"), self.group + r" +kafka +moved-out +\w+ +\w+ +-"
+        )
         self.kafka.pending[self.group] = {("t", 0): (9, -1, "")}
         self.assert_rejected("roster", "open-transaction", dry_run=True)
 
