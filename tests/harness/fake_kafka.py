@@ -502,7 +502,7 @@ class FakeKafka:
 class GatewayCluster(Cluster):
     """Node i has base_port + i, its peer port at base_port + 50 + i, its admin port at
     base_port + 5 + i, and the eight gateway.ports from base_port + 3 + 8 * i on. So up to five
-    nodes take 60 ports. [protocol] is that of the listener."""
+    nodes take 60 ports. [protocol] is that of the listener. A setting of None has its default."""
 
     SLOTS = 8
 
@@ -528,7 +528,7 @@ class GatewayCluster(Cluster):
             "listeners": address,
             "advertised.listeners": address,
             "admin.security.protocol": "PLAINTEXT",
-            **self.settings,
+            **{key: value for key, value in self.settings.items() if value is not None},
         }
 
     def _backup_command(self, *args):

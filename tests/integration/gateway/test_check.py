@@ -15,6 +15,7 @@ from tests.harness.programs import ROSTERCTL, ROSTERD
 KAFKA_PORT, NODE_PORT = 30800, 30810
 SASL = "SASL_PLAINTEXT"
 SETTINGS = {
+    "gateway.groups": None,
     "gateway.security.protocol": SASL,
     "gateway.sasl.mechanism": "PLAIN",
     "gateway.sasl.username": "roster",
@@ -25,11 +26,6 @@ SETTINGS = {
 }
 
 
-class Nodes(GatewayCluster):
-    def settings_of(self, i):
-        return {k: v for k, v in super().settings_of(i).items() if k != "gateway.groups"}
-
-
 class Case(unittest.TestCase):
     NODES = 1
 
@@ -37,7 +33,7 @@ class Case(unittest.TestCase):
         self.kafka = self.enterContext(FakeKafka(2, KAFKA_PORT, users={"roster": "x"}))
         self.kafka.create_topic("t", 1)
         self.cluster = self.enterContext(
-            Nodes(self.kafka, self.NODES, ROSTERD, NODE_PORT, SETTINGS, SASL)
+            GatewayCluster(self.kafka, self.NODES, ROSTERD, NODE_PORT, SETTINGS, SASL)
         )
         self.brokers = [f"broker {at}" for at in self.kafka.bootstrap().split(",")]
         wait(lambda: self.ctl().returncode == 0, self.ctl)
