@@ -31,22 +31,17 @@ void gateway_move_begin(struct exchange *exchange)
     exchange_call(exchange, REQUEST_GROUP_MOVE, 0, request);
 }
 
-/* A name that Kafka does not know moves like any other, which would hide a typo. A dry run
- * imports nothing, so its result has a text if Kafka has no offsets. */
-static const char *warning_of(struct exchange *exchange,
-                              const struct group_move_request *request,
-                              const struct request_error *result)
+/* A name that Kafka does not know moves like any other, which would hide a typo. */
+static struct span warning_of(struct exchange *exchange, const struct group_move_request *request)
 {
     const struct group_slot *slot = state_group(exchange_state(exchange), request->group_id);
     bool has_offsets = slot != NULL && slot->committed->offsets.count > 0;
-    if (request->to_kafka) {
-        return request->is_dry_run && slot == NULL
-                   ? "Roster has no such group. Unless it is new or in Kafka, check its name."
-                   : NULL;
+    if (request->to_kafka && request->is_dry_run && slot == NULL) {
+        return SPAN_LITERAL(
+            "Roster has no such group. Unless it is new or in Kafka, check its name.");
     }
-    return has_offsets || (request->is_dry_run && result->text.len == 0)
-               ? NULL
-               : "The group has no offsets. Unless it is new, check its name.";
+    return request->to_kafka || request->is_dry_run || has_offsets ? SPAN_NULL
+                                                                   : GROUP_MOVE_NO_OFFSETS;
 }
 
 void gateway_move_respond(struct exchange *exchange, const void *response)
@@ -64,10 +59,12 @@ void gateway_move_respond(struct exchange *exchange, const void *response)
         json_writer_set_text(out, "group", request->group_id);
         json_writer_set_string(out, "to", request->to_kafka ? "kafka" : "roster");
         json_writer_set_bool(out, "dry_run", request->is_dry_run);
-        json_writer_set_string(
+        struct span warning = result->text.len > 0 ? result->text : warning_of(exchange, request);
+        json_writer_set_text(
             out, "message",
-            is_done ? warning_of(exchange, request, result)
-                    : "Waiting for the members, Kafka, the nodes, or commits to stop.");
+            is_done
+                ? warning
+                : SPAN_LITERAL("Waiting for the members, Kafka, the nodes, or commits to stop."));
         respond_end_json(exchange, is_done ? 200 : 202);
     } else {
         reject_with_error(exchange, result->error, result->text);

@@ -2,7 +2,7 @@
  * offset sync, which does the work (server/gateway/offsets/move.c).
  *
  * Both return a struct request_error. POLICY_VIOLATION is a rejection, with the reason as its text.
- * After COORDINATOR_LOAD_IN_PROGRESS, repeat the request. */
+ * After COORDINATOR_LOAD_IN_PROGRESS, repeat the request. The text of a success is a warning. */
 #ifndef SERVER_CORE_GATEWAY_GROUP_MOVE_H
 #define SERVER_CORE_GATEWAY_GROUP_MOVE_H
 
@@ -15,6 +15,13 @@ enum {
     /* On behalf of a client of a share or streams group. Uses only [group_id]. */
     REQUEST_GROUP_MARK,
 };
+
+#define GROUP_MOVE_NO_OFFSETS \
+    SPAN_LITERAL("The group has no offsets. Unless it is new, check its name.")
+#define GROUP_MOVE_FENCES                                                                         \
+    SPAN_LITERAL(                                                                                 \
+        "Members with group.protocol=consumer lose their partitions in a move, and a commit may " \
+        "fail. A Java application that calls commitSync() must catch CommitFailedException.")
 
 struct group_move_request {
     struct span group_id;

@@ -21,9 +21,8 @@ struct import_wait {
     bool is_overdue;
     struct request_list requests; /* if empty, the import is only kept for a retry */
     struct deadline due;
-    bool has_result; /* a move has ended between two requests */
-    bool has_failed;
-    struct buf rejection; /* or the warning of a successful dry run */
+    bool has_result, has_failed; /* of a move that has ended between two requests */
+    struct buf message;
 };
 
 struct import_waits {
@@ -158,7 +157,7 @@ static void end(struct coordinator *c, struct import_wait *wait, bool has_failed
     deadline_clear(&c->deadlines, &wait->due);
     resume_requests(c, wait, has_failed);
     principal_release(wait->spec.principal);
-    buf_close(&wait->rejection);
+    buf_close(&wait->message);
     free(wait);
 }
 
@@ -280,7 +279,7 @@ void import_waits_add(struct coordinator *c,
         w->requests[queue]++;
         request_list_push(&wait->requests, req);
         if (wait->has_result) {
-            import_waits_finish(c, wait->spec.number, wait->has_failed, buf_span(&wait->rejection));
+            import_waits_finish(c, wait->spec.number, wait->has_failed, buf_span(&wait->message));
         }
     }
 }
@@ -307,20 +306,23 @@ bool import_waits_next(struct coordinator *c,
     return true;
 }
 
-/* Responds to the requests of a failed import that a retry would not help, or of a dry run with a
- * warning. */
-static void respond_early(struct coordinator *c, struct import_wait *wait, struct span rejection)
+/* Responds to the requests of a move that has a message, or of a failed import that a retry would
+ * not help. */
+static void respond_early(struct coordinator *c,
+                          struct import_wait *wait,
+                          bool has_failed,
+                          struct span message)
 {
-    if (is_move(wait) ? rejection.len == 0
-                      : !group_routes_is_upstream(c->state, wait->spec.group)) {
+    if (is_move(wait) ? message.len == 0
+                      : !has_failed || !group_routes_is_upstream(c->state, wait->spec.group)) {
         return;
     }
     c->import_waits->requests[wait->queue] -= wait->requests.count;
     for (struct request *req; (req = request_list_pop(&wait->requests)) != NULL;) {
         if (is_move(wait)) {
             struct request_error *response =
-                req->handler->error(req, wait->has_failed ? KAFKA_POLICY_VIOLATION : KAFKA_NONE);
-            response->text = arena_copy(req->arena, rejection);
+                req->handler->error(req, has_failed ? KAFKA_POLICY_VIOLATION : KAFKA_NONE);
+            response->text = arena_copy(req->arena, message);
             response_send(c, req, response);
         } else {
             request_dispatch(c, req); /* redirects it */
@@ -330,13 +332,13 @@ static void respond_early(struct coordinator *c, struct import_wait *wait, struc
 
 /* Keeps a rejection, or the success of a dry run, for the client's next request. The success of a
  * move is not kept: another move could undo it, and repeating it needs no request to Kafka. */
-static bool keep_result(struct import_wait *wait, bool has_failed, struct span rejection)
+static bool keep_result(struct import_wait *wait, bool has_failed, struct span message)
 {
-    wait->has_failed = has_failed;
     wait->has_result = is_move(wait) && wait->requests.count == 0 &&
-                       (has_failed ? rejection.len > 0 : wait->spec.kind >= IMPORT_CHECK_MOVE_IN);
-    if (wait->has_result && rejection.len > 0) {
-        buf_append(&wait->rejection, rejection.data, rejection.len);
+                       (has_failed ? message.len > 0 : wait->spec.kind >= IMPORT_CHECK_MOVE_IN);
+    wait->has_failed = has_failed;
+    if (wait->has_result && message.len > 0) {
+        buf_append(&wait->message, message.data, message.len);
     }
     return wait->has_result;
 }
@@ -344,16 +346,14 @@ static bool keep_result(struct import_wait *wait, bool has_failed, struct span r
 void import_waits_finish(struct coordinator *c,
                          uint64_t number,
                          bool has_failed,
-                         struct span rejection)
+                         struct span message)
 {
     for (int queue = 0; queue < IMPORT_QUEUES; queue++) {
         struct import_wait *wait = sorted_array_find(&c->import_waits->by_number[queue], number);
-        if (wait == NULL || keep_result(wait, has_failed, rejection)) {
+        if (wait == NULL || keep_result(wait, has_failed, message)) {
             continue;
         }
-        if (has_failed || wait->spec.kind == IMPORT_CHECK_MOVE_IN) {
-            respond_early(c, wait, rejection);
-        }
+        respond_early(c, wait, has_failed, message);
         if (has_failed && wait->spec.kind != IMPORT_CONFLICT_CHECK) {
             set_results(wait, IMPORT_RESULT_FAILED, 2);
         } else if (wait->spec.kind == IMPORT_DELETE &&

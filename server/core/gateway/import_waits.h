@@ -89,11 +89,12 @@ void import_waits_add(struct coordinator *c,
                       struct span group,
                       struct span topics);
 bool import_waits_is_adoption_overdue(const struct coordinator *c, struct span group);
-/* A failed move is rejected with [rejection], unless that is empty. */
+/* A failed move is rejected with [message], unless that is empty. After a success it is a warning.
+ */
 void import_waits_finish(struct coordinator *c,
                          uint64_t number,
                          bool has_failed,
-                         struct span rejection);
+                         struct span message);
 /* Fails the request's current group, which is Kafka's. Returns false if the request has other
  * groups, and true if it has received a response. */
 bool import_waits_redirect(struct coordinator *c, struct request *req);

@@ -158,8 +158,7 @@ void offset_sync_handle(struct coordinator *c, struct request *req)
     struct buf records = BUF_EMPTY;
     if (req->api_key == REQUEST_OFFSET_SYNC_IMPORT_DONE) {
         respond_ok(c, req);
-        import_waits_finish(c, (uint64_t)request->import_id, request->has_failed,
-                            request->rejection);
+        import_waits_finish(c, (uint64_t)request->import_id, request->has_failed, request->message);
     } else if (kafka_cluster_of(c->state) == NULL) {
         response_send_error(c, req, KAFKA_INCONSISTENT_CLUSTER_ID);
     } else if (req->api_key == REQUEST_OFFSET_SYNC_ROUTE) {

@@ -2,6 +2,7 @@
 
 #include "rpc/base/memory.h"
 #include "rpc/kafka/limits.h"
+#include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/topics/shard_requests.h"
 #include "server/driver/leader_call.h"
 #include "server/gateway/listener/frontend.h"
@@ -104,6 +105,39 @@ static void free_intercept(struct intercept *c)
 
 /* ---- Steps ---- */
 
+/* For a request that passes to Kafka. The limits bound the work, since this cannot yield. */
+static void warn_of_own_topics(struct intercept *c)
+{
+    enum { TOPICS_MAX = 100 };
+    const struct join_group_request *join = c->rewrite.request;
+    const struct consumer_group_heartbeat_request *heartbeat = c->rewrite.request;
+    struct consumer_protocol_subscription named = {0};
+    bool is_join = c->rewrite.header.api_key == API_JoinGroup;
+    if (c->rewrite.header.api_key == API_ConsumerGroupHeartbeat) {
+        named.topics = heartbeat->subscribed_topic_names;
+        named.topics_count = heartbeat->subscribed_topic_names_count;
+    } else if (!is_join || join->protocols_count <= 0 ||
+               join->protocols[0].metadata.len > SMALL_BYTES ||
+               !consumer_protocol_read_subscription(join->protocols[0].metadata, &c->arena,
+                                                    &named)) {
+        return;
+    }
+    for (int32_t i = 0; i < named.topics_count && i < TOPICS_MAX; i++) {
+        const struct topic *topic =
+            state_topic(driver_state(&c->frontend->server->driver), named.topics[i]);
+        struct log_text group, name;
+        if (topic != NULL && !topic->is_upstream) {
+            log_limited(&c->frontend->own_topic_log_rate, LOG_LEVEL_WARN,
+                        "group_needs_move group=\"%s\" topic=%s hint=\"Kafka coordinates this "
+                        "group, and does not know Roster's own topics; stop its members, and run "
+                        "rosterctl gateway move\"",
+                        log_text(&group, is_join ? join->group_id : heartbeat->group_id),
+                        log_text(&name, topic->name));
+            return;
+        }
+    }
+}
+
 static void end(struct intercept *c)
 {
     const struct rewrite *a = &c->rewrite;
@@ -122,6 +156,9 @@ static void end(struct intercept *c)
     }
     if (a->is_at_endpoint && c->step != REWRITE_CLOSE && a->request != NULL) {
         activity_note(c->frontend->offset_sync, &a->req);
+        if (c->step == REWRITE_PASS) {
+            warn_of_own_topics(c);
+        }
     }
     charge_for(c, 0);
     c->client.conn = NULL; /* end() may close it */

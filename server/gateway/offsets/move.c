@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "rpc/kafka/errors.h"
+#include "server/core/gateway/group_move.h"
 #include "server/gateway/offsets/kafka_group.h"
 
 enum { NODES_POLL_MS = 20, MEMBERS_POLL_MS = 200 };
@@ -110,8 +111,9 @@ static bool warn_if_unknown(struct sync_task *task)
 {
     struct kafka_group_offsets offsets = {0};
     bool ok = kafka_group_fetch(task, NULL, false, &offsets);
-    if (ok && offsets.topics_count == 0) {
-        task->warning = SPAN_LITERAL("no-offsets");
+    const struct group *group = sync_task_group(task);
+    if (ok && offsets.topics_count == 0 && (group == NULL || group->offsets.count == 0)) {
+        task->caveat = GROUP_MOVE_NO_OFFSETS;
     }
     kafka_group_offsets_close(&offsets);
     return ok;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "rpc/kafka/client_host.h"
+#include "server/core/gateway/group_move.h"
 #include "server/core/state/consumer/consumer_assignment.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/group_policy.h"
@@ -105,6 +106,9 @@ bool move_check_in_roster(struct sync_task *task)
                 ? range_set_of_assigned(&task->arena, consumer_owned(group->members[i]))
                 : consumer_assignment_read(offset_sync_state(task->sync), group, group->members[i],
                                            false, &task->arena);
+        if (group->consumer != NULL && !group->members[i]->consumer->is_classic) {
+            task->caveat = GROUP_MOVE_FENCES;
+        }
         ok = group->consumer != NULL ||
              check_classic(task, group_protocol_type(group), group_protocol_name(group),
                            group->has_assignment);
@@ -193,6 +197,7 @@ static bool add_consumers(void *ctx, const struct consumer_group_describe_respon
     bool ok = true;
     for (int32_t i = 0; ok && i < group->members_count; i++) {
         const struct consumer_group_describe_response_member *member = &group->members[i];
+        ((struct members *)ctx)->task->caveat = GROUP_MOVE_FENCES;
         add_member(ctx, member->member_id, member->client_id, member->client_host);
         for (int32_t k = 0; ok && k < member->assignment.topic_partitions_count; k++) {
             const struct consumer_group_describe_response_topic *of =

@@ -72,7 +72,7 @@ static void run_import(struct sync_task *task)
     if (group_sync_lock(task)) {
         done.has_failed =
             !import_covers(task, import_job->topics) || !execute(task, import_job->kind);
-        done.rejection = task->warning;
+        done.message = done.has_failed ? task->warning : task->caveat;
         /* The import has found a kind of group that only Kafka coordinates. The mark sends the
          * client's retry there. */
         if (task->is_share_or_streams && import_job->kind < IMPORT_MARK &&

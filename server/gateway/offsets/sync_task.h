@@ -24,6 +24,7 @@ struct sync_task {
     struct request req; /* the creator may set the principal and client */
     bool is_cancelled;
     bool is_share_or_streams; /* set by kafka_group_find_type() */
+    struct span caveat;       /* for the operator, if its move succeeds */
     struct span warning;      /* the reason and remedy of its last group_sync_warn() */
     int32_t *slot_count;      /* decremented on exit; may be NULL */
     int64_t called_ms;        /* start of its last coordinator request (monotonic) */

@@ -19,13 +19,25 @@ def assignment(*numbers):
     return bytes(2) + partitions(*numbers) + bytes(4)
 
 
+def subscribe(client, topic):
+    return client.call(
+        "ConsumerGroupHeartbeat",
+        1,
+        group_id=client.group,
+        member_id="m",
+        rebalance_timeout_ms=600000,
+        subscribed_topic_names=[topic],
+        topic_partitions=[],
+    )["error_code"]
+
+
 class Member(Client):
     """A classic consumer of the topic t."""
 
     id, generation = "m", 3
 
-    def rejoin(self, *owned, assignor="range"):
-        metadata = struct.pack(">hihci", 2, 1, 1, b"t", 0) + partitions(*owned)
+    def rejoin(self, *owned, assignor="range", topic=b"t"):
+        metadata = struct.pack(">hihci", 2, 1, 1, topic, 0) + partitions(*owned)
         return self.call(
             "JoinGroup",
             3,
@@ -155,11 +167,30 @@ class OneNode(Running):
         self.assertEqual(heartbeat(3), 0)
         self.assert_rejected("roster", "no-offset topic=t partition=1")
         self.kafka.offsets[self.group]["t", 1] = (8, -1, "")
+        self.assertIn("commit may fail", self.ctl("gateway", "move", self.group, "--to", "roster"))
         wait(lambda: self.step("roster") and heartbeat(3) == FENCED, self.cluster.tails)
         self.assert_upstream()
         self.assertEqual(heartbeat(0), LOADING)
         self.move("roster")
         self.assertEqual(self.client().fetched(1), 8)
+
+    def test_listed_consumers_get_a_warning(self):
+        client = self.client()
+        self.kafka.offsets[self.group] = {("t", p): (5, -1, "") for p in range(3)}
+        wait(lambda: subscribe(client, "t") == 0, self.cluster.tails)
+        self.assertIn("commit may fail", self.ctl("gateway", "move", self.group, "--to", "kafka"))
+
+    def test_own_topics_in_kafka_are_logged(self):
+        self.kafka.hooks.update(JoinGroup=lambda _: {}, ConsumerGroupHeartbeat=lambda _: {})
+        for topic in "ab":
+            self.post("/v1/topics", {"topic": topic, "partitions": 1})
+        member = self.at_endpoint()
+        member.rejoin()
+        member.rejoin(topic=b"a")
+        subscribe(member, "b")
+        for topic in "ab":
+            self.cluster.wait_logged(1, "group_needs_move", self.group, f"topic={topic}")
+        self.assertEqual(self.cluster.logged(1, "group_needs_move", "topic=t"), [])
 
     def test_what_cannot_leave_kafka(self):
         for why, owned, described in (
@@ -183,7 +214,9 @@ class OneNode(Running):
             self.assert_rejected("kafka", why)
             member.call("LeaveGroup", 0, group_id=self.group, member_id=member.id)
         member = self.run_in_roster(0)
-        self.move("kafka", dry_run=True)
+        self.assertRegex(
+            self.ctl("gateway", "move", self.group, "--to", "kafka"), r"^.*can move.*$"
+        )
         self.kafka.members[self.group] = DIRECT_MEMBER
         self.assert_rejected("kafka", "members-at-kafka")
         del self.kafka.members[self.group]
