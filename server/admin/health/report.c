@@ -152,6 +152,7 @@ void health_report_set(struct exchange *exchange, const struct group *group)
     struct buf *out = &exchange->text;
     const struct group_health *health = health_of_group(health_of(exchange), group);
     bool may_describe = authz_may_describe(exchange, ACL_GROUP, group->name);
+    group_summary_set_coordinator(exchange, group->name);
     json_writer_set_string(out, "health", health_verdict(health));
     json_writer_set_optional(out, "lag", health != NULL && may_describe ? health->lag : -1);
     json_writer_set_optional(out, "lag_ms", health != NULL && may_describe ? health->lag_ms : -1);

@@ -8,6 +8,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/admin/kafka_offsets.h"
+#include "server/admin/routes/group_summary.h"
 #include "server/core/group/consumer/seek_end.h"
 #include "server/core/group/policy/seek_request.h"
 #include "server/gateway/gateway.h"
@@ -188,6 +189,7 @@ void group_seek_respond(struct exchange *exchange, const void *response)
     }
     struct buf *out = respond_begin_json(exchange);
     if (request->validate_only) {
+        group_summary_set_coordinator(exchange, exchange->parts[0]);
         json_writer_set_bool(out, "is_new", seek->is_new);
         json_writer_set_bool(out, "has_members", seek->has_members);
     } else {

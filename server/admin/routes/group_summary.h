@@ -2,6 +2,8 @@
 #ifndef SERVER_ADMIN_ROUTES_GROUP_SUMMARY_H
 #define SERVER_ADMIN_ROUTES_GROUP_SUMMARY_H
 
+#include "rpc/base/span.h"
+
 struct exchange;
 struct group;
 struct group_slot;
@@ -15,5 +17,7 @@ void group_summary_write(struct exchange *exchange, const struct group_slot *slo
 const struct group_slot *group_summary_find(struct exchange *exchange);
 /* Responds with 404. */
 void group_summary_not_found(struct exchange *exchange);
+/* Writes the field "coordinator" if that is Kafka. */
+void group_summary_set_coordinator(struct exchange *exchange, struct span name);
 
 #endif

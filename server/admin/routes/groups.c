@@ -49,6 +49,16 @@ void group_summary_write(struct exchange *exchange, const struct group_slot *slo
     health_report_set(exchange, group);
 }
 
+void group_summary_set_coordinator(struct exchange *exchange, struct span name)
+{
+    const struct group_slot *slot = state_group(exchange_state(exchange), name);
+    bool awaits_workers = slot != NULL && slot->committed->had_workers &&
+                          group_cutover_of(slot->committed)->stage == CUTOVER_NONE;
+    if (!awaits_workers && group_routes_is_upstream(exchange_state(exchange), name)) {
+        json_writer_set_string(&exchange->text, "coordinator", "kafka");
+    }
+}
+
 void group_summary_not_found(struct exchange *exchange)
 {
     struct span name = exchange->parts[0];

@@ -218,6 +218,10 @@ static enum ctl_status diagnose(struct ctl *ctl, bool checks_groups, const char 
     int healthy = count(groups, "health", "healthy");
     int unhealthy = count(groups, "health", "unhealthy");
     int unknown = count(groups, "health", "unknown");
+    if (name != NULL &&
+        group_members_warn_of_kafka(json_array_get(groups, 0), name, "Roster cannot check it")) {
+        unknown = 1;
+    }
     json_t *report =
         json_pack("{ss sO? s{si si si} so}", "health",
                   verdict_of(findings, findings != NULL && status == CTL_OK && unknown == 0),

@@ -115,6 +115,18 @@ json_t *group_members_history_index(struct client *client, const char *name, con
     return names;
 }
 
+bool group_members_warn_of_kafka(const json_t *group, const char *name, const char *consequence)
+{
+    bool is_kafkas = json_object_get(group, "coordinator") != NULL;
+    if (is_kafkas) {
+        ctl_error(
+            "Kafka coordinates group %s; %s\nUnless it is meant for workers on Roster's own "
+            "topics, see rosterctl gateway move.",
+            name, consequence);
+    }
+    return is_kafkas;
+}
+
 void group_members_warn_of_racks(struct client *client, const char *name, bool is_planned)
 {
     char *path = client_path("/v1/groups/", name, "");

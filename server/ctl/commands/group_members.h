@@ -41,5 +41,7 @@ enum ctl_status group_members_select(struct client *client,
                                      const char *given,
                                      json_t *body,
                                      const char *field);
+/* Warns, and returns true, if the response [group] says that Kafka coordinates it. */
+bool group_members_warn_of_kafka(const json_t *group, const char *name, const char *consequence);
 
 #endif

@@ -64,11 +64,12 @@ const char *group_set_parse(const struct group_set_option *option, const char *t
 }
 
 /* A setting creates its group, so a mistyped name is not an error. */
-static void warn_if_empty(struct ctl *ctl, const char *name)
+static void warn_if_unused(struct ctl *ctl, const char *name)
 {
     char *path = client_path("/v1/groups/", name, "?limit=1");
-    json_t *group = ctl->is_json ? NULL : client_probe(ctl->client, path);
-    if (group != NULL && json_array_size(json_object_get(group, "members")) == 0) {
+    json_t *group = client_probe(ctl->client, path);
+    if (!group_members_warn_of_kafka(group, name, GROUP_SET_NO_EFFECT) && !ctl->is_json &&
+        group != NULL && json_array_size(json_object_get(group, "members")) == 0) {
         ctl_error("group %s has no members; if the name is wrong, see rosterctl group list", name);
     }
     json_decref(group);
@@ -101,7 +102,7 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK &&
         (status = client_request(ctl->client, "PUT", path, body, &response)) == CTL_OK) {
         ctl_print_done(ctl, "group", argv[0], "configured");
-        warn_if_empty(ctl, argv[0]);
+        warn_if_unused(ctl, argv[0]);
         group_members_warn_of_racks(ctl->client, argv[0], false);
     }
     free(path);

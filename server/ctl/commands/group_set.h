@@ -22,4 +22,6 @@ const char *group_set_parse(const struct group_set_option *option,
                             const char *text,
                             json_t **value);
 
+#define GROUP_SET_NO_EFFECT "its settings have no effect there"
+
 #endif

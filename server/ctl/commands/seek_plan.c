@@ -233,6 +233,11 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
         json_t *batch = batch_of(plan, sent);
         json_t *body = request_of(ctl, batch, !report->is_done);
         status = client_post_idempotent(ctl->client, path, body, &seek);
+        if (!report->is_done && sent == 0) {
+            group_members_warn_of_kafka(
+                seek, report->group,
+                "offsets in Roster's own topics make it Roster's, which stops its Kafka clients");
+        }
         if (!report->is_done) {
             report->is_new = json_is_true(json_object_get(seek, "is_new"));
             report->has_members = json_is_true(json_object_get(seek, "has_members"));

@@ -3,6 +3,8 @@
 
 #include "rpc/base/memory.h"
 #include "server/ctl/client/client.h"
+#include "server/ctl/commands/group_members.h"
+#include "server/ctl/commands/group_set.h"
 #include "server/ctl/commands/named_shards.h"
 #include "server/ctl/manifest/manifest.h"
 
@@ -152,6 +154,17 @@ static void check_group(struct run *run, struct entry entry)
     }
     json_decref(response);
     json_decref(body);
+    free(path);
+}
+
+static void apply_group(struct run *run, struct entry entry)
+{
+    apply_values(run, entry);
+    char *path = client_path("/v1/groups/", entry.name, "?limit=1");
+    bool is_created = entry.current == NULL && run->status == CTL_OK && !run->ctl->is_dry_run;
+    json_t *group = is_created ? client_probe(run->ctl->client, path) : json_incref(entry.current);
+    group_members_warn_of_kafka(group, entry.name, GROUP_SET_NO_EFFECT);
+    json_decref(group);
     free(path);
 }
 
@@ -310,7 +323,7 @@ static void apply_all(struct run *run)
 {
     visit_all(run, "topic", run->file.topics, run->cluster.topics, check_topic);
     visit_all(run, "group", run->file.groups, run->cluster.groups, check_group);
-    visit_all(run, "group", run->file.groups, run->cluster.groups, apply_values);
+    visit_all(run, "group", run->file.groups, run->cluster.groups, apply_group);
     visit_all(run, "topic", run->file.topics, run->cluster.topics, apply_topic);
     apply_acls(run, "deny", false);
     apply_acls(run, "allow", false);

@@ -184,13 +184,16 @@ static void fetch_group(struct fetch *fetch, json_t *item)
     if (fetch->scope != NULL && json_object_get(fetch->scope->groups, name) == NULL) {
         return;
     }
-    json_t *policy;
-    char *path = client_path("/v1/groups/", name, "/policy");
+    /* Only a stale read is served for a group that has moved back to Kafka. */
+    json_t *policy, *coordinator = json_object_get(item, "coordinator");
+    char *path =
+        client_path("/v1/groups/", name, coordinator == NULL ? "/policy" : "/policy?stale=true");
     fetch->status =
         client_request_ignoring(fetch->client, "GET", path, NULL, "GROUP_ID_NOT_FOUND", &policy);
     if (policy != NULL) {
         json_object_set_new(fetch->manifest->groups, name,
-                            json_pack("{sO}", "values", json_object_get(policy, "settings")));
+                            json_pack("{sO sO*}", "values", json_object_get(policy, "settings"),
+                                      "coordinator", coordinator));
     } else if (!is_text(item)) {
         warn_skipped(item);
     }

@@ -51,10 +51,11 @@ class Moves(Case):
         }
         self.assertEqual(errors, {NOT_COORDINATOR})
 
-    def ctl(self, *args):
+    def ctl(self, *args, stdin=None):
         node = f"127.0.0.1:{self.cluster.admin_ports[self.cluster.wait_leader()]}"
         return subprocess.run(
             [ROSTERCTL, "-b", node, "--timeout", "100s", *args],
+            input=stdin,
             text=True,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -91,6 +92,40 @@ class OneNode(Moves):
         )
         self.assertIn("Kafka coordinates it", self.ctl("group", "describe", self.group))
         self.assertIn("name is empty", self.ctl("gateway", "move", "", "--to", "roster"))
+
+    def apply(self):
+        return self.ctl("apply", "-f", "-", stdin=f"groups: {{{self.group}: {{max_shards: 2}}}}")
+
+    def assert_controls_name_the_move(self):
+        for verb, *args in (
+            ("group pause", "--all"),
+            ("group drain", "m"),
+            ("group pin", "t/0", "m"),
+            ("group seek", "3", "t", "--execute"),
+            ("doctor",),
+        ):
+            self.assertIn("rosterctl gateway move", self.ctl(*verb.split(), self.group, *args))
+        self.assertIn("no effect", self.apply())
+        self.assert_upstream()
+
+    def test_controls_before_a_move(self):
+        self.assert_controls_name_the_move()
+        self.assertIn("no effect", self.ctl("group", "set", self.group, "--max-shards", "3"))
+        self.assert_controls_name_the_move()
+
+    def test_controls_after_a_move_back(self):
+        self.move("roster")
+        self.assertNotIn("Kafka", self.apply())
+        self.move("kafka")
+        self.assert_controls_name_the_move()
+        self.assertIn(self.group, self.ctl("export"))
+
+    def test_a_seek_in_an_own_topic_warns(self):
+        self.post("/v1/topics", {"topic": "sought", "partitions": 1})
+        seek = "group", "seek", self.group, "0", "sought"
+        self.assertIn("make it Roster's", self.ctl(*seek))
+        self.assertIn("make it Roster's", self.ctl(*seek, "--execute"))
+        self.assertNotIn("Kafka", self.ctl(*seek))
 
     def test_a_mistyped_name_gets_a_warning(self):
         move = "gateway", "move", "--to"

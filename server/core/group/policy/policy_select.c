@@ -328,8 +328,8 @@ static bool is_for_kafka(const struct selection *s)
         return false;
     }
     return group_routes_kind(state, s->request->group_id) != GROUP_ROUTE_NONE ||
-           (group != NULL && (group_cutover_of(group)->stage != CUTOVER_NONE ||
-                              (s->request->kind != POLICY_SETTING && !group->had_workers)));
+           (group != NULL && group_cutover_of(group)->stage != CUTOVER_NONE) ||
+           (s->request->kind != POLICY_SETTING && (group == NULL || !group->had_workers));
 }
 
 /* Every member has READ, so that permits only a drain. Ending one could overrule an operator. */
