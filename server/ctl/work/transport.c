@@ -34,6 +34,7 @@ struct watched_socket {
 struct transfer {
     CURL *curl; /* NULL: none is under way */
     struct addresses addresses;
+    bool keeps_connection; /* although the request has failed */
     struct buf response;
     char error[CURL_ERROR_SIZE];
 };
@@ -43,6 +44,7 @@ struct work_transport {
     CURLM *multi; /* owns the connections */
     CURLSH *dns_cache;
     bool must_reconnect;
+    int64_t unavailable_since_ms; /* the first 503 or 504 since the last success, or 0 */
     struct curl_slist *headers;
     const struct nodes *nodes;
     size_t at;                  /* the last one of [nodes] that was tried */
@@ -88,6 +90,24 @@ static void adapt_timeout(struct work_transport *transport, bool has_timed_out)
     int64_t min_ms = transport->timeout_min_ms;
     int64_t ms = has_timed_out ? transport->timeout_ms * 3 / 2 : transport->timeout_ms * 7 / 8;
     transport->timeout_ms = ms < min_ms ? min_ms : min(ms, 4 * min_ms);
+}
+
+/* Whether to retry on the same connection. During an election every node responds with 503, or
+ * 504 for a write in flight. If all workers behind one address reconnected for each retry, their
+ * TLS handshakes and logins would outlast it. A node that has no leader for longer than a request's
+ * timeout may be partitioned. */
+static bool awaits_election(struct work_transport *transport, CURL *curl, CURLcode code)
+{
+    long status = 0;
+    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    if (code != CURLE_OK || (status != 503 && status != 504) || transport->nodes->count > 1) {
+        return false;
+    }
+    int64_t now_ms = clock_boottime_ms();
+    if (transport->unavailable_since_ms == 0) {
+        transport->unavailable_since_ms = now_ms;
+    }
+    return now_ms - transport->unavailable_since_ms < transport->timeout_min_ms;
 }
 
 /* Formats the error and a hint. */
@@ -138,8 +158,8 @@ static void deliver_response(struct work_transport *transport,
                       (response.status / 100 == 2 && !transport->request.is_valid(&response));
     if (has_failed) {
         /* An idle connection may lead to the same node. */
-        transport->must_reconnect =
-            code == CURLE_OPERATION_TIMEDOUT || transport->nodes->count == 1;
+        transport->must_reconnect = code == CURLE_OPERATION_TIMEDOUT ||
+                                    (transport->nodes->count == 1 && !transfer->keeps_connection);
         log_dedup_warn(&transport->failure_log, clock_boottime_ms(),
                        "request_failed node=%s reason=\"%s\"", nodes_address(transport->node),
                        response.message);
@@ -153,6 +173,7 @@ static void deliver_response(struct work_transport *transport,
         choose_node(transport, transfer->curl, response.body);
     } else {
         transport->connect_ms = max(CONNECT_FIRST_MS, transport->rtt_ms * 3 / 2);
+        transport->unavailable_since_ms = 0;
         backoff_reset(&transport->pause);
         log_dedup_reset(&transport->failure_log);
     }
@@ -168,7 +189,9 @@ static void drive_curl(struct work_transport *transport, curl_socket_t socket, i
     for (const CURLMsg *ended; (ended = curl_multi_info_read(transport->multi, &count)) != NULL;) {
         size_t which = ended->easy_handle == transport->transfers[0].curl ? 0 : 1;
         struct transfer *transfer = &transport->transfers[which];
+        transfer->keeps_connection = awaits_election(transport, transfer->curl, ended->data.result);
         bool must_repeat =
+            !transfer->keeps_connection &&
             addresses_finish(&transfer->addresses, transfer->curl, ended->data.result);
         if (which == transport->newest && must_repeat) {
             curl_multi_remove_handle(transport->multi, transfer->curl);

@@ -5,7 +5,8 @@
  * heartbeat that was accepted.
  *
  * One name or virtual address may lead to several nodes, of which one is silent. So TCP handshakes
- * have a short timeout of their own, and a retry uses a new connection. */
+ * have a short timeout of their own, and a retry uses a new connection, except during an election.
+ */
 #ifndef SERVER_CTL_WORK_TRANSPORT_H
 #define SERVER_CTL_WORK_TRANSPORT_H
 

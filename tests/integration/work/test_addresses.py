@@ -83,7 +83,7 @@ class Node(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.rfile.read(int(self.headers["Content-Length"] or 0))
         status, body = self.response
-        self.server.requests += 1
+        self.server.requests.append(self.client_address)
         self.send_response(status)
         self.send_header("Content-Length", len(body))
         self.send_header("Connection", self.server.connection)
@@ -104,7 +104,7 @@ class Node(http.server.BaseHTTPRequestHandler):
 class Addresses(fixtures.WorkTest):
     def serve(self, host, *response):
         server = self.enterContext(Server((host, self.coordinator.server_port), Node))
-        server.response, server.requests = response, 0
+        server.response, server.requests = response, []
         threading.Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
         self.addCleanup(server.shutdown)
         return server
@@ -156,11 +156,16 @@ class Addresses(fixtures.WorkTest):
         server.response = JOINED
         worker.wait_log("joined group=g")
 
+    def test_an_election_costs_no_new_connections(self):
+        server = self.serve(GOOD, 503, b"{}")
+        self.work("true", "--session-timeout=10m", host=GOOD)
+        self.wait(lambda: len(server.requests) > len(set(server.requests)), "no reuse")
+
     @pytest.mark.slow
     def test_a_distant_node_is_reconnected_at_the_first_attempt(self):
         def has_reconnected():
-            log, requests = worker.log(), server.requests
-            self.wait(lambda: server.requests >= requests + 3, "no heartbeats", 60)
+            log, requests = worker.log(), len(server.requests)
+            self.wait(lambda: len(server.requests) >= requests + 3, "no heartbeats", 60)
             return worker.log() == log
 
         self.enterContext(slow_link(0.3))
