@@ -72,6 +72,7 @@ struct check {
     int32_t waiting_count;   /* the others that are not paused */
     int32_t strikes;         /* of the shards of FINDING_BACKING_OFF */
     int64_t saved_ms;        /* the wall time of the last commit of the first of them; 0: none */
+    int64_t any_saved_ms;    /* the same for the last commit of any shard */
     int32_t most_strikes[2]; /* of any two shards, descending */
     bool lacks_ends;         /* of Kafka's partitions */
 };

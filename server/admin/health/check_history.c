@@ -165,13 +165,15 @@ static void attribute_crashes(struct check *check)
             other_ms = entry.began_ms;
         }
     }
+    /* In an outage every shard crashes its owner, and the one that is tried first gains a lead. */
+    bool others_work = check->most_strikes[1] == 0 || check->any_saved_ms > other_ms;
     if (has_peers && worker.len > 0 && run >= min(check->strikes, WORKER_CRASHES)) {
         finding->remedy = REMEDY_CRASHING_WORKER;
         finding->members_count = 0; /* the present owners are not at fault */
         finding_set_detail(finding, "the last %d crashes or timeouts were all on %.*s", run,
                            (int)worker.len, (const char *)worker.data);
     } else if (check->strikes > check->most_strikes[1] + run && check->saved_ms < other_ms &&
-               check->waiting_count + check->finished_count > 1) {
+               others_work && check->waiting_count + check->finished_count > 1) {
         finding->remedy = REMEDY_POISON_SHARD; /* one worker does not explain its lead */
     }
 }

@@ -89,6 +89,8 @@ static bool is_crashing(const struct check *check, const struct sample *s, int64
 static void check_strikes(struct check *check, const struct sample *s)
 {
     struct shard_strikes shard = strikes_of(check->slot, s->topic->id, s->partition);
+    int64_t saved_ms = s->row == NULL ? 0 : offset_row_commit_ms(s->row);
+    check->any_saved_ms = max(check->any_saved_ms, saved_ms);
     if (shard.strikes >= check->most_strikes[1]) {
         check->most_strikes[1] = min(shard.strikes, check->most_strikes[0]);
         check->most_strikes[0] = max(shard.strikes, check->most_strikes[0]);
@@ -99,7 +101,7 @@ static void check_strikes(struct check *check, const struct sample *s)
     }
     if (shard.strikes > check->strikes) {
         check->strikes = shard.strikes;
-        check->saved_ms = s->row == NULL ? 0 : offset_row_commit_ms(s->row);
+        check->saved_ms = saved_ms;
         check->findings[FINDING_BACKING_OFF] = (struct finding){.remedy = REMEDY_BACKING_OFF};
     }
     finding_set_detail(check_report(check, FINDING_BACKING_OFF, s), "%d crashes", shard.strikes);

@@ -522,6 +522,23 @@ class Workers(Case):
         for saves, verb in (False, " pause "), (True, " resume "):
             self.assertIn(verb, self.crash_owners(["a:2", "a:3", "a:4"], saves)["command"])
 
+    def test_a_shard_is_blamed_only_if_the_others_work(self):
+        self.watch(60_000, shards=2, settings={"group.shard.backoff.max.ms": 100})
+        self.configure(max_shards=1)
+        other = worker_api.Member(self.cluster, process="a:1")
+        self.settle([other], [1])
+        for n in range(4):
+            member = worker_api.Member(self.cluster, process=f"a:{n + 2}")
+            self.settle([other, member], [1, 1])
+            if n == 0:
+                worker_api.call(self.cluster, "DELETE", f"{other.path}?cause=crash")
+                other = worker_api.Member(self.cluster, process="a:9")
+                self.settle([other, member], [1, 1])
+            worker_api.call(self.cluster, "DELETE", f"{member.path}?cause=crash")
+        self.wait(lambda: "4 crashes" in str(self.findings()), 30, "no finding")
+        self.assertIn(" resume ", self.findings()["backing_off"]["command"])
+        self.wait(lambda: self.save(other) or "group pause" in str(self.findings()), 30, "no pause")
+
     def test_a_shard_is_not_released(self):
         self.watch(shards=2)
         slow, other = (worker_api.Member(self.cluster, name=name) for name in ("slow", "other"))
