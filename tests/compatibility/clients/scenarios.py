@@ -361,8 +361,7 @@ async def take_turns(scenario, names, client):
 
 
 async def shards(scenario):
-    """The ten-shard example of guides/shards.md: each step moves only the partitions that balance
-    requires."""
+    """Ten shards, one of which is split: each step moves only what balance requires."""
     topic = await scenario.topic("jobs", 10)
     await scenario.start("a")
     await scenario.settle("one member joined", shares=[10])
