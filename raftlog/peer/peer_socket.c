@@ -7,6 +7,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 struct peer_socket *peer_socket_new(uv_loop_t *loop)
 {
@@ -88,8 +89,11 @@ void peer_socket_write(uv_stream_t *stream,
     struct write *write = memory_alloc(sizeof *write);
     *write = (struct write){.bytes = bytes, .written = written, .ctx = ctx};
     uv_buf_t buf = uv_buf_init((char *)bytes.data, (unsigned)bytes.len);
-    int rv = uv_write(&write->request, stream, &buf, 1, on_written);
-    if (rv != 0) {
+    /* After each uv_write(), libuv registers a stream that it reads with epoll again. */
+    size_t sent = (size_t)max(uv_try_write(stream, &buf, 1), 0);
+    buf = uv_buf_init(buf.base + sent, (unsigned)(buf.len - sent));
+    int rv = buf.len == 0 ? 0 : uv_write(&write->request, stream, &buf, 1, on_written);
+    if (rv != 0 || buf.len == 0) {
         on_written(&write->request, rv);
     }
 }
