@@ -8,17 +8,24 @@ static const int32_t limits[LOOP_WORK_KINDS] = {
     [LOOP_WORK_CLOSE] = LOOP_BUDGET_CLOSES,
 };
 
+static void restart_cpu_time(struct loop_budget *budget)
+{
+    budget->restarted_us = budget->sampled_us = budget->clocks.monotonic_us();
+    budget->began_us = budget->clocks.cpu_us();
+    budget->used_us = 0;
+}
+
 void loop_budget_init(struct loop_budget *budget, struct loop_budget_clocks clocks)
 {
-    *budget = (struct loop_budget){.clocks = clocks};
-    loop_budget_begin(budget);
+    *budget = (struct loop_budget){.clocks = clocks, .number = 1};
+    restart_cpu_time(budget);
 }
 
 void loop_budget_begin(struct loop_budget *budget)
 {
-    budget->sampled_us = budget->clocks.monotonic_us();
-    budget->began_us = budget->clocks.cpu_us();
-    budget->used_us = 0;
+    if (budget->clocks.monotonic_us() - budget->restarted_us >= LOOP_BUDGET_RESOLUTION_US) {
+        restart_cpu_time(budget);
+    }
     memset(budget->done, 0, sizeof budget->done);
     budget->number++;
 }

@@ -28,6 +28,9 @@ enum {
     LOOP_BUDGET_WRITES = 192,
     /* After this much CPU time, in microseconds, an iteration starts no further work. */
     LOOP_BUDGET_US = 5000,
+    /* Iterations that begin within this time share one reading of the CPU time. The last of them
+     * is charged for the others. */
+    LOOP_BUDGET_RESOLUTION_US = 500,
     /* So that no kind of work starves, each gets this many units in any case, unless LOOP_BUDGET_US
      * have passed since its own first unit. */
     LOOP_BUDGET_MIN_UNITS = 16,
@@ -40,9 +43,10 @@ struct loop_budget_clocks {
 
 struct loop_budget {
     struct loop_budget_clocks clocks;
-    int64_t began_us;   /* the CPU time when this iteration began */
-    int64_t used_us;    /* how much of it this iteration had used at [sampled_us] */
-    int64_t sampled_us; /* this and the next two are times of the monotonic clock */
+    int64_t began_us;     /* the CPU time when this iteration began */
+    int64_t used_us;      /* how much of it this iteration had used at [sampled_us] */
+    int64_t sampled_us;   /* this and the next three are times of the monotonic clock */
+    int64_t restarted_us; /* when [began_us] was read */
     int64_t now_us;
     int64_t first_us[LOOP_WORK_KINDS]; /* when the first piece of each kind was counted */
     bool has_worked;                   /* since [now_us] */

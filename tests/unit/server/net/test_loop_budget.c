@@ -77,6 +77,18 @@ Test(loop_budget, asks_for_the_cpu_time_only_if_it_may_be_up)
     cr_assert_eq(requested, 1);
 }
 
+Test(loop_budget, short_iterations_share_a_reading_of_the_cpu_time)
+{
+    loop_budget_init(&budget, clocks);
+    requested = 0;
+    for (int i = 1; i <= LOOP_BUDGET_RESOLUTION_US; i++) {
+        now_us++;
+        loop_budget_begin(&budget);
+        cr_assert_eq(requested, i == LOOP_BUDGET_RESOLUTION_US);
+    }
+    cr_assert_eq(budget.began_us, now_us);
+}
+
 Test(loop_budget, the_least_work_is_measured_in_time_too)
 {
     loop_budget_init(&budget, clocks);
