@@ -189,6 +189,16 @@ enum raftlog_error raftlog_propose(struct raftlog *log, uint64_t number, struct 
  * larger than the queue could never succeed. */
 enum raftlog_error raftlog_propose_more(struct raftlog *log, uint64_t number, struct span data);
 
+enum { RAFTLOG_LINGER_BYTES = 32 << 10 };
+
+/* Like raftlog_propose(), but [data] may wait up to [linger_ms] to share its entry with later
+ * proposals. The linger ends early on a proposal without one, a leadership transfer, a membership
+ * change, a full batch, or RAFTLOG_LINGER_BYTES in the queue. Proposals keep their order. */
+enum raftlog_error raftlog_propose_lingering(struct raftlog *log,
+                                             uint64_t number,
+                                             struct span data,
+                                             unsigned linger_ms);
+
 /* Transfers leadership to the most up-to-date voter. [done] is called once; [transferred] is false
  * after [timeout_ms], or if this node is not the leader. */
 void raftlog_transfer(struct raftlog *log,

@@ -6,6 +6,7 @@
 #include "raftlog/clocks.h"
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 enum { GATHER_MS = 1 }; /* a submission waits no longer than this for more proposals */
 
@@ -18,7 +19,8 @@ static bool is_accepting(const struct raftlog *log)
 static enum raftlog_error enqueue(struct raftlog *log,
                                   uint64_t number,
                                   struct span data,
-                                  size_t bytes_max)
+                                  size_t bytes_max,
+                                  uint64_t due_ms)
 {
     if (!is_accepting(log)) {
         return RAFTLOG_NOT_LEADER;
@@ -34,20 +36,29 @@ static enum raftlog_error enqueue(struct raftlog *log,
     if (log->leader_transfer.is_active || log->epoch_close.is_active) {
         return RAFTLOG_NOT_LEADER;
     }
+    log->submission.due_ms = queue->count == 0 ? due_ms : min(log->submission.due_ms, due_ms);
     proposal_queue_push(queue, number, data);
     return RAFTLOG_OK;
 }
 
 enum raftlog_error raftlog_propose(struct raftlog *log, uint64_t number, struct span data)
 {
-    return enqueue(log, number, data, log->options.queue_bytes_max);
+    return enqueue(log, number, data, log->options.queue_bytes_max, 0);
+}
+
+enum raftlog_error raftlog_propose_lingering(struct raftlog *log,
+                                             uint64_t number,
+                                             struct span data,
+                                             unsigned linger_ms)
+{
+    return enqueue(log, number, data, log->options.queue_bytes_max, uv_now(log->loop) + linger_ms);
 }
 
 /* The first part of a split proposal was accepted. Rejecting a later one for lack of room would
  * leave the record incomplete: R8 (large decisions). */
 enum raftlog_error raftlog_propose_more(struct raftlog *log, uint64_t number, struct span data)
 {
-    return enqueue(log, number, data, SIZE_MAX);
+    return enqueue(log, number, data, SIZE_MAX, 0);
 }
 
 /* libraft may call this in the middle of a step-down, so nothing else may be done here. The state
@@ -123,6 +134,24 @@ void raftlog_submission_open(struct raftlog *log)
 {
     ensure(uv_idle_init(log->loop, &log->submission.gatherer) == 0);
     log->submission.gatherer.data = log;
+    ensure(uv_timer_init(log->loop, &log->submission.linger) == 0);
+    log->submission.linger.data = log;
+}
+
+/* Only wakes the loop, which then calls raftlog_submission_prepare(). */
+static void on_linger_end(uv_timer_t *linger)
+{
+    (void)linger;
+}
+
+/* A leadership transfer and a membership change both wait for the queue to drain. */
+static bool may_linger(const struct raftlog *log)
+{
+    const struct proposal_queue *queue = &log->submission.queue;
+    size_t bytes_max = min(log->options.batch_bytes_max, RAFTLOG_LINGER_BYTES);
+    return uv_now(log->loop) < log->submission.due_ms && queue->count < PROPOSAL_QUEUE_BATCH_MAX &&
+           proposal_queue_bytes(queue) < bytes_max && !log->leader_transfer.is_active &&
+           !log->epoch_close.is_active;
 }
 
 /* Whether proposals are still arriving and there is time to wait for more. The first check always
@@ -142,6 +171,13 @@ void raftlog_submission_check(struct raftlog *log)
 {
     struct submission *submission = &log->submission;
     bool is_open = !submission->is_in_flight && submission->queue.count > 0;
+    if (is_open && may_linger(log)) {
+        is_open = false;
+        uv_timer_start(&submission->linger, on_linger_end, submission->due_ms - uv_now(log->loop),
+                       0);
+    } else {
+        uv_timer_stop(&submission->linger);
+    }
     if (is_open && submission->gathered == 0) {
         submission->gather_ms = uv_now(log->loop);
     }

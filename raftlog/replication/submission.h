@@ -5,7 +5,10 @@
  * The cost of a batch barely depends on its size. When one commits, half of the busy clients have a
  * proposal queued and the others are receiving responses. Submitting immediately would keep these
  * halves alternating. So submission waits while each loop iteration brings more proposals. A single
- * client waits for one iteration, which takes microseconds. */
+ * client waits for one iteration, which takes microseconds.
+ *
+ * While the queue holds only lingering proposals (raftlog_propose_lingering()), submission waits
+ * until the first of them is due. */
 #ifndef RAFTLOG_REPLICATION_SUBMISSION_H
 #define RAFTLOG_REPLICATION_SUBMISSION_H
 
@@ -22,6 +25,8 @@ struct submission {
     bool is_in_flight;
     uint64_t submitted_ns; /* since when, by uv_hrtime() */
     struct buf scratch;
+    uint64_t due_ms; /* the queue may linger until then, by the loop's clock */
+    uv_timer_t linger;
     uv_idle_t gatherer; /* while active, the loop does not block */
     size_t gathered;    /* queue length at the last check; 0: not gathering */
     uint64_t gather_ms; /* when that began, by the loop's clock */

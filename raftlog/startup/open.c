@@ -95,7 +95,7 @@ static void start_handles(struct raftlog *log)
     log->busy_poll.data = log;
     log->seconds.data = log;
     log->votes_release.data = log;
-    log->open_parts += 6;
+    log->open_parts += 7;
     uv_check_start(&log->check, on_check);
     uv_prepare_start(&log->prepare, on_prepare);
     uv_timer_start(&log->seconds, on_second, 0, SECOND_MS);
@@ -149,6 +149,7 @@ static void begin_close(struct raftlog *log, void (*closed)(void *ctx))
         uv_close((uv_handle_t *)&log->seconds, on_handle_closed);
         uv_close((uv_handle_t *)&log->votes_release, on_handle_closed);
         uv_close((uv_handle_t *)&log->submission.gatherer, on_handle_closed);
+        uv_close((uv_handle_t *)&log->submission.linger, on_handle_closed);
     }
     raftlog_entry_read_close(log, release_ref);
     raftlog_network_close(log, release_ref);

@@ -311,6 +311,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .backoff_max_ms = (int32_t)c->backoff_max_ms,
         .consumer_assignment_interval_ms = (int32_t)c->consumer_assignment_interval_ms,
         .worker_session_min_ms = (int32_t)c->worker_session_min_ms,
+        .worker_append_linger_ms = (int32_t)c->worker_append_linger_ms,
         .consumer_assignors = {c->assignors[0], c->assignors[1]},
         .consumer_assignors_count = c->assignors_count,
         .rejects_rewinds = c->rejects_rewinds,

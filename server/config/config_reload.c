@@ -28,6 +28,7 @@ static const char *const reloadable[] = {
     "group.initial.rebalance.quiet.ms",
     "group.max.size",
     "group.consumer.max.size",
+    "workers.append.linger.ms",
     "group.balance.interval.ms",
     "group.balance.max.percent",
     "coordinator.max.groups",

@@ -10,6 +10,7 @@
 #include "server/core/group_loading.h"
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"
+#include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/records/record.h"
@@ -256,6 +257,7 @@ void coordinator_node(struct coordinator *c,
 void coordinator_stopping(struct coordinator *c, int64_t now_ms)
 {
     c->now_ms = now_ms;
+    read_barrier_end_linger(c);
     c->is_stopping = true;
     import_waits_fail_all(c);
     reclaim_stop(c);

@@ -9,18 +9,25 @@
 #include "server/system/log/audit_log.h"
 #include "server/system/log/log.h"
 
-/* Returns whether the log has accepted the proposal. [is_more]: it accepted the previous one of
- * this input. The queue limit then does not apply, since both may be parts of one write. */
+/* [is_more]: the log accepted the previous proposal of this input. The queue limit then does not
+ * apply, since both may be parts of one write. */
+static enum raftlog_error enqueue(struct raftlog *log, const struct effect *effect, bool is_more)
+{
+    if (effect->linger_ms > 0) {
+        return raftlog_propose_lingering(log, effect->number, effect->records,
+                                         (unsigned)effect->linger_ms);
+    }
+    return (is_more ? raftlog_propose_more : raftlog_propose)(log, effect->number, effect->records);
+}
+
+/* Returns whether the log has accepted the proposal. */
 static bool propose(struct driver *driver,
                     const struct effect *effect,
                     bool is_more,
                     int64_t now_ms)
 {
-    enum raftlog_error rejected = RAFTLOG_NOT_LEADER;
-    if (driver->log != NULL) {
-        rejected = (is_more ? raftlog_propose_more : raftlog_propose)(driver->log, effect->number,
-                                                                      effect->records);
-    }
+    enum raftlog_error rejected =
+        driver->log == NULL ? RAFTLOG_NOT_LEADER : enqueue(driver->log, effect, is_more);
     if (rejected == RAFTLOG_TOO_LARGE) {
         log_limited(&driver->rejection_rate, LOG_LEVEL_ERROR,
                     "proposal_too_large number=%llu bytes=%zu", (unsigned long long)effect->number,

@@ -45,10 +45,14 @@ void effects_build_response(struct effects *effects, struct request *req)
     push(effects, EFFECT_BUILD_RESPONSE)->req = req;
 }
 
-void effects_propose(struct effects *effects, uint64_t number, struct span records)
+void effects_propose(struct effects *effects,
+                     uint64_t number,
+                     struct span records,
+                     int32_t linger_ms)
 {
     struct effect *effect = push(effects, EFFECT_PROPOSE);
     effect->number = number;
+    effect->linger_ms = linger_ms;
     effect->records = arena_copy(&effects->arena, records);
 }
 

@@ -33,6 +33,7 @@ struct effect {
     /* EFFECT_PROPOSE */
     uint64_t number;
     struct span records; /* valid until effects_reset() */
+    int32_t linger_ms;   /* how long it may wait for later proposals to share its log entry */
     /* EFFECT_COMPUTE */
     struct job
         *job; /* group/consumer/target/job.h; owned by the driver until coordinator_computed() */
@@ -55,7 +56,10 @@ void effects_close(struct effects *effects);
 void effects_response(struct effects *effects, struct request *req, const void *response);
 void effects_build_response(struct effects *effects, struct request *req);
 /* Copies [records]. */
-void effects_propose(struct effects *effects, uint64_t number, struct span records);
+void effects_propose(struct effects *effects,
+                     uint64_t number,
+                     struct span records,
+                     int32_t linger_ms);
 struct job;
 void effects_compute(struct effects *effects, struct job *job);
 /* The caller must escape client-supplied strings with effect_text(). */

@@ -11,10 +11,11 @@ void proposals_init(struct proposals *proposals)
     TAILQ_INIT(&proposals->all);
 }
 
-struct proposal *proposal_submit_span(struct coordinator *c,
-                                      struct request *req,
-                                      struct span records,
-                                      proposal_fn *done)
+struct proposal *proposal_submit_lingering(struct coordinator *c,
+                                           struct request *req,
+                                           struct span records,
+                                           int32_t linger_ms,
+                                           proposal_fn *done)
 {
     ensure(c->role != ROLE_FOLLOWING);
     ensure(req == NULL || req->link == NULL);
@@ -22,6 +23,7 @@ struct proposal *proposal_submit_span(struct coordinator *c,
     proposal->number = c->next_number++;
     proposal->req = req;
     proposal->done = done;
+    proposal->may_linger = linger_ms > 0;
     proposal->deadline_ms = c->now_ms + LIMIT_PROPOSAL_TIMEOUT_MS;
     if (req != NULL) {
         reservation_move(&proposal->reserved, &req->reserved);
@@ -30,9 +32,17 @@ struct proposal *proposal_submit_span(struct coordinator *c,
     if (c->proposals.due == NULL) {
         c->proposals.due = proposal;
     }
-    effects_propose(&c->effects, proposal->number, records);
+    effects_propose(&c->effects, proposal->number, records, linger_ms);
     c->counters.proposals++;
     return proposal;
+}
+
+struct proposal *proposal_submit_span(struct coordinator *c,
+                                      struct request *req,
+                                      struct span records,
+                                      proposal_fn *done)
+{
+    return proposal_submit_lingering(c, req, records, 0, done);
 }
 
 struct proposal *proposal_submit(struct coordinator *c,

@@ -46,6 +46,7 @@ struct proposal {
     void *data;                  /* for the callbacks; in the request's arena, or [done] frees it */
     void (*drop)(void *data);    /* frees data if [done] is never called; may be NULL */
     int64_t deadline_ms;
+    bool may_linger;
     struct reservation reserved; /* moved from the request (state_quota.h) */
 
     /* For group/runtime/pending_write.c. */
@@ -70,6 +71,13 @@ struct proposal *proposal_submit_span(struct coordinator *c,
                                       struct request *req,
                                       struct span records,
                                       proposal_fn *done);
+/* The same for a write that no client waits for yet. The log may delay it by up to [linger_ms], or
+ * until the next proposal without a linger. */
+struct proposal *proposal_submit_lingering(struct coordinator *c,
+                                           struct request *req,
+                                           struct span records,
+                                           int32_t linger_ms,
+                                           proposal_fn *done);
 
 /* ---- For coordinator.c and leadership.c ---- */
 

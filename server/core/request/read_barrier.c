@@ -40,6 +40,14 @@ void read_barrier_then(struct coordinator *c, struct request *req, request_fn *n
     proposal_submit(c, req, &nothing, confirmed)->next_step = next;
 }
 
+void read_barrier_end_linger(struct coordinator *c)
+{
+    const struct proposal *last = TAILQ_LAST(&c->proposals.all, proposal_list);
+    if (last != NULL && last->may_linger) {
+        read_barrier_then(c, NULL, NULL);
+    }
+}
+
 static void begin_read(struct coordinator *c, struct request *req)
 {
     response_build(c, req, req->build);

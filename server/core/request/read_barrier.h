@@ -24,4 +24,7 @@ void read_barrier_then(struct coordinator *c, struct request *req, request_fn *n
 /* The same for a long read, whose response is built by response_build(). */
 void read_barrier_read(struct coordinator *c, struct request *req, response_builder_fn *build);
 
+/* Proposes a barrier if proposals may be lingering, so that the log submits them now. */
+void read_barrier_end_linger(struct coordinator *c);
+
 #endif

@@ -139,6 +139,9 @@ static void handle_propose(struct world *w, int node, const struct effect *effec
         char prefix[32];
         snprintf(prefix, sizeof prefix, "%" PRId64, w->now_ms);
         print_records(&w->out, w->names, prefix, effect->records);
+        if (effect->linger_ms > 0) {
+            print_format(&w->out, "%s may linger %d ms\n", prefix, effect->linger_ms);
+        }
     }
     push(&w->held, &w->held_count, entry);
 }

@@ -161,6 +161,90 @@ Test(submission, what_waited_is_gone_when_the_node_leads_again)
     cr_assert_eq(leader_seen.batch.count, 1);
 }
 
+/* ---- Lingering proposals ---- */
+
+static void linger(unsigned linger_ms, size_t len)
+{
+    static const uint8_t bytes[RAFTLOG_LINGER_BYTES];
+    cr_assert_eq(raftlog_propose_lingering(&log_, 1, span_of(bytes, len), linger_ms), RAFTLOG_OK);
+}
+
+/* Returns how many batches have been submitted [ms] from now. */
+static int submitted_after(uint64_t ms)
+{
+    log_.loop->time += ms;
+    iteration();
+    return iteration();
+}
+
+Test(submission, lingers_until_the_earliest_proposal_is_due)
+{
+    linger(20, 1);
+    cr_assert_eq(submitted_after(5), 0);
+    linger(10, 1);
+    linger(20, 1);
+    cr_assert_eq(submitted_after(9), 0);
+    cr_assert(loop_sleeps());
+    cr_assert_eq(uv_timer_get_due_in(&log_.submission.linger), 1);
+    cr_assert_eq(submitted_after(1), 1);
+    cr_assert_eq(leader_seen.batch.count, 3);
+    leader_apply(0);
+    linger(20, 1);
+    cr_assert_eq(submitted_after(19), 1, "the next batch lingers again");
+}
+
+Test(submission, a_write_or_a_read_barrier_ends_the_linger)
+{
+    for (int len = 0; len < 2; len++) {
+        linger(20, 1);
+        cr_assert_eq(submitted_after(0), len);
+        propose((size_t)len);
+        linger(20, 1);
+        cr_assert_eq(submitted_after(0), len + 1);
+        cr_assert_eq(leader_seen.batch.count, 3);
+        cr_assert_not(uv_is_active((uv_handle_t *)&log_.submission.linger));
+        leader_apply(0);
+    }
+}
+
+Test(submission, a_leader_transfer_ends_the_linger)
+{
+    linger(20, 1);
+    log_.leader_transfer.is_active = true;
+    cr_assert_eq(submitted_after(0), 1);
+}
+
+Test(submission, a_membership_change_ends_the_linger)
+{
+    linger(20, 1);
+    log_.epoch_close.is_active = true;
+    cr_assert_eq(submitted_after(0), 1);
+}
+
+Test(submission, a_limited_number_of_proposals_linger)
+{
+    log_.options.batch_bytes_max = log_.options.queue_bytes_max = 1 << 20;
+    for (int i = 1; i <= PROPOSAL_QUEUE_BATCH_MAX; i++) {
+        linger(20, 1);
+        cr_assert_eq(submitted_after(0), i == PROPOSAL_QUEUE_BATCH_MAX);
+    }
+}
+
+Test(submission, a_limited_number_of_bytes_linger)
+{
+    const size_t batch_bytes[] = {1000, 1 << 20}, limits[] = {1000, RAFTLOG_LINGER_BYTES};
+    log_.options.proposal_bytes_max = log_.options.queue_bytes_max = 1 << 20;
+    for (int i = 0; i < 2; i++) {
+        log_.options.batch_bytes_max = batch_bytes[i];
+        linger(20, limits[i] - BATCH_ITEM_LEN - 1);
+        cr_assert_eq(submitted_after(0), i);
+        raftlog_submission_drop(&log_);
+        linger(20, limits[i] - BATCH_ITEM_LEN);
+        cr_assert_eq(submitted_after(0), i + 1);
+        leader_apply(0);
+    }
+}
+
 /* ---- What is measured ---- */
 
 static uint64_t count_of(const struct durations *durations)

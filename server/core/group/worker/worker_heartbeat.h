@@ -90,6 +90,8 @@ int32_t worker_prepare_list(const struct worker_heartbeat *hb, struct shard_id *
 
 /* The time at which the long poll ends at the latest. */
 int64_t worker_poll_deadline_ms(const struct worker_heartbeat *hb);
+/* How long the heartbeat's write may linger; 0 if the response is due. Requires [has_written]. */
+int32_t worker_poll_linger_ms(const struct worker_heartbeat *hb);
 /* Long-polls or responds. Call when nothing is left to write. */
 void worker_poll(struct worker_heartbeat *hb);
 

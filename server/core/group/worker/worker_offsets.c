@@ -178,6 +178,16 @@ static void on_applied(struct coordinator *c,
     ready_decide_again(c, proposal->req);
 }
 
+/* A heartbeat that waits for its offsets takes no step, so it must not linger if it has one, or if
+ * the group's pending write may bring one. A finished shard's children wait for it, and a fenced
+ * worker does not long-poll. */
+static bool may_linger(const struct worker_heartbeat *hb,
+                       const struct record_worker_heartbeat *record)
+{
+    return !record->is_step && hb->runtime->pending_writes == 0 &&
+           hb->request->finished_count == 0 && !consumer_is_fenced(hb->member);
+}
+
 bool worker_offsets_propose(struct worker_heartbeat *hb,
                             const struct record_worker_heartbeat *record)
 {
@@ -195,10 +205,13 @@ bool worker_offsets_propose(struct worker_heartbeat *hb,
         buf_close(&records);
         return false;
     }
-    struct proposal *proposal = proposal_submit(hb->c, hb->req, &records, on_applied);
+    hb->has_written = true;
+    int32_t linger_ms = may_linger(hb, record) ? worker_poll_linger_ms(hb) : 0;
+    struct proposal *proposal =
+        proposal_submit_lingering(hb->c, hb->req, buf_span(&records), linger_ms, on_applied);
+    buf_close(&records);
     proposal->data = hb;
     hb->session->consumer->worker->offsets_proposal = proposal->number;
-    hb->has_written = true;
     hb->c->counters.commits += (uint64_t)record->offsets_count;
     return true;
 }

@@ -53,6 +53,16 @@ static int64_t due_of(const struct worker_heartbeat *hb, uint64_t version)
                            : max(due_ms, worker->drained_ms + IDLE_HEARTBEAT_MS - SECOND_MS);
 }
 
+/* The other half of the long poll is left for the commit, so the response is not delayed and the
+ * worker's lease is renewed as early as without a linger. */
+int32_t worker_poll_linger_ms(const struct worker_heartbeat *hb)
+{
+    int64_t due_ms =
+        min(due_of(hb, hb->member->consumer->worker->version), worker_poll_deadline_ms(hb));
+    int64_t left_ms = max(due_ms - hb->c->now_ms, 0);
+    return (int32_t)min(left_ms / 2, hb->c->limits.worker_append_linger_ms);
+}
+
 /* A leader that was paused may have been deposed (request/read_barrier.h). It would notice during a
  * long enough poll. An earlier response needs a read barrier, as does a changed assignment. One
  * barrier covers all earlier heartbeats. */

@@ -34,6 +34,7 @@ static void run_for(struct sim *sim, int64_t ms, int64_t watched_ms)
 static void configure(struct sim *sim)
 {
     static const int32_t sessions[] = {2000, 4000, 10000};
+    static const int32_t lingers[] = {0, 25, 25, 200, 1000};
     int32_t election_ms = sim->options.limits.election_timeout_ms;
     sim->options.session_ms = election_ms > 300 ? 10000 : sessions[rng_below(&sim->rng, 3)];
     worker_set.reports_load = rng_per_mille(&sim->rng, 300);
@@ -44,10 +45,10 @@ static void configure(struct sim *sim)
         "raft.election.timeout.ms=%d\nraft.heartbeat.interval.ms=%d\n"
         "raft.snapshot.threshold.bytes=65536\nraft.snapshot.trailing.bytes=4096\n"
         "disk.free.min.bytes=8388608\ncluster.nodes.strict=false\ngroup.balance.interval.ms=200\n"
-        "group.shard.backoff.max.ms=%d\n"
+        "group.shard.backoff.max.ms=%d\nworkers.append.linger.ms=%d\n"
         "offsets.retention.minutes=1\noffsets.retention.check.interval.ms=1000\ngroup.max."
         "rebalances.per.minute=%d\n",
-        election_ms, election_ms / 6, worker_set.backoff_max_ms,
+        election_ms, election_ms / 6, worker_set.backoff_max_ms, lingers[sim->seed % 5],
         rng_per_mille(&sim->rng, 200) ? 30 : 0);
 }
 

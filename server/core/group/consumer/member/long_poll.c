@@ -5,6 +5,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/subscription/deleted_topic.h"
 #include "server/core/group/consumer/wait.h"
+#include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 #include "server/core/state/consumer/consumer_owners.h"
 
@@ -122,6 +123,8 @@ void long_poll_expedite(struct coordinator *c, struct request *req)
     req->skips_long_poll = true;
     if (req->long_poll != NULL && req->long_poll->session != NULL) {
         request_dispatch(c, long_poll_end(c, req->long_poll));
+    } else if (req->long_poll != NULL && !req->gone) {
+        read_barrier_end_linger(c); /* it may be waiting for its offsets */
     }
 }
 

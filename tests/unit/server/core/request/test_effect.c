@@ -11,7 +11,7 @@ Test(effect, come_in_order_and_keep_their_bytes)
     struct request req = {0};
     uint8_t bytes[3] = {1, 2, 3};
     effects_init(&effects);
-    effects_propose(&effects, 7, span_of(bytes, 3));
+    effects_propose(&effects, 7, span_of(bytes, 3), 0);
     bytes[0] = 9; /* they were copied */
     effects_response(&effects, &req, &bytes);
     effects_log(&effects, EFFECT_WARN, "event a=%d", 5);
@@ -35,12 +35,12 @@ Test(effect, a_proposal_can_be_cancelled)
     struct effects effects;
     effects_init(&effects);
     for (uint64_t n = 1; n <= 3; n++) {
-        effects_propose(&effects, n, SPAN_EMPTY);
+        effects_propose(&effects, n, SPAN_EMPTY, 0);
     }
     cr_assert_eq(effects_next(&effects)->number, 1);
     cr_assert_not(effects_cancel(&effects, 1), "it is off the queue");
     cr_assert(effects_cancel(&effects, 3));
-    effects_propose(&effects, 4, SPAN_EMPTY);
+    effects_propose(&effects, 4, SPAN_EMPTY, 0);
     cr_assert(effects_cancel(&effects, 2));
     cr_assert_eq(effects_next(&effects)->number, 4);
     cr_assert_null(effects_next(&effects));
