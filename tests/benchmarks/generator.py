@@ -30,6 +30,10 @@ class Programs:
             sys.exit(f"not built: {', '.join(map(str, missing))}")
 
 
+def need(*packages):
+    subprocess.run([ROOT / "deploy/need", *packages], check=True)
+
+
 def default_build():
     return os.environ.get("ROSTER_BUILD", ROOT / ".build" / "shipped")
 

@@ -20,8 +20,7 @@ import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 
-from tests.benchmarks.compare.systems import CACHE, DATA, SHARDS, SYSTEMS, Roster, need, output
-from tests.benchmarks.generator import ROOT, Generator, Programs, pairs
+from tests.benchmarks.generator import ROOT, Generator, Programs, need, pairs
 
 need(
     "python3-psutil",
@@ -34,6 +33,15 @@ need(
 import psutil
 
 from tests.benchmarks.compare import report, samples
+from tests.benchmarks.compare.systems import (
+    CACHE,
+    DATA,
+    SHARDS,
+    SYSTEMS,
+    PolledRoster,
+    Roster,
+    output,
+)
 
 HEARTBEAT = {"shards": SHARDS, "renew": True}
 WORKLOADS = {
@@ -125,7 +133,7 @@ def compare(system, options, results):
     workloads = {
         name: flags
         for name, flags in WORKLOADS.items()
-        if name in options.workloads and (system.has_leases or "renew" not in flags)
+        if name in options.workloads and name in system.workloads
     }
     if system.needs_warm_up:
         print(f"Warming up {system.label} for {options.warm_up:g} s", flush=True)
@@ -180,6 +188,8 @@ def capacity(roster, options, results):
 
 def measure(options):
     programs, begun = build(options.build), time.monotonic()
+    if options.short:
+        PolledRoster.load = {"clients": 1000}  # with sessions that outlast any stall
     results = {
         "date": str(datetime.date.today()),
         "machine": describe_machine(),

@@ -113,11 +113,14 @@ class Load(subprocess.Popen):
 def steady(system, flags, during):
     """Measures a load while during() runs, which may return further figures."""
     pids = system.pids.values()
-    with Load(*system.target(flags.get("renew")), **flags) as load:
+    with Load(**flags | system.target(flags.get("renew"))) as load:
         load.line()
+        entries, begun = system.log_entries(), time.monotonic()
         meter = Meter(pids, load.pid)
         sample = during() or {}
         sample.update(meter.cores())
+        if entries is not None:
+            sample["entries"] = (system.log_entries() - entries) / (time.monotonic() - begun)
         load.proceed()
         sample.update(memory_mib=memory_mib(pids), **json.loads(load.proceed()))
     return {**sample, "cpu_us": sample["server_cores"] * 1e6 / sample["rate"]}

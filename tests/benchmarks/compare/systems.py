@@ -12,19 +12,16 @@ import tempfile
 import time
 import urllib.request
 
-from tests.benchmarks.generator import ROOT, TOPIC, floor_commit, wait_for_port
+from tests.benchmarks.generator import ROOT, TOPIC, floor_commit, need, wait_for_port
 from tests.harness import brokers, http_api
 from tests.harness.cluster import Cluster
+from tests.harness.metrics import Metrics
 from tests.harness.wire import Connection
 
 CACHE = ROOT / ".cache/compare"
 PORT = int(os.environ.get("ROSTER_LOAD_PORT", "24700"))
 DATA = os.environ.get("TMPDIR", "/var/tmp")  # /tmp may be in memory, where a sync costs nothing
 SHARDS = 10
-
-
-def need(*packages):
-    subprocess.run([ROOT / "deploy/need", *packages], check=True)
 
 
 def output(*command, **options):
@@ -47,7 +44,7 @@ class System(contextlib.ExitStack):
 
     label = durability = protocol = None
     copies = 1
-    has_leases = True
+    workloads = ("heartbeat", "commit-1", "commit-64")
     has_failover = needs_warm_up = False
 
     def __init__(self, programs):
@@ -66,8 +63,12 @@ class System(contextlib.ExitStack):
         return 1
 
     def target(self, _renews):
-        """The protocol and the ports for the load generator."""
-        return self.protocol, [self.ports[self.leader()]]
+        """The ports and flags for the load generator."""
+        return {"protocol": self.protocol, "ports": [self.ports[self.leader()]]}
+
+    def log_entries(self):
+        """The number of Raft log entries so far, if it is known."""
+        return None
 
     def unpack(self, package):
         """Returns the /usr of a Debian package. Installing it would start a service."""
@@ -131,8 +132,28 @@ class Roster(System):
 
     def target(self, renews):
         if renews:
-            return "worker", [self.cluster.workers_ports[self.leader()]]
+            return {"protocol": "worker", "ports": [self.cluster.workers_ports[self.leader()]]}
         return super().target(renews)
+
+    def log_entries(self):
+        return Metrics(self.cluster, 1)("roster_log_applied_index")
+
+
+class PolledRoster(Roster):
+    """With the default session a long poll takes 2.25 s, so the same rate needs more workers.
+    They have their own cluster, so that their memory is not charged to the other rows."""
+
+    label, workloads, has_failover = "Roster, long poll", ("heartbeat",), False
+    load = {"clients": 2300, "session": "10s"}
+
+    def target(self, renews):
+        return {
+            **super().target(renews),
+            "protocol": "poller",
+            "admin": f"127.0.0.1:{self.cluster.admin_ports[self.leader()]}",
+            "name": "poller",
+            **self.load,
+        }
 
 
 class SingleRoster(Roster):
@@ -141,7 +162,7 @@ class SingleRoster(Roster):
 
 class Floor(System):
     label, durability, protocol = "floor", Roster.durability, "floor"
-    copies, has_leases, version = 3, False, "–"
+    copies, workloads, version = 3, ("commit-1", "commit-64"), "–"
 
     def start(self):
         floor = self.enter_context(floor_commit(self.programs, PORT, self.directory))
@@ -213,7 +234,7 @@ class Kafka(System):
         yield "Kafka, synced", "synced on all 3 brokers (`flush.messages=1`)"
 
     def target(self, _renews):
-        return self.protocol, self.ports.values()
+        return {"protocol": self.protocol, "ports": self.ports.values()}
 
     def leader(self, client=None):
         def coordinator():
@@ -359,6 +380,7 @@ CREATE TABLE shards (name text PRIMARY KEY, owner text, committed bigint) WITH (
 
 SYSTEMS = {
     "roster": Roster,
+    "roster-long-poll": PolledRoster,
     "floor": Floor,
     "kafka": Kafka,
     "etcd": Etcd,

@@ -23,15 +23,16 @@ import (
 )
 
 const (
-	session      = 10 * time.Minute // no lease expires during a run
 	setupTimeout = 2 * time.Minute
 	setupClients = 500 // that connect or read at once
 	ramp         = 500 * time.Millisecond
 )
 
 var (
-	protocol  = flag.String("protocol", "", "kafka, floor, worker, etcd, redis or postgresql")
+	protocol  = flag.String("protocol", "", "kafka, floor, worker, poller, etcd, redis or postgresql")
 	addresses = flag.String("addresses", "", "HOST:PORT,...")
+	admin     = flag.String("admin", "", "HOST:PORT of the leader's admin API, for pollers")
+	session   = flag.Duration("session", 10*time.Minute, "the timeout of sessions and leases")
 	prefix    = flag.String("name", "load", "client i is called NAME-i")
 	count     = flag.Int("clients", 1, "clients, each with one request in flight")
 	shards    = flag.Int("shards", 1, "offsets in each request")
@@ -49,7 +50,7 @@ type owner interface {
 }
 
 var protocols = map[string]func(ctx context.Context, name string) (owner, error){
-	"kafka": newConsumer, "floor": newFloorClient, "worker": newWorker,
+	"kafka": newConsumer, "floor": newFloorClient, "worker": newWorker, "poller": newPoller,
 	"etcd": newEtcdOwner, "redis": newRedisOwner, "postgresql": newPostgresOwner,
 }
 
@@ -60,9 +61,17 @@ type client struct {
 	latencies []time.Duration
 }
 
-var measuring, responded, stopped atomic.Bool
+var running, measuring, responded, stopped atomic.Bool
 
 func servers() []string { return strings.Split(*addresses, ",") }
+
+// interval is the time between the requests of one client, or 0 in a closed loop.
+func interval() time.Duration {
+	if *rate == 0 {
+		return 0
+	}
+	return time.Duration(*count) * time.Second / time.Duration(*rate)
+}
 
 func shardNames(prefix string) []string {
 	names := make([]string, *shards)
@@ -137,6 +146,9 @@ func (c *client) verify(int) {
 	if !correct {
 		c.check(fmt.Errorf("offset %d was acknowledged, but %v is stored", c.offset, offsets))
 	}
+	if p, ok := c.owner.(*poller); ok {
+		c.check(p.leave())
+	}
 }
 
 // each calls f for all clients, at most limit at once, and waits for them.
@@ -156,12 +168,15 @@ func each(clients []client, limit int, f func(c *client, i int)) {
 }
 
 func measure(clients []client) map[string]float64 {
-	var elapsed, gap time.Duration
-	if *rate > 0 {
-		gap = time.Second / time.Duration(*rate)
-	}
+	var elapsed time.Duration
+	var all []time.Duration
+	polls := *protocol == "poller"
 	stop := make(chan struct{})
+	running.Store(true)
 	go func() {
+		if polls {
+			time.Sleep(interval()) // until the first polls end
+		}
 		time.Sleep(ramp)
 		begun := time.Now()
 		measuring.Store(true)
@@ -173,21 +188,27 @@ func measure(clients []client) map[string]float64 {
 		measuring.Store(false)
 		elapsed = time.Since(begun)
 		fmt.Println("stop")
+		if polls {
+			all = timesUntilDurable()
+		}
 		stopped.Store(true)
 		close(stop)
 	}()
 	first := time.Now()
 	each(clients, len(clients), func(c *client, i int) {
-		c.run(first.Add(gap*time.Duration(i)), gap*time.Duration(len(clients)), stop)
+		c.run(first.Add(interval()*time.Duration(i)/time.Duration(len(clients))), interval(), stop)
 	})
-	var all []time.Duration
+	requests := 0
 	for _, c := range clients {
-		all = append(all, c.latencies...)
+		requests += len(c.latencies)
+		if !polls {
+			all = append(all, c.latencies...)
+		}
 	}
 	sort.Slice(all, func(i, j int) bool { return all[i] < all[j] })
 	return map[string]float64{
-		"requests": float64(len(all)),
-		"rate":     float64(len(all)) / elapsed.Seconds(),
+		"requests": float64(requests),
+		"rate":     float64(requests) / elapsed.Seconds(),
 		"p50_ms":   all[len(all)/2].Seconds() * 1000,
 		"p99_ms":   all[len(all)*99/100].Seconds() * 1000,
 	}

@@ -34,7 +34,7 @@ func newPostgresOwner(ctx context.Context, name string) (owner, error) {
 		return nil, err
 	}
 	o := &postgresOwner{conn: conn, name: name, shards: shardNames(name)}
-	_, err = conn.Exec(ctx, acquireSQL, name, o.shards, session)
+	_, err = conn.Exec(ctx, acquireSQL, name, o.shards, *session)
 	return o, err
 }
 
@@ -45,7 +45,7 @@ func (o *postgresOwner) save(ctx context.Context, offset int64) error {
 		for i := range offsets {
 			offsets[i] = offset
 		}
-		statement, arguments = renewSQL, []any{o.name, o.shards, offsets, session}
+		statement, arguments = renewSQL, []any{o.name, o.shards, offsets, *session}
 	}
 	tag, err := o.conn.Exec(ctx, statement, arguments...)
 	if err == nil && tag.RowsAffected() != int64(len(o.shards)) {

@@ -34,7 +34,7 @@ func newRedisOwner(ctx context.Context, name string) (owner, error) {
 	o := &redisOwner{client: redis.NewClient(&options),
 		keys: []string{name, "owners", "offsets"}, shards: shardNames(name)}
 	_, err := o.client.TxPipelined(ctx, func(pipe redis.Pipeliner) error {
-		pipe.Set(ctx, name, "", session)
+		pipe.Set(ctx, name, "", *session)
 		for _, shard := range o.shards {
 			pipe.HSet(ctx, "owners", shard, name)
 			pipe.HSetNX(ctx, "offsets", shard, 0)
