@@ -14,7 +14,7 @@ const defaultMaxTextBytes = 4096
 // OffsetAndMetadata is where work on a shard resumes.
 type OffsetAndMetadata struct {
 	Offset int64  `json:"offset"`
-	Text   string `json:"text"`
+	Text   string `json:"text,omitempty"`
 	TimeMs int64  `json:"time,omitempty"`
 }
 

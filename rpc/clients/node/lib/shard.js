@@ -58,7 +58,7 @@ exports.Shard = class Shard {
       throw new RangeError(`text must have at most ${limit} bytes`);
     }
     this.#member.readiness.hasSucceeded ||= offset > this.offset;
-    const saved = { owner_epoch: this.ownerEpoch, offset, text, time: timeMs };
+    const saved = { owner_epoch: this.ownerEpoch, offset, text: text || undefined, time: timeMs };
     Object.assign(this, { offset, text, timeMs, saved, savedSeq: this.savedSeq + 1 });
     // No heartbeat takes the offset of a shard that is given up.
     if (this.#member.shards.get(this.id) === this) this.#member.pending.add(this);

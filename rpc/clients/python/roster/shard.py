@@ -71,12 +71,11 @@ class BaseShard:
         with self._member.changed:
             self._member.events.has_succeeded |= offset > self.offset
             self.offset, self.text, self.time_ms = offset, text, time_ms
-            self._commit = {
-                "owner_epoch": self.owner_epoch,
-                "offset": offset,
-                "text": text,
-                "time": time_ms,
-            }
+            self._commit = {"owner_epoch": self.owner_epoch, "offset": offset}
+            if text:
+                self._commit["text"] = text
+            if time_ms is not None:
+                self._commit["time"] = time_ms
             self._saved_seq = self._member.sent_seq + 1
             if self._member.shards.get(self.id) is not self:  # Released, so this is never sent.
                 self._rejected_seq = self._acked_seq = self._saved_seq

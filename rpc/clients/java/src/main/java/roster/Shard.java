@@ -3,6 +3,7 @@ package roster;
 import static roster.Watchdog.now;
 
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -73,7 +74,7 @@ public final class Shard {
     /** The last offset saved by this or an earlier owner. */
     public long offset() { return (Long) saved.get("offset"); }
 
-    public String text() { return (String) saved.get("text"); }
+    public String text() { return (String) saved.getOrDefault("text", ""); }
 
     public long timeMs() { return (Long) saved.getOrDefault("time", -1L); }
 
@@ -113,8 +114,11 @@ public final class Shard {
         }
         synchronized (member) {
             if (offset > offset()) member.worker.hasSucceeded = true;
-            saved = Map.of("owner_epoch", ownerEpoch(), "offset", offset, "text", text,
-                    "time", timeMs);
+            var entry = new HashMap<String, Object>(
+                    Map.of("owner_epoch", ownerEpoch(), "offset", offset));
+            if (!text.isEmpty()) entry.put("text", text);
+            if (timeMs != -1) entry.put("time", timeMs);
+            saved = entry;
             savedSeq = member.sentSeq + 1;
             if (member.shards.get(id) != this) rejectedSeq = savedSeq; // Released.
         }
