@@ -150,7 +150,7 @@ def _node_rdkafka(name, package, *settings):
 # What a client can do: "commit" on command; subscribe by "pattern", and notice topics that match
 # later ("pattern-late"); be a "static" member, and stay one when it is closed ("static-closed");
 # follow the coordinator in a "failover" without leaving its group; "return" by itself after it was
-# removed. Two clients also play the ten-shard example ("shards").
+# removed. Two clients also follow a split among ten shards ("shards").
 ALL = ["commit", "pattern", "pattern-late", "static", "static-closed", "failover", "return"]
 
 CONFLUENT = Client(

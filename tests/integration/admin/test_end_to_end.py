@@ -1,4 +1,4 @@
-"""The ten-shard example of guides/shards.md with `rosterctl work`. Shell scripts work on the
+"""A split among ten shards with `rosterctl work`. Shell scripts work on the
 shards, and `rosterctl topic split` splits one of them. The scripts write down on which shards they
 work (tests/harness/journal.py). The assignments are 10; 4, 3 and 3; 4, 4 and 3; 6 and 5, and only
 those shards move that must.

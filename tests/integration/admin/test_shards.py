@@ -1,4 +1,4 @@
-"""The ten-shard example of shards.md on real nodes. The members of a KIP-848 group read
+"""A split among ten shards on real nodes. The members of a KIP-848 group read
 shards, which are split through the admin port. Each step moves only what balance requires, and
 no shard has two owners. This also holds if the leader dies after the parent's end and before the
 children are handed out.

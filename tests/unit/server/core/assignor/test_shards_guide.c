@@ -1,4 +1,4 @@
-/* The ten-shard example of shards.md: A works alone, B and C join, one of A's shards splits, and C
+/* A split among ten shards: A works alone, B and C join, one of A's shards splits, and C
  * stops. Each step moves only what balance requires. */
 #include <criterion/criterion.h>
 
