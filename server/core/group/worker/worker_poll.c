@@ -53,8 +53,8 @@ static int64_t due_of(const struct worker_heartbeat *hb, uint64_t version)
                            : max(due_ms, worker->drained_ms + IDLE_HEARTBEAT_MS - SECOND_MS);
 }
 
-/* The other half of the long poll is left for the commit, so the response is not delayed and the
- * worker's lease is renewed as early as without a linger. */
+/* The other half of the long poll is left for the commit. Unless that takes longer, the response
+ * renews the lease as early as without a linger. */
 int32_t worker_poll_linger_ms(const struct worker_heartbeat *hb)
 {
     int64_t due_ms =

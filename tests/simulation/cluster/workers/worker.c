@@ -5,7 +5,7 @@
 #include "tests/simulation/cluster/workers/lossy_rpc.h"
 #include "tests/simulation/cluster/workers/worker_set.h"
 
-enum { RELEASE_MS = 5000, RETRY_MS = 50, PREPARE_MS = 500 };
+enum { RELEASE_MS = 5000, RETRY_MS = 50, PREPARE_MS = 500, SHORT_POLL_MS = 300 };
 
 static event_fn heartbeat;
 
@@ -247,7 +247,9 @@ static void heartbeat(struct sim *sim, void *who, uint64_t tag)
         .ready = (struct span[WORKER_SET_SHARDS]){{.len = 0}},
         .wall_ms = sim->wall_ms_max,
         .delta = worker->reports_delta,
-        .wait_ms = rng_per_mille(&sim->rng, 200) ? 0 : -1,
+        .wait_ms = rng_per_mille(&sim->rng, 200) ? 0
+                   : sim->seed % 3 == 0          ? SHORT_POLL_MS
+                                                 : -1,
     };
     report(sim, worker, &request);
     bool is_patient = sim->stage == STAGE_CHAOS && rng_per_mille(&sim->rng, 100);

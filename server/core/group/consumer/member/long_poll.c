@@ -123,7 +123,7 @@ void long_poll_expedite(struct coordinator *c, struct request *req)
     req->skips_long_poll = true;
     if (req->long_poll != NULL && req->long_poll->session != NULL) {
         request_dispatch(c, long_poll_end(c, req->long_poll));
-    } else if (req->long_poll != NULL && !req->gone) {
+    } else if (req->long_poll != NULL) {
         read_barrier_end_linger(c); /* it may be waiting for its offsets */
     }
 }
