@@ -36,3 +36,5 @@ add_executable(roster_load
     loadgen/web_client.c)
 target_link_libraries(roster_load PRIVATE rpc PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO
     PkgConfig::JANSSON)
+
+python_test(lib.rounds unit compare/test_rounds.py)

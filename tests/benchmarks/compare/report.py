@@ -3,12 +3,12 @@
 
 import json
 import re
-import statistics
 
 import matplotlib
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 
+from tests.benchmarks.compare import rounds
 from tests.benchmarks.generator import ROOT
 
 PAGES = ("reference/benchmarks.md", "operations/sizing.md")
@@ -19,6 +19,7 @@ TITLES = {
     "p99_ms": "p99 latency, ms",
     "cpu_us": "CPU per request, µs",
     "memory_mib": "memory, MiB",
+    "entries": "log entries/s",
     "seconds": "seconds",
     "generator_cores": "generator, cores",
     "idle_cores": "idle, cores",
@@ -40,13 +41,27 @@ SPEED, HEADROOM = ("rate", "p50_ms", "p99_ms", "cpu_us"), ("generator_cores", "i
 TABLES = {
     "commit-1": ("system", SPEED + HEADROOM),
     "commit-64": ("system", SPEED + HEADROOM),
-    "heartbeat": ("system", SPEED + ("memory_mib",) + HEADROOM),
+    "heartbeat": ("system", SPEED + ("entries", "memory_mib") + HEADROOM),
     "failover": ("system", ("seconds",)),
     "capacity": (
         "offered/s",
         ("rate", "p99_ms", "loop_cores", "log_commit_ms", "disk_write_ms", "idle_cores"),
     ),
     "state": ("contents", ("state_mib", "leader_mib")),
+}
+# For each table of ratios: the system by which it divides, and each column's workload and figure.
+RATIOS = {
+    "ratios": (
+        "Roster",
+        [
+            ("commit-1", "rate"),
+            ("commit-1", "cpu_us"),
+            ("commit-64", "rate"),
+            ("commit-64", "cpu_us"),
+            ("heartbeat", "cpu_us"),
+        ],
+    ),
+    "ratios-long-poll": ("Roster, long poll", [("heartbeat", "cpu_us")]),
 }
 LOSSES = {"losses": "Roster", "losses-single": "Roster, 1 node"}
 COLORS = {3: "#2b6cb0", 1: "#dd9a3c"}  # by the number of copies
@@ -58,11 +73,12 @@ def number(value):
 
 
 def spread(samples, figure):
-    values = [sample[figure] for sample in samples]
-    return min(values), statistics.median(values), max(values)
+    return rounds.spread([sample[figure] for sample in samples])
 
 
 def cell(samples, figure):
+    if figure not in samples[0]:
+        return "–"
     low, median, high = map(number, spread(samples, figure))
     return median if low == high or figure in HEADROOM else f"{median} ({low}–{high})"
 
@@ -72,20 +88,61 @@ def table(heading, rows):
     return "\n".join(f"| {' | '.join(map(str, line))} |" for line in lines)
 
 
+def ratios(results, name):
+    """Returns {label: {column: ratio}} for what was measured of a table."""
+    (reference, columns), rows = RATIOS[name], {}
+    for workload, figure in columns:
+        measured = results["samples"].get(workload, {})
+        for label in measured:
+            if reference in measured and label != reference:
+                ratio = rounds.ratio(measured, figure, label, reference)
+                rows.setdefault(label, {})[workload, figure] = ratio
+    return rows
+
+
+def ratio_cell(ratio):
+    if not ratio:
+        return "–"
+    low, median, high = map(number, ratio)
+    return f"{median} ({low}–{high})" + ("" if rounds.is_stable(*ratio) else " **unstable**")
+
+
+def ratio_table(results, name):
+    reference, columns = RATIOS[name]
+    titles = [f"{COMPARED[w][0]}: {TITLES[figure].split(',')[0]}" for w, figure in columns]
+    return table(
+        (f"relative to {reference}", *titles),
+        [
+            (label, *(ratio_cell(row.get(column)) for column in columns))
+            for label, row in ratios(results, name).items()
+        ],
+    )
+
+
+def verdict(results):
+    metered = [m for name, m in results["samples"].items() if name not in ("failover", "state")]
+    if not metered:
+        return "The run has no samples that would show drift or other load."
+    found = [r for name in RATIOS for row in ratios(results, name).values() for r in row.values()]
+    if problems := "; ".join(rounds.problems(metered, found)):
+        return f"**This run cannot be trusted:** {problems}. Repeat it in full on an idle machine."
+    return "The run has passed the checks for drift and other load."
+
+
 def losses(results, roster):
-    """Yields a row for each figure in which another product's median beats that of [roster]."""
+    """Yields a row for each figure in which another product beats [roster] by the median ratio."""
     for workload, (title, _) in COMPARED.items():
         measured = results["samples"].get(workload, {})
         for figure in TABLES[workload][1]:
             is_fixed = (workload, figure) == ("heartbeat", "rate")
-            if roster not in measured or figure in HEADROOM or is_fixed:
+            if roster not in measured or figure in (*HEADROOM, "entries") or is_fixed:
                 continue
             sign = -1 if figure == "rate" else 1
             medians = {label: spread(samples, figure)[1] for label, samples in measured.items()}
             better = [
                 f"{label}: {number(median)}"
                 for label, median in medians.items()
-                if sign * median < sign * medians[roster]
+                if sign * rounds.ratio(measured, figure, label, roster)[1] < sign
                 and not label.startswith(("Roster", "floor"))
             ]
             if better:
@@ -96,11 +153,11 @@ def block(results, name):
     if name == "machine":
         return (
             "Measured on {date} on a {kind} with {cores} cores ({cpu}), {memory_gib} GiB, "
-            "{file_system}, {os} and Linux {kernel}.\nIts CPUs were {busy_percent} % busy "
-            "before the run. Figures are the median (minimum–maximum) of {samples} samples of "
-            "{seconds:g} s."
+            "{file_system}, {os} and Linux {kernel}.\nFigures are the median "
+            "(minimum–maximum) of {samples} samples of {seconds:g} s.\n{verdict}"
         ).format(
             kind="virtual machine" if results["machine"]["is_virtual"] else "machine",
+            verdict=verdict(results),
             date=results["date"],
             **results["machine"],
             **results["options"],
@@ -116,6 +173,8 @@ def block(results, name):
             f"still used {cell(results['samples']['commit-64']['Kafka'], 'jit_cores')} cores "
             "with 64 clients."
         )
+    if name in RATIOS:
+        return ratio_table(results, name)
     if roster := LOSSES.get(name):
         return table(("workload", "figure", roster, "better"), losses(results, roster))
     if name not in results["samples"]:

@@ -6,6 +6,7 @@ is not stored, and checks no time. docs/reference/benchmarks.md describes the me
 """
 
 import argparse
+import contextlib
 import datetime
 import functools
 import json
@@ -32,7 +33,7 @@ need(
 
 import psutil
 
-from tests.benchmarks.compare import report, samples
+from tests.benchmarks.compare import report, rounds, samples
 from tests.benchmarks.compare.systems import (
     CACHE,
     DATA,
@@ -50,7 +51,7 @@ WORKLOADS = {
     "commit-64": {"clients": 64},
 }
 PARTS = [*SYSTEMS, "capacity"]
-FULL = {"samples": 3, "seconds": 5, "warm_up": 240, "workers": 2000, "offsets": 500_000}
+FULL = {"samples": 3, "seconds": 2, "warm_up": 240, "workers": 2000, "offsets": 500_000}
 SHORT = {"samples": 1, "seconds": 0.5, "warm_up": 1, "workers": 100, "offsets": 10_000}
 
 
@@ -68,7 +69,7 @@ def parse():
         help=" ".join(workloads),
     )
     add("--short", action="store_true", help="shows that it works; the figures mean little")
-    add("--samples", type=int, help="of each figure")
+    add("--samples", type=int, help="of each figure: the number of rounds")
     add("--seconds", type=float, help="of each sample")
     add("--warm-up", type=float, help="seconds of load for Kafka's JVMs")
     add("--workers", type=int, help="of the part capacity")
@@ -115,7 +116,6 @@ def describe_machine():
         "os": platform.freedesktop_os_release()["PRETTY_NAME"],
         "kernel": platform.release().split("-")[0],
         "file_system": output("df", "--output=fstype", DATA).split()[-1],
-        "busy_percent": round(psutil.cpu_percent(2)),
     }
 
 
@@ -129,32 +129,37 @@ def record(results, workload, label, sample):
     )
 
 
-def compare(system, options, results):
-    workloads = {
-        name: flags
-        for name, flags in WORKLOADS.items()
-        if name in options.workloads and name in system.workloads
-    }
-    if system.needs_warm_up:
-        print(f"Warming up {system.label} for {options.warm_up:g} s", flush=True)
-        for name in ("commit-64", "heartbeat", "commit-1") * 2:
-            samples.steady(system, WORKLOADS[name], lambda: time.sleep(options.warm_up / 6))
-    for label, durability in system.variants():
-        results["systems"][label] = {
-            "version": system.version,
-            "copies": system.copies,
-            "durability": durability,
-        }
-        for _ in range(options.samples):
-            for name, flags in workloads.items():
-                record(
-                    results,
-                    name,
-                    label,
-                    samples.steady(system, flags, lambda: time.sleep(options.seconds)),
-                )
-    if system.has_failover and "failover" in options.workloads:
-        for _ in range(options.samples):
+def warm_up(system, seconds):
+    print(f"Warming up {system.label} for {seconds:g} s", flush=True)
+    loads = [(label, flags) for label in system.variants() for flags in WORKLOADS.values()]
+    for label, flags in loads:
+        system.select(label)
+        samples.steady(system, flags, lambda: time.sleep(seconds / len(loads)))
+
+
+def compare(systems, options, results):
+    """All systems run at once, and one at a time is under load."""
+    for system in systems:
+        system.start()
+        for label, durability in system.variants().items():
+            results["systems"][label] = {
+                "version": system.version,
+                "copies": system.copies,
+                "durability": durability,
+            }
+    for system in systems:
+        if system.needs_warm_up:
+            warm_up(system, options.warm_up)
+    print("Measuring. Keep the machine otherwise idle from now on.", flush=True)
+    for name in (name for name in WORKLOADS if name in options.workloads):
+        rows = [(s, label) for s in systems if name in s.workloads for label in s.variants()]
+        for system, label in rounds.turns(rows, options.samples):
+            system.select(label)
+            sample = samples.steady(system, WORKLOADS[name], lambda: time.sleep(options.seconds))
+            record(results, name, label, sample)
+    if "failover" in options.workloads:
+        for system in rounds.turns([s for s in systems if s.has_failover], options.samples):
+            system.select(system.label)
             record(results, "failover", system.label, samples.failover(system))
 
 
@@ -198,12 +203,15 @@ def measure(options):
         "systems": {},
         "samples": {},
     }
-    for part in options.only:
-        with SYSTEMS.get(part, Roster)(programs) as system:
-            system.start()
-            os.sync()  # or the samples pay for writing what was unpacked
-            (compare if part in SYSTEMS else capacity)(system, options, results)
-        print(f"== {part} done at {time.monotonic() - begun:.0f} s", flush=True)
+    with contextlib.ExitStack() as stack:
+        kinds = [SYSTEMS[part] for part in options.only if part in SYSTEMS]
+        systems = [stack.enter_context(kind(programs, i)) for i, kind in enumerate(kinds)]
+        compare(systems, options, results)
+    if "capacity" in options.only:
+        with Roster(programs) as roster:
+            roster.start()
+            capacity(roster, options, results)
+    print(f"Done after {time.monotonic() - begun:.0f} s", flush=True)
     return results
 
 
@@ -214,6 +222,7 @@ def main():
     for folder in [options.out] + [ROOT / "docs"] * options.write:
         report.write(results, folder)
         print(f"The results are in {folder}/reference/benchmarks.md")
+    print(report.verdict(results))
 
 
 if __name__ == "__main__":

@@ -77,9 +77,10 @@ class Meter:
 
     def cores(self):
         seconds, *spent = (now - then for now, then in zip(self.read(), self.before))
+        spent.append(max(0, os.cpu_count() * seconds - sum(spent)))
         return {
             f"{who}_cores": cpu / seconds
-            for who, cpu in zip(("server", "jit", "generator", "idle"), spent)
+            for who, cpu in zip(("server", "jit", "generator", "idle", "other"), spent)
         }
 
 
@@ -113,6 +114,7 @@ class Load(subprocess.Popen):
 def steady(system, flags, during):
     """Measures a load while during() runs, which may return further figures."""
     pids = system.pids.values()
+    os.sync()  # or this sample pays for what another system has left in the page cache
     with Load(**flags | system.target(flags.get("renew"))) as load:
         load.line()
         entries, begun = system.log_entries(), time.monotonic()

@@ -47,16 +47,20 @@ class System(contextlib.ExitStack):
     workloads = ("heartbeat", "commit-1", "commit-64")
     has_failover = needs_warm_up = False
 
-    def __init__(self, programs):
+    def __init__(self, programs, index=0):
         super().__init__()
-        self.programs, self.pids, self.ports = programs, {}, {1: PORT}
+        self.port = PORT + 100 * index
+        self.programs, self.pids, self.ports = programs, {}, {1: self.port}
         self.directory = pathlib.Path(
             self.enter_context(tempfile.TemporaryDirectory(prefix="roster-compare-", dir=DATA))
         )
 
     def variants(self):
-        """Applies each configuration in turn, and yields its label and durability."""
-        yield self.label, self.durability
+        """The durability of each configuration, by its label."""
+        return {self.label: self.durability}
+
+    def select(self, _label):
+        """Applies one of the variants."""
 
     def leader(self, _client=None):
         """Waits until the system is healthy, and returns the node that serves this client."""
@@ -83,7 +87,7 @@ class System(contextlib.ExitStack):
         return self.directory / "package/usr"
 
     def spawn(self, node, program, settings, stop=signal.SIGKILL, **options):
-        log = self.enter_context((CACHE / f"{self.protocol}-{node}.log").open("w"))
+        log = self.enter_context((CACHE / f"{type(self).__name__}-{node}.log").open("w"))
         process = self.enter_context(
             subprocess.Popen(
                 [program, *settings], stdout=log, stderr=log, cwd=self.directory, **options
@@ -105,10 +109,10 @@ class Roster(System):
             Cluster(
                 self.copies,
                 self.programs.rosterd,
-                PORT,
+                self.port,
                 self.directory,
-                admin_base=PORT + 10,
-                workers_base=PORT + 20,
+                admin_base=self.port + 10,
+                workers_base=self.port + 20,
                 settings={
                     "group.initial.rebalance.delay.ms": 0,
                     "coordinator.max.percent.per.ip": 100,
@@ -165,7 +169,7 @@ class Floor(System):
     copies, workloads, version = 3, ("commit-1", "commit-64"), "–"
 
     def start(self):
-        floor = self.enter_context(floor_commit(self.programs, PORT, self.directory))
+        floor = self.enter_context(floor_commit(self.programs, self.port, self.directory))
         self.pids = dict(enumerate(floor.pids))
 
 
@@ -192,13 +196,14 @@ class Kafka(System):
 
     label, protocol, version = "Kafka", "kafka", brokers.CURRENT
     copies, has_failover, needs_warm_up = 3, True, True
+    selected = label
 
     def start(self):
         brokers.install()
         self.kafka = kafka = self.enter_context(
             ProductionKafka(
                 3,
-                PORT,
+                self.port,
                 self.directory,
                 has_own_controller=True,
                 is_patient=False,
@@ -222,16 +227,20 @@ class Kafka(System):
         return brokers.tool(name, "--bootstrap-server", self.kafka.bootstrap(), *words)
 
     def variants(self):
-        yield "Kafka", "in the page cache of all 3 brokers (the default)"
-        self.tool(
-            "configs",
-            "--alter",
-            "--topic",
-            "__consumer_offsets",
-            "--add-config",
-            "flush.messages=1",
-        )
-        yield "Kafka, synced", "synced on all 3 brokers (`flush.messages=1`)"
+        return {
+            self.label: "in the page cache of all 3 brokers (the default)",
+            "Kafka, synced": "synced on all 3 brokers (`flush.messages=1`)",
+        }
+
+    def select(self, label):
+        if label != self.selected:
+            change = (
+                "--delete-config=flush.messages"
+                if label == self.label
+                else "--add-config=flush.messages=1"
+            )
+            self.tool("configs", "--alter", "--topic", "__consumer_offsets", change)
+            self.selected = label
 
     def target(self, _renews):
         return {"protocol": self.protocol, "ports": self.ports.values()}
@@ -260,7 +269,7 @@ class Etcd(System):
 
     def start(self):
         program = self.unpack("etcd-server") / "bin/etcd"
-        self.ports = {i: PORT + i for i in (1, 2, 3)}
+        self.ports = {i: self.port + i for i in (1, 2, 3)}
         peers = {i: f"http://127.0.0.1:{port + 50}" for i, port in self.ports.items()}
         for i, port in self.ports.items():
             url = f"http://127.0.0.1:{port}"
@@ -305,10 +314,10 @@ class Redis(System):
         self.spawn(
             1,
             "redis-server",
-            ["--bind", "127.0.0.1", "--port", str(PORT), "--save", "", *self.settings],
+            ["--bind", "127.0.0.1", "--port", str(self.port), "--save", "", *self.settings],
             executable=program,
         )
-        wait_for_port(PORT)
+        wait_for_port(self.port)
 
 
 class SyncedRedis(Redis):
@@ -361,7 +370,7 @@ CREATE TABLE shards (name text PRIMARY KEY, owner text, committed bigint) WITH (
                 "-h",
                 "127.0.0.1",
                 "-p",
-                str(PORT),
+                str(self.port),
                 "-k",
                 "",
                 "--max_connections=300",
