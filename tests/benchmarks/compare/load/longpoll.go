@@ -21,7 +21,6 @@ const (
 	// What the Python library sends besides the fields of a plain worker.
 	libraryFields = `"topics":["tenants"],"process":"localhost:12345","rejoin":true,` +
 		`"leaving":false,"released":{},"finished":{},"load":{},"failures":{},`
-	libraryOffsetFields = `,"text":"","time":null`
 )
 
 // A poller is a worker that saves its offsets with long polls, as the libraries do.
@@ -54,7 +53,7 @@ func (p *poller) save(ctx context.Context, offset int64) error {
 	if left := unprobed.Add(-1); left >= 0 && left%probeEvery == 0 {
 		probes <- probe{p.group, offset, time.Now()}
 	}
-	return p.sendOffsets(ctx, offset, interval()-pollSlack, libraryFields, libraryOffsetFields)
+	return p.sendOffsets(ctx, offset, interval()-pollSlack, libraryFields)
 }
 
 // leave keeps the session from expiring during a later sample.

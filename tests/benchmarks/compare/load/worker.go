@@ -76,16 +76,16 @@ func (w *worker) heartbeat(ctx context.Context) error {
 }
 
 func (w *worker) save(ctx context.Context, offset int64) error {
-	return w.sendOffsets(ctx, offset, 0, "", "")
+	return w.sendOffsets(ctx, offset, 0, "")
 }
 
 func (w *worker) sendOffsets(
-	ctx context.Context, offset int64, wait time.Duration, fields, offsetFields string) error {
+	ctx context.Context, offset int64, wait time.Duration, fields string) error {
 	w.body = fmt.Appendf(w.body[:0], `{%s"version":%d,"wait_ms":%d,"offsets":{`,
 		fields, w.state.Version, wait.Milliseconds())
 	for id, shard := range w.state.Shards {
-		w.body = fmt.Appendf(w.body, `"%s":{"owner_epoch":%d,"offset":%d%s},`,
-			id, shard.OwnerEpoch, offset, offsetFields)
+		w.body = fmt.Appendf(w.body, `"%s":{"owner_epoch":%d,"offset":%d},`,
+			id, shard.OwnerEpoch, offset)
 	}
 	w.body = append(w.body[:len(w.body)-1], "}}"...)
 	return w.heartbeat(ctx)
