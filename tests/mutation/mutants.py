@@ -1,82 +1,48 @@
 """Makes small changes to the riskiest files, one at a time, and lists those that no test detects.
 
-    python3 -m tests.mutation.mutants SEED COUNT   makes so many random changes
-    python3 -m tests.mutation.mutants all          makes every change, without the long tests
+    python3 -m tests.mutation.mutants SEED COUNT [AREA...]   makes so many random changes
+    python3 -m tests.mutation.mutants all [AREA...]          makes all, without the long tests
+    python3 -m tests.mutation.mutants rerun OUTPUT           repeats the survivors of a saved run
 
-A change swaps an operator or leaves out a call. The same seed makes the same changes, as long as
-the files stay the same. Read each survivor: either a test is missing, or the change makes no
-difference. Exit status 1: one in ten or more have survived.
+areas.py lists the files and their tests. A change swaps an operator or leaves out a call. The
+same seed makes the same changes, as long as the files stay the same. Read each survivor: either a
+test is missing, or the change makes no difference.
+Exit status 1: one in ten or more have survived.
 
 The tree is built once. In its copy, a function has one body for each of its changes, and the
 environment chooses among them. A first run without a change shows which tests reach which
-functions. Each change then gets only those that reach it, the quickest first.
+changes. Each change then gets only those that reach it, the quickest first. A test detects a change
+if it fails with it, passes without it, and fails with it again.
 """
 
 import json
 import os
 import random
 import re
-import resource
 import signal
 import subprocess
 import sys
 import tempfile
 import threading
 from collections import namedtuple
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.mutation import build
+from tests.mutation.areas import AREAS, PROGRAMS
 from tests.mutation.edits import ROOT
 
-# The files that decide on commits, owners, votes and the order of responses.
-FILES = [
-    "server/core/state/apply/apply_consumer_current.c",
-    "server/core/state/apply/apply_generation.c",
-    "server/core/state/apply/apply_offsets.c",
-    "server/core/request/read_barrier.c",
-    "server/core/group/classic/rebalance_advance.c",
-    "server/core/group/classic/sync_group.c",
-    "server/core/group/consumer/member/consumer_heartbeat.c",
-    "server/core/group/consumer/member/reconcile.c",
-    "server/core/group/runtime/pending_write.c",
-    "server/core/offsets/commit_check.c",
-    "server/net/conn_pipeline.c",
-    "raftlog/guard/guard_acks.c",
-    "raftlog/guard/guard_transitions.c",
-    "raftlog/guard/guard_verified.c",
-    "raftlog/guard/guard_votes.c",
-    "raftlog/startup/startup.c",
-    "raftlog/replication/submission.c",
-]
 SWAPS = {"&&": "||", "||": "&&", "==": "!=", "!=": "==", "<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 OPERATOR = re.compile(r"(?<= )(&&|\|\||[=!]=|[<>]=?)(?= |$)")
 CALL = re.compile(r" +\w+\(.*\);")
 NO_RULE = re.compile(r"\s*(#|/?\*|for |ensure\(|free\(|\w+_close\()")  # the sanitizers' matter
+STATEMENT = re.compile(r" +(if|for|while|switch|return) ")
 
-# The tests as ctest selects them, and the programs that they need.
-TESTS = (
-    r"^scenario|^core\.(apply|consumer|consumer\.patterns|limits|classic\.large_group)$"
-    r"|^core\.random|^raftlog\.(unit|fault|sim)|^server\.unit"
-)
-LONG_TESTS = r"^admin\.offsets|^random\."
-PROGRAMS = [
-    "run_scenarios",
-    "test_apply",
-    "test_consumer",
-    "check_patterns",
-    "check_limits",
-    "check_large_group",
-    "sim_random",
-    "sim_sliced",
-    "test_raftlog",
-    "raftlog_sim",
-    "raftlog_figure8",
-    "test_server",
-    "rosterd",
-    "rosterctl",
-]
-TEST_TIMEOUT_S = 200
+TEST_TIMEOUT_S = 900
 TEST_BYTES_MAX = 2 << 30
+# Integration tests mostly wait, so many run at once. Their fixed ports need network namespaces.
+JOBS = 12
+ISOLATE = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && exec "$@"', "-"]
 
 # This stands at the top of each changed file.
 CHOOSER = """\
@@ -87,17 +53,19 @@ __attribute__((constructor)) static void choose_mutant(void)
 {
     mutant = getenv("MUTANT") == NULL ? -1 : atoi(getenv("MUTANT"));
 }
-static void note_reached(const char *function)
+static void note_reached(int change)
 {
     FILE *notes = getenv("REACHED") == NULL ? NULL : fopen(getenv("REACHED"), "a");
     if (notes != NULL) {
-        fprintf(notes, "%s ", function);
+        fprintf(notes, "%d %s\\n", change, getenv("PYTEST_CURRENT_TEST") ?: "");
         fclose(notes);
     }
-}"""
+}
+#define REACH(change) { static int seen; if (!seen) { seen = 1; note_reached(change); } }"""
 
 # [at] is the index of the changed line, and [body] that of its function's opening brace.
-Change = namedtuple("Change", "file at body line")
+Change = namedtuple("Change", "area file at body line description")
+# [reached] maps the number of a change to the pytest cases that reach it; a C program has none.
 Test = namedtuple("Test", "name command folder environment cpu_s reached", defaults=(None, ()))
 
 
@@ -105,36 +73,47 @@ def lines_of(file):
     return (ROOT / file).read_text(encoding="utf-8").split("\n")
 
 
-def changes_of(file):
+def changes_of(area, file):
     lines, body = lines_of(file), None
     for at, line in enumerate(lines):
-        body = at if line == "{" else body
-        if NO_RULE.match(line):
+        body = {"{": at, "}": None}.get(line, body)
+        if body is None or NO_RULE.match(line):
             continue
-        if CALL.fullmatch(line) and lines[at - 1].endswith((";", "{", "}")):
-            yield Change(file, at, body, "")
+        if is_call(lines, at):
+            yield Change(area, file, at, body, "", f"{file}:{at + 1}: without {line.strip()}")
         for found in OPERATOR.finditer(line.split("/*")[0]):
             swapped = line[: found.start()] + SWAPS[found[0]] + line[found.end() :]
-            yield Change(file, at, body, swapped)
+            yield Change(area, file, at, body, swapped, f"{file}:{at + 1}: {swapped.strip()}")
+
+
+def is_call(lines, at):
+    return CALL.fullmatch(lines[at]) and lines[at - 1].endswith((";", "{", "}"))
+
+
+def dominator(lines, change):
+    """The index of a nearby statement that begins on every path to the change."""
+    depth = sys.maxsize
+    for at in range(change.at, change.body, -1):
+        indent = len(lines[at]) - len(lines[at].lstrip())
+        if lines[at] and indent <= depth:
+            depth = indent
+            if STATEMENT.match(lines[at]) or is_call(lines, at):
+                return at
+    return change.body + 1
 
 
 def with_all(changes, file):
     """The text of the file, in which MUTANT=n makes changes[n]."""
-    lines = lines_of(file)
-    for body in sorted({change.body for change in changes if change.file == file}, reverse=True):
-        end = lines.index("}", body)
-        choice = [f'{{ static int seen; if (!seen) {{ seen = 1; note_reached("{file}:{body}"); }}']
-        for number, change in enumerate(changes):
-            if (change.file, change.body) == (file, body):
-                choice += [
-                    f"if (mutant == {number})",
-                    *lines[body : change.at],
-                    change.line,
-                    *lines[change.at + 1 : end],
-                    "} else",
-                ]
-        lines[body:end] = [*choice, *lines[body:end], "}"]
-    return "\n".join([CHOOSER, *lines])
+    lines, result = lines_of(file), lines_of(file)
+    for number, change in enumerate(changes):
+        if change.file != file:
+            continue
+        end, at = lines.index("}", change.body), dominator(lines, change)
+        changed = [*lines[change.body : change.at], change.line, *lines[change.at + 1 : end]]
+        result[at] = f"REACH({number}) {result[at]}"
+        result[change.body] += "\n".join([f"if (mutant == {number})", *changed, "} else {"])
+        result[end] += "}"
+    return "\n".join([CHOOSER, *result])
 
 
 def tests_of(made, selection):
@@ -162,64 +141,111 @@ def tests_of(made, selection):
             )
 
 
-def passes(test, **environment):
-    """A change may loop forever. Its limit is one of CPU time, so that a busy machine does
-    not make it look detected."""
+def run(test, cases=(), **environment):
+    """Returns whether the test passed, its output and its CPU time. A change may loop forever.
+    Its limit is one of CPU time, so that a busy machine does not make it look detected."""
+    limits, command = ["prlimit", "--core=0", f"--data={TEST_BYTES_MAX}"], test.command
+    if test.cpu_s is not None:
+        limits.append(f"--cpu={2 + int(5 * test.cpu_s)}")
+        environment["ROSTER_PATIENCE"] = "1"  # many changes are detected only by a timeout
+    if cases:
+        command = [*command[:-1], "-x", *(f"{command[-1]}::{case}" for case in sorted(cases))]
+    with tempfile.TemporaryFile("w+", errors="replace") as output:
+        process = subprocess.Popen(
+            [*ISOLATE, *limits, *command],
+            cwd=test.folder,
+            start_new_session=True,
+            env=os.environ | test.environment | environment,
+            stdout=output if "pytest" in command else subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+        )
+        timeout = threading.Timer(TEST_TIMEOUT_S, os.killpg, (process.pid, signal.SIGKILL))
+        timeout.daemon = True
+        timeout.start()
+        _, process.returncode, used = os.wait4(process.pid, 0)
+        timeout.cancel()
+        output.seek(0)
+        return process.returncode == 0, output.read(), used.ru_utime + used.ru_stime
 
-    def set_limits():
-        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-        resource.setrlimit(resource.RLIMIT_DATA, (TEST_BYTES_MAX, TEST_BYTES_MAX))
-        if test.cpu_s is not None:
-            resource.setrlimit(resource.RLIMIT_CPU, (2 + int(5 * test.cpu_s),) * 2)
 
-    process = subprocess.Popen(
-        test.command,
-        cwd=test.folder,
-        start_new_session=True,
-        env=os.environ | test.environment | environment,
-        stdout=subprocess.DEVNULL,
-        stderr=subprocess.DEVNULL,
-        preexec_fn=set_limits,
-    )
-    timeout = threading.Timer(TEST_TIMEOUT_S, os.killpg, (process.pid, signal.SIGKILL))
-    timeout.daemon = True
-    timeout.start()
-    status = process.wait()
-    timeout.cancel()
-    timeout.join()
-    return status == 0
+def failed_cases(output):
+    return set(re.findall(r"^(?:FAILED|ERROR) \S+?\.py::(\S+)", output, re.M))
 
 
 def measured(test):
-    """Runs the test without a change. Adds its time, and the functions that it reaches."""
-    before_s = build.cpu_s()
+    """Runs the test without a change. Adds its time, and the changes that it reaches."""
+    reached = {}
     with tempfile.NamedTemporaryFile("r") as notes:
-        if not passes(test, REACHED=notes.name):
-            sys.exit(f"{test.name} fails without any change")
-        return test._replace(cpu_s=build.cpu_s() - before_s, reached=set(notes.read().split()))
+        has_passed, output, cpu_s = run(test, REACHED=notes.name)
+        if not has_passed:
+            print(f"{test.name} fails without any change", *failed_cases(output), flush=True)
+        for number, case, phase in re.findall(r"(\d+) (?:\S+?::(.+) (\S+))?\n", notes.read()):
+            cases = reached.setdefault(int(number), set())
+            if case:  # a node that starts during the setup serves the whole class
+                cases.add(case.split("::")[0] if phase == "(setup)" else case)
+    return test._replace(cpu_s=cpu_s, reached=reached)
 
 
-def survives(number, change, tests):
-    near = (test for test in tests if f"{change.file}:{change.body}" in test.reached)
-    failure = next((test.name for test in near if not passes(test, MUTANT=str(number))), None)
-    what = change.line.strip() or "without " + lines_of(change.file)[change.at].strip()
-    print(f"{failure or 'SURVIVED'}: {change.file}:{change.at + 1}: {what}", flush=True)
-    return failure is None
+def detects(test, number):
+    has_passed, output, _ = run(test, test.reached[number], MUTANT=str(number))
+    if has_passed:
+        return False
+    cases = failed_cases(output) or test.reached[number]
+    return run(test, cases)[0] and not run(test, cases, MUTANT=str(number))[0]
 
 
-def main(seed=None, count=None):
-    changes = [change for file in FILES for change in changes_of(file)]
-    made = build.build(0, PROGRAMS, texts={file: with_all(changes, file) for file in FILES})
-    drawn, selection = range(len(changes)), TESTS
-    if seed is not None:
-        drawn, selection = sorted(random.Random(seed).sample(drawn, count)), f"{TESTS}|{LONG_TESTS}"
-    tests = sorted(map(measured, tests_of(made, selection)), key=lambda test: test.cpu_s)
-    survivors = sum(survives(number, changes[number], tests) for number in drawn)
-    print(f"changes={len(drawn)} survived={survivors}")
-    return int(10 * survivors >= len(drawn))
+def try_all(changes, with_long_tests=True):
+    def selection(name):
+        area = AREAS[name]
+        return f"{area.tests}|{area.long_tests}" if with_long_tests else area.tests
+
+    def survives(number, change):
+        own = (test for test in tests if re.search(selection(change.area), test.name.split()[0]))
+        near = (test for test in own if number in test.reached)
+        failure = next((test.name for test in near if detects(test, number)), None)
+        print(f"{failure or 'SURVIVED'}: {change.description}\n", end="", flush=True)
+        return failure is None
+
+    files, areas = {c.file for c in changes}, sorted({c.area for c in changes})
+    programs = {*PROGRAMS, *(program for area in areas for program in AREAS[area].programs)}
+    made = build.build(0, programs, texts={file: with_all(changes, file) for file in files})
+    tests = {test.name: test for area in areas for test in tests_of(made, selection(area))}
+    tests = sorted(tests.values(), key=lambda test: "pytest" not in test.command)
+    with ThreadPoolExecutor(JOBS) as pool:
+        tests = sorted(pool.map(measured, tests), key=lambda t: ("pytest" in t.command, t.cpu_s))
+        results = list(pool.map(survives, range(len(changes)), changes))
+    for area in areas:
+        own = [result for result, change in zip(results, changes) if change.area == area]
+        print(f"{area}: changes={len(own)} survived={sum(own)}")
+    print(f"changes={len(changes)} survived={sum(results)}")
+    return int(10 * sum(results) >= len(changes))
+
+
+def changes_in(areas):
+    if not set(areas) <= set(AREAS):
+        sys.exit(f"unknown area; choose from: {', '.join(AREAS)}")
+    files = [(area, file) for area in areas or AREAS for file in AREAS[area].files]
+    return [change for area, file in files for change in changes_of(area, file)]
+
+
+def survivors_in(output):
+    wanted = re.findall(r"^SURVIVED: (.*)", Path(output).read_text(encoding="utf-8"), re.M)
+    known = {change.description: change for change in changes_in([])}
+    for gone in sorted(set(wanted) - set(known)):
+        print(f"skipped, because the line has changed or moved: {gone}")
+    return [known[description] for description in wanted if description in known]
+
+
+def main():
+    match sys.argv[1:]:
+        case ["all", *areas]:
+            return try_all(changes_in(areas), with_long_tests=False)
+        case ["rerun", output]:
+            return try_all(survivors_in(output))
+        case [seed, count, *areas]:
+            return try_all(sorted(random.Random(int(seed)).sample(changes_in(areas), int(count))))
+    return __doc__
 
 
 if __name__ == "__main__":
-    if sys.argv[1:] == ["all"]:
-        sys.exit(main())
-    sys.exit(main(*map(int, sys.argv[1:])) if len(sys.argv) == 3 else __doc__)
+    sys.exit(main())
