@@ -83,7 +83,7 @@ AREAS = {
             "server/core/state/group/group_seek.c",
         ],
         WORKER_TESTS,
-        r"^random\.policy",
+        r"^random\.policy|^gateway\.moves",
         WORKER_PROGRAMS,
     ),
     "backoff": Area(
@@ -138,7 +138,8 @@ AREAS = {
             "server/gateway/offsets/txn_commit.c",
             "server/gateway/offsets/txn_outcome.c",
         ],
-        CORE_TESTS,
+        CORE_TESTS + r"|^metadata_sync\.unit",
         r"^gateway\.(offsets|moves)",
+        ["test_metadata_sync"],
     ),
 }

@@ -186,12 +186,19 @@ def measured(test):
     return test._replace(cpu_s=cpu_s, reached=reached)
 
 
-def detects(test, number):
-    has_passed, output, _ = run(test, test.reached[number], MUTANT=str(number))
+def detects(test, number, unreliable=frozenset()):
+    """pytest stops at the first failure. If that is not confirmed, the other cases still run."""
+    others = " and ".join(f"not {case.split('::')[-1]}" for case in unreliable)
+    has_passed, output, _ = run(
+        test, test.reached[number], MUTANT=str(number), PYTEST_ADDOPTS=f"-k '{others}'"
+    )
     if has_passed:
         return False
-    cases = failed_cases(output) or test.reached[number]
-    return run(test, cases)[0] and not run(test, cases, MUTANT=str(number))[0]
+    failed = failed_cases(output)
+    cases = failed or test.reached[number]
+    if run(test, cases)[0] and not run(test, cases, MUTANT=str(number))[0]:
+        return True
+    return not failed <= unreliable and detects(test, number, unreliable | failed)
 
 
 def try_all(changes, with_long_tests=True):
