@@ -1,0 +1,127 @@
+/* The conditions of findings, at exact times. Each test runs one stage of a check. */
+#include <criterion/criterion.h>
+
+#include "server/admin/health/check.h"
+#include "server/core/group/runtime/rebalance_cause.h"
+#include "server/core/state/group/rebalance_history.h"
+#include "server/core/state/state_edit.h"
+#include "server/server.h"
+#include "tests/unit/server/core/state/apply/state_fixture.h"
+
+enum { MINUTE_MS = 60000, NOW_MS = 100 * MINUTE_MS };
+
+static struct state_fixture fixture;
+static struct server server;
+static struct health health = {.server = &server};
+static struct group_track track = {.now_ms = NOW_MS};
+static struct check check;
+
+/* A classic group with three members. */
+static void init(void)
+{
+    state_fixture_init(&fixture);
+    arena_init(&health.arena, SIZE_MAX);
+    uint64_t id = state_fixture_group(&fixture, "g");
+    state_fixture_generation(&fixture, id, 1, (const char *[]){"a", "b", "c", NULL});
+    check = (struct check){.health = &health,
+                           .state = fixture.state,
+                           .threshold_ms = MINUTE_MS,
+                           .brief_ms = MINUTE_MS,
+                           .wall_ms = NOW_MS,
+                           .id = id,
+                           .slot = state_group_by_id(fixture.state, id),
+                           .track = &track};
+}
+
+static void fini(void)
+{
+    arena_close(&health.arena);
+    state_free(fixture.state);
+    buf_close(&fixture.records);
+}
+
+TestSuite(health, .init = init, .fini = fini);
+
+static struct finding find(void (*stage)(struct check *), enum finding_code code)
+{
+    struct check copy = check;
+    stage(&copy);
+    return copy.findings[code];
+}
+
+Test(health, an_empty_group_is_at_its_end_only_without_lag_and_pauses)
+{
+    state_fixture_generation(&fixture, check.id, 2, (const char *[]){NULL});
+    check.finished_count = 1;
+    for (int i = 0; i < 4; i++) {
+        check.waiting_count = i % 2;
+        check.result.unowned[UNOWNED_PAUSED] = i / 2;
+        cr_assert_eq(find(check_group, FINDING_AT_END).count, i == 0);
+    }
+}
+
+Test(health, a_group_that_all_have_left_needs_no_topic)
+{
+    cr_assert_eq(find(check_group, FINDING_NO_TOPICS).count, 1);
+    state_fixture_generation(&fixture, check.id, 2, (const char *[]){NULL});
+    cr_assert_eq(find(check_group, FINDING_NO_TOPICS).count, 0);
+}
+
+Test(health, members_are_not_idle_during_a_deploy)
+{
+    check.shards_count = 1;
+    cr_assert_eq(find(check_group, FINDING_IDLE_MEMBERS).count, 0);
+    check.is_settled = true;
+    cr_assert_eq(find(check_group, FINDING_IDLE_MEMBERS).count, 2);
+}
+
+static struct finding drop_out_after(int64_t ms, enum rebalance_cause cause)
+{
+    check.wall_ms += ms;
+    struct rebalance entry = {
+        .id = (uint64_t)check.wall_ms, .cause = (int8_t)cause, .began_ms = check.wall_ms};
+    struct group_slot *slot = state_group_by_id(fixture.state, check.id);
+    cr_assert(rebalance_history_put(fixture.state, state_edit_group(fixture.state, slot), &entry));
+    return find(check_history, FINDING_FREQUENT_REBALANCES);
+}
+
+Test(health, five_dropouts_are_reported_until_two_more_would_have_been_due)
+{
+    static const int gaps[] = {0, 5, 5, 2, 1}; /* only the last two count */
+    for (int i = 0; i < 5; i++) {
+        cr_assert_eq(drop_out_after(gaps[i] * MINUTE_MS, CAUSE_CRASH).count, i < 4 ? 0 : 5);
+    }
+    check.wall_ms += 4 * MINUTE_MS - 1;
+    cr_assert_eq(find(check_history, FINDING_FREQUENT_REBALANCES).count, 5);
+    check.wall_ms++;
+    cr_assert_eq(find(check_history, FINDING_FREQUENT_REBALANCES).count, 0);
+}
+
+/* Whether the verdict is unknown while a new leader has seen no progress of the shard. */
+static bool is_awaited(int64_t commit_age_ms)
+{
+    struct consumer_worker worker = {0};
+    struct consumer_member consumer = {.worker = &worker};
+    struct backlog backlog = {0};
+    backlog_add(&backlog, 0, (struct backlog_point){5, NOW_MS}, check.threshold_ms);
+    struct shard_track shard = {.status = SHARD_STATUS_RUNNING,
+                                .progress_ms = NOW_MS,
+                                .excused_ms = NOW_MS,
+                                .backlog = &backlog,
+                                .is_unverified = true};
+    struct sample sample = {.track = &shard,
+                            .owner = &(struct member){.consumer = &consumer},
+                            .raw.commit_age_ms = commit_age_ms,
+                            .lag = 5,
+                            .stall_ms = check.threshold_ms};
+    struct check copy = check;
+    check_progress(&copy, &(struct topic){0}, &sample);
+    return copy.findings[FINDING_NOT_OBSERVED].count > 0;
+}
+
+Test(health, a_new_leader_does_not_wait_for_a_worker_between_runs)
+{
+    check.threshold_ms = 60 * MINUTE_MS;
+    cr_assert(is_awaited(check.brief_ms) && is_awaited(check.threshold_ms));
+    cr_assert(!is_awaited(check.brief_ms + 1) && !is_awaited(check.threshold_ms - 1));
+}
