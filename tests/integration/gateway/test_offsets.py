@@ -9,7 +9,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from tests.harness import apis, logins
+from tests.harness import apis, http_api, logins
 from tests.harness.fake_kafka import (
     GROUP_ID_NOT_FOUND,
     HANG_UP,
@@ -775,6 +775,26 @@ class Warnings(Case):
         self.kafka.offsets[self.group] = {("t", 0): (9, -1, "")}
         del self.kafka.members[self.group]
         self.assertEqual(client.fetched(), 9)
+
+
+class MirrorLag(Case):
+    def test_it_does_not_grow_while_the_mirror_keeps_up(self):
+        """A commit arrives during each write, so the group is always behind."""
+
+        def commit_meanwhile(_):
+            if not dirty_since or max(dirty_since) < goal:
+                other.commit(time.monotonic_ns())
+                now = time.monotonic()
+                groups = http_api.get(self.cluster, 1, "/v1/gateway/mirror").json["groups"]
+                dirty_since.extend(now - group["lag_ms"] / 1000 for group in groups)
+
+        client, other, dirty_since = self.client(), self.client(), []
+        client.commit(0)
+        self.wait_mirrored(0)
+        goal = time.monotonic() + 1
+        self.kafka.hooks["OffsetCommit"] = commit_meanwhile
+        client.commit(1)
+        wait(lambda: dirty_since and max(dirty_since) >= goal, lambda: dirty_since)
 
 
 class EarlyMoveBack(Case):

@@ -19,6 +19,7 @@ from tests.harness.fake_kafka import (
     GatewayCluster,
     wait,
 )
+from tests.harness.metrics import Metrics
 from tests.harness.programs import ROSTERD
 from tests.integration.gateway.test_routing import SHARE_HEARTBEAT, describe, heartbeat
 
@@ -194,6 +195,14 @@ class Decisions(Case):
             "no mark",
         )
 
+    def test_leaving_a_group_without_workers_does_not_ask_for_delete(self):
+        before = len(self.kafka.calls("OffsetDelete"))
+        for _ in range(2):  # the commit creates the group
+            response = call(self.client, "LeaveGroup", 0, group_id=self.group, member_id="m")
+            self.assertEqual(response["error_code"], UNKNOWN_MEMBER)
+            self.commit("open")
+        self.assertEqual(len(self.kafka.calls("OffsetDelete")), before)
+
     def test_heartbeats_ask_kafka_once(self):
         before = len(self.kafka.calls("Heartbeat"))
         self.assertEqual({self.heartbeat() for _ in range(20)}, {UNKNOWN_MEMBER})
@@ -286,6 +295,9 @@ class Expiry(Case):
             time.sleep(2 * self.CACHE_MS / 1000)
             self.assertEqual(self.commit("open", "closed"), [0, TOPIC_DENIED])
             self.assertEqual(self.heartbeat("other"), LOADING)
+            for _ in range(100):  # these reads run before they fail, and must return their memory
+                call(self.client, "DescribeGroups", 5, groups=["x" * 4000])
+            self.assertLess(Metrics(self.node, 1)("roster_queued_bytes"), 100 * 4000)
         finally:
             for broker in self.kafka.brokers.values():
                 broker.start()

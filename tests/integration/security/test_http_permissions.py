@@ -91,6 +91,19 @@ class Routes(https_api.Case):
             self.assertEqual(is_denied, not gives(user, needed), (user, response))
 
 
+class Follower(https_api.Case):
+    def test_it_denies_only_while_its_acls_are_current(self):
+        def status():
+            return self.send("GET", "/node/log", who=bearer("ann"), node=follower).status
+
+        self.begin(3, tokens=["ann"])
+        follower = self.node % 3 + 1
+        self.wait(lambda: status() == 403, 20, "no denial")
+        for i in set(self.cluster.ids) - {follower}:
+            self.cluster.kill(i)
+        self.wait(lambda: status() == 503, 20, "a denial without a leader")
+
+
 class Visibility(https_api.Case):
     def join(self, group, topics, who="root"):
         path = f"/v1/groups/{group}/members/{uuid.uuid4()}"

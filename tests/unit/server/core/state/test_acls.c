@@ -91,6 +91,23 @@ Test(acls, searches_find_what_a_loop_finds)
     }
 }
 
+Test(acls, a_prefix_matches_whichever_byte_follows_it)
+{
+    struct state_fixture fixture;
+    struct acl acl = reading(text("a"));
+    struct acl_host client;
+    acl.pattern = ACL_PREFIXED;
+    state_fixture_init(&fixture);
+    cr_assert_eq(state_fixture_acl(&fixture, acl, false).error, KAFKA_NONE);
+    cr_assert(acl_host_parse(text("::1"), &client));
+    for (int i = 0; i <= UINT8_MAX; i++) {
+        uint8_t name[] = {'a', (uint8_t)i};
+        struct acl_query query = {text("a"), client.address, ACL_TOPIC, span_of(name, sizeof name)};
+        compare_with_a_loop(acls_of(fixture.state), &query);
+    }
+    state_fixture_close(&fixture);
+}
+
 /* Changes are either random or adjacent to the previous one. */
 Test(acls, each_change_finds_its_place)
 {

@@ -182,6 +182,19 @@ static int16_t route(const char *name, enum group_route_kind kind, uint64_t inde
         .error;
 }
 
+Test(committed, a_group_with_members_or_native_offsets_does_not_move_to_kafka)
+{
+    cr_assert_eq(put_cluster(), KAFKA_NONE);
+    uint64_t group = state_fixture_group(&t, "g");
+    struct record_offsets_copied import = {.group = group, .takes = true};
+    cr_assert_eq(state_fixture_put(&t, RECORD_OFFSETS_COPIED, &import).error, KAFKA_NONE);
+    state_fixture_generation(&t, group, 1, (const char *[]){"m", NULL});
+    cr_assert_eq(route("g", GROUP_ROUTE_KAFKA, t.index), KAFKA_NON_EMPTY_GROUP);
+    group = state_fixture_group(&t, "native");
+    state_fixture_commit(&t, group, 0, -1, state_fixture_topic(&t, "own", 1), 0, 5, "");
+    cr_assert_eq(route("native", GROUP_ROUTE_KAFKA, t.index), KAFKA_NON_EMPTY_GROUP);
+}
+
 Test(committed, group_list)
 {
     static const uint8_t bytes[LIMIT_GROUP_LIST_BYTES + 1];

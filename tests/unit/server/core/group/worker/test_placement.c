@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "server/core/containers/hash.h"
+#include "server/core/request/coordinator_private.h"
 #include "server/core/state/consumer/consumer_group.h"
 #include "tests/unit/server/core/group/worker/fixture.h"
 
@@ -175,6 +176,15 @@ Test(placement, a_drain_leaves_no_shard_unowned)
     expect("13 0");
 }
 
+Test(placement, a_drain_of_another_host_selects_no_member)
+{
+    begin(2, 0);
+    struct group_policy_request request = {
+        .group_id = SPAN_LITERAL("g"), .kind = POLICY_DRAIN, .host = SPAN_LITERAL("192.0.2.1")};
+    fixture_request(SHARD_REQUEST_GroupPolicy, 0, &request);
+    cr_assert_eq(group_policy_rules(group(), POLICY_DRAIN).count, 0);
+}
+
 static void set_paused(bool is_paused)
 {
     struct span topic = SPAN_LITERAL("t");
@@ -208,6 +218,28 @@ Test(placement, a_drain_during_a_pause_ends_when_a_successor_joins)
     fixture_add_workers(1, 1);
     expect("0 0");
     cr_assert(fixture.workers[A].is_drained);
+}
+
+Test(placement, a_change_is_charged_for_all_rules_of_the_group)
+{
+    static char names[LIMIT_PAUSES][16];
+    static struct span shards[LIMIT_PAUSES];
+    fixture_create(0, LIMIT_PAUSES, -1);
+    fixture_set(GROUP_SETTING_MAX_SHARDS, 1);
+    for (int i = 0; i < LIMIT_PAUSES; i++) {
+        snprintf(names[i], sizeof names[i], "t/s%d", i);
+        shards[i] = span_from_cstr(names[i]);
+    }
+    struct group_policy_request request = {.group_id = SPAN_LITERAL("g"),
+                                           .kind = POLICY_PAUSE,
+                                           .shards = shards,
+                                           .shards_count = LIMIT_PAUSES - 1};
+    fixture_policy(request);
+    request.shards += LIMIT_PAUSES - 1;
+    request.shards_count = 1;
+    ready_renew_budget(fixture.harness.core);
+    fixture_policy(request);
+    cr_assert_geq(fixture.harness.core->ready.spent, 5); /* one unit per 200 rules */
 }
 
 /* ---- Pins ---- */
