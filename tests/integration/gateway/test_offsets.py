@@ -846,7 +846,9 @@ class RosterDowntime(Case):
             self.cluster.kill(1)
             self.kafka.offsets.update({c.group: {("t", 0): (900, -1, "")} for c in clients})
         self.cluster.start()
-        self.cluster.wait_logged(1, "mirror_failed", "group=busy", "kafka-is-ahead")
+        self.cluster.wait_logged(
+            1, "mirror_failed", "group=busy", "kafka-is-ahead", "higher offsets"
+        )
         self.cluster.wait_logged(1, "group_released", "group=left")
         wait(
             lambda: [self.kafka.offset(c.group) for c in clients] == [900, 900, 6, 2],
@@ -979,6 +981,19 @@ class DeniedTopic(Case):
             client.delete(topic="wide")
         wait(lambda: ("wide", 0) not in self.kafka.offsets[self.group], self.cluster.tails)
         self.assertEqual((client.fetched(), self.kafka.offset(self.group)), (5, 5))
+
+
+class Merge(Case):
+    MORE = {"gateway.offsets.mirror": "false"}  # so that nothing else writes to the log
+
+    def test_offsets_share_log_entries(self):
+        client = self.client()
+        client.commit_as_member()
+        stored = [("t", 0), *(("wide", p) for p in range(400))]
+        self.kafka.offsets[self.group] = dict.fromkeys(stored, (5, -1, ""))
+        before = Metrics(self.cluster, 1)("roster_log_applied_index")
+        self.assertEqual(client.fetched(), 5)
+        self.assertLess(Metrics(self.cluster, 1)("roster_log_applied_index") - before, 400)
 
 
 class Restore(Case):

@@ -216,6 +216,12 @@ class Consumers(Case):
         self.assertEqual(self.until("no_subscriber")["shards"], ["jobs/0"])
         self.assertEqual(self.get("/v1/groups?health=healthy")["groups"], [])
 
+    def test_offsets_in_a_topic_that_never_had_a_subscriber(self):
+        self.watch()
+        self.report_ends(6)
+        self.subscriber().commit({JOBS[0]: 5})
+        self.wait(lambda: self.get("/v1/groups/g")["lag"] == 1, 10, "the topic is not monitored")
+
     def test_unassigned_partitions_and_a_member_that_does_not_rejoin(self):
         self.watch(shards=15)
         late = self.classic()
