@@ -130,7 +130,8 @@ def verdict(results):
 
 
 def losses(results, roster):
-    """Yields a row for each figure in which another product beats [roster] by the median ratio."""
+    """Yields a row for each figure in which another product beats [roster], both in most rounds and
+    by the medians that the row shows. In a tie these two can disagree."""
     for workload, (title, _) in COMPARED.items():
         measured = results["samples"].get(workload, {})
         for figure in TABLES[workload][1]:
@@ -143,6 +144,7 @@ def losses(results, roster):
                 f"{label}: {number(median)}"
                 for label, median in medians.items()
                 if sign * rounds.ratio(measured, figure, label, roster)[1] < sign
+                and sign * median < sign * medians[roster]
                 and not label.startswith(("Roster", "floor"))
             ]
             if better:
