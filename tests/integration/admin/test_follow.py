@@ -106,9 +106,14 @@ class Follow(http_api.AdminTest):
             cluster.restart(1)
         base.settled(cluster)
         self.assertNotEqual(cluster.wait_leader(), 1)
-        response = http_api.get(cluster, 1, "/v1/topics")
-        self.assertEqual(response.status, 503, response)
-        self.assertIn("set its admin.listen", response.json["message"])
+
+        def message():
+            response = http_api.get(cluster, 1, "/v1/topics")
+            self.assertEqual(response.status, 503, response)
+            return response.json["message"]
+
+        # A node that stalls while it connects to the leader asks the client to try again.
+        self.wait(lambda: "set its admin.listen" in message(), 10, "the setting is not named")
 
     def test_no_majority(self):
         """The old leader is alone. Its state may be old, so it responds with 503."""
