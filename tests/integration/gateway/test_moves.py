@@ -281,9 +281,10 @@ class Workers(Moves):
         self.assertEqual(self.join("own").status, 200)
 
     def test_listed_group_without_offsets_grows_without_kafka(self):
-        self.assertEqual(self.join("wide").status, 200)
+        del self.kafka.offsets[self.group]
+        self.assertEqual(self.join("t").status, 200)
         self.kafka.hooks["OffsetFetch"] = lambda _: HANG_UP
-        self.assertEqual(self.join("wide").status, 200)
+        self.assertEqual(self.join("t").status, 200)
 
 
 class Restored(Moves):

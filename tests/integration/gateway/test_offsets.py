@@ -40,7 +40,8 @@ class Kafka(FakeKafka):
         self.pending = {}
         self.denied = set()  # topics that the gateway may not describe
         self.create_topic("t", 3)
-        self.create_topic("wide", 5001)
+        self.create_topic("u", 1)
+        self.create_topic("wide", 5001)  # on a busy machine, its import can time out
 
     def end(self, group, commits):
         for name in [name for name in (group, LEDGER + group) if name in self.pending]:
@@ -938,9 +939,9 @@ class FirstOffset(Case):
 class DeniedTopic(Case):
     def test_its_offsets_are_rejected_and_imported_later(self):
         self.kafka.denied.add("t")
-        self.kafka.offsets[self.group] = {("t", 0): (5, -1, ""), ("wide", 0): (1, -1, "")}
+        self.kafka.offsets[self.group] = {("t", 0): (5, -1, ""), ("u", 0): (1, -1, "")}
         client = self.client()
-        self.client("other").commit(1, topic="wide")
+        self.client("other").commit(1, topic="u")
         self.assertEqual(client.fetch(), -LOADING)
         client.commit_as_member()
         self.assertEqual(client.fetch(), -LOADING)
@@ -959,27 +960,27 @@ class DeniedTopic(Case):
     def test_an_operator_deletes_the_offsets_in_a_topic_for_good(self):
         client = self.client()
         client.commit(1)
-        client.commit(2, topic="wide")
+        client.commit(2, topic="u")
         self.wait_mirrored(1)
         node = f"127.0.0.1:{self.cluster.admin_ports[1]}"
         args = "-b", node, "group", "delete-offsets", self.group, "t", "--execute"
         with self.mirror_rejected():
             wait(lambda: rosterctl(*args).returncode == OK, "no deletion")
             self.assertEqual(client.fetched(), -1)
-        wait(lambda: list(self.kafka.offsets[self.group]) == [("wide", 0)], self.cluster.tails)
+        wait(lambda: list(self.kafka.offsets[self.group]) == [("u", 0)], self.cluster.tails)
         self.assertEqual(client.fetched(), -1)
 
     def test_a_deletion_spares_unmerged_offsets(self):
         client = self.client()
-        self.kafka.offsets[self.group] = {("t", 0): (5, -1, ""), ("wide", 0): (1, -1, "")}
+        self.kafka.offsets[self.group] = {("t", 0): (5, -1, ""), ("u", 0): (1, -1, "")}
         self.kafka.denied.add("t")
         self.addCleanup(self.kafka.denied.clear)
         with self.mirror_rejected():
-            client.commit(2, topic="wide")
+            client.commit(2, topic="u")
             self.assertEqual(client.try_delete(), LOADING)
             self.kafka.denied.clear()
-            client.delete(topic="wide")
-        wait(lambda: ("wide", 0) not in self.kafka.offsets[self.group], self.cluster.tails)
+            client.delete(topic="u")
+        wait(lambda: ("u", 0) not in self.kafka.offsets[self.group], self.cluster.tails)
         self.assertEqual((client.fetched(), self.kafka.offset(self.group)), (5, 5))
 
 
