@@ -140,7 +140,11 @@ static unsigned count_trailing(const struct fsm *fsm)
     struct raft_files files;
     uint64_t index = fsm->library->last_applied;
     uint64_t count = fsm->trail.count;
-    if (raft_files_list(fsm->dir, &files) == 0 && files.closed_count > 0) {
+    if (raft_files_list(fsm->dir, &files) != 0) {
+        /* The same error, such as EMFILE, is likely to fail the close. The next snapshot compacts
+         * the log instead. */
+        count = UINT_MAX;
+    } else if (files.closed_count > 0) {
         uint64_t closed = files.closed[files.closed_count - 1].last;
         count = index >= closed + count ? index - closed + 1 : count;
     }

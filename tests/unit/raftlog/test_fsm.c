@@ -59,6 +59,13 @@ Test(fsm, keeps_the_file_before_the_open_one)
     directory_remove();
 }
 
+Test(fsm, keeps_all_entries_if_the_files_cannot_be_listed)
+{
+    directory_new();
+    directory_remove();
+    cr_assert_geq(count_trailing(20), 20);
+}
+
 /* ---- Leadership that is lost while entries are applied ---- */
 
 static struct fsm machine;
