@@ -122,6 +122,31 @@ static void check_claim(struct sim *sim, struct claim *claim)
     }
 }
 
+static void forfeit_key(char key[KEY], const char *member_id, struct uuid topic, int32_t partition)
+{
+    char text[UUID_TEXT_LEN + 1];
+    uuid_format(topic, text);
+    snprintf(key, KEY, "forfeit/%s/%s/%d", member_id, text, partition);
+}
+
+bool owners_has_forfeited(const struct sim *sim,
+                          const char *member_id,
+                          struct uuid topic,
+                          int32_t partition)
+{
+    char key[KEY];
+    forfeit_key(key, member_id, topic, partition);
+    return dict_get(sim->oracle->dict, key) != NULL;
+}
+
+static void forfeit(struct sim *sim, struct claim *claim)
+{
+    char key[KEY];
+    forfeit_key(key, claim->holder->member_id, claim->topic, claim->partition);
+    dict_set_number(sim->oracle->dict, key, 1);
+    claim->is_void = true;
+}
+
 /* A static member of a classic group has slept through a generation. It takes the partitions that
  * the generation before gave it, until it hears of the new one. */
 static bool has_missed(const struct subscriber *subscriber,
@@ -150,8 +175,11 @@ void owners_taken(struct sim *sim,
         .member = member == NULL ? 0 : member->id,
         .topic = topic,
         .partition = partition,
-        .is_void = member == NULL || has_missed(subscriber, group, member),
+        .is_void = member == NULL,
     };
+    if (member != NULL && has_missed(subscriber, group, member)) {
+        forfeit(sim, claim);
+    }
     for (struct claim *at = owners->claims; at != NULL; at = at->next) {
         if (at->group == claim->group && at->partition == partition && !at->is_void &&
             !claim->is_void && uuid_equal(at->topic, topic)) {
@@ -223,23 +251,6 @@ static bool reported_owning(const struct sim *sim,
     return has;
 }
 
-static void forfeit_key(char key[KEY], const char *member_id, struct uuid topic, int32_t partition)
-{
-    char text[UUID_TEXT_LEN + 1];
-    uuid_format(topic, text);
-    snprintf(key, KEY, "forfeit/%s/%s/%d", member_id, text, partition);
-}
-
-bool owners_has_forfeited(const struct sim *sim,
-                          const char *member_id,
-                          struct uuid topic,
-                          int32_t partition)
-{
-    char key[KEY];
-    forfeit_key(key, member_id, topic, partition);
-    return dict_get(sim->oracle->dict, key) != NULL;
-}
-
 void owners_began(struct sim *sim, const struct group *group)
 {
     for (struct claim *claim = owners_of(sim)->claims; claim != NULL; claim = claim->next) {
@@ -247,10 +258,7 @@ void owners_began(struct sim *sim, const struct group *group)
             state_of(sim, claim->group) == group ? group_member_by_id(group, claim->member) : NULL;
         if (member != NULL && !span_is_null(member->instance_id) &&
             !reported_owning(sim, group, member, claim)) {
-            char key[KEY];
-            forfeit_key(key, claim->holder->member_id, claim->topic, claim->partition);
-            dict_set_number(sim->oracle->dict, key, 1);
-            claim->is_void = true;
+            forfeit(sim, claim);
         }
     }
 }
