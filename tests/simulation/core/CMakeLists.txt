@@ -56,3 +56,8 @@ add_test(NAME core.random.sliced_subscribers COMMAND sim_sliced --subscribers 1 
 add_test(NAME core.random.sliced_mixed COMMAND sim_sliced --mixed 1 5)
 add_test(NAME core.random.sliced_latest COMMAND sim_sliced --latest 1 5)
 add_test(NAME core.random.sliced_policy COMMAND sim_sliced --policy 1 3)
+
+# Seeds that reach rare cases. A change to the simulation or the core may alter what they do.
+add_test(NAME core.random.late_static_member COMMAND sim_random --latest --seed 1202420)
+add_test(NAME core.random.rejected_in_recovery COMMAND sim_random --policy --seed 1201655)
+add_test(NAME core.random.state_full COMMAND sim_random --subscribers --seed 1202309)

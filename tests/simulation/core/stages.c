@@ -69,6 +69,19 @@ void stages_run_until(struct sim *sim, int64_t end_ms)
 
 /* ---- After the faults ---- */
 
+/* A group whose target does not fit into the state waits for the operator, who raises the limit.
+ * Other rejections must not keep a group from settling. */
+static void raise_state_limit(struct sim *sim)
+{
+    sim_trace(sim, "the operator doubles coordinator.max.state.bytes");
+    sim->options.limits.state_bytes_max *= 2;
+    for (int i = 0; i < MACHINES; i++) {
+        if (sim->machines[i].core != NULL) {
+            coordinator_set_limits(sim->machines[i].core, &sim->options.limits);
+        }
+    }
+}
+
 /* A group must settle within 10 s after the longer of session timeout and rebalance timeout. */
 void stages_settle(struct sim *sim)
 {
@@ -76,7 +89,11 @@ void stages_settle(struct sim *sim)
     const char *why = "";
     int64_t calm_ms = 0;
     while (calm_ms < 3000) {
+        sim->is_state_full = false;
         stages_run_until(sim, sim->now_ms + 250);
+        if (sim->is_state_full) {
+            raise_state_limit(sim);
+        }
         why = liveness_unmet(sim);
         /* A job, a batch or a request that a fault has delayed may still change a group. */
         bool is_late = pool_is_late(sim) || sim->cluster->commit_due_ms > sim->now_ms + 250;

@@ -303,6 +303,9 @@ void oracle_logged(struct sim *sim, const struct machine *machine, const char *l
          sscanf(line, "%*s group=%*s generation=%d member=%95s", &generation, id) < 1)) {
         id[0] = 0;
     }
+    if (strcmp(event, "state_full") == 0 && strstr(line, " rejected=assignments ") != NULL) {
+        sim->is_state_full = true;
+    }
     const struct group_slot *slot =
         state_group(coordinator_state(machine->core), span_from_cstr(name));
     if (slot == NULL) {
