@@ -23,13 +23,11 @@ add_library(raftlog STATIC
     disk/posix_fallocate.c
     disk/raft_crc.c
     disk/raft_dir.c
-    disk/raft_dir_repair.c
     disk/raft_files.c
     disk/raft_segment.c
     disk/sector_file.c
     disk/syscall.c
     disk/truncation.c
-    disk/unclosed_segment.c
     disk/write_fallback.c
     guard/guard.c
     guard/guard_acks.c

@@ -35,6 +35,28 @@ void raftlog_libraft_log_fallback(struct raftlog *log)
     }
 }
 
+void raftlog_libraft_fail(const struct raftlog *log, const char *what, const char *detail)
+{
+    report_fatal(&log->report,
+                 "raftlog_stopped dir=%s error='%s' detail='%s': the node recovers "
+                 "after a restart, unless the disk is full or broken",
+                 log->data.raft_dir, what, detail);
+}
+
+/* L9 (unclosed file): libraft reports a failure to close a segment only to its tracer. It would go
+ * on to close later segments and to write snapshots, and then load this one at the wrong indexes.
+ * Both wait for the pool's thread that calls this, so exiting here leaves what a crash would. */
+static void on_trace(struct raft_tracer *tracer, const char *file, int line, const char *message)
+{
+    static const char failed[] = "truncate segment ";
+    const struct raftlog *log = tracer->impl;
+    (void)file;
+    (void)line;
+    if (strncmp(message, failed, strlen(failed)) == 0) {
+        raftlog_libraft_fail(log, "closing a segment failed", message + strlen(failed));
+    }
+}
+
 bool raftlog_libraft_open(struct raftlog *log, char *message, size_t len)
 {
     int rv = raft_uv_init(&log->io, log->loop, log->data.raft_dir, &log->transport.raft);
@@ -50,6 +72,8 @@ bool raftlog_libraft_open(struct raftlog *log, char *message, size_t len)
     raft_uv_set_auto_recovery(&log->io, false);
     raft_uv_set_snapshot_compression(&log->io, false); /* log_snapshot.h compresses */
     raft_uv_set_connect_retry_delay(&log->io, CONNECT_RETRY_MS);
+    log->tracer = (struct raft_tracer){.impl = log, .enabled = true, .emit = on_trace};
+    raft_uv_set_tracer(&log->io, &log->tracer);
     char address[24]; /* peer_transport.h says why this is the id */
     snprintf(address, sizeof address, "%" PRIu64, log->options.node_id);
     rv = raft_init(&log->raft, &log->io, &log->fsm.raft, log->options.node_id, address);

@@ -28,6 +28,12 @@ const char *raftlog_libraft_advice(const struct raftlog *log, int error, const c
 /* Logs one warning if libraft has had to write without kernel AIO or O_DIRECT. */
 void raftlog_libraft_log_fallback(struct raftlog *log);
 
+/* G6 (fail-stop): logs that [what] has failed, with libraft's message [detail], and ends the
+ * process. Any thread may call it. */
+_Noreturn void raftlog_libraft_fail(const struct raftlog *log,
+                                    const char *what,
+                                    const char *detail);
+
 /* Closes libraft that raftlog_libraft_open() has set up. [closed] is called once with [log], in a
  * later loop iteration, when libraft will not touch [log] again. */
 void raftlog_libraft_close(struct raftlog *log, void (*closed)(void *log));

@@ -8,9 +8,9 @@
  * - batching of proposals, with one entry in flight (submission.h);
  * - membership changes (config_epoch.h).
  *
- * Threads: all functions and callbacks run on the loop's thread, except encode(), which runs in
- * libuv's thread pool. During raftlog_open(), log() and fatal() may be called on a second thread
- * while the first is in read_ahead().
+ * Threads: all functions and callbacks run on the loop's thread, except that libuv's thread pool
+ * runs encode() and may call fatal(). During raftlog_open(), log() and fatal() may be called on a
+ * second thread while the first is in read_ahead().
  *
  * Errors: if a write fails or times out, or libraft becomes unavailable, fatal() is called. The
  * process must exit there, because writes queued after the failed one must not reach the disk. */
@@ -123,7 +123,8 @@ struct raftlog_events {
 
     /* [line]: the name of an event, then key=value pairs. */
     void (*log)(void *ctx, enum raftlog_level level, const char *line);
-    /* [message] says what happened, where, and what to do. Must end the process. */
+    /* [message] says what happened, where, and what to do. Must end the process. May run in the
+     * thread pool. */
     void (*fatal)(void *ctx, const char *message);
 };
 

@@ -16,7 +16,6 @@
 #include "raftlog/disk/data_dir.h"
 #include "raftlog/disk/hard_state.h"
 #include "raftlog/disk/truncation.h"
-#include "raftlog/disk/unclosed_segment.h"
 #include "raftlog/guard/guard.h"
 #include "raftlog/libraft.h"
 #include "raftlog/membership/epoch_close.h"
@@ -55,10 +54,10 @@ struct raftlog {
     struct data_dir data;
     struct hard_state hard_state;
     struct truncation truncation;
-    struct unclosed_segment unclosed;
 
     struct raft raft;
     struct raft_io io;
+    struct raft_tracer tracer;
     struct guard guard;
     /* The io.send() that network.c wraps. */
     int (*send)(struct raft_io *,

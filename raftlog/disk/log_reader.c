@@ -7,7 +7,6 @@
 
 #include "raftlog/batch.h"
 #include "raftlog/disk/raft_dir.h"
-#include "raftlog/disk/raft_dir_repair.h"
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 
@@ -91,12 +90,8 @@ static int load(struct log_reader *reader)
 static bool inspect(struct log_reader *reader, const char *dir, char *message, size_t len)
 {
     struct raft_dir found;
-    struct raft_dir_repair repair;
-    int rv;
-    do {
-        rv = raft_dir_repair(dir, &repair);
-    } while (rv > 0);
-    rv = rv == 0 ? raft_dir_inspect(dir, &found) : rv;
+    int rv = raft_dir_remove_replaced(dir);
+    rv = rv >= 0 ? raft_dir_inspect(dir, &found) : rv;
     if (rv != 0) {
         snprintf(message, len, "cannot read %s: %s", dir, strerror(-rv));
         return false;

@@ -12,6 +12,42 @@
 /* u64 format (1), u64 version, u64 term, u64 vote; little-endian */
 enum { METADATA_LEN = 32 };
 
+static int is_in_use(void *ctx, int dir, const char *name)
+{
+    (void)ctx;
+    return raft_files_is_in_use(dir, name);
+}
+
+/* 1: the log ends before the snapshot; 0: it may not; or a negative errno. */
+static int is_replaced(const char *path, const struct raft_files *files)
+{
+    if (files->closed_count == 0 ||
+        files->closed[files->closed_count - 1].last >= files->snapshot_index) {
+        return 0;
+    }
+    int in_use = raft_files_visit(path, is_in_use, NULL);
+    return in_use < 0 ? in_use : in_use == 0;
+}
+
+int raft_dir_remove_replaced(const char *path)
+{
+    int rv = raft_files_sync(path); /* else a power loss could undo what we see now */
+    if (rv != 0) {
+        return rv;
+    }
+    struct raft_files files;
+    rv = raft_files_list(path, &files);
+    rv = rv == 0 ? is_replaced(path, &files) : rv;
+    size_t count = rv > 0 ? files.closed_count : 0;
+    for (size_t i = 0; rv >= 0 && i < count; i++) {
+        char name[RAFT_FILES_NAME_LEN];
+        raft_files_name_closed(&files.closed[i], name);
+        rv = raft_files_remove(path, name);
+    }
+    raft_files_close(&files);
+    return rv < 0 ? rv : (int)count;
+}
+
 static void name_file(struct raft_dir *found, const char *name)
 {
     snprintf(found->file, sizeof found->file, "%s", name);

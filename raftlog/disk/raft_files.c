@@ -54,7 +54,6 @@ static void record_snapshot(struct raft_files *files, const char *name)
     char more;
     if (sscanf(name, "snapshot-%llu-%llu-%llu%c", &term, &index, &ms, &more) == 3 &&
         strlen(name) < RAFT_FILES_NAME_LEN && index > files->snapshot_index) {
-        files->snapshot_term = term;
         files->snapshot_index = index;
         memcpy(files->snapshot, name, strlen(name) + 1);
     }
@@ -170,18 +169,6 @@ static int open_to_read(const char *path, const char *name)
     char file[1200];
     snprintf(file, sizeof file, "%s/%s", path, name);
     return open(file, O_RDONLY | O_CLOEXEC);
-}
-
-ssize_t raft_files_read_first(const char *path, const char *name, void *out, size_t len)
-{
-    int fd = open_to_read(path, name);
-    if (fd < 0) {
-        return -errno;
-    }
-    ssize_t n = read(fd, out, len);
-    n = n < 0 ? -errno : n;
-    close(fd);
-    return n;
 }
 
 int raft_files_read(const char *path, const char *name, struct buf *out)

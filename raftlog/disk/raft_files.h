@@ -13,7 +13,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/types.h>
 
 #include "rpc/base/buf.h"
 
@@ -37,7 +36,6 @@ struct raft_files {
     char (*open)[RAFT_FILES_NAME_LEN]; /* in the order in which they are written */
     size_t open_count;
     char snapshot[RAFT_FILES_NAME_LEN]; /* the newest; "": there is none */
-    uint64_t snapshot_term;
     uint64_t snapshot_index;
     bool has_log; /* there is more than metadata and what a bootstrap writes */
 };
@@ -59,9 +57,6 @@ int raft_files_is_in_use(int dir, const char *name);
 
 /* Reads a file of at most 64 MiB, and replaces what is in [out] with it. */
 int raft_files_read(const char *path, const char *name, struct buf *out);
-
-/* Reads the first [len] bytes of a file. Returns how many it has got, or a negative errno. */
-ssize_t raft_files_read_first(const char *path, const char *name, void *out, size_t len);
 
 /* Removes one file, or all, durably. */
 int raft_files_remove(const char *path, const char *name);

@@ -35,7 +35,8 @@ static size_t data_len_of(const uint8_t *at, uint64_t n)
     return data_len;
 }
 
-size_t raft_segment_batch_len(const uint8_t *at, size_t left)
+/* The length of the batch at [at], or 0 if none is there that is whole and valid. */
+static size_t batch_len(const uint8_t *at, size_t left)
 {
     uint64_t n = count_at(at, left);
     size_t len = heads_end(n);
@@ -119,8 +120,7 @@ void raft_segment_inspect(const uint8_t *bytes, size_t len, struct raft_segment 
         return;
     }
     size_t at = RAFT_SEGMENT_FORMAT_LEN;
-    for (size_t n = raft_segment_batch_len(bytes + at, len - at); n != 0;
-         n = raft_segment_batch_len(bytes + at, len - at)) {
+    for (size_t n = batch_len(bytes + at, len - at); n != 0; n = batch_len(bytes + at, len - at)) {
         segment->has_batches = true;
         at += n;
     }
@@ -133,7 +133,7 @@ void raft_segment_inspect(const uint8_t *bytes, size_t len, struct raft_segment 
     segment->has_lost = segment->has_bad && !is_torn_batch(bytes, len, at);
     /* Lengths are multiples of 8, and so is the place of each batch. */
     for (; segment->has_bad && !segment->has_lost && at + RAFT_SEGMENT_BATCH_LEN <= len; at += 8) {
-        segment->has_lost = raft_segment_batch_len(bytes + at, len - at) != 0;
+        segment->has_lost = batch_len(bytes + at, len - at) != 0;
     }
     segment->is_torn = bytes_le64(bytes) == 0 && !segment->has_batches;
 }

@@ -40,9 +40,6 @@ struct raft_segment {
 
 void raft_segment_inspect(const uint8_t *bytes, size_t len, struct raft_segment *segment);
 
-/* The length of the batch at [at], or 0 if none is there that is whole and valid. */
-size_t raft_segment_batch_len(const uint8_t *at, size_t left);
-
 /* Calls [visit] with each entry of a segment, as far as the lengths fit. It checks no sum. */
 void raft_segment_visit(const uint8_t *bytes,
                         size_t len,

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "raftlog/disk/raft_files.h"
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 
@@ -132,26 +131,6 @@ static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void *
 
 /* ---- Taking a snapshot ---- */
 
-/* How many entries the log keeps after a snapshot. libraft closes the segment that it is writing
- * when it takes one. If that fails, L9 (unclosed file), only the closed segment before it tells
- * with which entry it begins. So that segment must be kept, too. */
-static unsigned count_trailing(const struct fsm *fsm)
-{
-    struct raft_files files;
-    uint64_t index = fsm->library->last_applied;
-    uint64_t count = fsm->trail.count;
-    if (raft_files_list(fsm->dir, &files) != 0) {
-        /* The same error, such as EMFILE, is likely to fail the close. The next snapshot compacts
-         * the log instead. */
-        count = UINT_MAX;
-    } else if (files.closed_count > 0) {
-        uint64_t closed = files.closed[files.closed_count - 1].last;
-        count = index >= closed + count ? index - closed + 1 : count;
-    }
-    raft_files_close(&files);
-    return (unsigned)count;
-}
-
 /* The node continues without the snapshot, because only a running cluster can delete anything. It
  * tries again when the log has grown by another threshold. */
 static void log_too_large(const struct fsm *fsm)
@@ -174,7 +153,7 @@ static int on_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
         return RAFT_BUSY;
     }
     raft_set_snapshot_threshold(fsm->library, UINT_MAX);
-    raft_set_snapshot_trailing(fsm->library, count_trailing(fsm));
+    raft_set_snapshot_trailing(fsm->library, (unsigned)fsm->trail.count);
     fsm->job = (struct fsm_job){.is_running = true,
                                 .header = {.index = fsm->index,
                                            .stamp_ms = fsm->stamp_ms,

@@ -51,7 +51,6 @@ struct fsm {
     struct guard *guard;
     const struct report *report;
     uint64_t node_id;
-    const char *dir;                                      /* libraft's */
     const char *recovery_hint;                            /* raftlog_recovery_hint() */
     void (*apply_closing)(void *ctx, struct span record); /* gets the closing entry of an epoch */
     void *closing_ctx;
@@ -80,7 +79,7 @@ struct fsm {
     struct divergence divergence;
 };
 
-/* library, guard, report, node_id, dir, recovery_hint and the sizes must be set, all else zero.
+/* library, guard, report, node_id, recovery_hint and the sizes must be set, all else zero.
  * Call before raft_init(). */
 void fsm_init(struct fsm *fsm);
 

@@ -12,10 +12,7 @@
 static void on_fatal(void *ctx, const char *what)
 {
     struct raftlog *log = ctx;
-    report_fatal(&log->report,
-                 "raftlog_stopped dir=%s error='%s' detail='%s': the node recovers "
-                 "after a restart, unless the disk is full or broken",
-                 log->data.raft_dir, what, log->io.errmsg);
+    raftlog_libraft_fail(log, what, log->io.errmsg);
 }
 
 static void on_rejoined(void *ctx)

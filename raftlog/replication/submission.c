@@ -118,7 +118,7 @@ static void submit(struct raftlog *log)
 
 void raftlog_submission_close_epoch(struct raftlog *log, struct span record)
 {
-    /* The highest number sorts it last in its term, on which raft_dir_repair.c relies. */
+    /* No proposal of the application has this number. */
     proposal_queue_push(&log->submission.queue, UINT64_MAX, record);
     submit(log);
 }

@@ -65,12 +65,6 @@ static void on_prepare(uv_prepare_t *prepare)
 static void on_second(uv_timer_t *timer)
 {
     struct raftlog *log = timer->data;
-    if (log->is_started && unclosed_segment_tick(&log->unclosed, log->data.raft_dir)) {
-        report_fatal(&log->report,
-                     "raftlog_file_not_closed dir=%s file=%s: the disk failed while closing it; a "
-                     "restart repairs it",
-                     log->data.raft_dir, log->unclosed.file);
-    }
     raftlog_libraft_log_fallback(log);
     raftlog_disk_space_tick(log);
     raftlog_clocks_tick(log);
@@ -191,7 +185,6 @@ static struct raftlog *new_log(const struct raftlog_options *options,
     log->fsm.guard = &log->guard;
     log->fsm.report = &log->report;
     log->fsm.node_id = options->node_id;
-    log->fsm.dir = log->data.raft_dir;
     log->fsm.apply_closing = raftlog_epoch_switch_apply;
     log->fsm.closing_ctx = log;
     log->fsm.threshold_bytes = options->snapshot_threshold_bytes;

@@ -9,7 +9,6 @@
 #include "raftlog/disk/disk_error.h"
 #include "raftlog/disk/epoch_file.h"
 #include "raftlog/disk/raft_dir.h"
-#include "raftlog/disk/raft_dir_repair.h"
 #include "raftlog/membership/members.h"
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
@@ -209,21 +208,17 @@ static bool finish_truncation(struct raftlog *log, char *message, size_t len)
                                         log->data.dir);
 }
 
-static bool repair(struct raftlog *log, char *message, size_t len)
+static bool finish_install(struct raftlog *log, char *message, size_t len)
 {
-    struct raft_dir_repair repair;
-    int rv;
-    while ((rv = raft_dir_repair(log->data.raft_dir, &repair)) > 0) {
-        report_log(&log->report, RAFTLOG_WARN, "raftlog_file_repaired dir=%s file=%s %s",
-                   log->data.raft_dir, repair.file, repair.what);
+    int removed = raft_dir_remove_replaced(log->data.raft_dir);
+    if (removed > 0) {
+        report_log(&log->report, RAFTLOG_WARN,
+                   "raftlog_install_finished dir=%s files=%d: this node stopped while removing "
+                   "segments that a peer's snapshot has replaced",
+                   log->data.raft_dir, removed);
     }
-    if (rv == -EUCLEAN && repair.file[0] != '\0') {
-        snprintf(message, len, "%s/%s is damaged: %s", log->data.raft_dir, repair.file,
-                 raftlog_recovery_hint(log->epoch.count));
-        return false;
-    }
-    return rv == 0 || disk_error_format(message, len, rv, "cannot check or repair %s/%s",
-                                        log->data.raft_dir, repair.file);
+    return removed >= 0 || disk_error_format(message, len, removed, "cannot check or repair %s",
+                                             log->data.raft_dir);
 }
 
 bool raftlog_recover(struct raftlog *log, char *message, size_t len)
@@ -231,7 +226,7 @@ bool raftlog_recover(struct raftlog *log, char *message, size_t len)
     /* The order matters: a truncation is finished before anything else looks at the log, and a torn
      * file is removed when it is recorded that this node may have lost entries. */
     if (!read_epoch(log, message, len) || !finish_truncation(log, message, len) ||
-        !repair(log, message, len)) {
+        !finish_install(log, message, len)) {
         return false;
     }
     struct raft_dir found;

@@ -26,8 +26,6 @@ bool raftlog_awaits_initial_snapshot(const struct raftlog *log)
            log->initial_snapshot.len == 0;
 }
 
-/* The snapshot has no timestamp, so no entry of term 1 seems older than it
- * (disk/raft_dir_repair.c). */
 void raftlog_set_initial_snapshot(struct raftlog *log,
                                   const struct raftlog_initial_snapshot *snapshot)
 {

@@ -17,11 +17,12 @@ enum { LINE_BYTES = 8192 };
 /* A line of a batch has at most so many bytes before and behind its text. */
 enum { HEAD_BYTES = 48, TAIL_BYTES = 64 };
 
-static enum log_level min_level = LOG_LEVEL_INFO;
-static uint32_t lost;   /* lines that were lost since the last one that was written */
-static bool is_cut_off; /* only the beginning of the last line was written */
+/* Atomic, because the thread pool may log a fatal error. */
+static _Atomic enum log_level min_level = LOG_LEVEL_INFO;
+static _Atomic uint32_t lost;   /* lines that were lost since the last one that was written */
+static _Atomic bool is_cut_off; /* only the beginning of the last line was written */
 static bool is_journal;
-static bool is_json;
+static _Atomic bool is_json;
 
 static const char *const level_names[] = {"debug", "info", "warn", "error"};
 static const char *const level_marks[] = {"DEBUG", "INFO", "WARN", "ERROR"};

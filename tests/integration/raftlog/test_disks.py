@@ -203,7 +203,7 @@ class DisksTest(Case):
             nodes.wait_leader()
             self.check_all_there(nodes)
             self.check_logs(nodes, 1)
-            self.assertNotIn("file_repaired", nodes[1].log())
+            self.assertNotIn("install_finished", nodes[1].log())
             nodes[1].send("quit")
             self.assertEqual(nodes[1].wait_end(), 0)
             with open(os.path.join(nodes[1].data, "voter"), "w") as file:
@@ -213,23 +213,18 @@ class DisksTest(Case):
             self.assertIn("restore a backup", nodes[1].log())
             self.assertNotIn("remove this node's", nodes[1].log())
 
-    def test_file_that_the_library_could_not_close(self):
-        """L9 (unclosed file), with the shortest log behind a snapshot that the settings allow. The
-        file before this one says where it begins."""
-        with self.nodes(
-            1, "acks=1", "load=10", "size=100", "threshold=100000", "trailing=1"
-        ) as nodes:
-            for _ in range(3):
-                taken = nodes[1].log().count("snapshot_taken") if nodes[1].process else 0
-                nodes.start()
-                nodes.wait_leader()
-                wait_until(
-                    lambda: nodes[1].log().count("snapshot_taken") >= taken + 3, "three snapshots"
-                )
-                nodes[1].kill()
-                files = os.path.join(nodes[1].data, "raft")
-                closed = max(name for name in os.listdir(files) if name[0] == "0")
-                os.rename(os.path.join(files, closed), os.path.join(files, "open-0"))
+    def test_failure_to_close_a_segment_stops_the_node(self):
+        """L9 (unclosed file): it stops before the snapshot for which the segment is closed."""
+        with self.nodes(1, "acks=1", "threshold=100000", "trailing=1") as nodes:
+            nodes.start()
+            self.commit(nodes, 1)
+            segment = pathlib.Path(nodes[1].data, "raft", "open-1")
+            moved = segment.rename(nodes[1].data + ".segment")  # writes to it still succeed
+            nodes[1].send("load 10 100")
+            self.assertEqual(nodes[1].wait_end(), 70)
+            self.assertIn("error='closing a segment failed' detail='open-1: ", nodes[1].log())
+            self.assertEqual(list(segment.parent.glob("snapshot-*")), [])
+            moved.rename(segment)
             nodes.start()
             nodes.wait_leader()
             self.check_all_there(nodes)

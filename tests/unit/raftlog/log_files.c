@@ -3,7 +3,6 @@
 #include <criterion/criterion.h>
 #include <raft.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "directory.h"
 #include "raftlog/batch.h"
@@ -18,31 +17,17 @@ void log_files_new(void)
     directory_write_buf("metadata1", &metadata);
 }
 
-int64_t log_files_stamp(uint64_t index)
+static void put_entries(struct buf *out, uint64_t term, int first, int last)
 {
-    return (int64_t)index / 2 * 2;
-}
-
-int log_files_started_behind;
-
-void log_files_put_entries(struct buf *out, uint64_t term, int first, int last)
-{
-    enum { COMMAND = 1, BARRIER = 2 };
-    for (int i = abs(first); i <= last; i++) {
+    enum { COMMAND = 1 };
+    for (int i = first; i <= last; i++) {
+        struct batch_header header = {.session = 1, .term = term, .count = 1};
+        struct buf body = BUF_EMPTY;
         struct buf entry = BUF_EMPTY;
-        if (i == -first) {
-            put_le(&entry, 0, 8);
-        } else {
-            struct batch_header header = {.session = 1 + (uint64_t)log_files_started_behind,
-                                          .term = term,
-                                          .stamp_ms = log_files_stamp((uint64_t)i),
-                                          .count = 1};
-            struct buf body = BUF_EMPTY;
-            batch_put(&body, (uint64_t)(i - log_files_started_behind), SPAN_EMPTY);
-            batch_seal(&header, buf_span(&body), &entry);
-            buf_close(&body);
-        }
-        put_entry(out, term, i == -first ? BARRIER : COMMAND, &entry);
+        batch_put(&body, (uint64_t)i, SPAN_EMPTY);
+        batch_seal(&header, buf_span(&body), &entry);
+        put_entry(out, term, COMMAND, &entry);
+        buf_close(&body);
         buf_close(&entry);
     }
 }
@@ -51,9 +36,9 @@ void log_files_write_closed(uint64_t term, int first, int last)
 {
     char name[64];
     struct buf out = BUF_EMPTY;
-    snprintf(name, sizeof name, "%016d-%016d", abs(first), last);
+    snprintf(name, sizeof name, "%016d-%016d", first, last);
     put_le(&out, 1, 8);
-    log_files_put_entries(&out, term, first, last);
+    put_entries(&out, term, first, last);
     directory_write_buf(name, &out);
 }
 
@@ -64,7 +49,7 @@ void log_files_write_open(int counter, uint64_t term, int first, int last)
     struct buf out = BUF_EMPTY;
     snprintf(name, sizeof name, "open-%d", counter);
     put_le(&out, 1, 8);
-    log_files_put_entries(&out, term, first, last);
+    put_entries(&out, term, first, last);
     for (int i = 0; i < UNUSED; i++) {
         put_le(&out, 0, 8);
     }
@@ -84,7 +69,7 @@ void log_files_write_snapshot(uint64_t term, uint64_t index)
 {
     char name[80];
     struct buf out = BUF_EMPTY;
-    struct log_snapshot_header header = {.index = index, .stamp_ms = log_files_stamp(index)};
+    struct log_snapshot_header header = {.index = index};
     log_snapshot_encode(&header, SPAN_EMPTY, &out);
     snprintf(name, sizeof name, "snapshot-%d-%d-99", (int)term, (int)index);
     directory_write_buf(name, &out);

@@ -1,8 +1,6 @@
-/* Committed entries, and snapshots: how much of the log stays behind one, and which are rejected.
- */
+/* Committed entries, and snapshots that are taken or rejected. */
 #include <criterion/criterion.h>
 
-#include "directory.h"
 #include "raftlog/replication/fsm.h"
 #include "tests/unit/rpc/leaks.h"
 
@@ -21,49 +19,6 @@ static uint64_t on_state_hash(void *ctx)
 {
     (void)ctx;
     return 0;
-}
-
-/* Takes a snapshot at entry [applied], where the settings keep three entries. Returns how many
- * stay. */
-static unsigned count_trailing(uint64_t applied)
-{
-    static const struct raftlog_events events = {.freeze = on_freeze, .state_hash = on_state_hash};
-    static const struct report report = {.events = &events};
-    static struct raft library;
-    static struct fsm fsm;
-    static struct guard guard;
-    library.last_applied = applied;
-    fsm = (struct fsm){.library = &library,
-                       .report = &report,
-                       .guard = &guard,
-                       .dir = directory,
-                       .trail = {.count = 3}};
-    fsm_init(&fsm);
-    struct raft_buffer *bufs;
-    unsigned n_bufs;
-    cr_assert_eq(fsm.raft.snapshot(&fsm.raft, &bufs, &n_bufs), 0);
-    return library.snapshot.trailing;
-}
-
-/* L9 (unclosed file): the file that is being written says nowhere with which entry it begins. If it
- * cannot be closed, the file before it tells, so an entry of that file must stay. */
-Test(fsm, keeps_the_file_before_the_open_one)
-{
-    directory_new();
-    directory_write("0000000000000001-0000000000000004", "", 0);
-    directory_write("0000000000000005-0000000000000010", "", 0);
-    cr_assert_eq(count_trailing(20), 11, "10 to 20");
-    cr_assert_eq(count_trailing(13), 4, "10 to 13");
-    cr_assert_eq(count_trailing(12), 3, "10 to 12, which the settings keep anyway");
-    cr_assert_eq(count_trailing(11), 3);
-    directory_remove();
-}
-
-Test(fsm, keeps_all_entries_if_the_files_cannot_be_listed)
-{
-    directory_new();
-    directory_remove();
-    cr_assert_geq(count_trailing(20), 20);
 }
 
 /* ---- Leadership that is lost while entries are applied ---- */
@@ -323,7 +278,7 @@ Test(fsm, goes_on_if_the_state_is_too_large)
     static const struct report report = {.events = &events};
     static struct raft library;
     static struct guard guard = {.is_ending = true};
-    machine = (struct fsm){.library = &library, .guard = &guard, .report = &report, .dir = ""};
+    machine = (struct fsm){.library = &library, .guard = &guard, .report = &report};
     fsm_init(&machine);
     cr_assert_eq(take_snapshot(), RAFT_BUSY, "it could hold the closing entry of an epoch");
     guard.is_ending = false;
@@ -349,7 +304,7 @@ Test(fsm, the_loop_does_not_free_a_large_snapshot_of_its_own)
     static const struct report report = {.events = &events};
     static struct raft library;
     static struct guard guard;
-    machine = (struct fsm){.library = &library, .guard = &guard, .report = &report, .dir = ""};
+    machine = (struct fsm){.library = &library, .guard = &guard, .report = &report};
     machine.dispose = on_dispose;
     machine.is_started = true;
     fsm_init(&machine);
