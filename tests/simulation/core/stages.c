@@ -13,6 +13,7 @@
 #include "tests/simulation/core/wire.h"
 
 enum { TICKS_MAX = 100000, QUIET_MS = 20000 };
+enum { STATE_BYTES_MAX = 32768 }; /* more than a run with small limits can store */
 
 void sim_fail(struct sim *sim, const char *format, ...)
 {
@@ -73,6 +74,9 @@ void stages_run_until(struct sim *sim, int64_t end_ms)
  * Other rejections must not keep a group from settling. */
 static void raise_state_limit(struct sim *sim)
 {
+    if (sim->options.limits.state_bytes_max > STATE_BYTES_MAX) {
+        sim_fail(sim, "the state is full, although its limit is sufficient");
+    }
     sim_trace(sim, "the operator doubles coordinator.max.state.bytes");
     sim->options.limits.state_bytes_max *= 2;
     for (int i = 0; i < MACHINES; i++) {

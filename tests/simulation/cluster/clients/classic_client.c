@@ -181,7 +181,9 @@ static bool handle_error(struct classic_client *self, const char *api, int16_t e
                 return false;
             }
             check_error(self, api, error);
-            self->sim->rejected_ms = self->sim->now_ms;
+            if (self->generation > 0) {
+                self->sim->rejected_ms = self->sim->now_ms;
+            }
             classic_client_die(self, false);
             return true;
         default:

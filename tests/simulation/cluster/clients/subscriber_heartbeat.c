@@ -211,7 +211,7 @@ void subscriber_on_error(struct subscriber *subscriber,
         case KAFKA_POLICY_VIOLATION:
             if (sim->options.has_small_limits) {
                 subscriber_check_error(subscriber, error);
-                sim->rejected_ms = sim->now_ms;
+                sim->rejected_ms = subscriber->epoch > 0 ? sim->now_ms : sim->rejected_ms;
                 subscriber_die(subscriber);
                 return;
             }

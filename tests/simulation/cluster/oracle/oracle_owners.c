@@ -122,6 +122,31 @@ static void check_claim(struct sim *sim, struct claim *claim)
     }
 }
 
+/* Looks for the topic's name in the subscription with which the member joined. */
+static bool reported_owning(const struct sim *sim,
+                            const struct group *group,
+                            const struct member *member,
+                            const struct claim *claim)
+{
+    const struct topic *topic =
+        state_topic_by_uuid(coordinator_state(sim->reference), &claim->topic);
+    struct consumer_protocol_subscription reported;
+    struct arena arena;
+    bool has = false;
+    arena_init(&arena, SIZE_MAX);
+    bool is_read = consumer_protocol_read_subscription(group_member_metadata(group, member), &arena,
+                                                       &reported);
+    for (int32_t i = 0; is_read && i < reported.owned_partitions_count; i++) {
+        const struct consumer_protocol_topic_partition *owned = &reported.owned_partitions[i];
+        for (int32_t k = 0; topic != NULL && k < owned->partitions_count; k++) {
+            has = has || (owned->partitions[k] == claim->partition &&
+                          span_equal(owned->topic, topic->name));
+        }
+    }
+    arena_close(&arena);
+    return has;
+}
+
 static void forfeit_key(char key[KEY], const char *member_id, struct uuid topic, int32_t partition)
 {
     char text[UUID_TEXT_LEN + 1];
@@ -175,9 +200,9 @@ void owners_taken(struct sim *sim,
         .member = member == NULL ? 0 : member->id,
         .topic = topic,
         .partition = partition,
-        .is_void = member == NULL,
+        .is_void = member == NULL || has_missed(subscriber, group, member),
     };
-    if (member != NULL && has_missed(subscriber, group, member)) {
+    if (member != NULL && claim->is_void && !reported_owning(sim, group, member, claim)) {
         forfeit(sim, claim);
     }
     for (struct claim *at = owners->claims; at != NULL; at = at->next) {
@@ -224,31 +249,6 @@ void owners_released(struct sim *sim,
 void owners_released_all(struct sim *sim, const struct subscriber *subscriber)
 {
     drop_claims(sim, subscriber, NULL, 0);
-}
-
-/* Looks for the topic's name in the subscription with which the member joined. */
-static bool reported_owning(const struct sim *sim,
-                            const struct group *group,
-                            const struct member *member,
-                            const struct claim *claim)
-{
-    const struct topic *topic =
-        state_topic_by_uuid(coordinator_state(sim->reference), &claim->topic);
-    struct consumer_protocol_subscription reported;
-    struct arena arena;
-    bool has = false;
-    arena_init(&arena, SIZE_MAX);
-    bool is_read = consumer_protocol_read_subscription(group_member_metadata(group, member), &arena,
-                                                       &reported);
-    for (int32_t i = 0; is_read && i < reported.owned_partitions_count; i++) {
-        const struct consumer_protocol_topic_partition *owned = &reported.owned_partitions[i];
-        for (int32_t k = 0; topic != NULL && k < owned->partitions_count; k++) {
-            has = has || (owned->partitions[k] == claim->partition &&
-                          span_equal(owned->topic, topic->name));
-        }
-    }
-    arena_close(&arena);
-    return has;
 }
 
 void owners_began(struct sim *sim, const struct group *group)

@@ -86,7 +86,7 @@ static int64_t bound_ms(const struct sim *sim)
  * request, and one for what the client has changed meanwhile. */
 bool liveness_is_overdue(const struct sim *sim, int64_t began_ms)
 {
-    /* A rejected client exits without leaving, so its group may wait for another timeout. Each
+    /* A rejected member exits without leaving, so its group may wait for another timeout. Each
      * client does so at most once, because none restarts after the faults. */
     began_ms = sim->rejected_ms > began_ms ? sim->rejected_ms : began_ms;
     int64_t excused_ms = sim->limited_until_ms > began_ms ? sim->limited_until_ms - began_ms : 0;

@@ -106,7 +106,7 @@ struct sim {
     bool is_traced;
     bool is_over;             /* the run is over, and the checks have ended */
     int64_t limited_until_ms; /* end of the latest logged delay by the rebalance limiter */
-    int64_t rejected_ms;      /* when a client last exited because its join was rejected */
+    int64_t rejected_ms;      /* when a member last exited because its rejoin was rejected */
     bool is_state_full;       /* a leader has logged that assignments do not fit into the state */
     int64_t settled_ms;       /* how long everything took to settle */
     uint64_t requests, injected, inputs;
