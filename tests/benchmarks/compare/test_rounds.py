@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.benchmarks.compare import rounds
+from tests.benchmarks.compare import report, rounds
 
 COSTS = {"a": 100, "b": 50, "c": 460, "d": 200}
 
@@ -44,3 +44,12 @@ def test_steady_competition_is_reported():
 
 def test_too_few_rounds_are_reported():
     assert run(lambda _: 1, count=2)[1] == ["it has fewer than 3 rounds"]
+
+
+@pytest.mark.parametrize(
+    "other, is_loss", [((9, 19, 29), True), ((9, 21, 29), False), ((11, 19, 31), False)]
+)
+def test_loss_needs_most_rounds_and_the_median(other, is_loss):
+    seconds = {"Roster": (10, 20, 30), "other": other}
+    measured = {label: [{"seconds": s} for s in values] for label, values in seconds.items()}
+    assert any(report.losses({"samples": {"failover": measured}}, "Roster")) == is_loss
