@@ -231,7 +231,9 @@ long disk_write(struct disk_handle *handle, const void *bytes, size_t len, int64
     uint64_t at = offset < 0 ? handle->at : (uint64_t)offset;
     int error = step(disk, DISK_WRITE);
     if (error != 0) { /* a part of the write may be there nevertheless */
-        memfs_put_bytes(handle->file, bytes, (size_t)rng_below(rng(), (int64_t)len + 1), at);
+        size_t part = (size_t)rng_below(rng(), (int64_t)len + 1);
+        bool is_aligned = at % SECTOR == 0 && len % SECTOR == 0;
+        memfs_put_bytes(handle->file, bytes, is_aligned ? part - part % SECTOR : part, at);
         return -error;
     }
     error = memfs_reserve(disk, handle->file, at + len);

@@ -42,7 +42,7 @@ enum disk_operation {
 
 /* Makes operations fail with EIO. [operations] says which kinds, [after] when the first one fails
  * (1: the next), and [times] how many fail in all, each with this chance. A write that fails may
- * have written a part. */
+ * have written a part: whole sectors if it is aligned to them, else any prefix. */
 void disk_fail(int node, unsigned operations, unsigned after, unsigned times, int per_mille);
 void disk_fail_no_more(int node);
 /* While enabled, syncs succeed without making anything durable. */
