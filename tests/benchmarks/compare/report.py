@@ -130,21 +130,18 @@ def verdict(results):
 
 
 def losses(results, roster):
-    """Yields a row for each figure in which another product beats [roster], both in most rounds and
-    by the medians that the row shows. In a tie these two can disagree."""
+    """Yields a row for each figure in which another product beats [roster]."""
     for workload, (title, _) in COMPARED.items():
         measured = results["samples"].get(workload, {})
         for figure in TABLES[workload][1]:
             is_fixed = (workload, figure) == ("heartbeat", "rate")
             if roster not in measured or figure in (*HEADROOM, "entries") or is_fixed:
                 continue
-            sign = -1 if figure == "rate" else 1
             medians = {label: spread(samples, figure)[1] for label, samples in measured.items()}
             better = [
                 f"{label}: {number(median)}"
                 for label, median in medians.items()
-                if sign * rounds.ratio(measured, figure, label, roster)[1] < sign
-                and sign * median < sign * medians[roster]
+                if rounds.beats(measured, figure, label, roster)
                 and not label.startswith(("Roster", "floor"))
             ]
             if better:

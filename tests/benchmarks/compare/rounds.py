@@ -25,6 +25,14 @@ def ratio(measured, figure, label, reference):
     return spread([sample[figure] / base[figure] for sample, base in pairs])
 
 
+def beats(measured, figure, label, reference):
+    """Whether [label] is better both in most rounds and by the medians. In a tie these two can
+    disagree. Lower is better, except for a rate."""
+    sign = -1 if figure == "rate" else 1
+    own, other = (statistics.median(s[figure] for s in measured[x]) for x in (label, reference))
+    return sign * ratio(measured, figure, label, reference)[1] < sign and sign * own < sign * other
+
+
 def is_stable(low, _median, high):
     return high <= MAX_SPREAD * low
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.benchmarks.compare import report, rounds
+from tests.benchmarks.compare import rounds
 
 COSTS = {"a": 100, "b": 50, "c": 460, "d": 200}
 
@@ -52,4 +52,4 @@ def test_too_few_rounds_are_reported():
 def test_loss_needs_most_rounds_and_the_median(other, is_loss):
     seconds = {"Roster": (10, 20, 30), "other": other}
     measured = {label: [{"seconds": s} for s in values] for label, values in seconds.items()}
-    assert any(report.losses({"samples": {"failover": measured}}, "Roster")) == is_loss
+    assert rounds.beats(measured, "seconds", "other", "Roster") == is_loss
