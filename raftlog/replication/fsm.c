@@ -153,6 +153,7 @@ static int on_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
         return RAFT_BUSY;
     }
     raft_set_snapshot_threshold(fsm->library, UINT_MAX);
+    /* Never 0, which would delete the log: the trail has the entry that made the snapshot due. */
     raft_set_snapshot_trailing(fsm->library, (unsigned)fsm->trail.count);
     fsm->job = (struct fsm_job){.is_running = true,
                                 .header = {.index = fsm->index,
