@@ -155,7 +155,8 @@ static int pick_sealed(const struct subscriber *subscriber,
     int seen = 0;
     for (int i = 0; i < subscriber->owned.count; i++) {
         const struct partition_entry *at = &subscriber->owned.all[i];
-        if (uuid_equal(at->topic, topic->uuid) &&
+        /* A classic assignment may stem from a deleted, larger topic of the same name. */
+        if (uuid_equal(at->topic, topic->uuid) && at->partition < topic->partitions_count &&
             lineage_shard(topic, at->partition)->state == SHARD_SEALED &&
             rng_below(&subscriber->sim->rng, ++seen) == 0) {
             partitions[0] = at->partition;
