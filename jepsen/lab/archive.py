@@ -25,6 +25,11 @@ class Piece:
     end: int
     paths: list  # segments and a snapshot
 
+    def until(self, index):
+        """The same piece without the segments after the entry [index]."""
+        later = {path for first, _, path in segments(self.paths) if first > index}
+        return Piece(self.data, self.start, index, [p for p in self.paths if p not in later])
+
     def assemble(self, target):
         """Makes the directory [target]."""
         shutil.copytree(
@@ -100,6 +105,6 @@ def pieces(data, kept):
 
 def before(candidates, index):
     """Returns those [candidates] that lead to the entry [index] from an earlier one, the longest
-    first."""
-    fitting = [piece for piece in candidates if piece.start < index <= piece.end]
+    first. They end there, because a fault may have damaged a later segment."""
+    fitting = [piece.until(index) for piece in candidates if piece.start < index <= piece.end]
     return sorted(fitting, key=lambda piece: piece.start)

@@ -97,3 +97,13 @@ class Archive(unittest.TestCase):
             for start, end in ((5, 9), (0, 8), (3, 10), (10, 20), (9, 9))
         ]
         self.assertEqual([piece.start for piece in archive.before(some, 9)], [3, 5])
+
+    def test_segments_after_the_entry_are_left_out(self):
+        self.snapshot(4)
+        self.kept(name(5, 8))
+        self.kept(name(9, 12), "damaged")
+        found = archive.pieces(self.top / "data", self.top / "kept")
+        snapshot = {"snapshot-1-4-7", "snapshot-1-4-7.meta"}
+        for index, segments in ((8, {name(5, 8)}), (9, {name(5, 8), name(9, 12)})):
+            (piece,) = archive.before(found, index)
+            self.assertEqual(set(map(archive.original, piece.paths)), snapshot | segments)
