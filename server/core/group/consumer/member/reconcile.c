@@ -78,12 +78,19 @@ struct reconcile_outcome reconcile(const struct reconcile_input *input, struct a
     if (input->epoch == 0) {
         return advance(input, &none, &input->revoking, arena);
     }
+    /* Only by acknowledging a new epoch can the client show that it will not use a partition that
+     * it has never reported. So a member that unsubscribes keeps those until the next target. */
+    bool has_new_epoch = input->target_epoch != input->epoch;
+    const struct range_set *deferred = has_new_epoch ? &none : &input->unacknowledged;
     const struct range_set *revoking = input->is_revoked ? &none : &input->revoking;
     if (!has_released(input, revoking)) {
-        /* Unsubscribed topics cannot wait: a classic client rejects an assignment with one. */
-        return revoke(input, &input->unsubscribed, revoking, arena);
+        /* A classic client, which defers nothing, rejects an assignment with an unsubscribed topic.
+         */
+        struct range_set lost = range_set_minus(arena, &input->unsubscribed, deferred);
+        return revoke(input, &lost, revoking, arena);
     }
     struct range_set surplus = range_set_minus(arena, &input->owned, &input->target);
+    surplus = range_set_minus(arena, &surplus, deferred);
     struct range_set released = range_set_or(arena, &surplus, revoking);
     /* The absence of a partition that the client has never reported is ambiguous: it may have been
      * released, or the response that assigns it may be yet to be processed. */
@@ -91,8 +98,6 @@ struct reconcile_outcome reconcile(const struct reconcile_input *input, struct a
     if (!has_released(input, &surplus)) {
         return revoke(input, &surplus, &in_flight, arena);
     }
-    /* Only by acknowledging a new epoch can the client prove that it will not use [in_flight]. */
-    bool has_new_epoch = input->target_epoch != input->epoch;
     struct reconcile_outcome outcome =
         advance(input, &surplus, has_new_epoch ? &in_flight : &none, arena);
     outcome.awaits_epoch_ack = outcome.revoking.count > 0;

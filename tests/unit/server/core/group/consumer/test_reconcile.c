@@ -297,6 +297,21 @@ Test(reconcile, unacknowledged_partitions_stay_revoked_until_the_client_names_th
     cr_assert(step(input, "123", "36").awaits_epoch_ack);
     input.is_revoked = true;
     expect(step(input, "123", "36"), CONSUMER_UNREVOKED, NEW, "36", "2");
-    input.target_epoch = OLD;
-    expect(step(input, "123", "36"), CONSUMER_STABLE, OLD, "36", "");
+}
+
+Test(reconcile, unsubscribing_frees_no_unacknowledged_partition_before_the_next_target)
+{
+    struct reconcile_input input = {
+        .epoch = OLD,
+        .state = CONSUMER_UNREVOKED,
+        .revoking = set_of("567"),
+        .unacknowledged = set_of("2356"),
+        .unsubscribed = set_of("12"),
+        .is_reported = true,
+        .target_epoch = OLD,
+        .is_free = is_free,
+    };
+    expect(step(input, "123", "36"), CONSUMER_STABLE, OLD, "236", "");
+    input.reported = set_of("7");
+    expect(step(input, "123", "36"), CONSUMER_UNREVOKED, OLD, "23", "1567");
 }
