@@ -240,13 +240,15 @@ class Sessions:
     def _due(self, last, session):
         """The latest time at which a silent member must be gone. Every change of the leader starts
         the session again, and faults may cause delays."""
-        begin = last
-        due = begin + session + REAL_EVICTION
+        due = self._due_under_one_leader(last, session)
         for election in self.elections[bisect.bisect_right(self.elections, last) :]:
             if election > due:
                 break
-            begin = election
-            due = begin + session + REAL_EVICTION
+            due = self._due_under_one_leader(election, session)
+        return due
+
+    def _due_under_one_leader(self, begin, session):
+        due = begin + session + REAL_EVICTION
         while True:
             later = begin + session + REAL_EVICTION + self.history.fault_time(begin, due)
             if later <= due:
