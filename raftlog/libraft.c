@@ -45,7 +45,7 @@ void raftlog_libraft_fail(const struct raftlog *log, const char *what, const cha
 
 /* L9 (unclosed file): libraft reports a failure to close a segment only to its tracer. It would go
  * on to close later segments and to write snapshots, and then load this one at the wrong indexes.
- * Both wait for the pool's thread that calls this, so exiting here leaves what a crash would. */
+ * libraft does neither until this call returns, so exiting here leaves what a crash would. */
 static void on_trace(struct raft_tracer *tracer, const char *file, int line, const char *message)
 {
     static const char failed[] = "truncate segment ";

@@ -84,8 +84,8 @@ struct reconcile_outcome reconcile(const struct reconcile_input *input, struct a
     const struct range_set *deferred = has_new_epoch ? &none : &input->unacknowledged;
     const struct range_set *revoking = input->is_revoked ? &none : &input->revoking;
     if (!has_released(input, revoking)) {
-        /* A classic client, which defers nothing, rejects an assignment with an unsubscribed topic.
-         */
+        /* Unsubscribed topics are revoked now, because a classic client rejects an assignment that
+         * has one. [deferred] is always empty for such a client. */
         struct range_set lost = range_set_minus(arena, &input->unsubscribed, deferred);
         return revoke(input, &lost, revoking, arena);
     }
