@@ -40,6 +40,7 @@ add_library(raftlog STATIC
     guard/guard_latency.c
     guard/guard_network.c
     guard/guard_order.c
+    guard/guard_snapshot_retry.c
     guard/guard_split_vote.c
     guard/guard_transitions.c
     guard/guard_verified.c

@@ -34,9 +34,10 @@ enum guard_rule {
     GUARD_HOLD_ACKS = 0x2000,   /* G2 keeps early acknowledgements for later; else it drops them */
     /* G3 treats a snapshot as the leader's confirmation if we already have its last entry. */
     GUARD_KNOWN_SNAP = 0x4000,
-    GUARD_QUICK_PROBE = 0x8000, /* a new leader retries a rejected append immediately */
-    GUARD_SPLIT_VOTE = 0x10000, /* G14 (split votes) */
-    GUARD_ALL = 0x1ffff
+    GUARD_QUICK_PROBE = 0x8000,     /* a new leader retries a rejected append immediately */
+    GUARD_SPLIT_VOTE = 0x10000,     /* G14 (split votes) */
+    GUARD_SNAPSHOT_RETRY = 0x20000, /* G15 (snapshot retry) */
+    GUARD_ALL = 0x3ffff
 };
 
 /* Indexes into guard->counts: how often each rule took effect. */
@@ -72,6 +73,8 @@ enum {
     GUARD_ELECTION_STAGGER_DIVISOR = 3,
     /* G2 (own term first): the maximum number of nodes with a deferred acknowledgement. */
     GUARD_HELD_ACKS_MAX = 32,
+    /* G15 (snapshot retry): for this long after a snapshot was sent, responses may predate it. */
+    GUARD_SNAPSHOT_RETRY_HEARTBEATS = 10,
     /* G13 (apply budget): a loop iteration stops applying entries at this cost, ... */
     GUARD_APPLY_BUDGET_COST_MAX = 256 << 10,
     /* ... unless the backlog would exceed this. That applies backpressure to a node that is slower
@@ -182,6 +185,9 @@ struct guard {
 
     /* G14 (split votes): the start of the last election round in which this node yielded. */
     raft_time yielded_round_ms;
+
+    /* G15 (snapshot retry): when the last snapshot was sent completely, by configuration index. */
+    raft_time snapshot_sent_ms[GUARD_HELD_ACKS_MAX];
 
     /* guard_lag.c */
     raft_time current_ms;       /* all is applied that a leader had committed by then */

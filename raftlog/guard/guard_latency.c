@@ -1,8 +1,6 @@
 /* Removes delays in libraft that slow down failover and the propagation of the commit index. */
 #include "raftlog/guard/guard_rules.h"
 
-enum { PROBING, PIPELINING }; /* raft_progress.state, which libraft's header does not explain */
-
 /* The delay before this node campaigns. libraft waits one to two election timeouts at random, to
  * detect failure and avoid split votes. Here the leader is known to be dead, so followers campaign
  * in id order, far enough apart for the first to win. */
@@ -55,7 +53,8 @@ void guard_latency_probe(struct guard *guard, const struct raft_message *message
     }
     for (unsigned i = 0; i < raft->configuration.n; i++) {
         struct raft_progress *progress = &raft->leader_state.progress[i];
-        if (raft->configuration.servers[i].id == message->server_id && progress->state == PROBING) {
+        if (raft->configuration.servers[i].id == message->server_id &&
+            progress->state == GUARD_PROGRESS_PROBE) {
             progress->last_send = 0;
         }
     }
@@ -75,7 +74,7 @@ void guard_broadcast_commit(struct guard *guard)
     for (unsigned i = 0; i < raft->configuration.n && i < GUARD_HELD_ACKS_MAX; i++) {
         struct raft_progress *progress = &raft->leader_state.progress[i];
         uint32_t bit = before & UINT32_C(1) << i;
-        if (bit == 0 || progress->state != PIPELINING ||
+        if (bit == 0 || progress->state != GUARD_PROGRESS_PIPELINE ||
             raft->configuration.servers[i].id == raft->id) {
             continue;
         } else if (progress->match_index < raft->commit_index) {

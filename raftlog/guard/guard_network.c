@@ -21,6 +21,7 @@ static bool admit(struct guard *guard, struct raft_message *message)
     switch (message->type) {
         case RAFT_IO_APPEND_ENTRIES_RESULT:
             guard_latency_probe(guard, message);
+            guard_snapshot_retry_on_response(guard, message);
             return guard_acks_admit(guard, message);
         case RAFT_IO_REQUEST_VOTE:
             guard_split_vote_on_request(guard, &message->request_vote);
@@ -93,10 +94,13 @@ static int send_message(struct raft_io *io,
         guard_votes_set_real_term(guard, &copy.request_vote_result);
     } else if (copy.type == RAFT_IO_APPEND_ENTRIES && guard_has(guard, GUARD_CHUNK)) {
         guard_chunk_cut(guard, &copy.append_entries);
-    } else if (copy.type == RAFT_IO_INSTALL_SNAPSHOT && guard->epoch != NULL) {
+    } else if (copy.type == RAFT_IO_INSTALL_SNAPSHOT) {
         /* The receiver accepts no other list, and takes the real voters from its epoch: G12 (one
          * epoch). */
-        copy.install_snapshot.conf = *guard->initial_voters;
+        if (guard->epoch != NULL) {
+            copy.install_snapshot.conf = *guard->initial_voters;
+        }
+        return guard_snapshot_retry_send(guard, request, &copy, cb);
     }
     return guard->original.send(io, request, &copy, cb);
 }

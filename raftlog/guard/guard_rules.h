@@ -5,6 +5,9 @@
 
 #include "raftlog/guard/guard.h"
 
+/* raft_progress.state, which libraft's header does not explain. */
+enum { GUARD_PROGRESS_PROBE, GUARD_PROGRESS_PIPELINE, GUARD_PROGRESS_SNAPSHOT };
+
 static inline struct guard *guard_of(const struct raft_io *io)
 {
     const struct raft *raft = io->data;
@@ -71,6 +74,16 @@ void guard_split_vote_on_request(struct guard *guard, const struct raft_request_
 /* False: this node has yielded, so it must not win its pre-vote. */
 bool guard_split_vote_admit(const struct guard *guard,
                             const struct raft_request_vote_result *result);
+
+/* ---- guard_snapshot_retry.c: G15 (snapshot retry) ---- */
+
+/* Sends an InstallSnapshot as raft_io.send() does, and records when that completes. */
+int guard_snapshot_retry_send(struct guard *guard,
+                              struct raft_io_send *request,
+                              const struct raft_message *message,
+                              raft_io_send_cb cb);
+/* Turns a follower's response into a rejection of the snapshot, if it shows that this was lost. */
+void guard_snapshot_retry_on_response(struct guard *guard, struct raft_message *message);
 
 /* ---- guard_compacted.c: G9 (compacted entries) ---- */
 

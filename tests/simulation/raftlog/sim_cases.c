@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* These rules only speed elections up, and would make a seed's run another one. */
-enum { ELECTIONS = GUARD_QUICK_PROBE | GUARD_SPLIT_VOTE };
+/* These rules only shorten waits, and would make a seed's run another one. */
+enum { SPEEDUPS = GUARD_QUICK_PROBE | GUARD_SPLIT_VOTE | GUARD_SNAPSHOT_RETRY };
 
 /* The seeds were found by running many. Each shows its fault as long as the order of the random
  * numbers does not change. S2 (figure 8) is too rare to be found by a seed, so figure8.c tells
@@ -113,14 +113,14 @@ static const struct sim_case cases[] = {
      .setting = {.seed = 13,
                  .seconds = 60,
                  .nodes = 3,
-                 .rules = GUARD_ALL & ~ELECTIONS & ~GUARD_ONE_TRUNCATE,
+                 .rules = GUARD_ALL & ~SPEEDUPS & ~GUARD_ONE_TRUNCATE,
                  .faults = (SIM_COMMON & ~SIM_DISK) | SIM_TRUNCATE_LOST,
                  .prevote = 2,
                  .one = 1,
                  .hostile = 1,
                  .queries_terms = true},
      .seed_last = 13,
-     .rules_with = GUARD_ALL & ~ELECTIONS,
+     .rules_with = GUARD_ALL & ~SPEEDUPS,
      .one_with = 1},
 };
 

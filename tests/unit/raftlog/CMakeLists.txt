@@ -29,6 +29,7 @@ add_executable(test_raftlog
     test_rules.c
     test_entry_cache.c
     test_snapshot.c
+    test_snapshot_retry.c
     test_submission.c
     test_syscall.c
     test_ticks.c
