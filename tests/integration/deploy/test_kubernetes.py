@@ -17,7 +17,7 @@ import time
 
 import pytest
 
-from tests.harness import apis, s3, wire
+from tests.harness import apis, s3, timing, wire
 from tests.harness.certificates import Authority, read
 from tests.harness.fake_kafka import FakeKafka
 from tests.integration.deploy import kube
@@ -189,6 +189,7 @@ def form(store):
     put_secret("s3", AWS_ACCESS_KEY_ID=s3.KEY_ID, AWS_SECRET_ACCESS_KEY=s3.SECRET)
     values = {
         "config": {
+            "raft.election.timeout.ms": timing.ELECTION_MS,
             "coordinator.max.groups": 2000000,
             "backup.interval.ms": 10000,
             "peer.tls": "require",

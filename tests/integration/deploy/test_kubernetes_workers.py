@@ -216,6 +216,16 @@ def rotate_keys():
     assert starts() == before
 
 
+def ready_endpoints():
+    slices = kube.get("-n roster endpointslices -l kubernetes.io/service-name=roster")["items"]
+    return {
+        endpoint["addresses"][0]
+        for found in slices
+        for endpoint in found["endpoints"]
+        if endpoint["conditions"]["ready"]
+    }
+
+
 def silence_leader():
     """the leader goes silent while Kubernetes lists it, and the example's workers keep working"""
     # With the default session timeout, the result depends on the machine's speed. It is reported.
@@ -235,19 +245,15 @@ def silence_leader():
                 log,
             )
         await_balance(host, FLEET, 1)
+    # The kubelet's restart made the pods unready, and silenced() freezes the endpoints as they are.
+    wait("the Service lists all nodes", lambda: len(ready_endpoints()) == len(NODES))
     before, leader = starts(), ctl("cluster status")["leader"]
     address = kube.get(f"-n roster pod roster-{leader}")["status"]["podIP"]
     for log in fleet:
         os.truncate(log, 0)
     with kube.silenced(address, probe_port=9094):
         time.sleep(SESSION_S)
-        assert {"ready": True, "address": address} in [
-            {"ready": endpoint["conditions"]["ready"], "address": endpoint["addresses"][0]}
-            for found in kube.get("-n roster endpointslices -l kubernetes.io/service-name=roster")[
-                "items"
-            ]
-            for endpoint in found["endpoints"]
-        ]
+        assert address in ready_endpoints()
         assert ready() == set(before)
     for host in HEADLESS, VIRTUAL:
         stopped = run(f"grep -l contact_lost {host}-*.log | wc -l")
