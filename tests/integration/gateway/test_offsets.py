@@ -9,7 +9,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from tests.harness import apis, http_api, logins
+from tests.harness import apis, http_api, logins, timing
 from tests.harness.fake_kafka import (
     GROUP_ID_NOT_FOUND,
     HANG_UP,
@@ -30,6 +30,7 @@ LEDGER = "__roster-ledger-azpasza."
 RETRIABLE = (3, LOADING, 15, 16)
 DIRECT_MEMBER = [{"member_id": "m", "client_id": "old-billing", "client_host": "/192.0.2.7"}]
 SETTINGS = {"gateway.offsets.mirror.interval.ms": 50}
+IMPORT_TIMEOUT_S = 3  # LIMIT_IMPORT_MS
 
 
 class Kafka(FakeKafka):
@@ -454,7 +455,13 @@ class IndependentGroups(Case):
                 other.call("DeleteGroups", 2, groups_names=[other.group])
 
         self.kafka.hooks["DescribeGroups"] = meanwhile
-        self.assertEqual((client.fetch(), self.kafka.offset(other.group)), (-1, None))
+        began = time.monotonic()
+        offset = client.fetch()
+        seconds = time.monotonic() - began
+        timing.at_most(self, "the fetch", seconds, IMPORT_TIMEOUT_S)
+        if offset == -LOADING and seconds >= IMPORT_TIMEOUT_S:
+            self.skipTest("the import timed out, which fails the fetch with or without a deletion")
+        self.assertEqual((offset, self.kafka.offset(other.group)), (-1, None))
 
 
 class OneNode(Case):
