@@ -82,7 +82,7 @@ int guard_snapshot_retry_send(struct guard *guard,
                               struct raft_io_send *request,
                               const struct raft_message *message,
                               raft_io_send_cb cb);
-/* Turns a follower's response into a rejection of the snapshot, if it shows that this was lost. */
+/* Turns a rejected heartbeat into a rejected snapshot, if the follower has ignored that. */
 void guard_snapshot_retry_on_response(struct guard *guard, struct raft_message *message);
 
 /* ---- guard_compacted.c: G9 (compacted entries) ---- */

@@ -1,8 +1,9 @@
 /* G15 (snapshot retry): the leader resends a snapshot that the follower is not installing.
  *
- * A follower ignores an InstallSnapshot while it writes a snapshot of its own, and loses one when
- * it restarts or its connection breaks. libraft would replicate nothing to it for 30 s: L16 (lost
- * snapshot). A shorter timeout would resend large snapshots that are still being installed. */
+ * A follower ignores an InstallSnapshot while it writes a snapshot of its own. Unless a later send
+ * fails, libraft would replicate nothing to it for 30 s: L16 (ignored snapshot). A shorter timeout
+ * would resend large snapshots that are still being installed. Retries are sent one at a time,
+ * until the follower's write ends. */
 #include "raftlog/guard/guard_rules.h"
 #include "rpc/base/memory.h"
 
