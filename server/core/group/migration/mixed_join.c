@@ -25,6 +25,13 @@
 /* The first subscription version that has the generation. */
 enum { GENERATION_SINCE = 2 };
 
+/* Whether the subscription names a generation before [epoch]. */
+static bool predates(const struct classic_joiner *joiner, int32_t epoch)
+{
+    int32_t generation = joiner->subscription.generation_id;
+    return joiner->version >= GENERATION_SINCE && generation >= 0 && generation < epoch;
+}
+
 /* ---- Assignment ---- */
 
 static void respond(struct coordinator *c,
@@ -62,10 +69,14 @@ static void advance(struct coordinator *c,
         respond(c, session, member, req);
         return;
     }
-    /* A JoinGroup always counts as a report. An eager client has given up everything before it
+    /* A request that may be a delayed duplicate must release nothing. After an upgrade or a
+     * failover, the client's last epoch is unknown at first, and may be the member's. */
+    int32_t named_epoch = session->consumer->progress.named_epoch;
+    bool may_be_late = predates(joiner, named_epoch != 0 ? named_epoch : member->consumer->epoch);
+    /* Any other JoinGroup counts as a report. An eager client has given up everything before it
      * joins, and a cooperative one lists what it still owns (KIP-429). */
     struct consumer_report report = {
-        .is_given = true,
+        .is_given = !may_be_late,
         .partitions = classic_joiner_report(joiner, c),
     };
     struct reconcile_outcome outcome = consumer_advance_compute(c, group, NULL, member, &report);
@@ -122,9 +133,7 @@ static void continue_join(struct coordinator *c,
  * duplicate with stale owned partitions. */
 static bool is_late(const struct member_session *session, const struct classic_joiner *joiner)
 {
-    int32_t generation = joiner->subscription.generation_id;
-    return joiner->version >= GENERATION_SINCE && generation >= 0 &&
-           generation < session->consumer->progress.named_epoch;
+    return predates(joiner, session->consumer->progress.named_epoch);
 }
 
 static void rejoin(struct coordinator *c,
