@@ -19,8 +19,19 @@
 
 /* ---- Member epoch validation ---- */
 
-/* The previous epoch is also valid if the client reports only partitions that the member owns: it
- * has missed the last response, R13 (lost responses). */
+/* The partitions that the request lists, other than those that the member owns. */
+static struct ranges reported_surplus(struct coordinator *c,
+                                      const struct member *member,
+                                      struct request *req)
+{
+    struct range_set reported = consumer_report_of(c, req);
+    struct range_set owned = range_set_of_assigned(&c->effects.arena, consumer_owned(member));
+    struct range_set surplus = range_set_minus(&c->effects.arena, &reported, &owned);
+    return (struct ranges){surplus.ranges, surplus.count};
+}
+
+/* The previous epoch is also valid if the client reports only partitions that the member owns or is
+ * revoking: it has missed the last response, R13 (lost responses). */
 static bool has_valid_epoch(struct coordinator *c, const struct member *member, struct request *req)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
@@ -34,9 +45,7 @@ static bool has_valid_epoch(struct coordinator *c, const struct member *member, 
     if (request->member_epoch != consumer->previous_epoch || request->topic_partitions_count < 0) {
         return false;
     }
-    struct range_set reported = consumer_report_of(c, req);
-    return assigned_ranges_cover(consumer_owned(member),
-                                 (struct ranges){reported.ranges, reported.count});
+    return assigned_ranges_cover(consumer_revoking(member), reported_surplus(c, member, req));
 }
 
 static void reject_epoch(struct coordinator *c, const struct member *member, struct request *req)
@@ -155,6 +164,11 @@ static void handle_regular(struct coordinator *c,
     if ((is_undecided || member->consumer->is_away) && !has_valid_epoch(c, member, req)) {
         reject_epoch(c, member, req);
         return;
+    }
+    /* The client does have revoking partitions, so naming the new epoch must not release them. */
+    if (is_undecided && request->member_epoch != member->consumer->epoch &&
+        reported_surplus(c, member, req).count > 0) {
+        session->consumer->uncertain_epoch = 0;
     }
     if (is_superseded(session, member, req)) {
         consumer_response(c, req, session->runtime->slot->committed, member,
