@@ -221,15 +221,30 @@ static bool is_rate_limited(struct coordinator *c,
     return rebalance_limiter_delays(c, runtime, old, req);
 }
 
+/* Whether a static member has restarted without the group's protocol. The stored members may then
+ * have no protocol in common until the next generation. */
+static bool is_changing_protocol(const struct group *group)
+{
+    for (int32_t i = 0; i < group->members_count; i++) {
+        if (!group_member_supports(group->members[i], group_protocol_name(group))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool must_wait(const struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
+    /* A member id in flight will add a pending session, which a consumer group cannot have. */
+    if (runtime->pending_writes > 0 || runtime->pending_proposed > 0) {
+        return true;
+    }
     /* Ownership is unknown until the generation has its assignment. A group of another protocol
      * type is rejected without waiting. */
-    bool is_between = group->members_count > 0 && !group->has_assignment &&
-                      span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
-    /* A member id in flight will add a pending session, which a consumer group cannot have. */
-    return runtime->pending_writes > 0 || runtime->pending_proposed > 0 || is_between;
+    return group->members_count > 0 &&
+           span_equal(group_protocol_type(group), SPAN_LITERAL("consumer")) &&
+           (!group->has_assignment || is_changing_protocol(group));
 }
 
 static void upgrade_group(struct coordinator *c, struct group_slot *slot, struct request *req)

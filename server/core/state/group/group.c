@@ -59,7 +59,7 @@ struct span group_member_metadata(const struct group *group, const struct member
             return member->protocols->at[i].metadata;
         }
     }
-    return SPAN_EMPTY;
+    return member->protocols->count > 0 ? member->protocols->at[0].metadata : SPAN_EMPTY;
 }
 
 static void check_members(const struct group *group)

@@ -139,7 +139,8 @@ int32_t group_position(const struct group *group, const struct member *member);
 bool group_has_custom_assignor(const struct group *group);
 /* Whether the member has a protocol of this name. */
 bool group_member_supports(const struct member *member, struct span protocol_name);
-/* The member's metadata for the group's selected protocol; empty if it does not support it. */
+/* The member's metadata for the group's selected protocol. A static member may have restarted
+ * without that protocol: returns the metadata of its preferred one then. Empty if it has none. */
 struct span group_member_metadata(const struct group *group, const struct member *member);
 
 /* Whether any member subscribes to the topic.
