@@ -101,12 +101,12 @@ static int32_t topic_index(const struct placement_run *run, struct range range)
 
 static bool can_take(const struct placement_run *run, int32_t spare, const struct range_set *shards)
 {
-    int32_t i = 0;
-    while (i < shards->count &&
-           placement_subscribes(run, spare, topic_index(run, shards->ranges[i]))) {
-        i++;
+    for (int32_t i = 0; i < shards->count; i++) {
+        if (!placement_subscribes(run, spare, topic_index(run, shards->ranges[i]))) {
+            return false;
+        }
     }
-    return i == shards->count;
+    return true;
 }
 
 /* The subscription of a member that has left is gone, so the narrowest that fits stands for it. */
