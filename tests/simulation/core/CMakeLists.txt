@@ -64,3 +64,4 @@ add_test(NAME core.random.state_full COMMAND sim_random --subscribers --seed 120
 add_test(NAME core.random.recreated_topic COMMAND sim_random --latest --seed 1800064)
 add_test(NAME core.random.unsubscribed_in_flight COMMAND sim_random --subscribers --seed 1900925)
 add_test(NAME core.random.late_join_after_upgrade COMMAND sim_random --latest --seed 2702566)
+add_test(NAME core.random.regex_dropped_in_flight COMMAND sim_random --subscribers --seed 4000148)

@@ -54,7 +54,7 @@ struct subscriber {
     struct classic classic;
     int32_t rebalance_ms;
     struct subscription wants;
-    bool had_pattern; /* as the group knows it */
+    bool had_pattern; /* has sent a regex, which only an empty one clears */
 
     enum subscriber_state state;
     uint64_t plan;        /* incremented to cancel the scheduled event */

@@ -74,7 +74,7 @@ static void fill_owned(struct message *message,
     request->topic_partitions_count = count;
 }
 
-static void fill_wants(const struct subscriber *subscriber,
+static void fill_wants(struct subscriber *subscriber,
                        struct message *message,
                        struct consumer_group_heartbeat_request *request)
 {
@@ -90,6 +90,7 @@ static void fill_wants(const struct subscriber *subscriber,
     }
     if (subscriber->version >= 1 && (wants->pattern > 0 || subscriber->had_pattern)) {
         request->subscribed_topic_regex = span_from_cstr(patterns[wants->pattern].regex);
+        subscriber->had_pattern = true; /* also if the response is lost */
     }
     if (wants->assignor > 0) {
         request->server_assignor = span_from_cstr(assignors[wants->assignor]);
@@ -273,7 +274,6 @@ static void accepted(struct subscriber *subscriber,
     subscriber->responded = message->tag;
     subscriber->accepted_ms = message->sent_ms;
     subscriber->interval_ms = response->heartbeat_interval_ms;
-    subscriber->had_pattern = subscriber->had_pattern || subscriber->wants.pattern > 0;
     subscriber->needs_all = subscriber->gave_up;
     subscriber->gave_up = false;
     if (message->owned_version > subscriber->reported_version) {
