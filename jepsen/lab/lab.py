@@ -43,6 +43,7 @@ PIECES_TRIED_MAX = 4
 SETTINGS = {
     "admin.listen": f":{ADMIN_PORT}",
     "group.initial.rebalance.delay.ms": 500,
+    "offsets.rewind.policy": "allow",  # the checkers expect every acknowledged commit to be stored
     "raft.snapshot.threshold.bytes": 262144,
     "raft.snapshot.trailing.bytes": 65536,
     "disk.free.min.bytes": 16 << 20,

@@ -85,6 +85,13 @@ void group_topics_add_committed(struct group_topics *topics)
             group = group_of(topics);
         }
     }
+    /* The ranges are sorted, so only the first topics can be on this page. */
+    const struct range_set *started = &group_shards_of(group)->started;
+    int32_t first =
+        ranges_before((struct ranges){started->ranges, started->count}, topics->from, 0);
+    for (int32_t i = first; i < started->count && i - first < topics->cap; i++) {
+        add(topics, started->ranges[i].topic);
+    }
 }
 
 /* The ranges are sorted, so only the first topics can be on this page. */

@@ -29,6 +29,7 @@ struct group_topics {
 
 /* Makes room for the topics of the page that the exchange asks for. */
 struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t group);
+/* Adds the topics in which the group has offsets, or has fixed its start. */
 void group_topics_add_committed(struct group_topics *topics);
 void group_topics_add_assigned(struct group_topics *topics);
 /* Adds the topics that members of a server-assigned group subscribe to by name. All their shards

@@ -314,7 +314,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .worker_append_linger_ms = (int32_t)c->worker_append_linger_ms,
         .consumer_assignors = {c->assignors[0], c->assignors[1]},
         .consumer_assignors_count = c->assignors_count,
-        .rejects_rewinds = c->rejects_rewinds,
+        .rewind_policy = c->rewind_policy,
         .propagation_ms = 2 * (int32_t)c->heartbeat_ms,
         .access = {.is_on = c->authorizer[0] != '\0',
                    .allows_uncovered = strcmp(c->allow_everyone, "true") == 0,

@@ -96,7 +96,7 @@ struct config {
     const char *assignors[LIMIT_ASSIGNORS]; /* string constants, in the order of the key */
     int32_t assignors_count;
     int32_t migration; /* enum limits_migration */
-    bool rejects_rewinds;
+    enum rewind_policy rewind_policy;
     enum log_level level;
     struct config_secrets secrets;
     enum raftlog_tls_mode peer_tls_mode;

@@ -125,10 +125,16 @@ static void check_migration(struct config *config, struct buf *errors)
 
 static void check_rewinds(struct config *config, struct buf *errors)
 {
-    config->rejects_rewinds = strcmp(config->offsets_rewind_policy, "reject") == 0;
-    if (!config->rejects_rewinds && strcmp(config->offsets_rewind_policy, "allow") != 0) {
-        config_error(errors, "offsets.rewind.policy: \"%.40s\": must be allow or reject",
-                     config->offsets_rewind_policy);
+    const char *policy = config->offsets_rewind_policy;
+    if (strcmp(policy, "ignore") == 0) {
+        config->rewind_policy = REWIND_IGNORE;
+    } else if (strcmp(policy, "allow") == 0) {
+        config->rewind_policy = REWIND_ALLOW;
+    } else if (strcmp(policy, "reject") == 0) {
+        config->rewind_policy = REWIND_REJECT;
+    } else {
+        config_error(errors, "offsets.rewind.policy: \"%.40s\": must be ignore, allow or reject",
+                     policy);
     }
 }
 

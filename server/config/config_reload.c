@@ -164,5 +164,5 @@ void config_reload_apply(struct config *config, struct config *fresh)
     config_reload_apply_secrets(config, &fresh->secrets);
     config->peer_tls_mode = fresh->peer_tls_mode;
     config->level = fresh->level;
-    config->rejects_rewinds = fresh->rejects_rewinds;
+    config->rewind_policy = fresh->rewind_policy;
 }

@@ -93,6 +93,7 @@ add_library(core STATIC
     group/consumer/subscription/subscription_scan.c
     group/consumer/subscription/topic_changes.c
     group/consumer/subscription/topic_names.c
+    group/consumer/subscription/topic_starts.c
     group/consumer/target/balance.c
     group/consumer/target/consumer_compute.c
     group/consumer/target/group_plan.c
@@ -189,6 +190,7 @@ add_library(core STATIC
     state/apply/apply_group.c
     state/apply/apply_group_downgraded.c
     state/apply/apply_group_policy.c
+    state/apply/apply_group_start.c
     state/apply/apply_group_upgraded.c
     state/apply/apply_kafka.c
     state/apply/apply_offset_sync.c
@@ -228,6 +230,7 @@ add_library(core STATIC
     state/group/group_policy_edit.c
     state/group/group_seek.c
     state/group/group_shards.c
+    state/group/group_start.c
     state/group/group_subscribes.c
     state/group/group_version.c
     state/group/member.c

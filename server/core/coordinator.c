@@ -62,6 +62,11 @@ static void offset_replaced(void *ctx, const struct overwrite *overwrite)
     rewind_report(c, overwrite);
 }
 
+static void rewind_ignored(void *ctx, const struct overwrite *overwrite)
+{
+    rewind_report_ignored(ctx, overwrite);
+}
+
 static void cutover_changed(void *ctx, const struct group *group)
 {
     import_waits_group_changed(ctx, group);
@@ -78,6 +83,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
                                                .shards_changed = shards_changed,
                                                .owners_changed = owners_changed,
                                                .offset_replaced = offset_replaced,
+                                               .rewind_ignored = rewind_ignored,
                                                .cutover_changed = cutover_changed,
                                                .topic_deleted = topic_deleted};
     struct coordinator *c = memory_new(sizeof *c);

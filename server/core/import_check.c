@@ -386,7 +386,8 @@ static bool intercept_worker(struct import_check *check,
         }
     }
     if ((kind == IMPORT_NONE || kind == IMPORT_MERGE) && check->missing->len > 0) {
-        kind = request->starts_latest ? IMPORT_START_LATEST : IMPORT_START_EARLIEST;
+        enum group_start start = group_start_for_worker(group, request->starts_latest);
+        kind = start == GROUP_START_LATEST ? IMPORT_START_LATEST : IMPORT_START_EARLIEST;
     }
     return wait_for_import(check, kind);
 }

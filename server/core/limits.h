@@ -246,6 +246,13 @@ struct access_policy {
     const char *super_users; /* super.users; may be NULL. The string outlives the coordinator. */
 };
 
+/* What happens to a member's commit that lowers an offset. Records store these numbers. */
+enum rewind_policy {
+    REWIND_IGNORE, /* that entry is acknowledged but not stored, except in Kafka's topics */
+    REWIND_ALLOW,
+    REWIND_REJECT, /* the whole commit gets POLICY_VIOLATION */
+};
+
 /* Each comment names the configuration key, and the error beyond the limit. */
 struct coordinator_limits {
     int32_t groups_max;           /* coordinator.max.groups: POLICY_VIOLATION */
@@ -262,10 +269,10 @@ struct coordinator_limits {
     int32_t offset_metadata_bytes_max; /* offset.metadata.max.bytes: OFFSET_METADATA_TOO_LARGE */
     int64_t offsets_retention_ms;      /* offsets.retention.minutes */
     int64_t offsets_check_interval_ms; /* offsets.retention.check.interval.ms */
-    int64_t offsets_kept_until_ms; /* after a restore no offset expires before this time; or 0 */
-    bool rejects_rewinds;          /* offsets.rewind.policy: POLICY_VIOLATION */
-    int32_t election_timeout_ms;   /* how long a request waits for a new leader */
-    int32_t propagation_ms;        /* usual time until followers have applied a change */
+    int64_t offsets_kept_until_ms;    /* after a restore no offset expires before this time; or 0 */
+    enum rewind_policy rewind_policy; /* offsets.rewind.policy */
+    int32_t election_timeout_ms;      /* how long a request waits for a new leader */
+    int32_t propagation_ms;           /* usual time until followers have applied a change */
     int32_t rebalances_per_minute_max; /* group.max.rebalances.per.minute; 0: unlimited */
 
     /* Classic groups. */

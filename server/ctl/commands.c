@@ -19,6 +19,7 @@
 #define SEEK_OPTIONS EXECUTE, \
     FLAG(removes_owner, "remove-owner", "removes the shards' owners, as remove-member does"), \
     FLAG(allows_out_of_range, "allow-out-of-range", "accepts offsets outside Kafka's log"), \
+    FLAG(skips_retired, "skip-retired", "leaves out retired shards, which cannot be rewound"), \
     FORCE_STANDALONE
 #define FORCE_NODES \
     FLAG(is_forced, "force", "allows a two-node cluster, or a node that has never connected")

@@ -63,6 +63,7 @@ struct ctl {
     bool is_forced;
     bool removes_owner;
     bool allows_out_of_range;
+    bool skips_retired;
     bool shows_status;
     bool cancels;
     bool is_plaintext;

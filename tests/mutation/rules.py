@@ -318,6 +318,10 @@ RULES = {
         "a decision of Kafka never expires",
         "gateway.permissions Expiry.test_a_change_reaches_an_open_connection",
     ),
+    2341: part("R34", "a worker's join starts no topic", "scenario.worker.latest"),
+    2342: part("R34", "a start replaces an offset", "core.apply"),
+    2343: part("R34", "an interrupted start is not completed", "scenario.worker.latest_large"),
+    2344: part("R34", "a group that has started at the latest expires", "scenario.worker.latest"),
 }
 
 # One of each layer.

@@ -32,7 +32,7 @@ type Worker struct {
 	Name     string        // a static name that is stable across restarts
 	Back     time.Duration // how long the shards wait for the name's next worker
 	Release  time.Duration // how long the work may take to stop in an ordinary handover
-	Start    string        // "earliest" or "latest": where a shard without an offset begins
+	Start    string        // "earliest" or "latest": where the group starts in a new topic
 	Rack     string        // as for a Kafka consumer
 	Drain    time.Duration // how long work may continue after Run's context, while the shards move
 

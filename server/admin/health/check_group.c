@@ -1,12 +1,17 @@
 /* Checks a group as a whole. */
 
+#include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
 #include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/runtime/runtime.h"
 #include "server/core/state/group/group_cutover.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/offsets/group_sync.h"
 #include "server/gateway/offsets/limits.h"
+
+/* An ignored rewind is reported for at least this long, which spans several auto-commits. */
+enum { REWIND_REPORT_MS = 60000 };
 
 static void check_empty(struct check *check)
 {
@@ -105,12 +110,33 @@ static void check_policy(struct check *check)
     }
 }
 
+static void check_rewinds(struct check *check)
+{
+    const struct group_runtime *runtime = check->slot->runtime;
+    if (runtime == NULL || runtime->ignored_rewind == NULL) {
+        return;
+    }
+    const struct ignored_rewind *rewind = runtime->ignored_rewind;
+    int64_t age_ms = driver_now_ms(&check->health->server->driver) - rewind->at_ms;
+    bool is_member = group_member_by_id(check->slot->committed, rewind->member) != NULL;
+    if (!is_member || age_ms > max(check->threshold_ms, REWIND_REPORT_MS)) {
+        return;
+    }
+    struct finding *finding = &check->findings[FINDING_REWINDS_IGNORED];
+    finding->count = 1;
+    finding_add_shard(finding, rewind->topic, rewind->partition);
+    finding_add_member(finding, rewind->member);
+    finding_set_detail(finding, "it committed %lld, and %lld is stored",
+                       (long long)rewind->ignored_offset, (long long)rewind->stored_offset);
+}
+
 void check_group(struct check *check)
 {
     check_empty(check);
     check_no_topics(check);
     check_size(check);
     check_split(check);
+    check_rewinds(check);
     check_policy(check);
     if (failures_are_incomplete(check->slot)) {
         check->findings[FINDING_NOT_MONITORED] =

@@ -76,11 +76,13 @@ void group_respond(struct exchange *exchange, const void *response)
     const struct group *group = slot->committed;
     struct buf *out = respond_begin_json(exchange);
     group_summary_write(exchange, slot);
-    bool starts_latest = group_shards_starts_latest(group);
+    enum group_start start =
+        group_start_for_worker(group, group_shards_of(group)->has_started_latest);
     json_writer_set_text(
         out, "assignor",
         group->consumer == NULL ? group_protocol_name(group) : group->consumer->assignor);
-    json_writer_set_string(out, "start", starts_latest ? "latest" : "earliest");
+    json_writer_set_string(out, "start", group_start_name(start));
+    json_writer_set_bool(out, "is_start_set", group_start_setting(group) != GROUP_START_UNSET);
     json_writer_set_array(out, "members");
     struct page page;
     int32_t i = 0;

@@ -25,6 +25,7 @@ struct item {
     int32_t partition;
     int32_t leader_epoch;
     bool is_upstream;
+    bool is_started; /* the topic: core/state/group/group_start.h */
     struct span name;
     struct shard_label label;
     struct span metadata;
@@ -68,6 +69,7 @@ static void copy_page(const struct group_topics *topics,
             .name = arena_copy(arena, topic->name),
             .label = label,
             .is_upstream = topic->is_upstream,
+            .is_started = group_start_is_fixed(slot->committed, at->topic),
             .metadata = row == NULL ? SPAN_NULL : arena_copy(arena, offset_row_metadata(row)),
             .lag = lag_of(health_of(exchange), slot, topic, at->partition, row, now_ms),
             .commit_ms = row == NULL ? -1 : offset_row_commit_ms(row),
@@ -113,6 +115,9 @@ static void write_item(struct buf *out, const struct item *item, int64_t at_ms)
     if (item->is_upstream) {
         json_writer_set_bool(out, "is_kafkas", true);
         json_writer_set_optional(out, "start", lag->start);
+    }
+    if (item->is_started) {
+        json_writer_set_bool(out, "is_started", true);
     }
     json_writer_set_optional(out, "committed", lag->committed);
     json_writer_set_optional(out, "end", lag->end);

@@ -33,7 +33,7 @@ static bool is_given(const struct exchange *exchange, const char *name)
     return value != NULL && !json_is_null(value);
 }
 
-enum { FINDINGS_BYTES = LIMIT_PAUSE_REASON_BYTES };
+enum { FINDINGS_BYTES = POLICY_TEXT_BYTES };
 #define FINDING(id_, code_, ...) "," code_
 _Static_assert(FINDINGS_BYTES >= sizeof
 #include "server/admin/health/findings.def"

@@ -1,5 +1,6 @@
 /* PUT /v1/groups/{group}/start, with the body {"at": "latest"}: says where the group starts in
- * topics that it has not subscribed to yet (guides/shards.md). The group need not exist yet. */
+ * topics that it has not started yet (guides/offsets.md). The group need not exist yet. */
+#include "server/core/state/group/group_start.h"
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/core/topics/shard_requests.h"
@@ -16,13 +17,17 @@ void group_start_begin(struct exchange *exchange)
         !body_text(exchange, exchange->json, "at", &at)) {
         return;
     }
-    request->group_id = exchange->parts[0];
-    request->at_latest = span_equal(at, SPAN_LITERAL("latest"));
-    if (!request->at_latest && !span_equal(at, SPAN_LITERAL("earliest"))) {
+    enum group_start start = GROUP_START_UNSET;
+    while (start < GROUP_STARTS && !span_equal(at, span_from_cstr(group_start_name(start)))) {
+        start++;
+    }
+    if (start == GROUP_STARTS) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "The field \"at\" must be \"latest\" or \"earliest\".");
+                      "The field \"at\" must be \"latest\", \"earliest\" or \"default\".");
         return;
     }
+    request->group_id = exchange->parts[0];
+    request->at = (int8_t)start;
     exchange_call(exchange, SHARD_REQUEST_ShardStart, 0, request);
 }
 

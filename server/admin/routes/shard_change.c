@@ -11,24 +11,31 @@
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
-/* Without [needs_end] the end may be missing: -1 stands for the end that was reported before. */
+/* A shard that is being sealed may omit its end: -1 stands for the end that was reported before. */
 static bool read_shard(struct exchange *exchange,
                        const json_t *json,
-                       bool needs_end,
+                       bool seals,
                        struct shard_request_end *shard)
 {
     static const int64_t reported = -1;
+    static const char *const sealed_fields[] = {"partition end is_retired", "name end is_retired"};
+    static const char *const end_fields[] = {"partition end", "name end"};
     bool is_named = json_object_get(json, "name") != NULL;
-    int64_t partition = 0;
-    if (!body_has_only(exchange, json, is_named ? "name end" : "partition end") ||
-        !(is_named ? body_text(exchange, json, "name", &shard->name)
-                   : body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition)) ||
-        !body_number(exchange, json, "end", 0, INT64_MAX, needs_end ? NULL : &reported,
-                     &shard->end_offset)) {
+    if (!body_has_only(exchange, json, seals ? sealed_fields[is_named] : end_fields[is_named])) {
         return false;
     }
+    int64_t partition = 0;
+    bool has_shard;
+    if (is_named) {
+        has_shard = body_text(exchange, json, "name", &shard->name);
+    } else {
+        has_shard = body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition);
+    }
     shard->partition = (int32_t)partition;
-    return true;
+    const int64_t *default_end = seals ? &reported : NULL;
+    return has_shard &&
+           body_number(exchange, json, "end", 0, INT64_MAX, default_end, &shard->end_offset) &&
+           body_flag(exchange, json, "is_retired", &shard->is_retired);
 }
 
 static void begin_change(struct exchange *exchange, int16_t key)
@@ -53,7 +60,7 @@ static void begin_change(struct exchange *exchange, int16_t key)
     request->shards =
         arena_alloc(&exchange->arena, (size_t)request->shards_count * sizeof *request->shards);
     for (int32_t i = 0; i < request->shards_count; i++) {
-        if (!read_shard(exchange, json_array_get(list, (size_t)i), key == SHARD_REQUEST_ShardEnd,
+        if (!read_shard(exchange, json_array_get(list, (size_t)i), key != SHARD_REQUEST_ShardEnd,
                         &request->shards[i])) {
             return;
         }

@@ -35,6 +35,9 @@ static void write_shard(struct buf *out,
         struct shard_label label = shard_names_label(topic, partition);
         json_writer_set_string(out, "phase", phases[label.phase]);
         json_writer_set_number(out, "weight", label.weight);
+        if (label.former_name.len > 0) {
+            json_writer_set_text(out, "former_name", label.former_name);
+        }
     }
     json_writer_end_object(out);
 }

@@ -1,5 +1,6 @@
 #include "server/core/gateway/offset_sync_requests.h"
 
+#include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/gateway/import_waits.h"
 #include "server/core/group/runtime/deletable.h"
@@ -93,10 +94,27 @@ static void copy(struct coordinator *c, struct request *req, const struct group 
     struct record_offsets_copied record = {.group = group == NULL ? 0 : group->id,
                                            .takes = request->takes,
                                            .merges = request->merges,
-                                           .starts = request->starts,
                                            .topics = request->topics,
                                            .topics_count = request->topics_count};
     propose(c, req, &records, RECORD_OFFSETS_COPIED, &record);
+}
+
+static void start(struct coordinator *c, struct request *req, const struct group *group)
+{
+    const struct offset_sync_request *request = req->body;
+    ensure(request->topics_count == 1);
+    if (!reserve_quota(c, req, group)) {
+        response_send_error(c, req, KAFKA_POLICY_VIOLATION);
+        return;
+    }
+    struct record_topic_start topic = {.topic = request->topics->topic,
+                                       .first = (uint64_t)request->first,
+                                       .is_latest = request->start == GROUP_START_LATEST,
+                                       .offsets = request->topics->offsets,
+                                       .offsets_count = request->topics->offsets_count};
+    struct record_topics_started record = {.group = group->id, .topics = &topic, .topics_count = 1};
+    struct buf records = BUF_EMPTY;
+    propose(c, req, &records, RECORD_TOPICS_STARTED, &record);
 }
 
 /* Holds back the group's requests until the next proposal is applied, or responds with an error.
@@ -168,6 +186,8 @@ void offset_sync_handle(struct coordinator *c, struct request *req)
         copy(c, req, group);
     } else if (req->api_key == REQUEST_OFFSET_SYNC_COPY || group == NULL) {
         response_send_error(c, req, KAFKA_RESOURCE_NOT_FOUND);
+    } else if (req->api_key == REQUEST_OFFSET_SYNC_START) {
+        start(c, req, group);
     } else if (req->api_key == REQUEST_OFFSET_SYNC_RELEASE) {
         release(c, req, slot);
     } else if (req->api_key == REQUEST_OFFSET_SYNC_MIRRORED) {

@@ -33,6 +33,9 @@ enum {
     /* Writes record group_routed, and audits it as a change by the request's principal. Takes a
      * struct offset_sync_request, and fails like RELEASE. */
     REQUEST_OFFSET_SYNC_ROUTE,
+    /* Writes record topics_started for the one topic of a struct offset_sync_request, from its
+     * partition [first] on. It fails like COPY. */
+    REQUEST_OFFSET_SYNC_START,
 };
 
 #endif

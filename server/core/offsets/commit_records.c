@@ -107,6 +107,7 @@ static int64_t fill_record(struct coordinator *c,
     record->member = commit->member;
     record->generation = request->generation_id_or_member_epoch;
     record->retention_ms = retention_of(request);
+    record->rewind_policy = (int8_t)c->limits.rewind_policy;
     record->topics = arena_alloc(req->arena, sizeof *record->topics * count);
     for (int32_t i = 0; i < request->topics_count; i++) {
         struct record_topic_offsets *topic = &record->topics[record->topics_count];
@@ -135,9 +136,6 @@ int16_t commit_records_append(struct coordinator *c,
         struct record_group_created created = {.name = request->group_id,
                                                .creator = state_quota_creator(c, req)};
         record_append(records, RECORD_GROUP_CREATED, &created);
-    }
-    if (c->limits.rejects_rewinds && commit->member != 0) {
-        record_append(records, RECORD_FORWARD_ONLY, &(struct record_forward_only){commit->group});
     }
     bool may_fit = commit->metadata_bytes <= LIMIT_PROPOSAL_BYTES;
     if (may_fit) {

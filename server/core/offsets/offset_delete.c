@@ -70,7 +70,10 @@ static void decide_topic(struct coordinator *c,
             record.partitions[record.partitions_count++] = (uint64_t)partition;
         }
     }
-    if (record.partitions_count > 0) {
+    /* Even without offsets, the record makes the group forget its start in the topic. */
+    bool may_delete = !is_denied && topic != NULL && !is_subscribed;
+    bool has_start = may_delete && group_start_is_fixed(group, topic->id);
+    if (record.partitions_count > 0 || has_start) {
         record.topic = topic->id;
         audit_add(audit, record.partitions_count, RECORD_OFFSETS_DELETED, &record,
                   "offsets_deleted group=%s topic=%s count=%d reason=operator",

@@ -2,25 +2,48 @@
 
 #include <inttypes.h>
 
-static void log_rewind(struct coordinator *c, const struct overwrite *r)
+#include "rpc/base/memory.h"
+#include "server/core/group/runtime/runtime.h"
+
+static const char *topic_text(struct coordinator *c, const struct overwrite *overwrite)
+{
+    return effect_text(&c->effects, state_topic_by_id(c->state, overwrite->topic)->name);
+}
+
+static void log_reset(struct coordinator *c, const struct overwrite *overwrite)
+{
+    effects_log(&c->effects, EFFECT_INFO,
+                "offset_reset_backward group=%s topic=%s partition=%d from=%" PRId64 " to=%" PRId64,
+                effect_text(&c->effects, overwrite->group->name), topic_text(c, overwrite),
+                overwrite->partition, overwrite->old_offset, overwrite->new_offset);
+}
+
+static void log_member_rewind(struct coordinator *c,
+                              const struct overwrite *overwrite,
+                              const char *event,
+                              const char *hint)
 {
     struct effects *effects = &c->effects;
-    const char *group = effect_text(effects, r->group->name);
-    const char *topic = effect_text(effects, state_topic_by_id(c->state, r->topic)->name);
-    if (r->member == 0) {
-        effects_log(effects, EFFECT_INFO,
-                    "offset_reset_backward group=%s topic=%s partition=%d from=%" PRId64
-                    " to=%" PRId64,
-                    group, topic, r->partition, r->old_offset, r->new_offset);
-        return;
-    }
-    const struct member *member = group_member_by_id(r->group, r->member);
+    const struct member *member = group_member_by_id(overwrite->group, overwrite->member);
     effects_log(effects, EFFECT_WARN,
-                "offset_rewound group=%s topic=%s partition=%d from=%" PRId64 " to=%" PRId64
-                " client_id=%s host=%s hint=\"if this is unintended, set the client's "
-                "enable.auto.commit=false, or the nodes' offsets.rewind.policy=reject\"",
-                group, topic, r->partition, r->old_offset, r->new_offset,
-                effect_text(effects, member->client_id), effect_host(effects, member->client_host));
+                "%s group=%s topic=%s partition=%d from=%" PRId64 " to=%" PRId64
+                " client_id=%s host=%s hint=\"%s\"",
+                event, effect_text(effects, overwrite->group->name), topic_text(c, overwrite),
+                overwrite->partition, overwrite->old_offset, overwrite->new_offset,
+                effect_text(effects, member->client_id), effect_host(effects, member->client_host),
+                hint);
+}
+
+/* Returns true only once for each group and log entry. */
+static bool take_log_line(struct coordinator *c, const struct group *group)
+{
+    uint64_t index = state_totals(c->state)->index;
+    if (c->rewound_index == index && c->rewound_group == group->id) {
+        return false;
+    }
+    c->rewound_index = index;
+    c->rewound_group = group->id;
+    return true;
 }
 
 void rewind_report(struct coordinator *c, const struct overwrite *overwrite)
@@ -28,11 +51,43 @@ void rewind_report(struct coordinator *c, const struct overwrite *overwrite)
     if (overwrite->new_offset >= overwrite->old_offset || c->role == ROLE_FOLLOWING) {
         return;
     }
-    uint64_t index = state_totals(c->state)->index;
     c->counters.offsets_rewound++;
-    if (c->rewound_index != index || c->rewound_group != overwrite->group->id) {
-        c->rewound_index = index;
-        c->rewound_group = overwrite->group->id;
-        log_rewind(c, overwrite);
+    if (!take_log_line(c, overwrite->group)) {
+        return;
+    }
+    if (overwrite->member == 0) {
+        log_reset(c, overwrite);
+    } else {
+        log_member_rewind(c, overwrite, "offset_rewound",
+                          "if this is unintended, set the client's enable.auto.commit=false, or "
+                          "the nodes' offsets.rewind.policy=reject");
+    }
+}
+
+void rewind_report_ignored(struct coordinator *c, const struct overwrite *overwrite)
+{
+    if (c->role == ROLE_FOLLOWING) {
+        return;
+    }
+    c->counters.rewinds_ignored++;
+    /* A new leader applies its predecessor's entries before the group has a runtime. */
+    struct group_runtime *runtime = state_group_by_id(c->state, overwrite->group->id)->runtime;
+    if (runtime != NULL) {
+        if (runtime->ignored_rewind == NULL) {
+            runtime->ignored_rewind = memory_alloc(sizeof *runtime->ignored_rewind);
+        }
+        *runtime->ignored_rewind = (struct ignored_rewind){
+            .at_ms = c->now_ms,
+            .member = overwrite->member,
+            .topic = overwrite->topic,
+            .partition = overwrite->partition,
+            .stored_offset = overwrite->old_offset,
+            .ignored_offset = overwrite->new_offset,
+        };
+    }
+    if (take_log_line(c, overwrite->group)) {
+        log_member_rewind(c, overwrite, "offset_rewind_ignored",
+                          "set the client's enable.auto.commit=false; to rewind on purpose, use "
+                          "rosterctl group seek");
     }
 }

@@ -14,8 +14,9 @@
     X(heartbeats, "heartbeats accepted")                                                  \
     X(commits, "offset commits accepted, by partition")                                   \
     X(commits_fenced, "offset commits rejected for their generation or member")           \
-    X(commits_ignored, "entries of offset commits ignored: not the member's partition")   \
+    X(commits_ignored, "entries of offset commits ignored: foreign, or a rewind")         \
     X(offsets_rewound, "offsets that a commit has lowered")                               \
+    X(rewinds_ignored, "entries of offset commits ignored: offsets.rewind.policy")        \
     X(rewinds_rejected, "commits rejected: offsets.rewind.policy")                        \
     X(fetches, "offset fetches served")                                                   \
     X(joins, "JoinGroup requests")                                                        \

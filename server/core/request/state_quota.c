@@ -234,6 +234,19 @@ struct request_error state_quota_reserve_partitions(struct coordinator *c,
     return reserve(c, req, &claim);
 }
 
+bool state_quota_fits_offsets(struct coordinator *c, struct span group, int64_t count)
+{
+    if (count == 0) {
+        return true;
+    }
+    if ((int64_t)state_totals(c->state)->offsets + count > c->limits.offsets_max) {
+        c->counters.limit_offsets++;
+        return false;
+    }
+    struct usage more = {.offsets = count, .stored_size = count * state_size_of_offset(SPAN_EMPTY)};
+    return reserve_for_group(c, NULL, STATE_QUOTA_NEW, group, more).error == KAFKA_NONE;
+}
+
 void state_quota_force_reserve(struct coordinator *c, struct reservation *reservation, int64_t size)
 {
     if (size > 0) {

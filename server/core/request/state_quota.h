@@ -48,6 +48,9 @@ struct request_error state_quota_reserve_partitions(struct coordinator *c,
                                                     struct span name,
                                                     int64_t partitions,
                                                     int64_t labels_size);
+/* Whether [count] new offsets without metadata, which the leader stores in an existing group, fit
+ * into all quotas and coordinator.max.offsets. It reserves nothing. */
+bool state_quota_fits_offsets(struct coordinator *c, struct span group, int64_t count);
 /* Adds [size] bytes to a reservation without a check. */
 void state_quota_force_reserve(struct coordinator *c,
                                struct reservation *reservation,

@@ -101,10 +101,10 @@ struct apply_result {
     /* The id of the record's group, even if the record created it; 0: none. */
     uint64_t group;
     uint64_t id;      /* the id of the group, member or topic that it has created */
-    uint32_t ignored; /* entries of a commit that were for other members' partitions */
+    uint32_t ignored; /* entries of a commit that are acknowledged, but not stored */
 };
 
-/* A commit that has replaced a group's offset of a partition. */
+/* An entry of a commit, for a partition in which the group already had an offset. */
 struct overwrite {
     const struct group *group;
     uint64_t member; /* the committing member; 0: none */
@@ -125,6 +125,8 @@ struct state_events {
                            const struct range *ranges,
                            size_t count);
     void (*offset_replaced)(void *ctx, const struct overwrite *overwrite);
+    /* A member's lower offset was not stored, because of REWIND_IGNORE. */
+    void (*rewind_ignored)(void *ctx, const struct overwrite *overwrite);
     /* The group's offsets must be mirrored to Kafka or fetched from it (group_cutover.h). */
     void (*cutover_changed)(void *ctx, const struct group *group);
     void (*topic_deleted)(void *ctx); /* Its offsets remain until they expire. */

@@ -78,7 +78,7 @@ static bool is_unrelated(struct reclaim *r,
                          uint64_t topic,
                          int32_t max_count)
 {
-    if (group->offsets.count > (uint32_t)max_count || group_shards_of(group)->skipped.count > 0 ||
+    if (group->offsets.count > (uint32_t)max_count ||
         group_policy_of_topic(group, POLICY_PAUSE, topic).count > 0 ||
         group_policy_of_topic(group, POLICY_PIN, topic).count > 0 ||
         (group->consumer != NULL &&
@@ -144,7 +144,6 @@ static int32_t filter(struct coordinator *c,
         }
         shards[kept++] = shards[i];
         if (is_in_seek || offsets_find(&group->offsets, topic->id, partition) != NULL ||
-            group_shards_is_skipped(group, topic->id, partition) ||
             group_policy_find(group, POLICY_PAUSE, topic->id, partition) != NULL ||
             group_policy_find(group, POLICY_PIN, topic->id, partition) != NULL) {
             record.partitions[record.partitions_count++] = (uint64_t)partition;
@@ -153,7 +152,6 @@ static int32_t filter(struct coordinator *c,
     if (record.partitions_count > 0) {
         record_append(&r->records, RECORD_SHARDS_CLEARED, &record);
         r->scan.work -= REMOVAL_WORK * record.partitions_count;
-        r->scan.work -= group_shards_ranges(group_shards_of(group)); /* apply may copy them */
         r->scan.work -= group_policy_all(group).count;
     }
     r->scan.work -= count;

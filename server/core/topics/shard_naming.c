@@ -78,6 +78,23 @@ static struct request_error reserve_quota(struct coordinator *c,
                       : topics_reserve(c, req, record->topic, record->growth, bytes);
 }
 
+/* An application that declares its shards at each start may not know that one was split. */
+static void warn_if_former_parent(struct coordinator *c,
+                                  const struct request *req,
+                                  const struct topic *topic,
+                                  struct span name)
+{
+    if (topic == NULL || shard_names_find_former(topic, name) < 0) {
+        return;
+    }
+    struct effects *effects = &c->effects;
+    effects_log(effects, EFFECT_WARN,
+                "parent_name_reused topic=%s name=%s host=%s hint=\"a shard of this name was split "
+                "or merged, and deleted; the new one starts at 0, beside those children\"",
+                effect_text(effects, topic->name), effect_text(effects, name),
+                effect_host(effects, req->client_host));
+}
+
 static struct request_error add_named(struct coordinator *c,
                                       struct request *req,
                                       const struct topic *topic,
@@ -93,6 +110,7 @@ static struct request_error add_named(struct coordinator *c,
     for (int32_t i = 0; i < list.count; i++) {
         int32_t partition = topic == NULL ? -1 : shard_names_find(topic, list.names[i]);
         if (partition < 0) {
+            warn_if_former_parent(c, req, topic, list.names[i]);
             count++;
             bytes += (int64_t)list.names[i].len;
         } else if (request->weight < 0 ||

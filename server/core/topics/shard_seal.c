@@ -60,7 +60,8 @@ static struct request_error check_shard(struct request *req,
             "record.",
             partition);
     }
-    *out = (struct record_shard_end){.partition = (uint64_t)partition, .end = end};
+    *out = (struct record_shard_end){
+        .partition = (uint64_t)partition, .end = end, .is_retired = requested->is_retired};
     return REQUEST_ERROR_NONE;
 }
 

@@ -1,11 +1,11 @@
-/* ShardStart sets where a group starts to read in topics that it has not subscribed to yet, R21
- * (lineage). It creates the group if there is none. A group that starts at the latest offset does
- * not expire. */
+/* ShardStart sets where a group starts in topics that it has not started yet, R34 (start). It
+ * creates the group if there is none. A group with this setting does not expire. */
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/handlers.h"
 #include "server/core/request/audit.h"
 #include "server/core/request/state_quota.h"
+#include "server/core/state/group/group_start.h"
 #include "server/core/topics/shard_requests.h"
 #include "server/core/topics/topics.h"
 
@@ -46,10 +46,10 @@ void shard_start_handle(struct coordinator *c, struct request *req)
         record_append(&audit->records, RECORD_GROUP_CREATED, &created);
     }
     struct record_group_start record = {.group = slot == NULL ? 0 : slot->committed->id,
-                                        .at_latest = request->at_latest};
+                                        .at = request->at};
     audit_add(audit, 0, RECORD_GROUP_START, &record, "group_start group=%s at=%s",
               effect_text(&c->effects, request->group_id),
-              request->at_latest ? "latest" : "earliest");
+              group_start_name((enum group_start)request->at));
     audit_propose(c, audit, req, start_done);
 }
 

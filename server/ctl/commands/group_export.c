@@ -30,8 +30,13 @@ static void print(const struct ctl *ctl, json_t *plan)
     }
 }
 
-/* Adds the offsets in [topic] to [plan], or all if it is NULL. */
-static enum ctl_status fetch(struct ctl *ctl, const char *group, const char *topic, json_t *plan)
+/* Adds the offsets in [topic] to [plan], or all if it is NULL. Sets [*is_started] if the group has
+ * fixed its start there. */
+static enum ctl_status fetch(struct ctl *ctl,
+                             const char *group,
+                             const char *topic,
+                             json_t *plan,
+                             bool *is_started)
 {
     json_t *response;
     char *path = client_path("/v1/groups/", group, "/offsets");
@@ -39,11 +44,21 @@ static enum ctl_status fetch(struct ctl *ctl, const char *group, const char *top
     const json_t *rows = json_object_get(response, "offsets");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
+        if (topic != NULL && strcmp(ctl_text(row, "topic"), topic) != 0) {
+            continue;
+        }
+        json_t *started = json_object_get(row, "is_started");
+        if (json_is_true(started)) {
+            *is_started = true;
+        }
         const json_t *committed = json_object_get(row, "committed");
-        if (json_is_integer(committed) &&
-            (topic == NULL || strcmp(ctl_text(row, "topic"), topic) == 0)) {
-            json_object_set(seek_plan_add(plan, row, json_integer_value(committed)), "metadata",
-                            json_object_get(row, "metadata"));
+        if (!json_is_integer(committed)) {
+            continue;
+        }
+        json_t *added = seek_plan_add(plan, row, json_integer_value(committed));
+        json_object_set(added, "metadata", json_object_get(row, "metadata"));
+        if (json_is_true(started)) {
+            json_object_set(added, "is_started", started);
         }
     }
     json_decref(response);
@@ -53,9 +68,10 @@ static enum ctl_status fetch(struct ctl *ctl, const char *group, const char *top
 
 enum ctl_status group_export_run(struct ctl *ctl, int argc, char **argv)
 {
+    bool is_started = false;
     json_t *plan = json_array();
     (void)argc;
-    enum ctl_status status = fetch(ctl, argv[0], NULL, plan);
+    enum ctl_status status = fetch(ctl, argv[0], NULL, plan, &is_started);
     if (status == CTL_OK) {
         print(ctl, plan);
     }
@@ -122,6 +138,8 @@ static void print_deletion(const struct ctl *ctl, const char *group, json_t *pla
         json_t *json = json_pack("{sb s{sO}}", "executed", ctl->executes, "undo", "offsets", plan);
         ctl_print_json(json);
         json_decref(json);
+    } else if (ctl->executes && json_array_size(plan) == 0) {
+        puts("The group had no offsets there. Its next subscription starts anew.");
     } else if (ctl->executes) {
         printf("%sTo undo this, run:\n", is_certain ? "The offsets are deleted.\n" : "");
         seek_report_print_import(ctl, group, plan);
@@ -138,8 +156,9 @@ enum ctl_status group_delete_offsets_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *plan = json_array();
     (void)argc;
-    enum ctl_status status = fetch(ctl, argv[0], argv[1], plan);
-    if (status == CTL_OK && json_array_size(plan) == 0) {
+    bool is_started = false;
+    enum ctl_status status = fetch(ctl, argv[0], argv[1], plan, &is_started);
+    if (status == CTL_OK && json_array_size(plan) == 0 && !is_started) {
         ctl_error("offsets in %s not found; rosterctl group describe lists the group's", argv[1]);
         status = CTL_REJECTED;
     } else if (status == CTL_OK) {

@@ -45,14 +45,35 @@ enum ctl_status group_delete_run(struct ctl *ctl, int argc, char **argv)
     return status;
 }
 
+/* The operator may expect the setting to move a group that already runs. */
+static void warn_if_started(struct ctl *ctl, const char *group)
+{
+    char *path = client_path("/v1/groups/", group, "/offsets");
+    json_t *page = client_probe(ctl->client, path);
+    const json_t *rows = json_object_get(page, "offsets");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (json_is_true(json_object_get(row, "is_started"))) {
+            fflush(stdout); /* the remark comes last */
+            ctl_error(
+                "this does not affect topics that the group has already started, such as "
+                "%s; rosterctl group seek changes their offsets",
+                ctl_text(row, "topic"));
+            break;
+        }
+    }
+    json_decref(page);
+    free(path);
+}
+
 enum ctl_status group_start_run(struct ctl *ctl, int argc, char **argv)
 {
-    char done[48];
     char *name = argv[0];
     json_t *response;
     (void)argc;
-    if (strcmp(argv[1], "latest") != 0 && strcmp(argv[1], "earliest") != 0) {
-        ctl_error("the start must be latest or earliest, not %s", argv[1]);
+    bool is_default = strcmp(argv[1], "default") == 0;
+    if (!is_default && strcmp(argv[1], "latest") != 0 && strcmp(argv[1], "earliest") != 0) {
+        ctl_error("the start must be latest, earliest or default, not %s", argv[1]);
         return CTL_USAGE;
     }
     json_t *body = json_object();
@@ -68,9 +89,15 @@ enum ctl_status group_start_run(struct ctl *ctl, int argc, char **argv)
         json_object_set_new(body, "at", json_string(argv[1]));
         ctl_print_json(body);
         json_decref(body);
+    } else if (status == CTL_OK && is_default) {
+        ctl_print_done(ctl, "group", name, "starts where its members ask");
     } else if (status == CTL_OK) {
+        char done[48];
         snprintf(done, sizeof done, "starts at the %s position", argv[1]);
         ctl_print_done(ctl, "group", name, done);
+    }
+    if (status == CTL_OK) {
+        warn_if_started(ctl, name);
     }
     return status;
 }

@@ -123,6 +123,60 @@ static bool names_each_once(const json_t *plan)
     return is_valid;
 }
 
+/* ---- Retired shards ---- */
+
+/* Adds the topic to [retired], as {"name": {NAME: true}, "partition": {NUMBER: true}}. */
+static enum ctl_status fetch_retired(struct ctl *ctl, const char *topic, json_t *retired)
+{
+    json_t *response;
+    char *path = client_path("/v1/topics/", topic, "/shards");
+    enum ctl_status status = client_pages(ctl->client, path, "shards", &response);
+    json_t *names = json_object();
+    json_t *numbers = json_object();
+    const json_t *shards = json_object_get(response, "shards");
+    for (size_t i = 0; i < json_array_size(shards); i++) {
+        const json_t *shard = json_array_get(shards, i);
+        if (strcmp(ctl_text(shard, "state"), "retired") == 0) {
+            json_object_set_new(names, seek_plan_shard(shard), json_true());
+            json_object_set_new(numbers, ctl_text(shard, "partition"), json_true());
+        }
+    }
+    json_object_set_new(retired, topic, json_pack("{so so}", "name", names, "partition", numbers));
+    json_decref(response);
+    free(path);
+    return status;
+}
+
+static enum ctl_status drop_retired(struct ctl *ctl, json_t *plan)
+{
+    json_t *retired = json_object();
+    json_t *rows = json_copy(plan);
+    enum ctl_status status = CTL_OK;
+    json_array_clear(plan);
+    for (size_t i = 0; i < json_array_size(rows) && status == CTL_OK; i++) {
+        json_t *row = json_array_get(rows, i);
+        const char *topic = ctl_text(row, "topic");
+        if (json_object_get(retired, topic) == NULL) {
+            status = fetch_retired(ctl, topic, retired);
+        }
+        const char *kind = json_object_get(row, "name") != NULL ? "name" : "partition";
+        const json_t *of_kind = json_object_get(json_object_get(retired, topic), kind);
+        if (json_object_get(of_kind, seek_plan_shard(row)) == NULL) {
+            json_array_append(plan, row);
+        }
+    }
+    size_t skipped = json_array_size(rows) - json_array_size(plan);
+    if (status == CTL_OK && json_array_size(plan) == 0) {
+        ctl_error("all of these shards are retired. Nothing was changed.");
+        status = CTL_REJECTED;
+    } else if (status == CTL_OK && skipped > 0) {
+        ctl_error("retired shards that are left out: %zu", skipped);
+    }
+    json_decref(rows);
+    json_decref(retired);
+    return status;
+}
+
 /* ---- Running it ---- */
 
 static volatile sig_atomic_t is_interrupted;
@@ -192,8 +246,9 @@ static enum ctl_status await_end(struct ctl *ctl, const char *group, json_t **se
     }
     if (status == CTL_OK && !has_status(*seek, "done")) {
         ctl_error("the seek %s. It changed no offset, and its pause has ended.",
-                  has_status(*seek, "expired") ? "exceeded its deadline"
-                                               : "was cancelled, or one of its shards was resumed");
+                  has_status(*seek, "expired")
+                      ? "exceeded its deadline"
+                      : "was cancelled, or one of its shards was resumed or retired");
         status = CTL_REJECTED;
     }
     json_decref(reported);
@@ -285,7 +340,13 @@ static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_
 enum ctl_status seek_plan_run(struct ctl *ctl, const char *group, json_t *plan)
 {
     struct seek_report report = {.group = group, .rows = json_array()};
-    enum ctl_status status = drop_repeated(plan) ? send_batches(ctl, plan, &report) : CTL_USAGE;
+    enum ctl_status status = drop_repeated(plan) ? CTL_OK : CTL_USAGE;
+    if (status == CTL_OK && ctl->skips_retired) {
+        status = drop_retired(ctl, plan);
+    }
+    if (status == CTL_OK) {
+        status = send_batches(ctl, plan, &report);
+    }
     if (status == CTL_OK && !names_each_once(report.rows)) {
         status = CTL_USAGE;
     }

@@ -67,8 +67,15 @@ static json_t *names_of(const struct import *im, size_t first, size_t end)
 {
     json_t *names = json_array();
     for (size_t p = first; p < end; p++) {
-        json_t *name = json_incref(field(im, p, "name"));
-        json_array_append_new(names, name != NULL ? name : json_sprintf("~vacant~%zu", p));
+        json_t *name = field(im, p, "name");
+        if (name == NULL) {
+            name = field(im, p, "former_name"); /* its deletion makes it a former name again */
+        }
+        if (name == NULL) {
+            json_array_append_new(names, json_sprintf("~vacant~%zu", p));
+        } else {
+            json_array_append(names, name);
+        }
     }
     return names;
 }
@@ -148,7 +155,11 @@ static void change(struct import *im, const char *route, const json_t *partition
         json_t *end = field(im, p, "end");
         require(im, json_is_integer(end) && json_integer_value(end) >= 0, p,
                 "needs a non-negative end offset");
-        json_array_append_new(ends, json_pack("{si sO}", "partition", (int)p, "end", end));
+        json_t *shard = json_pack("{si sO}", "partition", (int)p, "end", end);
+        if (has_state(im, p, "retired")) {
+            json_object_set_new(shard, "is_retired", json_true());
+        }
+        json_array_append_new(ends, shard);
         if (has_state(im, p, "sealed")) {
             json_array_append_new(kept, json_pack("{ss si si}", "topic", im->topic, "partition",
                                                   (int)p, "offset", 0));

@@ -172,6 +172,9 @@ static void fetch_topic(struct fetch *fetch, json_t *item)
                                                                               : "weight";
         if (strcmp(phase, "vacant") != 0) {
             json_object_set(shards, ctl_text(shard, "name"), json_object_get(shard, field));
+        } else if (json_object_get(shard, "former_name") != NULL) {
+            json_object_set_new(shards, ctl_text(shard, "former_name"),
+                                json_string("a deleted parent"));
         }
     }
     json_decref(page);

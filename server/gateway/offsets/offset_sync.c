@@ -42,8 +42,9 @@ static bool execute(struct sync_task *task, enum import_kind kind)
         case IMPORT_START_EARLIEST:
         case IMPORT_START_LATEST:
             return import_merge(task) && txn_outcome_resolve(task, TXN_OUTCOME_ALL) &&
-                   start_offsets_store(task, ((const struct import_job *)task->data)->topics,
-                                       kind == IMPORT_START_LATEST);
+                   start_offsets_store(
+                       task, ((const struct import_job *)task->data)->topics,
+                       kind == IMPORT_START_LATEST ? GROUP_START_LATEST : GROUP_START_EARLIEST);
         case IMPORT_CONFLICT_CHECK:
             return kafka_client_pick(task->sync->kafka, &any) && conflict_check_run(task, false) &&
                    import_merge(task);

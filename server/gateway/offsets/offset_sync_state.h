@@ -89,8 +89,8 @@ bool import_covers(struct sync_task *task, struct span topics);
  * are the ids of the topics to check; NULL: all. */
 bool import_is_stable(struct sync_task *task, const struct sorted_array *topics);
 
-/* Commits the log start or end in those of import_spec.topics that are new to the group. */
-bool start_offsets_store(struct sync_task *task, struct span topics, bool at_end);
+/* Commits the log start or end in those of import_spec.topics that the group has yet to start. */
+bool start_offsets_store(struct sync_task *task, struct span topics, enum group_start start);
 
 /* Imports the group. If it is moving in, a failure returns it to Kafka. */
 bool move_import(struct sync_task *task);

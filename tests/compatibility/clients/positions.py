@@ -72,10 +72,10 @@ async def check_resets(java, cluster, directory):
 
 
 async def check_defaults(client, cluster, directory):
-    """A new group begins at 0 or at the reported end. When the library commits that position over
-    the worker's, the leader says so."""
+    """A new group begins at 0 or at the reported end. When the library commits that position
+    again after the application's commit, it is ignored, and the leader says so."""
     group = Positions("defaults", client, cluster, directory)
-    line = f"offset_rewound group={group.tools.group} "
+    line = f"offset_rewind_ignored group={group.tools.group} "
     try:
         await group.prepare()
         member = await group.scenario.start("a", auto_commit="true")
@@ -91,6 +91,7 @@ async def check_defaults(client, cluster, directory):
             lambda: any(line in cluster.log(i).read_text() for i in cluster.ids), TIMEOUT_S
         ):
             group.tools.problems.append(("positions", f"no node has logged {line}"))
+        await group.expect("the auto-commit on closing", [1700, END])
     except Unsettled as error:
         group.tools.problems.append(("positions", f"{error}: not settled"))
     finally:

@@ -34,7 +34,7 @@ BOTH = {
     "group.consumer.max.session.timeout.ms": 600000,
     "offsets.retention.check.interval.ms": 86400000,
 }
-ROSTER = {**BOTH, "group.max.rebalances.per.minute": 0}
+ROSTER = {**BOTH, "group.max.rebalances.per.minute": 0, "offsets.rewind.policy": "allow"}
 KAFKA = {
     **BOTH,
     "group.consumer.assignor.offload.enable": "false",

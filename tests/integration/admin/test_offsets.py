@@ -369,8 +369,27 @@ class Offsets(http_api.AdminTest):
             self.ctl(kind, "delete", "missing", status=REJECTED)
         self.ctl("topic", "delete", "--execute", "jobs")
 
-    def test_an_offset_that_goes_back_is_reported(self):
-        self.begin()
+    def test_an_offset_that_goes_back_is_ignored_and_reported(self):
+        self.begin(1, {"health.threshold.ms": 1200})
+        member = self.worker()
+        member.commit({("jobs", 0): 1700})
+        member.commit({("jobs", 0): 0, ("jobs", 1): 5})
+        self.assertEqual(self.stored(), {0: 1700, 1: 5})
+        self.assertEqual(int(base.status(self.cluster, 1)["core_rewinds_ignored"]), 1)
+        self.assertIn(
+            "WARN offset_rewind_ignored group=g topic=jobs partition=0 from=1700 to=0",
+            base.log_text(self.cluster, 1),
+        )
+
+        def doctor():
+            address = f"127.0.0.1:{self.cluster.admin_ports[1]}"
+            return rosterctl("-b", address, "doctor", "g").stdout
+
+        self.wait(lambda: "it committed 0, and 1700 is stored" in doctor(), 10, "no finding")
+        self.assertIn("enable.auto.commit=false", doctor())
+
+    def test_it_can_be_allowed(self):
+        self.begin(1, {"offsets.rewind.policy": "allow"})
         member = self.worker()
         for offset in (1700, 1700, 100):
             member.commit({("jobs", 0): offset, ("jobs", 1): offset})

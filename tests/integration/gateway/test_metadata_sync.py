@@ -214,6 +214,50 @@ class MetadataSync(unittest.TestCase):
             is_offline = False
             self.assertEqual(blocked.result(), [20] * 4)
 
+    def report_ends(self, end):
+        def list_offsets(call):
+            response = self.kafka.respond(call)
+            for topic in response["topics"]:
+                for part in topic["partitions"]:
+                    part["offset"] = 0 if is_earliest(call) else end
+            return response
+
+        def is_earliest(call):
+            return call.request["topics"][0]["partitions"][0]["timestamp"] == -2
+
+        self.kafka.hooks["ListOffsets"] = list_offsets
+
+    def test_an_interrupted_start_is_completed(self):
+        """The limit stops the start after its first 500 partitions, and the leader then dies."""
+        self.begin({"gateway.metadata.timeout.ms": 600_000, "coordinator.max.offsets": 550})
+        self.report_ends(20)
+        self.kafka.create_topic("wide", 600)
+        self.until(lambda: "wide" in self.topics())
+        path = f"/v1/groups/g/members/{uuid.uuid4()}"
+        body = {"version": 0, "topics": ["wide"], "wait_ms": 0, "start": "latest"}
+
+        def is_blocked():
+            self.assertEqual(http_api.send(WORKERS_PORT + 1, "PUT", path, body).status, 503)
+            return "start_blocked" in self.cluster.log(1).read_text()
+
+        self.until(is_blocked)
+        self.cluster.kill(1)
+        self.cluster.reconfigure({"coordinator.max.offsets": 600})
+        self.cluster.restart(1)
+        self.assertEqual(self.starts("g", "latest", ["wide"]), [20] * 600)
+
+    def test_the_first_worker_or_the_operator_decides_the_start(self):
+        self.begin({"gateway.metadata.timeout.ms": 600_000})
+        self.report_ends(20)
+        self.assertEqual(self.starts("first", "earliest"), [0] * 3)
+        self.assertEqual(self.starts("first", "latest"), [0] * 3)
+        for group, start in ("early", "earliest"), ("late", "latest"):
+            port = self.cluster.admin_ports[1]
+            response = http_api.send(port, "PUT", f"/v1/groups/{group}/start", {"at": start})
+            self.assertEqual(response.status, 204, response)
+        self.assertEqual(self.starts("early", "latest"), [0] * 3)
+        self.assertEqual(self.starts("late", "earliest"), [20] * 3)
+
     def test_endpoints_are_in_their_brokers_racks(self):
         def advertised(i):
             with self.cluster.connect(i) as connection:

@@ -572,7 +572,8 @@ static void run_config(struct command *cmd)
         KEY("group.consumer.max.partitions", group_partitions_max),
         KEY("group.consumer.assignment.interval.ms", consumer_assignment_interval_ms),
         KEY("group.consumer.migration.policy",
-            consumer_migration), /* bits: 1 upgrade, 2 downgrade */
+            consumer_migration),                     /* bits: 1 upgrade, 2 downgrade */
+        KEY("offsets.rewind.policy", rewind_policy), /* enum rewind_policy: 1 allow, 2 reject */
         KEY("election.timeout.ms", election_timeout_ms),
 #undef KEY
     };

@@ -51,6 +51,7 @@ void consumer_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
     deadline_init(&cg->target_due, target_due);
     deadline_init(&cg->patterns_due, patterns_due);
     deadline_init(&cg->seek.due, NULL);
+    deadline_init(&cg->shards.start_retry, NULL);
     cg->runtime = runtime;
     cg->batch.number = 1;
     cg->counted_epoch = runtime->slot->committed->generation;
@@ -113,6 +114,7 @@ void consumer_runtime_free(struct coordinator *c, struct group_runtime *runtime)
     deadline_clear(&c->deadlines, &cg->target_due);
     deadline_clear(&c->deadlines, &cg->patterns_due);
     deadline_clear(&c->deadlines, &cg->seek.due);
+    deadline_clear(&c->deadlines, &cg->shards.start_retry);
     placement_reset(c, &cg->placement);
     balance_close(c, &cg->balance);
     failures_close(c, &cg->failures);

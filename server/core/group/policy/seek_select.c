@@ -3,6 +3,7 @@
 #include "server/core/group/policy/seek_request.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/request/authorize.h"
+#include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
 
 static struct request_error unknown_shard(struct request *req,
@@ -54,6 +55,18 @@ static struct request_error check_range(struct request *req,
         (long long)item->log_end);
 }
 
+static struct request_error retired_shard(struct request *req,
+                                          const struct topic *topic,
+                                          int32_t partition)
+{
+    struct span name = shard_id_write(req->arena, (struct shard_id){topic, partition});
+    return response_format_error(
+        req, KAFKA_OFFSET_OUT_OF_RANGE,
+        "The shard %.*s is retired, so no group can read it again. Nothing was changed. Name only "
+        "shards that are not retired, or add --skip-retired to leave the retired ones out.",
+        RESPONSE_SPAN(name));
+}
+
 int32_t seek_partition(const struct group_seek_request_offset *item, const struct topic *topic)
 {
     return span_is_null(item->name) ? item->partition : shard_names_find(topic, item->name);
@@ -74,6 +87,9 @@ static struct request_error add_shard(struct coordinator *c,
     struct seek_shard shard = {topic->id, partition, item->offset, .previous = -1, item->metadata};
     if (partition < 0 || group_seek_topic(c->state, &shard) == NULL) {
         return unknown_shard(req, item, topic);
+    }
+    if (lineage_is_retired_from(topic, partition, item->offset)) {
+        return retired_shard(req, topic, partition);
     }
     if (item->metadata.len > (size_t)c->limits.offset_metadata_bytes_max) {
         return response_format_error(

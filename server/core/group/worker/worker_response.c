@@ -7,7 +7,6 @@
 #include "server/core/group/worker/offset_metadata.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_heartbeat.h"
-#include "server/core/state/topic/lineage.h"
 
 enum { SHARDS_AT_ONCE = 16, RANGES = 1024 };
 
@@ -91,13 +90,6 @@ static struct worker_offset offset_of(const struct worker_heartbeat *hb, struct 
 {
     const struct offset_row *row = offsets_find(&hb->group->offsets, id.topic->id, id.partition);
     struct worker_offset item = offset_metadata_decode(row);
-    int64_t end = lineage_shard(id.topic, id.partition)->end;
-    /* A child of a shard that the group has read starts at its beginning, or the records since the
-     * split or merge would be skipped: R21 (lineage). */
-    if (row == NULL && hb->member->consumer->worker->starts_latest && end > 0 &&
-        !lineage_continues(hb->group, id.topic, id.partition)) {
-        item.offset = end;
-    }
     item.shard = shard_id_write(hb->req->arena, id);
     item.text = arena_copy(hb->req->arena, item.text);
     return item;

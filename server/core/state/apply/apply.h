@@ -15,7 +15,6 @@ struct apply {
     bool group_existed;     /* that group existed before this proposal */
     uint64_t bumped_group;  /* the group whose epoch this proposal raised */
     uint64_t last_member;   /* what member id 0 refers to in consumer_current */
-    uint64_t forward_only;  /* the group whose offsets this proposal must not lower */
     uint64_t position;      /* the version for this proposal's workers; 0: none yet */
     struct apply_result result;
     /* Set by the last part of a split proposal: its records, on the heap. Otherwise NULL. */
@@ -29,9 +28,9 @@ apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply
     apply_assignment, apply_offsets, apply_offsets_deleted, apply_offsets_expired,
     apply_topic_created, apply_topic_grown, apply_topic_deleted, apply_node, apply_feature_level,
     apply_shards_sealed, apply_ends_reported, apply_shards_retired, apply_shards_granted,
-    apply_group_start, apply_shards_passed, apply_group_upgraded, apply_consumer_member,
+    apply_group_start, apply_topics_started, apply_group_upgraded, apply_consumer_member,
     apply_consumer_removed, apply_consumer_fenced, apply_consumer_target, apply_consumer_current,
-    apply_consumer_patterns, apply_group_downgraded, apply_consumer_imbalance, apply_forward_only;
+    apply_consumer_patterns, apply_group_downgraded, apply_consumer_imbalance;
 
 apply_fn apply_part, apply_group_policy, apply_seek_begun, apply_seek_ended;
 apply_fn apply_kafka_cluster, apply_kafka_topic, apply_kafka_forgotten, apply_outage_ended;
@@ -64,23 +63,29 @@ void apply_empty(struct apply *apply, struct group *group, int32_t members_befor
 int16_t apply_validate_transaction(const struct state *state,
                                    const struct group *group,
                                    const struct record_offsets *record);
-/* Mark a commit or a deletion as not yet mirrored to Kafka, if the group has been imported. Call
- * the first before storing the commit. */
+/* Mark a commit, a deletion or another change as not yet mirrored to Kafka, if the group has been
+ * imported. Call the first before storing the commit. */
 void apply_offset_sync_committed(struct state *state,
                                  struct group_slot *slot,
                                  const struct record_offsets *record);
 void apply_offset_sync_deleted(struct state *state, struct group_slot *slot);
+void apply_offset_sync_changed(struct state *state, struct group_slot *slot);
 /* Resets the sync state of all groups after the upstream cluster was removed. */
 void apply_offset_sync_forgotten(struct state *state);
-/* Stores a commit's offsets without validating its member. */
-void apply_put_offsets(struct state *state,
-                       struct group_slot *slot,
-                       const struct record_offsets *record);
+/* Stores a commit's offsets without validating its member. Returns how many entries it has ignored
+ * because of REWIND_IGNORE. */
+uint32_t apply_put_offsets(struct state *state,
+                           struct group_slot *slot,
+                           const struct record_offsets *record);
 /* The same for a commit without a member, which it protects from members' earlier commits: R31
  * (seeks). */
 void apply_put_seek(struct state *state,
                     struct group_slot *slot,
                     const struct record_offsets *record);
+/* Stores the offsets at which the group starts in a topic. */
+void apply_put_start(struct state *state,
+                     struct group_slot *slot,
+                     const struct record_topic_offsets *offsets);
 /* Replaces the group's seek with the valid [from], without its deleted shards. */
 void apply_store_seek(struct state *state, struct group_slot *slot, const struct seek_state *from);
 /* Call before an offset changes from [before] (NULL: none) to [offset] (-1: removed). Fires
@@ -107,10 +112,17 @@ struct topic *apply_seal(struct apply *apply,
 /* Clears the end offset of a deleted shard. Returns false if its partition number cannot be reused
  * because it has a parent or a child. */
 bool apply_shard_forgotten(struct state *state, struct topic *topic, int32_t partition);
-/* Removes deleted [shards] from the set that the group skips. */
-void apply_passed_forgotten(struct apply *apply,
-                            struct group *group,
-                            const struct range_set *shards);
+/* Replaces the group's shard state with [shards], without the entries that are obsolete. */
+void apply_store_shards(struct state *state, struct group_slot *slot, struct group_shards shards);
+/* Starts the group at 0 in those of [topics] whose start has not begun. They may be unsorted,
+ * repeat or not exist. */
+void apply_start_at_earliest(struct state *state,
+                             struct group_slot *slot,
+                             const uint64_t *topics,
+                             int32_t topics_count);
+/* Call after offsets of [topic] were deleted. If none is left, the group has left the topic, and
+ * its next subscription starts anew. O(partitions). */
+void apply_start_forget_if_unused(struct state *state, struct group_slot *slot, uint64_t topic);
 /* Returns whether to store a commit to a named shard. May replace [*topic] by a writable copy. */
 bool apply_named_commit(struct state *state,
                         const struct topic **topic,

@@ -199,11 +199,11 @@ void apply_group_deleted(struct apply *apply, const void *body)
     /* A join or a commit may have entered the log since the deletion was decided: R5 (conditional
      * decisions). Automatic deletion also spares a group whose deleted offsets Kafka still has,
      * since they would be imported again: R29 (mirror). */
-    bool is_in_use =
-        group->members_count > 0 || group->pending_count > 0 ||
-        (record->only_without_offsets &&
-         (group->offsets.count > 0 || group_cutover_needs_mirror(group, NULL) ||
-          group_shards_starts_latest(group) || group_policy_exists(apply->state, group)));
+    bool is_in_use = group->members_count > 0 || group->pending_count > 0 ||
+                     (record->only_without_offsets &&
+                      (group->offsets.count > 0 || group_cutover_needs_mirror(group, NULL) ||
+                       group_start_keeps_group(apply->state, group) ||
+                       group_policy_exists(apply->state, group)));
     if (is_in_use) {
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
         return;

@@ -144,8 +144,10 @@ static void release_to_kafka(struct apply *apply, const struct group *group, uin
         group_cutover_of(group)->since > index) {
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
     } else if (group_cutover_of(group)->stage == CUTOVER_TAKEN) {
-        bool deletes = group_ext(group)->shards == NULL && group_ext(group)->policy == NULL &&
-                       group->pending_count == 0;
+        bool has_settings =
+            group_start_setting(group) != GROUP_START_UNSET || group_ext(group)->policy != NULL;
+        bool has_grants = group_shards_of(group)->granted.count > 0;
+        bool deletes = !has_settings && !has_grants && group->pending_count == 0;
         apply_group_released(apply, &(struct record_group_released){group->id, index, deletes});
     }
 }
@@ -234,32 +236,9 @@ static void merge(struct apply *apply, const struct record_offsets_copied *recor
     }
 }
 
-static bool start_item(const struct item *item)
-{
-    return item->row != NULL || copy_item(item);
-}
-
-/* A member that has joined since the proposal may be reading below these offsets. */
-static void start(struct apply *apply, const struct record_offsets_copied *record)
-{
-    struct group_slot *slot = find_taken(apply, record->group);
-    for (int32_t i = 0; slot != NULL && i < record->topics_count; i++) {
-        const struct topic *topic = state_topic_by_id(apply->state, record->topics[i].topic);
-        if (topic != NULL && !group_subscribes(slot->committed, topic)) {
-            each_item((struct item){.state = apply->state, .slot = slot}, &record->topics[i], 1,
-                      start_item);
-            set_changed(apply->state, slot, *group_cutover_of(slot->committed));
-        }
-    }
-}
-
 void apply_offsets_copied(struct apply *apply, const void *body)
 {
     const struct record_offsets_copied *record = body;
-    if (record->starts) {
-        start(apply, record);
-        return;
-    }
     if (record->merges) {
         merge(apply, record);
         return;
@@ -336,6 +315,11 @@ void apply_offset_sync_deleted(struct state *state, struct group_slot *slot)
     struct group_cutover cutover = *group_cutover_of(slot->committed);
     cutover.erased = state->totals.index;
     set_changed(state, slot, cutover);
+}
+
+void apply_offset_sync_changed(struct state *state, struct group_slot *slot)
+{
+    set_changed(state, slot, *group_cutover_of(slot->committed));
 }
 
 void apply_outage_ended(struct apply *apply, const void *body)

@@ -147,24 +147,63 @@ static void put_row(struct state *state,
     }
 }
 
-static void put_topic(struct state *state,
-                      struct group_slot *slot,
-                      const struct record_topic_offsets *offsets,
-                      const struct record_offsets *record)
+/* Roster's own topics have no records, so a Kafka client's position never advances, and its
+ * auto-commit would undo the application's commits. The comparison is made for each entry as it is
+ * stored, since a commit may name a partition twice. Returns whether the entry is ignored. */
+static bool ignore_rewind(struct state *state,
+                          const struct group *group,
+                          const struct topic *topic,
+                          const struct record_offsets *record,
+                          const struct record_offset *from)
+{
+    if (record->member == 0 || record->rewind_policy != REWIND_IGNORE || topic->is_upstream) {
+        return false;
+    }
+    int32_t partition = (int32_t)from->partition;
+    const struct offset_row *row = offsets_find(&group->offsets, topic->id, partition);
+    if (row == NULL || from->offset >= row->offset) {
+        return false;
+    }
+    if (state->events.rewind_ignored != NULL) {
+        struct overwrite overwrite = {
+            .group = group,
+            .member = record->member,
+            .topic = topic->id,
+            .partition = partition,
+            .old_offset = row->offset,
+            .new_offset = from->offset,
+        };
+        state->events.rewind_ignored(state->events_ctx, &overwrite);
+    }
+    return true;
+}
+
+/* Returns the number of ignored rewinds. */
+static uint32_t put_topic(struct state *state,
+                          struct group_slot *slot,
+                          const struct record_topic_offsets *offsets,
+                          const struct record_offsets *record)
 {
     const struct topic *topic = state_topic_by_id(state, offsets->topic);
     if (topic == NULL) {
-        return;
+        return 0;
     }
     uint64_t partitions = (uint64_t)topic->partitions_count;
     struct group *group = state_edit_group(state, slot);
     uint32_t count = (uint32_t)offsets->offsets_count;
+    uint32_t ignored = 0;
     offsets_reserve(&group->offsets, min(count, RESERVED_MAX));
     for (int32_t i = 0; i < offsets->offsets_count; i++) {
         const struct record_offset *from = &offsets->offsets[i];
-        if (from->partition >= partitions ||
-            (topic->labels != NULL &&
-             !apply_named_commit(state, &topic, group, record->member, from))) {
+        if (from->partition >= partitions) {
+            continue;
+        }
+        if (topic->labels != NULL &&
+            !apply_named_commit(state, &topic, group, record->member, from)) {
+            continue;
+        }
+        if (ignore_rewind(state, group, topic, record, from)) {
+            ignored++;
             continue;
         }
         int32_t partition = (int32_t)from->partition;
@@ -176,18 +215,30 @@ static void put_topic(struct state *state,
         put_row(state, group, topic->id, record, from);
         topic = raise_high(state, topic, partition, from->offset);
     }
+    return ignored;
 }
 
-void apply_put_offsets(struct state *state,
-                       struct group_slot *slot,
-                       const struct record_offsets *record)
+uint32_t apply_put_offsets(struct state *state,
+                           struct group_slot *slot,
+                           const struct record_offsets *record)
 {
     if (group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN && record->topics_count > 0) {
         apply_offset_sync_committed(state, slot, record);
     }
+    uint32_t ignored = 0;
     for (int32_t i = 0; i < record->topics_count; i++) {
-        put_topic(state, slot, &record->topics[i], record);
+        ignored += put_topic(state, slot, &record->topics[i], record);
     }
+    return ignored;
+}
+
+void apply_put_start(struct state *state,
+                     struct group_slot *slot,
+                     const struct record_topic_offsets *offsets)
+{
+    /* Unlike a seek, a start must not replace a higher offset in Kafka: R29 (mirror). */
+    apply_offset_sync_changed(state, slot);
+    put_topic(state, slot, offsets, &(struct record_offsets){.retention_ms = -1});
 }
 
 void apply_put_seek(struct state *state,
@@ -228,10 +279,21 @@ static bool goes_back(const struct group_slot *slot, const struct record_offsets
     return false;
 }
 
-void apply_forward_only(struct apply *apply, const void *body)
+/* Whether an entry would have the group read a retired shard again, which it never does. */
+static bool reopens_retired(const struct state *state, const struct record_offsets *record)
 {
-    const struct record_forward_only *record = body;
-    apply->forward_only = record->group;
+    for (int32_t i = 0; i < record->topics_count; i++) {
+        const struct record_topic_offsets *offsets = &record->topics[i];
+        const struct topic *topic = state_topic_by_id(state, offsets->topic);
+        for (int32_t k = 0; topic != NULL && k < offsets->offsets_count; k++) {
+            const struct record_offset *from = &offsets->offsets[k];
+            bool exists = from->partition < (uint64_t)topic->partitions_count;
+            if (exists && lineage_is_retired_from(topic, (int32_t)from->partition, from->offset)) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 /* Context for filtering a commit that a consumer group member makes at its current epoch. */
@@ -336,12 +398,17 @@ void apply_offsets(struct apply *apply, const void *body)
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
-    if (apply->forward_only == slot->committed->id && goes_back(slot, &own)) {
+    if (own.member != 0 && own.rewind_policy == REWIND_REJECT && goes_back(slot, &own)) {
         apply->result.error = KAFKA_POLICY_VIOLATION;
         return;
     }
     if (own.member != 0) {
-        apply_put_offsets(state, slot, &own);
+        apply->result.ignored += apply_put_offsets(state, slot, &own);
+        return;
+    }
+    /* The clients of a classic group assign retired shards like any others. */
+    if (slot->committed->consumer != NULL && reopens_retired(state, &own)) {
+        apply->result.error = KAFKA_OFFSET_OUT_OF_RANGE;
         return;
     }
     apply_put_seek(state, slot, &own);
@@ -374,6 +441,7 @@ void apply_offsets_deleted(struct apply *apply, const void *body)
         }
     }
     apply_offset_sync_deleted(apply->state, slot);
+    apply_start_forget_if_unused(apply->state, slot, record->topic);
 }
 
 void apply_offsets_expired(struct apply *apply, const void *body)
@@ -395,6 +463,12 @@ void apply_offsets_expired(struct apply *apply, const void *body)
         bool is_as_seen = row != NULL && offset_row_version(row) == expired->version;
         if (is_as_seen) {
             remove_row(apply->state, slot, row);
+        }
+    }
+    for (int32_t i = 0; i < record->offsets_count; i++) {
+        uint64_t topic = record->offsets[i].topic;
+        if (i == 0 || topic != record->offsets[i - 1].topic) {
+            apply_start_forget_if_unused(apply->state, slot, topic);
         }
     }
 }

@@ -28,6 +28,12 @@ void apply_store_seek(struct state *state, struct group_slot *slot, const struct
     state_account_group(state, group, group->members_count);
 }
 
+/* The protocol type does not tell, since a setting or a pause already makes it a consumer group. */
+static bool has_had_members(const struct group *group)
+{
+    return group->members_count > 0 || group_ext(group)->empty_since_ms >= 0;
+}
+
 /* Commits the seek's offsets, and stores it as done with those that it has replaced. */
 static void complete(struct apply *apply, struct group_slot *slot, const struct seek_state *from)
 {
@@ -46,7 +52,7 @@ static void complete(struct apply *apply, struct group_slot *slot, const struct 
         }
         /* Before the group's first member, offsets in Roster's own topics may be meant for workers,
          * and so do not expire. A Kafka client's commit restores the normal retention. */
-        if (!topic->is_upstream && span_is_empty(group_protocol_type(group))) {
+        if (!topic->is_upstream && !has_had_members(group)) {
             commit.retention_ms = OFFSET_RETENTION_MAX_MS;
         }
         offsets[i] = (struct record_offset){(uint64_t)shard->partition, shard->offset,
@@ -117,6 +123,18 @@ static void inherit_ids(struct arena *arena, struct seek_state *seek, const stru
     }
 }
 
+static void mark_started(struct state *state,
+                         struct group_slot *slot,
+                         const struct record_seek_begun *record)
+{
+    uint64_t *topics =
+        arena_alloc_raw(&state->arena, (size_t)record->started_count * sizeof *topics);
+    for (int32_t i = 0; i < record->started_count; i++) {
+        topics[i] = record->started[i].topic;
+    }
+    apply_start_at_earliest(state, slot, topics, record->started_count);
+}
+
 void apply_seek_begun(struct apply *apply, const void *body)
 {
     const struct record_seek_begun *record = body;
@@ -141,6 +159,9 @@ void apply_seek_begun(struct apply *apply, const void *body)
     } else if (group_seek_has_id(group, seek.id)) {
         /* A retry was decided while the first record was in flight. It would destroy the undo. */
         apply->result.error = KAFKA_DUPLICATE_RESOURCE;
+    } else if (group_seek_rewinds_retired(state, &seek)) {
+        /* The shard was retired after the leader's check: R5 (conditional decisions). */
+        apply->result.error = KAFKA_OFFSET_OUT_OF_RANGE;
     } else if (waits) {
         add_pauses(apply, group, record);
         if (apply->result.error == KAFKA_NONE) {
@@ -152,6 +173,9 @@ void apply_seek_begun(struct apply *apply, const void *body)
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
     } else {
         complete(apply, slot, &seek);
+    }
+    if (apply->result.error == KAFKA_NONE) {
+        mark_started(state, slot, record);
     }
 }
 

@@ -4,6 +4,7 @@
 #include "server/core/limits.h"
 #include "server/core/state/apply/apply.h"
 #include "server/core/state/group/group_seek.h"
+#include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_labels.h"
 
 /* The time of the batch, clamped so that adding LIMIT_SHARD_REST_MS cannot overflow. */
@@ -28,6 +29,12 @@ static void set_label(struct state *state,
 
 static void give_name(struct state *state, struct topic *topic, int32_t partition, struct span name)
 {
+    int32_t former = shard_names_find_former(topic, name);
+    if (former >= 0) {
+        struct shard_label vacant = shard_names_label(topic, former);
+        vacant.former_name = SPAN_EMPTY;
+        set_label(state, topic, former, vacant);
+    }
     struct shard_label label = {.phase = SHARD_LIVE, .name = name, .from_ms = now_of(state)};
     set_label(state, topic, partition, label);
 }
@@ -169,10 +176,6 @@ void apply_shards_cleared(struct apply *apply, const void *body)
         return;
     }
     struct group *group = state_edit_group(apply->state, slot);
-    struct arena *arena = &apply->state->arena;
-    struct range *passed =
-        arena_alloc_raw(arena, (size_t)record->partitions_count * sizeof *passed);
-    int32_t passed_count = 0;
     for (int32_t i = 0; i < record->partitions_count; i++) {
         if (!is_ending(topic, record->partitions[i])) {
             continue;
@@ -182,19 +185,12 @@ void apply_shards_cleared(struct apply *apply, const void *body)
         if (row != NULL) {
             state_remove_offset(apply->state, group, row);
         }
-        if (group_shards_is_skipped(group, topic->id, partition)) {
-            passed[passed_count++] = (struct range){topic->id, partition, 1};
-        }
     }
     if (group_policy_prune(apply->state, group)) {
         state_account_group(apply->state, group, group->members_count);
     }
     if (group_seek_names_deleted(group, topic)) {
         apply_store_seek(apply->state, slot, group_seek_of(group));
-    }
-    if (passed_count > 0) {
-        struct range_set shards = range_set_of_unsorted(arena, passed, passed_count);
-        apply_passed_forgotten(apply, group, &shards);
     }
 }
 
@@ -211,7 +207,11 @@ void apply_shards_freed(struct apply *apply, const void *body)
         /* Kafka clients commit by partition number. If it were reused at once, a late commit for
          * the deleted shard would become the new shard's offset: R26 (names). */
         struct shard_label label = {.name = SPAN_EMPTY,
-                                    .from_ms = now_of(state) + LIMIT_SHARD_REST_MS};
+                                    .from_ms = now_of(state) + LIMIT_SHARD_REST_MS,
+                                    .former_name = SPAN_EMPTY};
+        if (lineage_shard(topic, partition)->children_count > 0) {
+            label.former_name = shard_names_label(topic, partition).name;
+        }
         if (!apply_shard_forgotten(state, topic, partition)) {
             label.from_ms = INT64_MAX;
             state_touch_topics(state); /* its children are no longer blocked */

@@ -109,6 +109,11 @@ struct topic *apply_seal(struct apply *apply,
         shard.end = record->shards[i].end;
         shard.version = state->totals.index;
         set_shard(state, edited, partition, shard);
+        /* An imported topic must not offer its retired shards until the next retirement scan. */
+        if (record->shards[i].is_retired && lineage_can_retire(edited, partition)) {
+            shard.state = SHARD_RETIRED;
+            set_shard(state, edited, partition, shard);
+        }
     }
     if (record->children > 0) {
         add_children(state, edited, record);
@@ -212,9 +217,9 @@ void apply_shard_offset_change(struct state *state,
     struct shard shard = *lineage_shard(topic, partition);
     bool was_past = before != NULL && before->offset >= shard.end;
     bool is_past = offset >= shard.end;
-    bool is_moved =
-        before != NULL && offset >= 0; /* Adding or removing an offset always counts, since a group
-                                        * without one may skip the shard. */
+    /* Adding or removing an offset always counts, since it changes whether the group holds the
+     * shard. */
+    bool is_moved = before != NULL && offset >= 0;
     if (shard.state != SHARD_SEALED || (is_moved && was_past == is_past)) {
         return;
     }

@@ -47,6 +47,9 @@ struct group_setting_info {
 };
 extern const struct group_setting_info GROUP_SETTING_INFO[GROUP_SETTINGS];
 
+/* The longest text that a rule can store. That of a setting may list all findings. */
+enum { POLICY_TEXT_BYTES = 512 };
+
 struct policy_rules {
     const struct policy_rule *at; /* ascending by key */
     int32_t count;

@@ -12,7 +12,7 @@ static bool is_valid(const struct policy_rule *rule)
 {
     bool is_shard =
         rule->subject != 0 && rule->partition >= 0 && rule->partition < LIMIT_PARTITIONS;
-    if (rule->value < 0 || rule->text.len > LIMIT_PAUSE_REASON_BYTES ||
+    if (rule->value < 0 || rule->text.len > POLICY_TEXT_BYTES ||
         rule->user.len > LIMIT_USER_NAME_BYTES) {
         return false;
     }

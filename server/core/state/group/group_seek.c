@@ -4,6 +4,7 @@
 #include "server/core/state/group/group_pause.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
+#include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
 
 uint64_t group_seek_hash_id(struct span id)
@@ -81,10 +82,25 @@ bool group_seek_names_deleted(const struct group *group, const struct topic *top
     return false;
 }
 
+bool group_seek_rewinds_retired(const struct state *state, const struct seek_state *seek)
+{
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        const struct seek_shard *shard = &seek->shards[i];
+        const struct topic *topic = group_seek_topic(state, shard);
+        if (topic != NULL && lineage_is_retired_from(topic, shard->partition, shard->offset)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum seek_status group_seek_progress(const struct state *state,
                                      const struct group *group,
                                      const struct seek_state *seek)
 {
+    if (group_seek_rewinds_retired(state, seek)) {
+        return SEEK_CANCELLED;
+    }
     enum seek_status status = SEEK_DONE;
     for (int32_t i = 0; i < seek->shards_count && group->members_count > 0; i++) {
         const struct seek_shard *shard = &seek->shards[i];

@@ -51,8 +51,11 @@ const struct topic *group_seek_topic(const struct state *state, const struct see
 /* Whether the group's seek still names a deleted shard of the topic. Record shards_cleared ends
  * that before the partition number is reused: R26 (names). O(shards). */
 bool group_seek_names_deleted(const struct group *group, const struct topic *topic);
-/* SEEK_DONE if the offsets may be stored now, SEEK_CANCELLED if a shard is not paused although the
- * group has members, and otherwise SEEK_WAITING. O(shards). */
+/* Whether the seek would rewind a retired shard, which no member gets again. O(shards). */
+bool group_seek_rewinds_retired(const struct state *state, const struct seek_state *seek);
+/* SEEK_DONE if the offsets may be stored now. SEEK_CANCELLED if a shard is not paused although the
+ * group has members, or was retired before its pause took effect. Otherwise SEEK_WAITING.
+ * O(shards). */
 enum seek_status group_seek_progress(const struct state *state,
                                      const struct group *group,
                                      const struct seek_state *seek);

@@ -14,33 +14,13 @@ const struct group_shards *group_shards_of(const struct group *group)
 
 int32_t group_shards_ranges(const struct group_shards *shards)
 {
-    return shards->granted.count + shards->skipped.count + shards->seen.count;
-}
-
-bool group_shards_starts_latest(const struct group *group)
-{
-    return group_shards_of(group)->starts_latest;
-}
-
-static bool has(const struct range_set *set, uint64_t topic, int32_t partition)
-{
-    return ranges_find(set->ranges, set->count, topic, partition) != NULL;
+    return shards->granted.count + shards->started.count;
 }
 
 bool group_shards_is_granted(const struct group *group, uint64_t topic, int32_t partition)
 {
-    return has(&group_shards_of(group)->granted, topic, partition);
-}
-
-bool group_shards_is_skipped(const struct group *group, uint64_t topic, int32_t partition)
-{
-    return has(&group_shards_of(group)->skipped, topic, partition);
-}
-
-bool group_shards_is_new_to(const struct group *group, uint64_t topic)
-{
-    const struct group_shards *shards = group_shards_of(group);
-    return shards->starts_latest && !has(&shards->seen, topic, 0);
+    const struct range_set *granted = &group_shards_of(group)->granted;
+    return ranges_find(granted->ranges, granted->count, topic, partition) != NULL;
 }
 
 /* ---- Editing ---- */
@@ -60,10 +40,10 @@ static uint64_t hash_of(uint64_t group, const struct group_shards *shards)
 {
     uint64_t hash = hash_begin(11);
     hash = hash_word(hash, group);
-    hash = hash_word(hash, shards->starts_latest);
+    hash = hash_word(hash, shards->start);
+    hash = hash_word(hash, shards->has_started_latest);
     hash = hash_set(hash, &shards->granted);
-    hash = hash_set(hash, &shards->skipped);
-    hash = hash_set(hash, &shards->seen);
+    hash = hash_set(hash, &shards->started);
     return hash_end(hash);
 }
 
@@ -81,12 +61,11 @@ void group_shards_set(struct cow *cow, struct group *group, struct group_shards 
 {
     struct group_shards *old = group_ext(group)->shards;
     size_t count = (size_t)group_shards_ranges(&next);
-    if (next.starts_latest || count > 0) {
+    if (next.start != GROUP_START_UNSET || next.has_started_latest || count > 0) {
         struct group_shards *copy = memory_alloc(sizeof *copy + count * sizeof(struct range));
         struct range *to = (void *)(copy + 1);
         next.granted = copy_set(next.granted, &to);
-        next.skipped = copy_set(next.skipped, &to);
-        next.seen = copy_set(next.seen, &to);
+        next.started = copy_set(next.started, &to);
         next.hash = hash_of(group->id, &next);
         next.cow_epoch = cow->current;
         *copy = next;
@@ -109,8 +88,7 @@ void group_shards_check(const struct group *group)
     const struct group_shards *shards = group_ext(group)->shards;
     if (shards != NULL) {
         ensure(ranges_are_ordered(shards->granted.ranges, shards->granted.count));
-        ensure(ranges_are_ordered(shards->skipped.ranges, shards->skipped.count));
-        ensure(ranges_are_ordered(shards->seen.ranges, shards->seen.count));
+        ensure(ranges_are_ordered(shards->started.ranges, shards->started.count));
         ensure(shards->hash == hash_of(group->id, shards));
     }
 }

@@ -42,27 +42,23 @@ static bool restore_shards(struct state *state,
                            const struct snapshot_group *row)
 {
     struct arena *arena = &state->arena;
-    if (!row->starts_latest && (row->granted_count | row->skipped_count | row->seen_count) == 0) {
-        return true;
-    }
     struct range *granted = ranges_read(arena, row->granted, row->granted_count);
-    struct range *skipped = ranges_read(arena, row->skipped, row->skipped_count);
-    struct range *seen = ranges_read(arena, row->seen, row->seen_count);
-    if (granted == NULL || skipped == NULL || seen == NULL) {
+    struct range *started = ranges_read(arena, row->started, row->started_count);
+    if (granted == NULL || started == NULL || row->start < 0 || row->start >= GROUP_STARTS) {
         return false;
     }
-    struct group_shards shards = {
-        .starts_latest = row->starts_latest,
-        .granted = {.ranges = granted, .count = row->granted_count},
-        .skipped = {.ranges = skipped, .count = row->skipped_count},
-        .seen = {.ranges = seen, .count = row->seen_count},
-    };
-    group_shards_set(&state->cow, group, shards);
-    for (int32_t i = 0; i < row->seen_count; i++) {
-        if (seen[i].first != 0 || seen[i].count != 1) {
+    for (int32_t i = 0; i < row->started_count; i++) {
+        if (started[i].first + started[i].count != LIMIT_PARTITIONS) {
             return false;
         }
     }
+    struct group_shards shards = {
+        .start = (enum group_start)row->start,
+        .has_started_latest = row->has_started_latest,
+        .granted = {.ranges = granted, .count = row->granted_count},
+        .started = {.ranges = started, .count = row->started_count},
+    };
+    group_shards_set(&state->cow, group, shards);
     return true;
 }
 

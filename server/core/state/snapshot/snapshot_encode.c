@@ -103,6 +103,7 @@ static void fill_labels(struct encoding *e, const struct topic *topic, struct sn
             .is_ending = label.phase == SHARD_ENDING,
             .weight = (uint64_t)label.weight,
             .from_ms = label.from_ms,
+            .former_name = label.former_name,
         };
     }
 }
@@ -199,8 +200,7 @@ static void put_group(struct encoding *e, const struct group *group)
 {
     const struct group_shards *shards = group_shards_of(group);
     struct ranges granted = {shards->granted.ranges, shards->granted.count};
-    struct ranges skipped = {shards->skipped.ranges, shards->skipped.count};
-    struct ranges seen = {shards->seen.ranges, shards->seen.count};
+    struct ranges started = {shards->started.ranges, shards->started.count};
     struct snapshot_group row = {
         .id = group->id,
         .name = group->name,
@@ -219,13 +219,12 @@ static void put_group(struct encoding *e, const struct group *group)
         .seek = (struct seek_state *)(uintptr_t)group_seek_of(group),
         .seek_count = group_seek_of(group) != NULL,
         .leader = group_ext(group)->leader,
-        .starts_latest = shards->starts_latest,
+        .start = (int8_t)shards->start,
+        .has_started_latest = shards->has_started_latest,
         .granted = ranges_write(&e->arena, granted.at, granted.count),
         .granted_count = granted.count,
-        .skipped = ranges_write(&e->arena, skipped.at, skipped.count),
-        .skipped_count = skipped.count,
-        .seen = ranges_write(&e->arena, seen.at, seen.count),
-        .seen_count = seen.count,
+        .started = ranges_write(&e->arena, started.at, started.count),
+        .started_count = started.count,
         .cutover_stage = group_cutover_of(group)->stage,
         .transacts = group_cutover_of(group)->transacts,
         .since = group_cutover_of(group)->since,

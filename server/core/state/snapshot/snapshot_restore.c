@@ -116,6 +116,12 @@ static bool restore_lineage(struct cow *cow, const struct snapshot_topic *row, s
     return lineage_has_all_children(topic);
 }
 
+static bool is_new_name(const struct topic *topic, struct span name)
+{
+    return shard_names_is_legal(name) && shard_names_find(topic, name) < 0 &&
+           shard_names_find_former(topic, name) < 0;
+}
+
 static bool restore_labels(struct cow *cow, const struct snapshot_topic *row, struct topic *topic)
 {
     if (row->labels_count != topic->partitions_count) {
@@ -124,10 +130,14 @@ static bool restore_labels(struct cow *cow, const struct snapshot_topic *row, st
     shard_labels_grow(cow, topic);
     for (int32_t i = 0; i < row->labels_count; i++) {
         const struct snapshot_label *from = &row->labels[i];
-        struct shard_label label = {.name = from->name, .from_ms = from->from_ms};
+        struct shard_label label = {
+            .name = from->name, .from_ms = from->from_ms, .former_name = from->former_name};
+        struct span text = from->name.len > 0 ? from->name : from->former_name;
+        if (text.len > 0 && !is_new_name(topic, text)) {
+            return false;
+        }
         if (from->name.len > 0) {
-            if (!shard_names_is_legal(from->name) || shard_names_find(topic, from->name) >= 0 ||
-                from->weight > LIMIT_SHARD_WEIGHT) {
+            if (from->weight > LIMIT_SHARD_WEIGHT || from->former_name.len > 0) {
                 return false;
             }
             label.phase = from->is_ending ? SHARD_ENDING : SHARD_LIVE;

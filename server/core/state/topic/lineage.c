@@ -3,6 +3,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "server/core/state/group/group.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/state/topic/topic.h"
 
@@ -42,22 +43,13 @@ bool lineage_is_consumed(const struct group *group, const struct topic *topic, i
         return true;
     }
     const struct offset_row *row = offsets_find(&group->offsets, topic->id, partition);
-    if (row == NULL) {
-        return group_shards_is_skipped(group, topic->id, partition);
-    }
-    return row->offset >= shard->end;
+    return row != NULL && row->offset >= shard->end;
 }
 
-bool lineage_continues(const struct group *group, const struct topic *topic, int32_t partition)
+bool lineage_is_retired_from(const struct topic *topic, int32_t partition, int64_t offset)
 {
-    const struct shard *child = lineage_shard(topic, partition);
-    for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
-        if (lineage_shard(topic, child->parents[i])->end <= 0 ||
-            offsets_find(&group->offsets, topic->id, child->parents[i]) != NULL) {
-            return true;
-        }
-    }
-    return false;
+    const struct shard *shard = lineage_shard(topic, partition);
+    return shard->state == SHARD_RETIRED && offset < shard->end;
 }
 
 /* If all parents are retired, so are their parents, since a shard is retired after its parents. */
@@ -76,6 +68,27 @@ static bool is_owned(const struct group *group, const struct topic *topic, int32
     return group->consumer != NULL && consumer_owner(group, topic->id, partition) != NULL;
 }
 
+static bool has_offset(const struct group *group, const struct topic *topic, int32_t partition)
+{
+    return offsets_find(&group->offsets, topic->id, partition) != NULL;
+}
+
+/* Whether the group will come to the shard even if it has no members at the moment, as during a
+ * deploy. Groups of Kafka consumers expire with their offsets, so only these count for them. */
+static bool is_expected(const struct group *group, const struct topic *topic, int32_t partition)
+{
+    if (has_offset(group, topic, partition)) {
+        return true;
+    }
+    const struct shard *shard = lineage_shard(topic, partition);
+    for (int32_t i = 0; i < SHARD_PARENTS && shard->parents[i] >= 0; i++) {
+        if (has_offset(group, topic, shard->parents[i])) {
+            return true;
+        }
+    }
+    return group->had_workers && group_start_is_fixed(group, topic->id);
+}
+
 enum lineage_hold lineage_hold_of(const struct group *group,
                                   const struct topic *topic,
                                   int32_t partition,
@@ -87,11 +100,18 @@ enum lineage_hold lineage_hold_of(const struct group *group,
     if (has_owner) {
         return LINEAGE_HELD;
     }
-    if (lineage_is_consumed(group, topic, partition)) {
+    /* Retirement would end the wait of a paused shard's children. */
+    const struct policy_rule *pause = group_policy_stored_pause(group, topic->id, partition);
+    if (pause == NULL && lineage_is_consumed(group, topic, partition)) {
         return LINEAGE_PAST;
     }
-    return offsets_find(&group->offsets, topic->id, partition) != NULL ? LINEAGE_HELD
-                                                                       : LINEAGE_HELD_IF_SUBSCRIBED;
+    /* A pause of the whole group says nothing about the topics that it uses. */
+    bool is_named_by_pause = group_policy_find(group, POLICY_PAUSE, topic->id, partition) != NULL ||
+                             group_policy_find(group, POLICY_PAUSE, topic->id, -1) != NULL;
+    if (is_named_by_pause || is_expected(group, topic, partition)) {
+        return LINEAGE_HELD;
+    }
+    return LINEAGE_HELD_IF_SUBSCRIBED;
 }
 
 bool lineage_can_retire(const struct topic *topic, int32_t partition)
@@ -143,6 +163,10 @@ bool lineage_is_ready(const struct group *group,
         bool is_released = !is_owned(group, topic, parent);
         bool is_reached = lineage_has(ready, parent) || !waits(group, topic, parent);
         if (!is_released || !lineage_is_consumed(group, topic, parent) || !is_reached) {
+            return false;
+        }
+        /* The operator has stopped the work on the parent's keys, which the children continue. */
+        if (group_policy_pause(group, topic->id, parent) != NULL) {
             return false;
         }
     }

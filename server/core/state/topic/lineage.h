@@ -3,8 +3,8 @@
  *   active --seal, split, merge--> sealed --consumed by all groups--> retired
  *
  * A sealed shard has no data at or after its end offset. A child is active from its creation. It is
- * *granted* to a consumer group once the group has consumed all its parents and no member holds
- * one. A grant is permanent.
+ * *granted* to a consumer group once the group has consumed all its parents, and none of them is
+ * held or paused. A grant lasts until the group leaves the topic.
  *
  * A topic has no lineage until a partition is split, merged or sealed, or has its end reported. */
 #ifndef SERVER_CORE_STATE_TOPIC_LINEAGE_H
@@ -58,16 +58,17 @@ const struct shard *lineage_shard(const struct topic *topic, int32_t partition);
 /* The reported end or the highest offset that any group has committed, whichever is higher. */
 int64_t lineage_latest(const struct topic *topic, int32_t partition);
 
-/* Whether the group has nothing left to read in the shard: it is retired or empty, the group has
- * committed its end offset, or the group skips it and has no offset. False for an active shard. */
+/* Whether the group has nothing left to read in the shard: it is retired or empty, or the group has
+ * committed its end offset. False for an active shard. */
 bool lineage_is_consumed(const struct group *group, const struct topic *topic, int32_t partition);
 
-/* Whether the group may have consumed the shard's ancestors: it has an offset for a parent, or a
- * parent was empty and so leaves no evidence. */
-bool lineage_continues(const struct group *group, const struct topic *topic, int32_t partition);
+/* Whether the shard is retired, and has records from [offset] on. No group gets them any more, and
+ * their writer may have deleted them. */
+bool lineage_is_retired_from(const struct topic *topic, int32_t partition, int64_t offset);
 
 /* Whether the group blocks the retirement of a sealed shard. It does if the shard [has_owner], or
- * if the shard is not consumed and the group has an offset for it or subscribes to its topic. */
+ * if the group uses the topic and has paused the shard or not consumed it. Whether a subscription
+ * is its only use of the topic is left to the caller, since that takes a search. */
 enum lineage_hold { LINEAGE_PAST, LINEAGE_HELD, LINEAGE_HELD_IF_SUBSCRIBED };
 enum lineage_hold lineage_hold_of(const struct group *group,
                                   const struct topic *topic,
@@ -92,8 +93,9 @@ static inline bool lineage_has(const uint64_t *bits, int32_t partition)
 }
 
 /* Whether the shard is a child that can be granted now and has not been yet. Each parent must be
- * consumed, held by no member, and itself granted or ready, so that no member overtakes one that
- * still reads an ancestor. [ready] holds the results for the parents, which have lower numbers. */
+ * consumed, neither held nor paused, and itself granted or ready, so that no member overtakes one
+ * that still reads an ancestor. [ready] holds the results for the parents, which have lower
+ * numbers. */
 bool lineage_is_ready(const struct group *group,
                       const struct topic *topic,
                       int32_t partition,

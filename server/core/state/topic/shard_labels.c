@@ -21,18 +21,23 @@ static uint64_t first_hash(const struct topic *topic)
     return hash_end(hash_word(hash_begin(80), topic->id));
 }
 
+static struct span text_of(const struct shard_label *label)
+{
+    return label->phase == SHARD_VACANT ? label->former_name : label->name;
+}
+
 static uint64_t hash_of(const struct topic *topic,
                         int32_t partition,
                         const struct shard_label *label)
 {
-    if (label->phase == SHARD_VACANT && label->from_ms == 0) {
+    if (label->phase == SHARD_VACANT && label->from_ms == 0 && label->former_name.len == 0) {
         return 0; /* so new, unused numbers do not change the hash */
     }
     uint64_t hash = hash_word(hash_begin(81), topic->id);
     hash = hash_word(hash, (uint64_t)partition << 8 | label->phase);
     hash = hash_word(hash, (uint32_t)label->weight);
     hash = hash_word(hash, (uint64_t)label->from_ms);
-    return hash_end(hash_span(hash, label->name));
+    return hash_end(hash_span(hash, text_of(label)));
 }
 
 /* Adds a partition's label to the sums, or subtracts it ([sign] -1). */
@@ -48,7 +53,10 @@ static void count(struct shard_labels *sums, const struct topic *topic, int32_t 
     if (label.weight > 0) {
         sums->counts.weighted += sign;
     }
-    sums->counts.name_bytes += sign * (int64_t)label.name.len;
+    if (label.former_name.len > 0) {
+        sums->counts.former_names += sign;
+    }
+    sums->counts.name_bytes += sign * (int64_t)text_of(&label).len;
     sums->hash += (uint64_t)(int64_t)sign * hash_of(topic, partition, &label);
 }
 
@@ -102,6 +110,13 @@ static struct label_page *rename_label(struct label_page *page, int32_t line, st
     return page;
 }
 
+struct span shard_labels_text(const struct topic *topic, int32_t partition)
+{
+    const struct label_page *page = topic->labels->pages[partition / PAGE_LABELS].page;
+    const struct packed_label *label = &page->labels[partition % PAGE_LABELS];
+    return span_of(page->text + label->at, label->len);
+}
+
 uint64_t shard_labels_set(struct cow *cow,
                           struct topic *topic,
                           int32_t partition,
@@ -109,7 +124,8 @@ uint64_t shard_labels_set(struct cow *cow,
 {
     struct shard_labels *labels = topic->labels;
     struct label_page_ref *ref = &labels->pages[partition / PAGE_LABELS];
-    struct span old = shard_names_label(topic, partition).name;
+    struct span old = shard_labels_text(topic, partition);
+    struct span text = text_of(label);
     void *item = (void *)(uintptr_t)(partition + 1);
     uint64_t hash_before = labels->hash;
     count(labels, topic, partition, -1);
@@ -118,14 +134,14 @@ uint64_t shard_labels_set(struct cow *cow,
         ref->page = memory_copy(ref->page, sizeof *ref->page + ref->page->text_len);
         ref->page->cow_epoch = cow->current;
     }
-    if (!span_equal(old, label->name)) {
+    if (!span_equal(old, text)) {
         if (old.len > 0) {
             table_remove(&labels->by_name, key_hash(old), item);
         }
-        if (label->name.len > 0) {
-            table_put(&labels->by_name, key_hash(label->name), item);
+        if (text.len > 0) {
+            table_put(&labels->by_name, key_hash(text), item);
         }
-        ref->page = rename_label(ref->page, partition % PAGE_LABELS, label->name);
+        ref->page = rename_label(ref->page, partition % PAGE_LABELS, text);
     }
     struct packed_label *packed = &ref->page->labels[partition % PAGE_LABELS];
     packed->phase = (uint8_t)label->phase;
@@ -170,6 +186,8 @@ void shard_labels_check(const struct topic *topic)
         count(&sums, topic, i, 1);
         ensure((shard_names_live_end(topic, i, i + 1) > i) == (label.phase == SHARD_LIVE));
         ensure(shard_names_find(topic, label.name) == (label.phase == SHARD_VACANT ? -1 : i));
+        ensure(label.former_name.len == 0 ||
+               shard_names_find_former(topic, label.former_name) == i);
     }
     for (int32_t i = 0; i < labels->pages_count; i++) {
         ensure(labels->pages[i].reusable_ms == find_reusable_ms(labels->pages[i].page));
@@ -177,5 +195,7 @@ void shard_labels_check(const struct topic *topic)
     ensure(sums.hash == labels->hash && sums.counts.name_bytes == labels->counts.name_bytes);
     ensure(sums.counts.live == labels->counts.live && sums.counts.ending == labels->counts.ending);
     ensure(sums.counts.weighted == labels->counts.weighted);
-    ensure((int32_t)labels->by_name.count == sums.counts.live + sums.counts.ending);
+    ensure(sums.counts.former_names == labels->counts.former_names);
+    ensure((int32_t)labels->by_name.count ==
+           sums.counts.live + sums.counts.ending + sums.counts.former_names);
 }

@@ -17,7 +17,7 @@ struct label_page {
     struct packed_label {
         int64_t from_ms;
         int32_t weight;
-        uint16_t at; /* offset of the name in [text] */
+        uint16_t at; /* offset in [text] of the name, or if vacant of the former name */
         uint8_t len;
         uint8_t phase;
     } labels[PAGE_LABELS];
@@ -39,7 +39,10 @@ struct shard_labels {
 
 /* Adds vacant, immediately usable labels for the topic's new partitions. */
 void shard_labels_grow(const struct cow *cow, struct topic *topic);
-/* Replaces a label and returns the hash delta. No other partition may have the same name. */
+/* A label's name, or else its former name. */
+struct span shard_labels_text(const struct topic *topic, int32_t partition);
+/* Replaces a label and returns the hash delta. No other partition may have the same text. A text
+ * may point into the topic's labels only if it does not change. */
 uint64_t shard_labels_set(struct cow *cow,
                           struct topic *topic,
                           int32_t partition,

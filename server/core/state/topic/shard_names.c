@@ -40,15 +40,17 @@ int32_t shard_names_live_end(const struct topic *topic, int32_t first, int32_t e
 struct shard_label shard_names_label(const struct topic *topic, int32_t partition)
 {
     if (topic->labels == NULL) {
-        return (struct shard_label){.phase = SHARD_LIVE, .name = SPAN_EMPTY};
+        return (struct shard_label){SHARD_LIVE, .name = SPAN_EMPTY, .former_name = SPAN_EMPTY};
     }
-    const struct label_page *page = page_of(topic, partition);
-    const struct packed_label *label = &page->labels[partition % PAGE_LABELS];
+    const struct packed_label *label = &page_of(topic, partition)->labels[partition % PAGE_LABELS];
+    struct span text = shard_labels_text(topic, partition);
+    bool is_vacant = label->phase == SHARD_VACANT;
     return (struct shard_label){
         .phase = (enum shard_phase)label->phase,
-        .name = span_of(page->text + label->at, label->len),
+        .name = is_vacant ? SPAN_EMPTY : text,
         .weight = label->weight,
         .from_ms = label->from_ms,
+        .former_name = is_vacant ? text : SPAN_EMPTY,
     };
 }
 
@@ -123,7 +125,17 @@ static int32_t partition_of(const void *item)
 static bool has_name(const void *item, const void *key)
 {
     const struct wanted *wanted = key;
-    return span_equal(shard_names_label(wanted->topic, partition_of(item)).name, wanted->name);
+    return span_equal(shard_labels_text(wanted->topic, partition_of(item)), wanted->name);
+}
+
+/* Returns the partition of a named topic that has this name or former name, or -1. */
+static int32_t find_text(const struct topic *topic, struct span name)
+{
+    if (name.len > LIMIT_SHARD_NAME_BYTES) {
+        return -1;
+    }
+    struct wanted wanted = {topic, name};
+    return partition_of(table_find(&topic->labels->by_name, key_hash(name), has_name, &wanted));
 }
 
 int32_t shard_names_find(const struct topic *topic, struct span name)
@@ -131,9 +143,21 @@ int32_t shard_names_find(const struct topic *topic, struct span name)
     if (topic->labels == NULL) {
         return read_number(name, topic->partitions_count);
     }
-    if (name.len > LIMIT_SHARD_NAME_BYTES) {
+    int32_t partition = find_text(topic, name);
+    if (partition < 0 || shard_names_phase(topic, partition) == SHARD_VACANT) {
         return -1;
     }
-    struct wanted wanted = {topic, name};
-    return partition_of(table_find(&topic->labels->by_name, key_hash(name), has_name, &wanted));
+    return partition;
+}
+
+int32_t shard_names_find_former(const struct topic *topic, struct span name)
+{
+    if (topic->labels == NULL) {
+        return -1;
+    }
+    int32_t partition = find_text(topic, name);
+    if (partition < 0 || shard_names_phase(topic, partition) != SHARD_VACANT) {
+        return -1;
+    }
+    return partition;
 }

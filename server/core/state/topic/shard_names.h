@@ -5,7 +5,10 @@
  *
  * An ending shard is never assigned, and only its holder can commit to it. Once a group has
  * released it and lost its offset, it cannot reference it again. A vacant number is reused only
- * after a delay, so that a late commit for the old shard cannot apply to a new one. */
+ * after a delay, so that a late commit for the old shard cannot apply to a new one.
+ *
+ * The number of a parent is never reused, and keeps its *former name* until a new shard takes that.
+ * `rosterctl apply` does not create such a shard again, since it would run beside its children. */
 #ifndef SERVER_CORE_STATE_TOPIC_SHARD_NAMES_H
 #define SERVER_CORE_STATE_TOPIC_SHARD_NAMES_H
 
@@ -26,13 +29,15 @@ struct shard_label {
     int32_t weight;   /* set by an operator; 0: none */
     /* The creation time. If vacant, the earliest time of reuse; INT64_MAX: never. */
     int64_t from_ms;
+    struct span former_name; /* empty unless it is vacant, and was a parent */
 };
 
 struct shard_counts {
     int32_t live;
     int32_t ending;
     int32_t weighted;
-    int64_t name_bytes;
+    int32_t former_names;
+    int64_t name_bytes; /* including the former names */
 };
 
 /* A buffer for the name of a numbered shard. */
@@ -67,6 +72,8 @@ struct span shard_names_of(const struct topic *topic,
 struct span shard_names_number(int32_t number, struct shard_digits *digits);
 /* Returns the live or ending partition with this name, or -1. O(1). */
 int32_t shard_names_find(const struct topic *topic, struct span name);
+/* Returns the vacant partition with this former name, or -1. O(1). */
+int32_t shard_names_find_former(const struct topic *topic, struct span name);
 
 /* All partitions of a numbered topic are live. */
 enum shard_phase shard_names_phase(const struct topic *topic, int32_t partition);

@@ -17,7 +17,7 @@ struct op {
     bool is_seek; /* part of a GroupSeek, not of a commit */
     bool is_acknowledged;
     bool is_rejected;
-    bool may_be_ignored; /* owners_may_ignore(), where it stands in the log */
+    bool may_be_ignored; /* a rewind, or owners_may_ignore(), where it stands in the log */
     /* the position in the log at which the commit took effect; 0: it has not so far */
     uint64_t position;
 };
@@ -135,12 +135,14 @@ void oracle_offset_written(struct sim *sim,
                            const struct topic *topic,
                            int32_t partition,
                            struct span metadata);
-/* A commit is in the log, and this entry of it was not stored. */
+/* A commit is in the log, and this entry of it was not stored. [is_rewind]: it is a member's, and
+ * below the stored offset. */
 void oracle_offset_skipped(struct sim *sim,
                            const struct group *group,
                            const struct topic *topic,
                            int32_t partition,
-                           struct span metadata);
+                           struct span metadata,
+                           bool is_rewind);
 /* Offsets were deleted: all of the group, all of the topic, or a single one. Parameters that are
  * NULL or -1 do not count. */
 void oracle_offsets_gone(struct sim *sim, const char *group, const char *topic, int32_t partition);

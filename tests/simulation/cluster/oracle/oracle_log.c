@@ -122,6 +122,7 @@ static const struct group *group_of(const struct sim *sim,
 
 static void inspect_topic(struct sim *sim,
                           const struct group *group,
+                          const struct record_offsets *record,
                           const struct record_topic_offsets *offsets)
 {
     const struct topic *topic = state_topic_by_id(reference(sim), offsets->topic);
@@ -132,7 +133,9 @@ static void inspect_topic(struct sim *sim,
         if (row != NULL && span_equal(offset_row_metadata(row), offset->metadata)) {
             oracle_offset_written(sim, group, topic, (int32_t)offset->partition, offset->metadata);
         } else {
-            oracle_offset_skipped(sim, group, topic, (int32_t)offset->partition, offset->metadata);
+            bool is_rewind = record->member != 0 && row != NULL && offset->offset < row->offset;
+            oracle_offset_skipped(sim, group, topic, (int32_t)offset->partition, offset->metadata,
+                                  is_rewind);
         }
     }
 }
@@ -143,7 +146,7 @@ static void inspect_offsets(struct sim *sim,
 {
     const struct group *group = group_of(sim, applying, record->group);
     for (int32_t i = 0; group != NULL && i < record->topics_count; i++) {
-        inspect_topic(sim, group, &record->topics[i]);
+        inspect_topic(sim, group, record, &record->topics[i]);
     }
 }
 

@@ -122,11 +122,12 @@ void oracle_offset_skipped(struct sim *sim,
                            const struct group *group,
                            const struct topic *topic,
                            int32_t partition,
-                           struct span metadata)
+                           struct span metadata,
+                           bool is_rewind)
 {
     struct op *op = oracle_op(sim, op_of(metadata));
     if (op != NULL) {
-        op->may_be_ignored = owners_may_ignore(op, group, topic, partition);
+        op->may_be_ignored = is_rewind || owners_may_ignore(op, group, topic, partition);
     }
 }
 

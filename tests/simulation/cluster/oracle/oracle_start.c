@@ -5,6 +5,7 @@
 
 #include "server/core/state/group/group_shards.h"
 #include "server/core/state/topic/lineage.h"
+#include "tests/simulation/cluster/oracle/oracle_shards.h"
 
 enum { SHARDS = 62, UNKNOWN = -1 };
 
@@ -13,8 +14,16 @@ struct observation {
     struct sim *sim;
     const struct group *group;
     const struct topic *topic;
-    int64_t sealed, retired, committed, skipped, targeted;
+    int64_t sealed;
+    int64_t consumed;
+    int64_t continued; /* the group has an offset in it, or in an ancestor */
+    int64_t targeted;
 };
+
+static bool has_bit(int64_t bits, int32_t partition)
+{
+    return partition >= 0 && (bits >> partition & 1) != 0;
+}
 
 static struct observation observe(struct sim *sim,
                                   const struct group *group,
@@ -22,15 +31,24 @@ static struct observation observe(struct sim *sim,
 {
     struct observation observation = {.sim = sim, .group = group, .topic = topic};
     for (int32_t p = 0; p < topic->partitions_count && p < SHARDS; p++) {
-        observation.sealed |= (int64_t)(lineage_shard(topic, p)->state == SHARD_SEALED) << p;
-        observation.retired |= (int64_t)(lineage_shard(topic, p)->state == SHARD_RETIRED) << p;
-        observation.committed |= (int64_t)(offsets_find(&group->offsets, topic->id, p) != NULL)
-                                 << p;
-        observation.skipped |= (int64_t)group_shards_is_skipped(group, topic->id, p) << p;
+        const struct shard *shard = lineage_shard(topic, p);
+        int64_t bit = INT64_C(1) << p;
+        if (shard->state == SHARD_SEALED) {
+            observation.sealed |= bit;
+        }
+        if (oracle_shards_is_finished(group, topic, p)) {
+            observation.consumed |= bit;
+        }
+        bool continues_parent = has_bit(observation.continued, shard->parents[0]) ||
+                                has_bit(observation.continued, shard->parents[1]);
+        if (continues_parent || offsets_find(&group->offsets, topic->id, p) != NULL) {
+            observation.continued |= bit;
+        }
         for (int32_t i = 0; group->consumer != NULL && i < group->members_count; i++) {
             struct ranges target = consumer_target_of(group->members[i]);
-            observation.targeted |=
-                (int64_t)(ranges_find(target.at, target.count, topic->id, p) != NULL) << p;
+            if (ranges_find(target.at, target.count, topic->id, p) != NULL) {
+                observation.targeted |= bit;
+            }
         }
     }
     return observation;
@@ -66,38 +84,45 @@ static void forbid(const struct observation *observation, int64_t shards, const 
     }
 }
 
-static void check(const struct observation *observation)
+/* Notes the shards that the coming start must skip. */
+static void check_before_start(const struct observation *observation)
 {
     const struct group *group = observation->group;
     bool subscribes = group->members_count > 0 && group_subscribes(group, observation->topic);
     bool is_classic = group->consumer == NULL && group->members_count > 0;
-    if (!group_shards_starts_latest(group)) {
-        forbid(observation, observation->skipped, "is skipped without the setting");
+    if (group_start_setting(group) != GROUP_START_LATEST) {
         store(observation, "must", UNKNOWN);
-        store(observation, "may", UNKNOWN);
         store(observation, "early", subscribes || is_classic || observation->targeted != 0);
         return;
     }
     /* A target may be older than the setting, or stem from a classic group's assignment. */
     bool is_early = store(observation, "early", is_classic || load(observation, "early") == true);
-    bool is_noted = !group_shards_is_new_to(group, observation->topic->id);
+    if (is_early) {
+        store(observation, "must", UNKNOWN);
+        return;
+    }
+    forbid(observation, observation->targeted, "is read, and may yet be skipped");
     int64_t must = load(observation, "must");
-    int64_t may = load(observation, "may");
-    if (must == UNKNOWN && (subscribes || is_noted)) {
+    if (must == UNKNOWN && subscribes) {
         must = observation->sealed;
     }
     if (must != UNKNOWN) {
-        must = store(observation, "must", must & observation->sealed & ~observation->committed);
-        forbid(observation, is_noted ? must & ~observation->skipped : 0,
-               "was sealed, and is not skipped");
-        forbid(observation, is_early ? 0 : must & observation->targeted, "was sealed, and is read");
+        store(observation, "must", must & ~observation->continued);
     }
-    forbid(observation, is_early || is_noted ? 0 : observation->targeted,
-           "is read, and may yet be skipped");
-    if (may == UNKNOWN && is_noted) {
-        may = store(observation, "may", observation->sealed | observation->retired);
+}
+
+static void check(const struct observation *observation)
+{
+    if (!group_start_is_fixed(observation->group, observation->topic->id)) {
+        check_before_start(observation);
+        return;
     }
-    forbid(observation, observation->skipped & ~may, "was sealed later, and is skipped");
+    int64_t must = load(observation, "must");
+    if (must != UNKNOWN) {
+        forbid(observation, must & ~observation->consumed, "was sealed, and is not skipped");
+    }
+    store(observation, "must", UNKNOWN);
+    store(observation, "early", true); /* the group may forget the start while it has a target */
 }
 
 void oracle_start_applied(struct sim *sim)

@@ -1,6 +1,6 @@
-/* The guarantee of start=latest (guides/shards.md). A group skips the shards that are sealed when
- * it first subscribes to their topic, unless it has an offset there. It skips none that is sealed
- * after it has got a partition of the topic, and none at all without the setting. */
+/* The guarantee of start=latest, R34 (start). A group gets no shard of a new topic before it has
+ * started that. It then has consumed the shards that were sealed when it first subscribed, unless
+ * it had an offset in one or in an ancestor. */
 #ifndef TESTS_SIMULATION_CLUSTER_ORACLE_ORACLE_START_H
 #define TESTS_SIMULATION_CLUSTER_ORACLE_ORACLE_START_H
 

@@ -219,7 +219,7 @@ Test(config_check, listeners)
 
 Test(config_check, the_policy_for_rewinds)
 {
-    assert_rejected("offsets.rewind.policy=no\n", "must be allow or reject");
+    assert_rejected("offsets.rewind.policy=no\n", "must be ignore, allow or reject");
 }
 
 Test(config_check, the_admin_port)

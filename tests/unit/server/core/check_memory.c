@@ -414,7 +414,7 @@ int main(void)
     is_good &= measure("workers", add_workers, MEMBERS, 10, 1380);
     is_good &= measure("stable members", add_synced, SMALL_GROUPS, 1, 2200);
     is_good &= measure("consumers", add_consumers, SMALL_GROUPS, 1, 3700);
-    is_good &= measure("workers", add_workers, SMALL_GROUPS, 1, 3900);
+    is_good &= measure("workers", add_workers, SMALL_GROUPS, 1, 4000);
     is_good &= measure("workers with a warm-up", add_warming_workers, SMALL_GROUPS, 1, 4600);
     is_good &= measure("workers with a warm-up", add_warming_workers, MEMBERS, 10, 1450);
     is_good &= measure_tables(9, 950);

@@ -139,6 +139,41 @@ static int32_t admit(struct assignable_shards *assignable, int32_t partitions)
     return admitted;
 }
 
+/* Where the group starts in the topic that is being scanned. GROUP_START_UNSET: Kafka consumers
+ * decide that themselves. */
+static enum group_start start_of(const struct job_subscriptions *subscriptions,
+                                 const struct group *group)
+{
+    if (group_start_setting(group) == GROUP_START_LATEST) {
+        return GROUP_START_LATEST;
+    }
+    if (subscriptions->starts == NULL) {
+        return GROUP_START_UNSET;
+    }
+    return subscriptions->starts[subscriptions->assignable.topics_count];
+}
+
+/* Notes the topic if the group has yet to start it. Returns false if its start is deferred, so that
+ * it must count as empty. */
+static bool check_start(struct pass *pass, uint64_t topic, enum group_start start)
+{
+    struct assignable_shards *assignable = pass->assignable;
+    if (start == GROUP_START_UNSET) {
+        return true;
+    }
+    pass->cost += LOOKUP;
+    if (group_start_is_fixed(pass->group, topic)) {
+        return true;
+    }
+    bool is_deferred = assignable->deferred_from != 0 && topic >= assignable->deferred_from;
+    if (is_deferred && !topic_starts_is_running(pass->group, topic)) {
+        assignable->has_deferred = true;
+        return false;
+    }
+    child_grants_add_topic(&assignable->grants, (struct new_topic_start){topic, start});
+    return true;
+}
+
 int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
                                    const struct state *state,
                                    const struct group *group,
@@ -146,7 +181,6 @@ int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
 {
     struct assignable_shards *assignable = &subscriptions->assignable;
     struct pass pass = {assignable, &subscriptions->arena, group, 0, max * WORK_UNIT};
-    bool starts_latest = group_shards_starts_latest(group);
     bool has_pauses = group_policy_rules(group, POLICY_PAUSE).count > 0;
     size_t place = 0;
     if (assignable->topics == NULL) {
@@ -165,17 +199,12 @@ int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
                                                admit(assignable, outline.partitions_count)};
         }
         bool is_cut = out->partition_count == 0 && outline.partitions_count > 0;
-        if (assignable->next == 0 && !is_cut && starts_latest &&
-            group_shards_is_new_to(group, id)) {
-            if (assignable->deferred_from == 0 || id < assignable->deferred_from) {
-                child_grants_add_topic(&assignable->grants, id);
-            } else {
-                assignable->has_deferred = true;
-                out->partition_count = 0;
-                outline.exists = false;
-            }
+        bool begins_topic = assignable->next == 0 && outline.exists && !is_cut;
+        if (begins_topic && !check_start(&pass, id, start_of(subscriptions, group))) {
+            out->partition_count = 0;
+            outline.exists = false;
         }
-        pass.cost += starts_latest ? LOOKUP : 1;
+        pass.cost++;
         if (!outline.exists || is_cut || outline.is_plain ||
             scan_shards(&pass, state_topic_in_order(state, id, &place), out)) {
             if (assignable->resumed != NULL) {

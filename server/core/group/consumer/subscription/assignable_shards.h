@@ -35,7 +35,7 @@ struct assignable_shards {
     struct child_grants grants;
     struct awaited_parents awaited;
     bool is_taken; /* assignable_shards_take() has moved these two out */
-    /* Topics from this id on count as empty if they are new to the group; 0: none do. */
+    /* Topics from this id on count as empty if the group has yet to start them; 0: none do. */
     uint64_t deferred_from;
     bool has_deferred;
 

@@ -1,7 +1,5 @@
 #include "server/core/group/consumer/subscription/child_grants.h"
 
-#include "server/core/state/records/record.h"
-
 void child_grants_close(struct child_grants *grants)
 {
     buf_close(&grants->topics);
@@ -13,7 +11,7 @@ bool child_grants_is_empty(const struct child_grants *grants)
     return grants->topics.len + grants->children.len == 0;
 }
 
-void child_grants_add_topic(struct child_grants *grants, uint64_t topic)
+void child_grants_add_topic(struct child_grants *grants, struct new_topic_start topic)
 {
     buf_close(&grants->children);
     buf_append(&grants->topics, &topic, sizeof topic);
@@ -35,30 +33,4 @@ struct ranges child_grants_children(const struct child_grants *grants)
 {
     return (struct ranges){(const void *)grants->children.data,
                            (int32_t)(grants->children.len / sizeof(struct range))};
-}
-
-struct buf child_grants_record(const struct child_grants *grants,
-                               uint64_t group,
-                               int32_t epoch,
-                               struct arena *scratch)
-{
-    struct buf records = BUF_EMPTY;
-    struct ranges children = child_grants_children(grants);
-    if (children.count > 0) {
-        struct record_shards_granted record = {
-            .group = group,
-            .epoch = epoch,
-            .shards = ranges_write(scratch, children.at, children.count),
-            .shards_count = children.count,
-        };
-        record_append(&records, RECORD_SHARDS_GRANTED, &record);
-    } else {
-        struct record_shards_passed record = {
-            .group = group,
-            .topics = (void *)grants->topics.data,
-            .topics_count = (int32_t)(grants->topics.len / sizeof *record.topics),
-        };
-        record_append(&records, RECORD_SHARDS_PASSED, &record);
-    }
-    return records;
 }

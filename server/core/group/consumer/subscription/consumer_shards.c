@@ -5,6 +5,7 @@
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/runtime/pending_write.h"
+#include "server/core/request/state_quota.h"
 
 void consumer_shards_close(struct consumer_shards *shards)
 {
@@ -13,6 +14,11 @@ void consumer_shards_close(struct consumer_shards *shards)
     shards->awaited = (struct awaited_parents){0};
     shards->blocks_target = false;
     shards->deferred_from = 0;
+}
+
+uint64_t consumer_shards_deferred_from(const struct consumer_shards *shards)
+{
+    return deadline_is_set(&shards->start_retry) ? shards->rejected_topic : shards->deferred_from;
 }
 
 bool consumer_shards_are_pending(const struct group_runtime *runtime)
@@ -27,7 +33,7 @@ static bool scan_shards(struct coordinator *c, struct group_runtime *runtime)
 {
     const struct group *group = runtime->slot->committed;
     struct consumer_shards *shards = &runtime->consumer->shards;
-    if (state_totals(c->state)->ended == 0 && !group_shards_starts_latest(group)) {
+    if (state_totals(c->state)->ended == 0 && !topic_starts_are_needed(group)) {
         consumer_shards_close(shards);
         return true;
     }
@@ -42,7 +48,9 @@ static bool scan_shards(struct coordinator *c, struct group_runtime *runtime)
         assignable_shards_take(assignable, &shards->grants, &shards->awaited);
         shards->blocks_target = shards->grants.topics.len > 0;
         shards->deferred_from = shards->blocks_target ? scan->first_new_topic : 0;
-        scan->topics_version = assignable->has_deferred ? 0 : scan->topics_version;
+        if (assignable->has_deferred && !deadline_is_set(&shards->start_retry)) {
+            scan->topics_version = 0; /* forces another scan */
+        }
         c->runtime.looked += assignable->shards_count;
     }
     c->runtime.looked += group->members_count;
@@ -136,25 +144,101 @@ static void on_failed(struct coordinator *c,
     }
 }
 
-void consumer_shards_propose(struct coordinator *c, struct group_runtime *runtime)
+/* Takes ownership of [records], and of the pending grants. */
+static struct proposal *propose(struct coordinator *c,
+                                struct group_runtime *runtime,
+                                struct buf *records)
 {
-    struct consumer_runtime *cg = runtime->consumer;
-    struct consumer_shards *shards = &cg->shards;
-    const struct group *group = runtime->slot->committed;
-    if (!consumer_shards_are_pending(runtime)) {
-        return;
-    }
-    /* If no target is due, bump the group epoch so that the shards get assigned. */
-    bool may_bump = shards->grants.topics.len == 0 && !batch_is_epoch_locked(runtime);
-    bool is_due = group->consumer->assignment_epoch < group->generation;
-    int32_t epoch = may_bump && !is_due ? batch_next_epoch(runtime) : group->generation;
-    if (!may_bump) {
-        cg->topics_version = 0; /* the group scans again after the record */
-    }
-    struct buf records = child_grants_record(&shards->grants, group->id, epoch, &c->effects.arena);
-    struct proposal *proposal = pending_write_propose(c, runtime, &records, on_applied, on_failed);
+    struct consumer_shards *shards = &runtime->consumer->shards;
+    struct proposal *proposal = pending_write_propose(c, runtime, records, on_applied, on_failed);
     proposal->data = memory_copy(&shards->grants, sizeof shards->grants);
     proposal->drop = free_grants;
     shards->grants = (struct child_grants){0};
     shards->blocks_target = false;
+    return proposal;
+}
+
+static void propose_children(struct coordinator *c, struct group_runtime *runtime)
+{
+    const struct group *group = runtime->slot->committed;
+    struct ranges children = child_grants_children(&runtime->consumer->shards.grants);
+    struct record_shards_granted record = {
+        .group = group->id,
+        .epoch = group->generation,
+        .shards = ranges_write(&c->effects.arena, children.at, children.count),
+        .shards_count = children.count,
+    };
+    bool is_target_due = group->consumer->assignment_epoch < group->generation;
+    if (batch_is_epoch_locked(runtime)) {
+        runtime->consumer->topics_version = 0; /* the group scans again after the record */
+    } else if (!is_target_due) {
+        record.epoch = batch_next_epoch(runtime); /* so that the shards get assigned */
+    }
+    struct buf records = BUF_EMPTY;
+    record_append(&records, RECORD_SHARDS_GRANTED, &record);
+    propose(c, runtime, &records);
+}
+
+/* ---- Starts ---- */
+
+static void retry_start(void *ctx, struct deadline *deadline)
+{
+    struct consumer_runtime *cg =
+        container_of(deadline, struct consumer_runtime, shards.start_retry);
+    consumer_runtime_shards_changed(ctx, cg->runtime);
+}
+
+/* Starting at 0 instead would repeat all the records that the group was told to skip. */
+static void defer_start(struct coordinator *c,
+                        struct group_runtime *runtime,
+                        const struct record_topics_started *record)
+{
+    const struct record_topic_start *start = record->topics;
+    while (start->offsets_count == 0) {
+        start++;
+    }
+    effects_log(&c->effects, EFFECT_WARN,
+                "start_blocked group=%s topic=%s error=POLICY_VIOLATION hint=\"the topic has no "
+                "owners until its offsets fit; check coordinator.max.offsets and "
+                "coordinator.max.state.bytes\"",
+                effect_text(&c->effects, runtime->slot->committed->name),
+                effect_text(&c->effects, state_topic_by_id(c->state, start->topic)->name));
+    struct consumer_shards *shards = &runtime->consumer->shards;
+    consumer_shards_close(shards);
+    shards->rejected_topic = start->topic;
+    shards->start_retry.fire = retry_start;
+    deadline_set(&c->deadlines, &shards->start_retry, c->now_ms + LIMIT_FULL_RETRY_MS);
+    consumer_runtime_shards_changed(c, runtime);
+}
+
+static void propose_starts(struct coordinator *c, struct group_runtime *runtime)
+{
+    const struct group *group = runtime->slot->committed;
+    const struct buf *topics = &runtime->consumer->shards.grants.topics;
+    int32_t count = (int32_t)(topics->len / sizeof(struct new_topic_start));
+    struct record_topics_started record =
+        topic_starts_record(c->state, group, (const void *)topics->data, count, &c->effects.arena);
+    int64_t offsets = 0;
+    for (int32_t i = 0; i < record.topics_count; i++) {
+        offsets += record.topics[i].offsets_count;
+    }
+    if (!state_quota_fits_offsets(c, group->name, offsets)) {
+        defer_start(c, runtime, &record);
+        return;
+    }
+    runtime->consumer->topics_version = 0; /* the group scans again after the record */
+    struct buf records = BUF_EMPTY;
+    record_append(&records, RECORD_TOPICS_STARTED, &record);
+    struct proposal *proposal = propose(c, runtime, &records);
+    state_quota_force_reserve(c, &proposal->reserved, offsets * state_size_of_offset(SPAN_EMPTY));
+}
+
+void consumer_shards_propose(struct coordinator *c, struct group_runtime *runtime)
+{
+    const struct child_grants *grants = &runtime->consumer->shards.grants;
+    if (grants->topics.len > 0) {
+        propose_starts(c, runtime);
+    } else if (grants->children.len > 0) {
+        propose_children(c, runtime);
+    }
 }

@@ -1,11 +1,12 @@
 /* Decides when shards with lineage (state/topic/lineage.h) become assignable to a consumer group.
  *
- * A child shard is granted to the group once the group has consumed and released its parents. A
- * group with start=latest skips the shards that ended before it first saw the topic. One scan finds
+ * A child shard is granted to the group once the group has consumed and released its parents. A new
+ * topic gets no owners until the group's start in it is stored (topic_starts.h). One scan finds
  * both, and one record writes the result (child_grants.h).
  *
- * New topics must be recorded first, and each scan may find more. To ensure progress, the scan
- * after such a record defers topics created in the meantime to a further scan. */
+ * New topics must be started first, and each scan may find more. To ensure progress, the scan
+ * after such a record defers topics created in the meantime to a further scan. A start that exceeds
+ * a quota is deferred, too, so that the group's other topics keep their owners. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_SUBSCRIPTION_CONSUMER_SHARDS_H
 #define SERVER_CORE_GROUP_CONSUMER_SUBSCRIPTION_CONSUMER_SHARDS_H
 
@@ -18,15 +19,21 @@ struct consumer_shards {
     bool blocks_target;             /* the target waits until [grants] is proposed */
     bool has_blocked_target;        /* the due target has already waited once for children */
     uint64_t deferred_from;         /* the first topic id that the next scan defers */
+    /* While [start_retry] is set, all scans defer the topics from [rejected_topic] on. */
+    struct deadline start_retry;
+    uint64_t rejected_topic;
 };
 
 void consumer_shards_close(struct consumer_shards *shards);
+/* The first topic id that a new scan must defer; 0: none. */
+uint64_t consumer_shards_deferred_from(const struct consumer_shards *shards);
 
 /* Scans for newly assignable shards. Returns true if there are any, or if the scan is incomplete.
- * No target job may be running. O(1) while no shard of any topic has ended. */
+ * No target job may be running. For Kafka consumers without a start setting, it is O(1) while no
+ * shard of any topic has ended. */
 bool consumer_shards_scan(struct coordinator *c, struct group_runtime *runtime);
 /* The same scan before a target is computed. Returns whether the target must wait: until all new
- * topics are recorded, and once for children. */
+ * topics are started, and once for children. */
 bool consumer_shards_block_target(struct coordinator *c, struct group_runtime *runtime);
 /* Proposes the pending grants, if any. The group must have no pending write. A new target or
  * another scan follows. */

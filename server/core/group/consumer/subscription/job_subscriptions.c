@@ -20,6 +20,7 @@ struct class
 {
     uint64_t *topics; /* topic.id, ascending */
     int32_t topics_count;
+    enum group_start start; /* of its oldest worker; GROUP_START_UNSET: it has none */
 };
 
 struct subscriptions_cursor {
@@ -231,6 +232,10 @@ static struct assignor_subscription subscription_of(const struct job_subscriptio
         at =
             ids_find_next(subscriptions->topics, subscriptions->topics_count, at, class->topics[i]);
         topics[i] = at;
+        /* Classes are in the order of their first members. */
+        if (class->start != GROUP_START_UNSET && subscriptions->starts[at] == GROUP_START_UNSET) {
+            subscriptions->starts[at] = class->start;
+        }
     }
     return (struct assignor_subscription){.topics = topics, .topic_count = class->topics_count};
 }
@@ -282,10 +287,22 @@ static bool needs_range(const struct group *group, const struct member *member)
            span_equal(member->protocols->at[0].name, SPAN_LITERAL("range"));
 }
 
+/* Puts the current member into [class], and advances to the next. */
+static void finish_member(struct job_subscriptions *subscriptions,
+                          struct subscriptions_cursor *cursor,
+                          int32_t class)
+{
+    const struct member *member = cursor->group->members[cursor->member];
+    if (cursor->at[class].start == GROUP_START_UNSET && consumer_is_worker(member)) {
+        cursor->at[class].start =
+            group_start_for_worker(cursor->group, consumer_worker_of(member)->starts_latest);
+    }
+    subscriptions->class_of[cursor->member++] = class;
+}
+
 static void add_member(struct job_subscriptions *subscriptions, struct subscriptions_cursor *cursor)
 {
     const struct consumer_subscription *member = names_at(cursor, cursor->member);
-    int32_t *classes = subscriptions->class_of;
     if (cursor->ids == NULL) {
         enum assignor_kind kind;
         if (!span_is_null(member->server_assignor) &&
@@ -294,10 +311,10 @@ static void add_member(struct job_subscriptions *subscriptions, struct subscript
         } else if (needs_range(cursor->group, cursor->group->members[cursor->member])) {
             subscriptions->votes[ASSIGNOR_RANGE]++;
         }
-        int32_t class = known_class(cursor, member, classes);
+        int32_t class = known_class(cursor, member, subscriptions->class_of);
         cursor->work += MEMBER_WORK;
         if (class >= 0) {
-            classes[cursor->member++] = class;
+            finish_member(subscriptions, cursor, class);
             return;
         }
         cursor->ids =
@@ -305,8 +322,7 @@ static void add_member(struct job_subscriptions *subscriptions, struct subscript
         cursor->named = cursor->passed = 0;
     }
     if (look_up(cursor, member)) {
-        classes[cursor->member] = add_variant(cursor, member);
-        cursor->member++;
+        finish_member(subscriptions, cursor, add_variant(cursor, member));
     }
 }
 
@@ -319,6 +335,10 @@ static void list_topics(struct job_subscriptions *subscriptions,
         (uint64_t *)(uintptr_t)arena_copy(cursor->arena, buf_span(&cursor->all)).data;
     subscriptions->classes =
         arena_alloc(cursor->arena, (size_t)cursor->count * sizeof *subscriptions->classes);
+    if (cursor->group->consumer->workers_count > 0) {
+        size_t size = (size_t)subscriptions->topics_count * sizeof *subscriptions->starts;
+        subscriptions->starts = arena_alloc(cursor->arena, size);
+    }
 }
 
 int64_t job_subscriptions_continue(struct job_subscriptions *subscriptions,

@@ -13,6 +13,9 @@ struct state;
 struct job_subscriptions {
     uint64_t *topics; /* topic.id of all topics that exist and have a subscriber, ascending */
     int32_t topics_count;
+    /* For each of them, the start that its oldest worker asks for; GROUP_START_UNSET: no worker
+     * subscribes. NULL in a group without workers. */
+    enum group_start *starts;
     struct assignor_subscription *classes; /* each is a list of indices into [topics] */
     int32_t classes_count;
     int32_t *class_of;                   /* per member, in the order of the group */

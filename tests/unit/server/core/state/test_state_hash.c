@@ -73,7 +73,7 @@ static bool vary_offset(struct state_fixture *t, int n)
         .metadata = text(n == 5 ? "x" : ""),
     };
     struct record_topic_offsets offsets = {topics[n == 6], &row, 1};
-    struct record_offsets record = {group, 0, -1, n == 7 ? 1 : -1, &offsets, 1};
+    struct record_offsets record = {group, 0, -1, n == 7 ? 1 : -1, &offsets, .topics_count = 1};
     state_fixture_put(t, RECORD_OFFSETS, &record);
     return n <= 7;
 }

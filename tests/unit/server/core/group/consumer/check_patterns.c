@@ -228,7 +228,7 @@ static void check_parts(void)
 static void check_new_topics(int most)
 {
     add_group();
-    apply(RECORD_GROUP_START, &(struct record_group_start){group()->id, true});
+    apply(RECORD_GROUP_START, &(struct record_group_start){group()->id, GROUP_START_LATEST});
     add_topic();
     lead();
     run(0);
@@ -237,13 +237,13 @@ static void check_new_topics(int most)
         if (topics < most) {
             add_topic();
         }
-        if (held_count > 0 && held[0].data[0] == RECORD_SHARDS_PASSED) {
+        if (held_count > 0 && held[0].data[0] == RECORD_TOPICS_STARTED) {
             now_ms += LIMIT_PATTERNS_INTERVAL_MS;
         }
         run(1);
     }
     coordinator_deposed(core, now_ms);
-    apply(RECORD_GROUP_START, &(struct record_group_start){group()->id, false});
+    apply(RECORD_GROUP_START, &(struct record_group_start){group()->id, GROUP_START_UNSET});
     lead();
     run(1000);
     int targeted = 0;
@@ -260,8 +260,8 @@ static void check_matches_behind_notes(void)
     add_topic();
     lead();
     run(1000);
-    apply(RECORD_GROUP_START, &(struct record_group_start){group()->id, true});
-    ensure(held_count == 1 && held[0].data[0] == RECORD_SHARDS_PASSED);
+    apply(RECORD_GROUP_START, &(struct record_group_start){group()->id, GROUP_START_LATEST});
+    ensure(held_count == 1 && held[0].data[0] == RECORD_TOPICS_STARTED);
     add_topic();
     consumer_runtime_shards_changed(core,
                                     state_group(coordinator_state(core), group()->name)->runtime);

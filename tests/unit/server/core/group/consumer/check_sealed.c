@@ -15,7 +15,7 @@ static void seal(int first, int count, int apart, int64_t end, int children)
 {
     struct record_shard_end *shards = arena_alloc(&arena, (size_t)count * sizeof *shards);
     for (int i = 0; i < count; i++) {
-        shards[i] = (struct record_shard_end){(uint64_t)(first + apart * i), end};
+        shards[i] = (struct record_shard_end){(uint64_t)(first + apart * i), .end = end};
     }
     apply(RECORD_SHARDS_SEALED, &(struct record_shards_sealed){topic(), shards, count, children});
 }
@@ -312,7 +312,7 @@ static void begin_between(int ranges)
 
 static void start_latest(void)
 {
-    apply(RECORD_GROUP_START, &(struct record_group_start){group("g")->id, true});
+    apply(RECORD_GROUP_START, &(struct record_group_start){group("g")->id, GROUP_START_LATEST});
 }
 
 /* Every second shard is sealed, and the group is to pass over those. */
@@ -329,7 +329,7 @@ static void check_passed(int partitions)
 {
     begin_latest(partitions);
     await_target();
-    ensure(committed[RECORD_SHARDS_PASSED] == 1);
+    ensure(committed[RECORD_TOPICS_STARTED] == (partitions - 1) / LIMIT_COMMIT_PARTITIONS + 1);
     ensure(target().count == partitions / 2 && target().at->first == 1);
     end();
 }
@@ -342,21 +342,21 @@ static void check_new_topics(int topics)
     lead();
     send_heartbeat(first_heartbeat(topics));
     await_target();
-    ensure(committed[RECORD_SHARDS_PASSED] == 1 && target().count == topics);
+    ensure(committed[RECORD_TOPICS_STARTED] == 1 && target().count == topics);
     end();
 }
 
 /* Creates a subscribed topic whose first shard is sealed. */
 static void add_named_topic(int i)
 {
-    struct record_shard_end first = {0, 5};
+    struct record_shard_end first = {.partition = 0, .end = 5};
     ensure(i < NAMES);
     apply(RECORD_SHARDS_SEALED,
           &(struct record_shards_sealed){add_other_topic(i, 2), &first, 1, 0});
     consumer_runtime_check_topics(core, own()->runtime);
     step();
     for (int k = 0; k < target().count; k++) {
-        ensure(!group_shards_is_new_to(group("g"), target().at[k].topic));
+        ensure(group_start_is_fixed(group("g"), target().at[k].topic));
         ensure(target().at[k].first > 0);
     }
 }

@@ -254,6 +254,7 @@ static void put_shards(struct random_log *h, const struct topic *topic, struct b
     for (int32_t i = 0; i < 2; i++) {
         ends[i].partition = random_log_random(h, count + (random_log_random(h, 8) == 0));
         ends[i].end = (int64_t)random_log_random(h, 30);
+        ends[i].is_retired = ends[i].end % 10 == 9;
     }
     if (ends[1].partition < ends[0].partition) {
         struct record_shard_end first = ends[1];
@@ -289,11 +290,17 @@ static void put_group_shards(struct random_log *h,
     uint64_t picked = pick_topic(h, state);
     uint64_t kind = random_log_random(h, 6);
     if (kind == 0) {
-        struct record_group_start record = {group->id, random_log_random(h, 3) != 0};
+        struct record_group_start record = {group->id, (int8_t)random_log_random(h, GROUP_STARTS)};
         record_append(out, RECORD_GROUP_START, &record);
     } else if (kind < 3) {
-        struct record_shards_passed record = {group->id, &picked, 1};
-        record_append(out, RECORD_SHARDS_PASSED, &record);
+        struct record_offset offset = {.partition = random_log_random(h, 4), .offset = 5};
+        struct record_topic_start start = {.topic = picked,
+                                           .first = random_log_random(h, 2),
+                                           .is_latest = kind == 1,
+                                           .offsets = &offset,
+                                           .offsets_count = 1};
+        struct record_topics_started record = {group->id, &start, 1};
+        record_append(out, RECORD_TOPICS_STARTED, &record);
     } else {
         struct record_range ranges[64];
         struct record_shards_granted record = {group->id, group->generation, ranges, 0};
@@ -388,7 +395,7 @@ static void put_names(struct random_log *h,
         record_append(out, RECORD_SHARDS_FREED,
                       &(struct record_shards_freed){topic->id, partitions, 4});
     } else {
-        struct record_shard_end parent = {partitions[0], 9};
+        struct record_shard_end parent = {.partition = partitions[0], .end = 9};
         record_append(out, RECORD_SHARDS_RESHARDED,
                       &(struct record_shards_resharded){topic->id, &parent, 1, names, 2});
     }

@@ -97,7 +97,7 @@ Test(commits, write_all_of_the_row)
         {.partition = 4, .offset = 9},
     };
     struct record_topic_offsets offsets = {topic, rows, 3};
-    struct record_offsets record = {g, 0, -1, 60, &offsets, 1};
+    struct record_offsets record = {g, 0, -1, 60, &offsets, .topics_count = 1};
     cr_assert_eq(state_fixture_put(&t, RECORD_OFFSETS, &record).error, 0);
     const struct offset_row *one = state_fixture_offset(&t, g, topic, 1);
     cr_assert_eq(one->offset, -1);
@@ -128,7 +128,7 @@ Test(commits, keep_the_lowest_and_highest_numbers)
         {.partition = 1, .leader_epoch = INT32_MAX},
     };
     struct record_topic_offsets offsets = {topic, rows, 2};
-    struct record_offsets record = {g, 0, -1, 0, &offsets, 1};
+    struct record_offsets record = {g, 0, -1, 0, &offsets, .topics_count = 1};
     cr_assert_eq(state_fixture_put(&t, RECORD_OFFSETS, &record).error, 0);
     cr_assert_eq(offset_row_leader_epoch(state_fixture_offset(&t, g, topic, 0)), 0);
     cr_assert_eq(offset_row_leader_epoch(state_fixture_offset(&t, g, topic, 1)), INT32_MAX);
@@ -138,30 +138,6 @@ Test(commits, keep_the_lowest_and_highest_numbers)
     state_fixture_put(&t, RECORD_OFFSETS, &record);
     cr_assert_eq(offset_row_leader_epoch(state_fixture_offset(&t, g, topic, 0)), -1);
     cr_assert_eq(offset_row_leader_epoch(state_fixture_offset(&t, g, topic, 1)), -1);
-}
-
-/* Commits [offset] to partition 1, and 0 to partition 0, after "forward only" for [guarded]. */
-static int16_t commit_forward(uint64_t guarded, uint64_t g, uint64_t topic, int64_t offset)
-{
-    struct record_offset rows[2] = {{.partition = 0}, {.partition = 1, .offset = offset}};
-    struct record_topic_offsets offsets = {topic, rows, 2};
-    record_append(&t.records, RECORD_FORWARD_ONLY, &(struct record_forward_only){guarded});
-    return state_fixture_put(&t, RECORD_OFFSETS,
-                             &(struct record_offsets){g, 0, -1, -1, &offsets, 1})
-        .error;
-}
-
-/* offsets.rewind.policy=reject */
-Test(commits, may_be_repeated_where_they_must_not_go_back)
-{
-    uint64_t topic = state_fixture_topic(&t, "topic", 2);
-    uint64_t g = state_fixture_group(&t, "g");
-    state_fixture_commit(&t, g, 0, -1, topic, 1, 5, "");
-    cr_assert_eq(commit_forward(g, g, topic, 4), KAFKA_POLICY_VIOLATION);
-    cr_assert_null(state_fixture_offset(&t, g, topic, 0), "nothing of it is stored");
-    cr_assert_eq(commit_forward(g, g, topic, 5), 0);
-    cr_assert_eq(commit_forward(g, g, topic, 6), 0);
-    cr_assert_eq(commit_forward(state_fixture_group(&t, "other"), g, topic, 4), 0);
 }
 
 Test(commits, leave_the_groups_version_alone)

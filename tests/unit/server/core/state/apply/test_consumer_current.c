@@ -331,12 +331,46 @@ Test(consumer_current, commits_are_judged_by_the_member_epoch)
     cr_assert_eq(commit(a, 3, 0), KAFKA_STALE_MEMBER_EPOCH, "released");
     cr_assert_eq(commit(a, epoch, 0), 0, "nobody's, under the present epoch");
     consumers_step(&t, g, b, epoch, part(0, 1), NOTHING);
-    record_append(&t.records, RECORD_FORWARD_ONLY, &(struct record_forward_only){g});
-    struct apply_result apply_result = state_fixture_commit(&t, g, a, epoch, topic, 0, 1, "");
+    struct record_topic_offsets lower = {topic, &(struct record_offset){.offset = 1}, 1};
+    struct record_offsets record = {g, a, epoch, -1, &lower, 1, .rewind_policy = REWIND_REJECT};
+    struct apply_result apply_result = state_fixture_put(&t, RECORD_OFFSETS, &record);
     cr_assert(apply_result.error == 0 && apply_result.ignored == 1,
               "another member's, so no rewind");
     cr_assert_eq(state_fixture_offset(&t, g, topic, 0)->offset, 7);
     cr_assert_eq(commit(b, epoch, 0), 0);
+}
+
+/* The member commits 3 to partition 0, and [offset] to partition 1. */
+static struct apply_result commit_pair(enum rewind_policy policy, int64_t offset)
+{
+    struct record_offset rows[2] = {{.partition = 0, .offset = 3},
+                                    {.partition = 1, .offset = offset}};
+    struct record_topic_offsets offsets = {topic, rows, 2};
+    struct record_offsets record = {g, a, 3, -1, &offsets, 1, .rewind_policy = (int8_t)policy};
+    return state_fixture_put(&t, RECORD_OFFSETS, &record);
+}
+
+Test(consumer_current, a_rejected_rewind_stores_nothing)
+{
+    consumers_step(&t, g, a, 3, part(0, 2), NOTHING);
+    state_fixture_commit(&t, g, a, 3, topic, 1, 5, "");
+    cr_assert_eq(commit_pair(REWIND_REJECT, 4).error, KAFKA_POLICY_VIOLATION);
+    cr_assert_null(state_fixture_offset(&t, g, topic, 0));
+    cr_assert_eq(commit_pair(REWIND_REJECT, 5).error, 0, "a repetition is no rewind");
+    cr_assert_eq(commit_pair(REWIND_REJECT, 6).error, 0);
+}
+
+Test(consumer_current, an_ignored_rewind_leaves_the_rest_of_the_commit)
+{
+    consumers_step(&t, g, a, 3, part(0, 2), NOTHING);
+    state_fixture_commit(&t, g, a, 3, topic, 1, 5, "");
+    struct apply_result result = commit_pair(REWIND_IGNORE, 4);
+    cr_assert(result.error == 0 && result.ignored == 1);
+    cr_assert_eq(state_fixture_offset(&t, g, topic, 0)->offset, 3);
+    cr_assert_eq(state_fixture_offset(&t, g, topic, 1)->offset, 5);
+    cr_assert_eq(commit_pair(REWIND_IGNORE, 5).ignored, 0, "a repetition is no rewind");
+    cr_assert_eq(commit_pair(REWIND_ALLOW, 4).ignored, 0);
+    cr_assert_eq(state_fixture_offset(&t, g, topic, 1)->offset, 4);
 }
 
 Test(consumer_current, one_bad_partition_rejects_the_commit)

@@ -37,7 +37,7 @@ static struct apply_result seal(struct record_shard_end *shards, int32_t count, 
 
 static struct apply_result report(uint64_t partition, int64_t offset)
 {
-    struct record_ends_reported record = {topic, ENDS({partition, offset}), 1};
+    struct record_ends_reported record = {topic, ENDS({partition, .end = offset}), 1};
     return state_fixture_put(&t, RECORD_ENDS_REPORTED, &record);
 }
 
@@ -70,7 +70,7 @@ Test(shards, of_a_plain_topic_cost_nothing)
 /* The hash would be wrong afterwards if apply had read the false offset. */
 Test(shards, are_split_without_a_look_at_the_others)
 {
-    struct record_shards_sealed record = {topic, ENDS({1, 10}), 1, 2};
+    struct record_shards_sealed record = {topic, ENDS({1, .end = 10}), 1, 2};
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_SHARDS_SEALED, &record);
     *topic_edit_high(&t.state->cow, state_edit_topic(t.state, committed()), 3) = 7;
@@ -84,7 +84,7 @@ Test(shards, are_split_without_a_look_at_the_others)
 Test(shards, have_parents_and_children)
 {
     uint64_t version = committed()->version;
-    struct apply_result split = seal(ENDS({1, 10}), 1, 2);
+    struct apply_result split = seal(ENDS({1, .end = 10}), 1, 2);
     cr_assert_eq(split.error, 0);
     cr_assert_eq(split.id, 4, "the first child");
     cr_assert_gt(committed()->version, version);
@@ -94,7 +94,7 @@ Test(shards, have_parents_and_children)
     cr_assert_eq(shard(1)->children_count, 2);
     cr_assert_eq(shard(5)->parents[0], 1);
     cr_assert_eq(shard(5)->parents[1], -1);
-    cr_assert_eq(seal(ENDS({0, 3}, {5, 0}), 2, 1).error, 0);
+    cr_assert_eq(seal(ENDS({0, .end = 3}, {5, .end = 0}), 2, 1).error, 0);
     cr_assert_eq(shard(6)->parents[0], 0);
     cr_assert_eq(shard(6)->parents[1], 5);
     cr_assert_eq(shard(0)->children_count, 1);
@@ -104,27 +104,28 @@ Test(shards, have_parents_and_children)
 
 Test(shards, are_sealed_all_or_none)
 {
-    cr_assert_eq(seal(ENDS({2, 5}), 1, 0).error, 0);
+    cr_assert_eq(seal(ENDS({2, .end = 5}), 1, 0).error, 0);
     uint64_t hash = state_totals(t.state)->hash;
     struct record_shard_end *wrong[] = {
-        ENDS({0, 5}, {2, 5}),                                 /* has ended */
-        ENDS({0, 5}, {9, 5}),                                 /* not there */
-        ENDS({0, 5}, {UINT64_MAX, 5}), ENDS({0, 5}, {1, -1}), /* where? */
-        ENDS({1, 5}, {1, 5}),                                 /* twice */
-        ENDS({1, 5}, {0, 5}),                                 /* not in order */
+        ENDS({0, .end = 5}, {2, .end = 5}), /* has ended */
+        ENDS({0, .end = 5}, {9, .end = 5}), /* not there */
+        ENDS({0, .end = 5}, {UINT64_MAX, .end = 5}),
+        ENDS({0, .end = 5}, {1, .end = -1}), /* where? */
+        ENDS({1, .end = 5}, {1, .end = 5}),  /* twice */
+        ENDS({1, .end = 5}, {0, .end = 5}),  /* not in order */
     };
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         cr_assert_eq(seal(wrong[i], 2, 1).error, KAFKA_INVALID_REQUEST, "%zu", i);
     }
-    cr_assert_eq(seal(ENDS({0, 5}), 1, 1).error, KAFKA_INVALID_REQUEST, "no merge of one");
-    cr_assert_eq(seal(ENDS({0, 5}, {1, 5}), 2, 2).error, KAFKA_INVALID_REQUEST);
-    cr_assert_eq(seal(ENDS({0, 5}), 1, 3).error, KAFKA_INVALID_REQUEST);
-    cr_assert_eq(seal(ENDS({0, 5}), 1, -1).error, KAFKA_INVALID_REQUEST);
+    cr_assert_eq(seal(ENDS({0, .end = 5}), 1, 1).error, KAFKA_INVALID_REQUEST, "no merge of one");
+    cr_assert_eq(seal(ENDS({0, .end = 5}, {1, .end = 5}), 2, 2).error, KAFKA_INVALID_REQUEST);
+    cr_assert_eq(seal(ENDS({0, .end = 5}), 1, 3).error, KAFKA_INVALID_REQUEST);
+    cr_assert_eq(seal(ENDS({0, .end = 5}), 1, -1).error, KAFKA_INVALID_REQUEST);
     cr_assert_eq(seal(NULL, 0, 0).error, KAFKA_INVALID_REQUEST);
     cr_assert_eq(shard(0)->state, SHARD_ACTIVE);
     cr_assert_neq(state_totals(t.state)->hash, hash, "of the index alone");
     topic += 100;
-    cr_assert_eq(seal(ENDS({0, 5}), 1, 0).error, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    cr_assert_eq(seal(ENDS({0, .end = 5}), 1, 0).error, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     cr_assert_eq(report(0, 5).error, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     cr_assert_eq(retire(2, 1).error, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
 }
@@ -138,7 +139,7 @@ Test(shards, end_where_they_were_last_seen_to)
     cr_assert_eq(shard(0)->end, 5);
     cr_assert_eq(report(0, -1).error, KAFKA_INVALID_REQUEST);
     cr_assert_eq(report(4, 1).error, KAFKA_INVALID_REQUEST);
-    seal(ENDS({0, 6}), 1, 0);
+    seal(ENDS({0, .end = 6}), 1, 0);
     cr_assert_eq(shard(0)->end, 6);
     cr_assert_eq(report(0, 8).error, KAFKA_INVALID_REQUEST);
     cr_assert_eq(shard(0)->end, 6);
@@ -149,7 +150,7 @@ Test(shards, end_where_they_were_last_seen_to)
 Test(shards, are_consumed_at_the_end)
 {
     uint64_t g = state_fixture_group(&t, "g");
-    seal(ENDS({0, 10}, {1, 0}), 2, 0);
+    seal(ENDS({0, .end = 10}, {1, .end = 0}), 2, 0);
     cr_assert_not(lineage_is_consumed(state_fixture_facts(&t, g), committed(), 0), "no offset");
     cr_assert(lineage_is_consumed(state_fixture_facts(&t, g), committed(), 1), "empty");
     cr_assert_not(lineage_is_consumed(state_fixture_facts(&t, g), committed(), 2), "active");
@@ -171,7 +172,7 @@ Test(shards, are_consumed_at_the_end)
 Test(shards, are_retired_as_they_were_seen)
 {
     uint64_t g = state_fixture_group(&t, "g");
-    seal(ENDS({0, 10}), 1, 0);
+    seal(ENDS({0, .end = 10}), 1, 0);
     uint64_t sealed = shard(0)->version;
     state_fixture_commit(&t, g, 0, -1, topic, 0, 10, "");
     state_fixture_commit(&t, g, 0, -1, topic, 0, 12, "");
@@ -202,10 +203,10 @@ Test(shards, are_retired_as_they_were_seen)
 Test(shards, grow_to_the_limit)
 {
     topic = state_fixture_topic(&t, "large", LIMIT_PARTITIONS - 2);
-    cr_assert_eq(seal(ENDS({0, 1}), 1, 2).error, 0);
-    cr_assert_eq(seal(ENDS({1, 1}), 1, 2).error, KAFKA_INVALID_PARTITIONS);
-    cr_assert_eq(seal(ENDS({1, 1}, {2, 1}), 2, 1).error, KAFKA_INVALID_PARTITIONS);
-    cr_assert_eq(seal(ENDS({1, 1}), 1, 0).error, 0);
+    cr_assert_eq(seal(ENDS({0, .end = 1}), 1, 2).error, 0);
+    cr_assert_eq(seal(ENDS({1, .end = 1}), 1, 2).error, KAFKA_INVALID_PARTITIONS);
+    cr_assert_eq(seal(ENDS({1, .end = 1}, {2, .end = 1}), 2, 1).error, KAFKA_INVALID_PARTITIONS);
+    cr_assert_eq(seal(ENDS({1, .end = 1}), 1, 0).error, 0);
 }
 
 /* ---- Snapshots ---- */
@@ -278,7 +279,7 @@ Test(shards, are_in_hash_and_snapshot)
     cr_assert_neq(lineage_hash(2, 4, &base), hash);
     cr_assert_neq(lineage_hash(1, 5, &base), hash);
     report(3, 11);
-    seal(ENDS({1, 10}), 1, 2);
+    seal(ENDS({1, .end = 10}), 1, 2);
     retire(1, shard(1)->version);
     struct buf bytes = state_fixture_snapshot(&t);
     struct state *other = state_new();

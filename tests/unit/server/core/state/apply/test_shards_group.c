@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "rpc/kafka/errors.h"
+#include "server/core/limits.h"
 #include "server/core/state/topic/lineage.h"
 #include "tests/unit/rpc/leaks.h"
 #include "tests/unit/server/core/state/apply/consumers.h"
@@ -38,7 +39,7 @@ static const struct group_shards *shards(void)
 
 static uint64_t split(uint64_t partition, int64_t at)
 {
-    struct record_shard_end shard = {partition, at};
+    struct record_shard_end shard = {.partition = partition, .end = at};
     struct record_shards_sealed record = {topic, &shard, 1, 2};
     return state_fixture_put(&t, RECORD_SHARDS_SEALED, &record).id;
 }
@@ -112,7 +113,8 @@ Test(group_shards, children_wait_until_the_parent_is_consumed_and_released)
     cr_assert_eq(ready(), 0);
     cr_assert_eq(hand_out(3, 2), KAFKA_REBALANCE_IN_PROGRESS, "they have been");
     cr_assert_eq(state_fixture_facts(&t, g)->generation, epoch + 1);
-    state_fixture_commit(&t, g, a, epoch, topic, 1, 3, "");
+    consumers_leave(&t, g, a);
+    state_fixture_commit(&t, g, 0, -1, topic, 1, 3, "");
     cr_assert_eq(withheld(), 0, "set back: it is to be read again, the children stay");
 }
 
@@ -153,43 +155,68 @@ Test(group_shards, a_retired_parent_is_out_of_the_way)
     cr_assert_eq(ready(), 0, "there is nothing to write down");
 }
 
-static int16_t start(bool at_latest)
+static int16_t start(enum group_start at)
 {
-    struct record_group_start record = {g, at_latest};
+    struct record_group_start record = {g, (int8_t)at};
     return state_fixture_put(&t, RECORD_GROUP_START, &record).error;
 }
 
-static int16_t pass(void)
+/* Starts the partitions from [first] on, with the offset 10 for each of the partitions 0 to 2. */
+static int16_t start_topic(uint64_t first)
 {
-    struct record_shards_passed record = {g, &topic, 1};
-    return state_fixture_put(&t, RECORD_SHARDS_PASSED, &record).error;
+    struct record_offset offsets[] = {{.partition = 0, .offset = 10},
+                                      {.partition = 1, .offset = 10},
+                                      {.partition = 2, .offset = 10}};
+    struct record_topic_start entry = {topic, first, true, offsets, 3};
+    struct record_topics_started record = {g, &entry, 1};
+    return state_fixture_put(&t, RECORD_TOPICS_STARTED, &record).error;
 }
 
-Test(group_shards, are_passed_over_by_who_starts_at_the_latest)
+static int32_t fixed_from(void)
 {
-    split(0, 10);
-    split(1, 10);
+    return group_start_fixed_from(state_fixture_facts(&t, g), topic);
+}
+
+Test(group_shards, a_start_is_stored_once_for_each_partition)
+{
+    cr_assert_eq(fixed_from(), LIMIT_PARTITIONS);
+    cr_assert_eq(start_topic(2), 0);
+    cr_assert_eq(fixed_from(), 2);
+    cr_assert_eq(state_fixture_offset(&t, g, topic, 2)->offset, 10);
+    cr_assert_null(state_fixture_offset(&t, g, topic, 1), "it is below the record's partitions");
+
+    uint64_t deleted = 2;
     state_fixture_commit(&t, g, 0, -1, topic, 1, 5, "");
-    cr_assert_eq(pass(), KAFKA_REBALANCE_IN_PROGRESS, "it does not start so");
-    cr_assert_eq(start(true), 0);
-    cr_assert(group_shards_is_new_to(state_fixture_facts(&t, g), topic));
-    cr_assert_eq(pass(), 0);
-    cr_assert_eq(pass(), KAFKA_REBALANCE_IN_PROGRESS, "only the first time");
-    cr_assert_eq(withheld(), 0x79, "0, and all children for now");
-    cr_assert_eq(ready(), 0x18);
-    split(2, 10);
-    cr_assert_eq(withheld(), 0x1f9, "2 was sealed later");
-    state_fixture_commit(&t, g, 0, -1, topic, 0, 5, "");
-    cr_assert_eq(withheld(), 0x1f8, "an offset counts");
-    cr_assert_eq(ready(), 0);
-    start(false);
-    cr_assert_null(group_ext(state_fixture_facts(&t, g))->shards);
+    state_fixture_put(&t, RECORD_OFFSETS_DELETED,
+                      &(struct record_offsets_deleted){g, topic, &deleted, 1});
+    cr_assert_eq(start_topic(0), 0);
+    cr_assert_eq(fixed_from(), 0);
+    cr_assert_eq(state_fixture_offset(&t, g, topic, 0)->offset, 10);
+    cr_assert_eq(state_fixture_offset(&t, g, topic, 1)->offset, 5, "a seek came first");
+    cr_assert_null(state_fixture_offset(&t, g, topic, 2), "it was started before");
+}
+
+Test(group_shards, a_start_spares_a_partition_that_has_got_an_owner)
+{
+    uint64_t a = consumers_join(&t, g, "a");
+    consumers_target(&t, g, a, (struct part){topic, 0, 1});
+    int32_t epoch = state_fixture_facts(&t, g)->generation;
+    consumers_step(&t, g, a, epoch, (struct part){topic, 0, 1}, (struct part){0});
+    cr_assert_eq(start_topic(0), 0);
+    cr_assert_null(state_fixture_offset(&t, g, topic, 0));
+    cr_assert_eq(state_fixture_offset(&t, g, topic, 1)->offset, 10);
+}
+
+Test(group_shards, invalid_records_change_nothing)
+{
+    cr_assert_eq(start(GROUP_STARTS), KAFKA_INVALID_REQUEST);
+    cr_assert_eq(start_topic(LIMIT_PARTITIONS), KAFKA_INVALID_REQUEST);
     topic += 50;
-    start(true);
-    cr_assert_eq(pass(), KAFKA_REBALANCE_IN_PROGRESS);
+    cr_assert_eq(start_topic(0), 0, "an unknown topic is skipped");
+    cr_assert_null(group_ext(state_fixture_facts(&t, g))->shards);
     g += 50;
-    cr_assert_eq(pass(), KAFKA_UNKNOWN_MEMBER_ID);
-    cr_assert_eq(start(true), KAFKA_UNKNOWN_MEMBER_ID);
+    cr_assert_eq(start_topic(0), KAFKA_UNKNOWN_MEMBER_ID);
+    cr_assert_eq(start(GROUP_START_LATEST), KAFKA_UNKNOWN_MEMBER_ID);
     cr_assert_eq(hand_out(3, 1), KAFKA_UNKNOWN_MEMBER_ID);
     g = state_fixture_group(&t, "classic");
     cr_assert_eq(hand_out(3, 1), KAFKA_GROUP_ID_NOT_FOUND);
@@ -198,24 +225,22 @@ Test(group_shards, are_passed_over_by_who_starts_at_the_latest)
 Test(group_shards, of_deleted_topics_do_not_pile_up)
 {
     enum { KEPT = 30 };
-    start(true);
     for (int i = 0; i < 10 * KEPT; i++) {
         char name[16];
         snprintf(name, sizeof name, "t%d", i);
         topic = state_fixture_topic(&t, name, 1);
-        split(0, 10);
-        cr_assert_eq(pass(), 0);
+        cr_assert_eq(start_topic(0), 0);
         if (i >= KEPT) {
             state_fixture_put(&t, RECORD_TOPIC_DELETED, &(struct record_topic_deleted){topic});
         }
     }
-    cr_assert_eq(group_shards_ranges(shards()), 2 * (KEPT + 1));
+    cr_assert_eq(group_shards_ranges(shards()), KEPT + 1);
 }
 
 /* A group that only has a start setting exists nevertheless. */
 Test(group_shards, keep_a_group)
 {
-    start(true);
+    start(GROUP_START_LATEST);
     struct record_group_deleted deleted = {g, true};
     cr_assert_eq(state_fixture_put(&t, RECORD_GROUP_DELETED, &deleted).error,
                  KAFKA_NON_EMPTY_GROUP);

@@ -109,7 +109,7 @@ Test(snapshot, has_the_parts_of_an_incomplete_record)
 struct seen {
     bool has_members, has_pending, has_offsets, has_assignment, is_changed;
     bool has_nodes, has_high, has_merged, has_retired;
-    bool has_granted, has_passed;
+    bool has_granted, has_started;
     bool has_owned, has_revoking, has_target, has_pattern, has_classic;
     bool has_ending, has_resting;
 };
@@ -130,7 +130,7 @@ static void look_at_group(struct seen *seen, const struct group *group)
     seen->has_assignment |= group->has_assignment;
     seen->is_changed |= group->is_changed;
     seen->has_granted |= group_shards_of(group)->granted.count > 0;
-    seen->has_passed |= group_shards_of(group)->skipped.count > 0;
+    seen->has_started |= group_shards_of(group)->started.count > 0;
     for (int32_t i = 0; group->consumer != NULL && i < group->members_count; i++) {
         look_at_member(seen, group->members[i]);
     }
@@ -155,7 +155,7 @@ static void look_at_topic(struct seen *seen, const struct topic *topic)
 Test(snapshot, histories_reach_all_kinds_of_rows)
 {
     struct seen seen = {0};
-    for (uint64_t seed = 1; seed <= 20; seed++) {
+    for (uint64_t seed = 1; seed <= 40; seed++) {
         struct random_log history;
         struct state *state = state_new();
         random_log_init(&history, seed);
@@ -177,7 +177,7 @@ Test(snapshot, histories_reach_all_kinds_of_rows)
     cr_assert(seen.has_members && seen.has_pending && seen.has_offsets && seen.has_assignment);
     cr_assert(seen.is_changed && seen.has_nodes && seen.has_high && seen.has_merged);
     cr_assert(seen.has_retired && seen.has_owned && seen.has_revoking && seen.has_target);
-    cr_assert(seen.has_granted && seen.has_passed && seen.has_ending && seen.has_resting);
+    cr_assert(seen.has_granted && seen.has_started && seen.has_ending && seen.has_resting);
     cr_assert(seen.has_pattern && seen.has_classic);
 }
 

@@ -1,0 +1,113 @@
+#include "server/core/group/consumer/subscription/topic_starts.h"
+
+#include "rpc/base/minmax.h"
+#include "server/core/limits.h"
+#include "server/core/state/consumer/consumer_owners.h"
+#include "server/core/state/state.h"
+#include "server/core/state/topic/lineage.h"
+#include "server/core/state/topic/shard_names.h"
+
+bool topic_starts_are_needed(const struct group *group)
+{
+    return group->consumer->workers_count > 0 || group_start_setting(group) == GROUP_START_LATEST;
+}
+
+bool topic_starts_is_running(const struct group *group, uint64_t topic)
+{
+    struct range all = {topic, 0, LIMIT_PARTITIONS};
+    return !consumer_owners_is_unowned(group->consumer->owners, all);
+}
+
+static bool has_offset(const struct group *group, const struct topic *topic, int32_t partition)
+{
+    return offsets_find(&group->offsets, topic->id, partition) != NULL;
+}
+
+/* Returns a bitmap of the shards below [end] that have an ancestor in which the group has an
+ * offset. They continue that ancestor, so skipping their records would leave a gap: R21 (lineage).
+ *
+ * Parents have lower numbers than their children, and a topic is started from its highest
+ * partitions down. So none of these offsets stems from the start itself. */
+static const uint64_t *find_continued(const struct group *group,
+                                      const struct topic *topic,
+                                      int32_t end,
+                                      struct arena *arena)
+{
+    uint64_t *continued = lineage_new_bits(topic, arena);
+    for (int32_t partition = 0; partition < end; partition++) {
+        const struct shard *shard = lineage_shard(topic, partition);
+        for (int32_t i = 0; i < SHARD_PARENTS && shard->parents[i] >= 0; i++) {
+            int32_t parent = shard->parents[i];
+            if (lineage_has(continued, parent) || has_offset(group, topic, parent)) {
+                lineage_mark(continued, partition);
+            }
+        }
+    }
+    return continued;
+}
+
+/* Lists the ends of the shards from out->first up to [end] that have records to skip. A sealed
+ * shard is then consumed. */
+static void add_ends(const struct group *group,
+                     const struct topic *topic,
+                     int32_t end,
+                     struct record_topic_start *out,
+                     struct arena *arena)
+{
+    int32_t first = (int32_t)out->first;
+    const uint64_t *continued = find_continued(group, topic, end, arena);
+    out->offsets = arena_alloc_raw(arena, (size_t)(end - first) * sizeof *out->offsets);
+    for (int32_t partition = first; partition < end; partition++) {
+        const struct shard *shard = lineage_shard(topic, partition);
+        bool is_live = shard_names_phase(topic, partition) == SHARD_LIVE;
+        bool has_records = is_live && shard->state != SHARD_RETIRED && shard->end > 0;
+        bool has_position =
+            has_offset(group, topic, partition) || lineage_has(continued, partition);
+        if (has_records && !has_position) {
+            out->offsets[out->offsets_count++] = (struct record_offset){
+                .partition = (uint64_t)partition,
+                .offset = shard->end,
+                .leader_epoch = -1,
+                .commit_ms = -1,
+                .metadata = SPAN_EMPTY,
+            };
+        }
+    }
+}
+
+struct record_topics_started topic_starts_record(const struct state *state,
+                                                 const struct group *group,
+                                                 const struct new_topic_start *topics,
+                                                 int32_t count,
+                                                 struct arena *arena)
+{
+    struct record_topics_started record = {.group = group->id};
+    record.topics = arena_alloc(arena, (size_t)count * sizeof *record.topics);
+    int32_t partitions_left = LIMIT_COMMIT_PARTITIONS;
+    size_t place = 0;
+    for (int32_t i = 0; i < count && partitions_left > 0; i++) {
+        const struct topic *topic = state_topic_in_order(state, topics[i].topic, &place);
+        if (topic == NULL) {
+            continue;
+        }
+        int32_t fixed_from = group_start_fixed_from(group, topic->id);
+        /* The setting may have changed, or the worker may have left, since the first record. */
+        bool is_resumed = fixed_from < LIMIT_PARTITIONS;
+        struct record_topic_start *out = &record.topics[record.topics_count++];
+        out->topic = topic->id;
+        out->is_latest = is_resumed || topics[i].start == GROUP_START_LATEST;
+
+        /* The ends of Kafka's topics are not in the state. The gateway stores them before a worker
+         * joins (gateway/offsets/start_offsets.c). */
+        bool has_ends = topic->lineage != NULL;
+        if (!out->is_latest || !has_ends || topic_starts_is_running(group, topic->id)) {
+            continue;
+        }
+        int32_t end = min(fixed_from, topic->partitions_count);
+        int32_t partitions = min(end, partitions_left);
+        out->first = (uint64_t)(end - partitions);
+        add_ends(group, topic, end, out, arena);
+        partitions_left -= partitions;
+    }
+    return record;
+}

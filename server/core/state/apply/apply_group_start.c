@@ -1,0 +1,191 @@
+/* Records about where a group starts (state/group/group_start.h). */
+#include "rpc/kafka/errors.h"
+#include "server/core/limits.h"
+#include "server/core/state/apply/apply.h"
+
+/* The entry of group_shards.started for the topic's partitions from [first] on. */
+static struct range started_from(uint64_t topic, int32_t first)
+{
+    return (struct range){topic, first, LIMIT_PARTITIONS - first};
+}
+
+/* Stores [shards]. A target that was computed while a start was deferred lacks that topic, so any
+ * leader must compare the target with the topics again: R1 (state implies action). */
+static void store_and_recheck(struct state *state,
+                              struct group_slot *slot,
+                              struct group_shards shards)
+{
+    if (slot->committed->consumer != NULL) {
+        state_edit_group(state, slot)->consumer->topics_version = 0;
+    }
+    apply_store_shards(state, slot, shards);
+}
+
+/* ---- group_start ---- */
+
+void apply_group_start(struct apply *apply, const void *body)
+{
+    const struct record_group_start *record = body;
+    struct state *state = apply->state;
+    struct group_slot *slot = apply_find_group(apply, record->group, KAFKA_UNKNOWN_MEMBER_ID);
+    if (slot == NULL) {
+        return;
+    }
+    if (record->at < 0 || record->at >= GROUP_STARTS) {
+        apply->result.error = KAFKA_INVALID_REQUEST;
+        return;
+    }
+    struct group_shards shards = *group_shards_of(slot->committed);
+    shards.start = (enum group_start)record->at;
+    store_and_recheck(state, slot, shards);
+    /* The topics of running Kafka consumers must be marked as started while they have owners. */
+    if (state->events.shards_changed != NULL) {
+        state->events.shards_changed(state->events_ctx, slot);
+    }
+}
+
+/* ---- topics_started ---- */
+
+static bool is_valid(const struct record_topics_started *record)
+{
+    for (int32_t i = 0; i < record->topics_count; i++) {
+        bool ascends = i == 0 || record->topics[i - 1].topic < record->topics[i].topic;
+        if (!ascends || record->topics[i].first >= LIMIT_PARTITIONS) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The gateway looks up Kafka's offsets before the worker joins. A member that has joined since may
+ * be reading below them, and in a classic group its partitions are not known. */
+static bool accepts_offsets(const struct group *group, const struct topic *topic)
+{
+    if (!topic->is_upstream) {
+        return true;
+    }
+    return group_cutover_of(group)->stage == CUTOVER_TAKEN && !group_subscribes(group, topic);
+}
+
+/* Whether the partition still has no position. A seek, a commit or a grant may have entered the log
+ * after the leader decided: R5 (conditional decisions). */
+static bool is_undecided(const struct group *group, uint64_t topic, int32_t partition)
+{
+    bool has_offset = offsets_find(&group->offsets, topic, partition) != NULL;
+    bool has_owner = group->consumer != NULL && consumer_owner(group, topic, partition) != NULL;
+    return !has_offset && !has_owner;
+}
+
+static void store_offsets(struct state *state,
+                          struct group_slot *slot,
+                          const struct topic *topic,
+                          const struct record_topic_start *start)
+{
+    const struct group *group = slot->committed;
+    if (start->offsets_count == 0 || !accepts_offsets(group, topic)) {
+        return;
+    }
+    uint64_t fixed_from = (uint64_t)group_start_fixed_from(group, topic->id);
+    struct record_topic_offsets stored = {.topic = topic->id};
+    stored.offsets =
+        arena_alloc_raw(&state->arena, (size_t)start->offsets_count * sizeof *stored.offsets);
+    for (int32_t i = 0; i < start->offsets_count; i++) {
+        uint64_t partition = start->offsets[i].partition;
+        bool is_being_started = partition >= start->first && partition < fixed_from;
+        if (is_being_started && is_undecided(group, topic->id, (int32_t)partition)) {
+            stored.offsets[stored.offsets_count++] = start->offsets[i];
+        }
+    }
+    if (stored.offsets_count > 0) {
+        apply_put_start(state, slot, &stored);
+    }
+}
+
+void apply_topics_started(struct apply *apply, const void *body)
+{
+    const struct record_topics_started *record = body;
+    struct state *state = apply->state;
+    struct group_slot *slot = apply_find_group(apply, record->group, KAFKA_UNKNOWN_MEMBER_ID);
+    if (slot == NULL) {
+        return;
+    }
+    if (!is_valid(record)) {
+        apply->result.error = KAFKA_INVALID_REQUEST;
+        return;
+    }
+    struct group_shards shards = *group_shards_of(slot->committed);
+    struct range_set started = range_set_new(&state->arena, record->topics_count);
+    for (int32_t i = 0; i < record->topics_count; i++) {
+        const struct record_topic_start *start = &record->topics[i];
+        const struct topic *topic = state_topic_by_id(state, start->topic);
+        if (topic == NULL) {
+            continue;
+        }
+        store_offsets(state, slot, topic, start);
+        range_set_push(&started, &state->arena, started_from(start->topic, (int32_t)start->first));
+        if (start->is_latest) {
+            shards.has_started_latest = true;
+        }
+    }
+    shards.started = range_set_or(&state->arena, &shards.started, &started);
+    store_and_recheck(state, slot, shards);
+}
+
+/* ---- Effects of other records ---- */
+
+void apply_start_at_earliest(struct state *state,
+                             struct group_slot *slot,
+                             const uint64_t *topics,
+                             int32_t topics_count)
+{
+    const struct group *group = slot->committed;
+    struct arena *arena = &state->arena;
+    struct range *ranges = arena_alloc_raw(arena, (size_t)topics_count * sizeof *ranges);
+    int32_t count = 0;
+    for (int32_t i = 0; i < topics_count; i++) {
+        bool exists = state_topic_by_id(state, topics[i]) != NULL;
+        /* A start that has begun is completed as it was begun. */
+        bool has_begun = group_start_fixed_from(group, topics[i]) < LIMIT_PARTITIONS;
+        if (exists && !has_begun) {
+            ranges[count++] = started_from(topics[i], 0);
+        }
+    }
+    if (count == 0) {
+        return;
+    }
+    struct range_set started = range_set_of_unsorted(arena, ranges, count);
+    struct group_shards shards = *group_shards_of(group);
+    shards.started = range_set_or(arena, &shards.started, &started);
+    apply_store_shards(state, slot, shards);
+}
+
+/* Offsets are usually deleted in ascending order, so the search from the end stops early. */
+static bool has_offset_in(const struct group *group, const struct topic *topic)
+{
+    for (int32_t partition = topic->partitions_count - 1; partition >= 0; partition--) {
+        if (offsets_find(&group->offsets, topic->id, partition) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void apply_start_forget_if_unused(struct state *state, struct group_slot *slot, uint64_t topic_id)
+{
+    const struct group *group = slot->committed;
+    const struct topic *topic = state_topic_by_id(state, topic_id);
+    if (topic == NULL || group_start_fixed_from(group, topic_id) == LIMIT_PARTITIONS) {
+        return;
+    }
+    /* A member that has joined since the deletion was decided may already run at offset 0. */
+    if (has_offset_in(group, topic) || group_subscribes(group, topic)) {
+        return;
+    }
+    struct range whole = started_from(topic_id, 0);
+    struct range_set forgotten = {.ranges = &whole, .count = 1};
+    struct group_shards shards = *group_shards_of(group);
+    shards.started = range_set_minus(&state->arena, &shards.started, &forgotten);
+    /* The group will read the parents again, so their children must wait again. */
+    shards.granted = range_set_minus(&state->arena, &shards.granted, &forgotten);
+    apply_store_shards(state, slot, shards);
+}

@@ -1,0 +1,136 @@
+"""A shard's position changes only when its owner saves it or an operator sets it: the start of a
+group, and what rosterctl does with parents that are retired or deleted."""
+
+import json
+import subprocess
+
+from tests.harness import base, timing, worker_api
+from tests.harness.programs import OK, REJECTED, ROSTERCTL
+
+MANIFEST = "topics: {bots: {shards: [eu, us, asia]}}"
+
+
+class Positions(worker_api.Case):
+    def setUp(self):
+        super().setUp()
+        self.begin(settings={"offsets.retention.check.interval.ms": 1000}, shards=1)
+
+    def ctl(self, line, text="", status=OK):
+        done = subprocess.run(
+            [ROSTERCTL, "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", *line.split()],
+            input=text,
+            capture_output=True,
+            text=True,
+            timeout=timing.RESPONSE_S,
+            check=False,
+        )
+        self.assertEqual(done.returncode, status, done)
+        return done
+
+    def shards(self, topic="bots"):
+        return json.loads(self.ctl(f"topic export {topic}").stdout)["shards"]
+
+    def starts(self, count, group="g", topic="bots", **about):
+        """The offsets that a new worker gets. It leaves without saving any."""
+        member = worker_api.Member(self.cluster, group, topics=[topic], **about)
+        self.settle([member], [count])
+        member.leave()
+        return {name.partition("/")[2]: at["offset"] for name, at in member.shards.items()}
+
+    def split_and_retire_eu(self):
+        self.ctl("topic split bots eu=10 --children east,west")
+        self.wait(lambda: self.shards()[0]["state"] == "retired", 10, "eu is not retired")
+
+    def delete_eu(self):
+        self.ctl("shard delete bots eu --execute")
+        self.wait(lambda: self.shards()[0]["phase"] == "vacant", 10, "eu is not freed")
+
+    def test_a_failing_command_and_its_successor_start_at_the_same_offset(self):
+        record = self.cluster.directory / "starts"
+        record.touch()
+
+        def run_until_started(name):
+            command = f'echo "{name} $ROSTER_OFFSET" >>{record}; exit 1'
+            options = f"-b {self.cluster.workers(1)} --group g --topic jobs --start latest"
+            with subprocess.Popen(
+                [ROSTERCTL, "work", *options.split(), "--", "sh", "-c", command],
+                stderr=subprocess.DEVNULL,
+            ) as worker:
+                try:
+                    self.wait(lambda: name in record.read_text(), 10, "the command does not run")
+                finally:
+                    worker.terminate()
+
+        self.ctl("topic end jobs 0=100")
+        run_until_started("first")
+        self.ctl("topic end jobs 0=160")
+        run_until_started("second")
+        self.assertEqual(set(record.read_text().splitlines()), {"first 100", "second 100"})
+
+    def test_a_setting_says_that_it_comes_too_late(self):
+        self.ctl("topic end jobs 0=100")
+        self.assertEqual(self.ctl("group start g earliest").stderr, "")
+        self.assertEqual(self.starts(1, topic="jobs", start="latest"), {"0": 0})
+        self.assertIn("already started, such as jobs", self.ctl("group start g latest").stderr)
+        self.assertEqual(self.starts(1, topic="jobs"), {"0": 0})
+
+        self.assertIn("starts anew", self.ctl("group delete-offsets g jobs --execute").stdout)
+        self.assertEqual(self.starts(1, topic="jobs"), {"0": 100})
+        self.ctl("group start other latest")
+        self.ctl("group start other default")
+        self.assertEqual(self.starts(1, "other", "jobs"), {"0": 0})
+
+    def test_a_seek_into_a_retired_shard_is_rejected(self):
+        self.ctl("shard create bots eu")
+        self.ctl("group seek g 10 bots --execute")
+        self.split_and_retire_eu()
+        rejected = self.ctl("group seek g 3 bots --execute", status=REJECTED)
+        self.assertRegex(rejected.stderr, "bots/eu is retired.*--skip-retired")
+        self.assertEqual(self.ctl("group export g").stdout, "bots,0,10\n")
+
+        self.ctl("group seek g 3 bots/eu --skip-retired --execute", status=REJECTED)
+        self.ctl("group import g - --skip-retired", "bots,0,3\n", status=REJECTED)
+        self.ctl("group seek g 3 bots --skip-retired --execute")
+        self.assertEqual(self.starts(2), {"east": 3, "west": 3})
+
+    def test_apply_skips_a_deleted_parent(self):
+        self.ctl("apply -f -", MANIFEST.replace(", asia", ""))
+        self.split_and_retire_eu()
+        self.delete_eu()
+        self.cluster.kill(1)
+        self.cluster.restart(1)
+        applied = self.ctl("apply -f -", MANIFEST)
+        self.assertIn("bots/eu is a deleted parent, and is skipped", applied.stderr)
+        self.assertEqual(set(self.starts(4)), {"us", "asia", "east", "west"})
+        self.assertNotIn("eu", self.ctl("export").stdout)
+
+    def test_the_name_of_a_deleted_parent_can_be_used_on_purpose(self):
+        self.ctl("apply -f -", MANIFEST)
+        self.split_and_retire_eu()
+        self.delete_eu()
+        self.ctl("shard create bots eu")
+        self.assertIn("parent_name_reused topic=bots name=eu", base.log_text(self.cluster, 1))
+        self.assertEqual(self.ctl("apply -f -", MANIFEST).stderr, "")
+
+    def test_a_copied_topic_and_group_continue_where_the_originals_are(self):
+        self.ctl("apply -f -", MANIFEST)
+        self.split_and_retire_eu()
+        self.ctl("topic end bots us=5")
+        expected = {"us": 5, "asia": 0, "east": 0, "west": 0}
+        self.assertEqual(self.starts(4, start="latest"), expected)
+        self.ctl("topic end bots asia=70 east=80")
+
+        # No retirement scan may make up for an import that leaves the parent sealed.
+        self.cluster.kill(1)
+        self.cluster.reconfigure({"offsets.retention.check.interval.ms": 86_400_000})
+        self.cluster.restart(1)
+        self.ctl("topic import copy - --execute", self.ctl("topic export bots").stdout)
+        offsets = self.ctl("group export g -o json").stdout.replace('"bots"', '"copy"')
+        self.ctl("group import moved - --execute", offsets)
+        self.assertEqual(self.starts(4, "moved", "copy", start="latest"), expected)
+
+        self.delete_eu()
+        self.ctl("topic import later - --execute", self.ctl("topic export bots").stdout)
+        self.wait(
+            lambda: self.shards("later")[0].get("former_name") == "eu", 10, "the name is lost"
+        )
