@@ -28,14 +28,13 @@ static bool read_offset(struct exchange *exchange,
 {
     int64_t partition = -1;
     bool is_valid =
-        body_has_only(exchange, json, "topic partition name offset metadata is_started") &&
+        body_has_only(exchange, json, "topic partition name offset metadata") &&
         body_text(exchange, json, "topic", &item->topic) &&
         body_optional_text(exchange, json, "name", &item->name) &&
         (!span_is_null(item->name) ||
          body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition)) &&
         body_number(exchange, json, "offset", 0, OFFSET_UNBOUNDED - 1, NULL, &item->offset) &&
-        body_optional_text(exchange, json, "metadata", &item->metadata) &&
-        body_flag(exchange, json, "is_started", &item->is_started);
+        body_optional_text(exchange, json, "metadata", &item->metadata);
     item->partition = (int32_t)partition;
     return is_valid && !authz_deny(exchange, ACL_READ, ACL_TOPIC, item->topic);
 }

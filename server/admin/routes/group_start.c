@@ -1,5 +1,6 @@
 /* PUT /v1/groups/{group}/start, with the body {"at": "latest"}: says where the group starts in
- * topics that it has not started yet (guides/offsets.md). The group need not exist yet. */
+ * topics that it has not started yet (guides/offsets.md). The group need not exist yet.
+ * {"at": "earliest", "topic": "jobs"} starts the group in that topic instead. */
 #include "server/core/state/group/group_start.h"
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
@@ -13,8 +14,10 @@ void group_start_begin(struct exchange *exchange)
 {
     struct shard_start_request *request = arena_alloc(&exchange->arena, sizeof *request);
     struct span at;
-    if (!body_has_only(exchange, exchange->json, "at") ||
-        !body_text(exchange, exchange->json, "at", &at)) {
+    request->topic = SPAN_NULL;
+    if (!body_has_only(exchange, exchange->json, "at topic") ||
+        !body_text(exchange, exchange->json, "at", &at) ||
+        !body_optional_text(exchange, exchange->json, "topic", &request->topic)) {
         return;
     }
     enum group_start start = GROUP_START_UNSET;
@@ -24,6 +27,12 @@ void group_start_begin(struct exchange *exchange)
     if (start == GROUP_STARTS) {
         respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
                       "The field \"at\" must be \"latest\", \"earliest\" or \"default\".");
+        return;
+    }
+    if (!span_is_null(request->topic) && start != GROUP_START_EARLIEST) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "With a \"topic\", the field \"at\" must be \"earliest\". A seek sets other "
+                      "offsets.");
         return;
     }
     request->group_id = exchange->parts[0];

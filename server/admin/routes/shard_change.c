@@ -1,6 +1,8 @@
 /* POST /v1/topics/{topic}/shards/split, merge, seal and end, with the body {"shards":
  * [{"partition": 3, "end": 17}, …]}. A "name" may stand for the "partition", and in a named topic
  * "children" names the new shards. Either all of these shards change, or none. */
+#include <string.h>
+
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/admin/limits.h"
@@ -8,6 +10,7 @@
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
 #include "server/http/json/json_writer.h"
+#include "server/http/port.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
@@ -18,10 +21,13 @@ static bool read_shard(struct exchange *exchange,
                        struct shard_request_end *shard)
 {
     static const int64_t reported = -1;
-    static const char *const sealed_fields[] = {"partition end is_retired", "name end is_retired"};
-    static const char *const end_fields[] = {"partition end", "name end"};
+    static const char *const import_fields[] = {"partition end is_retired", "name end is_retired"};
+    static const char *const writer_fields[] = {"partition end", "name end"};
     bool is_named = json_object_get(json, "name") != NULL;
-    if (!body_has_only(exchange, json, seals ? sealed_fields[is_named] : end_fields[is_named])) {
+    /* A retired shard lets its children start at once. That is for imports, not for writers. */
+    bool may_retire = seals && strcmp(exchange->port->options.name, "admin") == 0;
+    const char *const *fields = may_retire ? import_fields : writer_fields;
+    if (!body_has_only(exchange, json, fields[is_named])) {
         return false;
     }
     int64_t partition = 0;

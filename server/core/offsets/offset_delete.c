@@ -38,6 +38,20 @@ static const bool *find_subscribed(struct coordinator *c,
     return subscribed;
 }
 
+/* Whether the group must also forget its start in the topic: R34 (start). Only the admin API says
+ * that a group leaves a whole topic. It deletes in ascending pages, so this is the last one. */
+static bool leaves_topic(const struct request *req,
+                         const struct group *group,
+                         const struct topic *topic,
+                         const struct offset_delete_request_topic *requested)
+{
+    if (!req->is_operator || requested->partitions_count == 0) {
+        return false;
+    }
+    int32_t last = requested->partitions[requested->partitions_count - 1].partition_index;
+    return last == topic->partitions_count - 1 && group_start_is_fixed(group, topic->id);
+}
+
 /* Fills in one topic's response, and adds a record that deletes its existing offsets. */
 static void decide_topic(struct coordinator *c,
                          struct request *req,
@@ -70,10 +84,9 @@ static void decide_topic(struct coordinator *c,
             record.partitions[record.partitions_count++] = (uint64_t)partition;
         }
     }
-    /* Even without offsets, the record makes the group forget its start in the topic. */
     bool may_delete = !is_denied && topic != NULL && !is_subscribed;
-    bool has_start = may_delete && group_start_is_fixed(group, topic->id);
-    if (record.partitions_count > 0 || has_start) {
+    record.leaves_topic = may_delete && leaves_topic(req, group, topic, requested);
+    if (record.partitions_count > 0 || record.leaves_topic) {
         record.topic = topic->id;
         audit_add(audit, record.partitions_count, RECORD_OFFSETS_DELETED, &record,
                   "offsets_deleted group=%s topic=%s count=%d reason=operator",

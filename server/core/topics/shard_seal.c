@@ -60,6 +60,13 @@ static struct request_error check_shard(struct request *req,
             "record.",
             partition);
     }
+    if (requested->is_retired && topic_high_offset(topic, partition) > 0) {
+        return response_format_error(
+            req, KAFKA_POLICY_VIOLATION,
+            "A group has worked on partition %" PRId32
+            ", so it cannot be retired at once. Omit \"is_retired\", which is for imports.",
+            partition);
+    }
     *out = (struct record_shard_end){
         .partition = (uint64_t)partition, .end = end, .is_retired = requested->is_retired};
     return REQUEST_ERROR_NONE;

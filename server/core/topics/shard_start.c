@@ -1,9 +1,13 @@
 /* ShardStart sets where a group starts in topics that it has not started yet, R34 (start). It
- * creates the group if there is none. A group with this setting does not expire. */
+ * creates the group if there is none. A group with this setting does not expire.
+ *
+ * With a topic it fixes the start there instead. The import of a group does that for the topics
+ * that the original had started, so that their shards without an offset still begin at 0. */
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/handlers.h"
 #include "server/core/request/audit.h"
+#include "server/core/request/authorize.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/group/group_start.h"
 #include "server/core/topics/shard_requests.h"
@@ -30,26 +34,69 @@ static void start_done(struct coordinator *c,
     }
 }
 
+static void add_setting(struct coordinator *c,
+                        struct audit *audit,
+                        const struct shard_start_request *request,
+                        uint64_t group)
+{
+    struct record_group_start record = {.group = group, .at = request->at};
+    audit_add(audit, 0, RECORD_GROUP_START, &record, "group_start group=%s at=%s",
+              effect_text(&c->effects, request->group_id),
+              group_start_name((enum group_start)request->at));
+}
+
+static void add_topic_start(struct coordinator *c,
+                            struct audit *audit,
+                            const struct shard_start_request *request,
+                            uint64_t group,
+                            const struct topic *topic)
+{
+    struct record_topic_start start = {.topic = topic->id};
+    struct record_topics_started record = {.group = group, .topics = &start, .topics_count = 1};
+    audit_add(audit, 0, RECORD_TOPICS_STARTED, &record, "group_start group=%s at=earliest topic=%s",
+              effect_text(&c->effects, request->group_id), effect_text(&c->effects, topic->name));
+}
+
+/* Sets [*topic] if the request names one. */
+static struct request_error check(struct coordinator *c,
+                                  struct request *req,
+                                  const struct topic **topic)
+{
+    const struct shard_start_request *request = req->body;
+    struct request_error failure = shard_requests_check_group(c, req, request->group_id);
+    if (failure.error != KAFKA_NONE || span_is_null(request->topic)) {
+        return failure;
+    }
+    /* A group that has started a topic keeps its shards from being retired. */
+    failure = authorize_item(c, req, ACL_READ, ACL_TOPIC, request->topic);
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+    return topics_find_own(c, request->topic, topic);
+}
+
 void shard_start_handle(struct coordinator *c, struct request *req)
 {
     const struct shard_start_request *request = req->body;
-    const struct group_slot *slot = state_group(c->state, request->group_id);
-    struct request_error failure = shard_requests_check_group(c, req, request->group_id);
+    const struct topic *topic = NULL;
+    struct request_error failure = check(c, req, &topic);
     if (failure.error != KAFKA_NONE) {
         shard_requests_reject(c, req, failure);
         return;
     }
+    const struct group_slot *slot = state_group(c->state, request->group_id);
     struct audit *audit = audit_new(c, req, NULL);
     if (slot == NULL) {
         struct record_group_created created = {.name = request->group_id,
                                                .creator = state_quota_creator(c, req)};
         record_append(&audit->records, RECORD_GROUP_CREATED, &created);
     }
-    struct record_group_start record = {.group = slot == NULL ? 0 : slot->committed->id,
-                                        .at = request->at};
-    audit_add(audit, 0, RECORD_GROUP_START, &record, "group_start group=%s at=%s",
-              effect_text(&c->effects, request->group_id),
-              group_start_name((enum group_start)request->at));
+    uint64_t group = slot == NULL ? 0 : slot->committed->id;
+    if (topic == NULL) {
+        add_setting(c, audit, request, group);
+    } else {
+        add_topic_start(c, audit, request, group, topic);
+    }
     audit_propose(c, audit, req, start_done);
 }
 

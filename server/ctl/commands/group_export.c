@@ -10,10 +10,20 @@
 #include "server/ctl/commands/seek_plan.h"
 #include "server/ctl/commands/seek_report.h"
 
-static void print(const struct ctl *ctl, json_t *plan)
+/* Returns a new object in the format that `group import` reads. */
+static json_t *export_of(json_t *plan, json_t *started)
+{
+    json_t *json = json_pack("{sO}", "offsets", plan);
+    if (json_array_size(started) > 0) {
+        json_object_set(json, "started", started);
+    }
+    return json;
+}
+
+static void print(const struct ctl *ctl, json_t *plan, json_t *started)
 {
     if (ctl->is_json) {
-        json_t *json = json_pack("{sO}", "offsets", plan);
+        json_t *json = export_of(plan, started);
         ctl_print_json(json);
         json_decref(json);
         return;
@@ -30,13 +40,26 @@ static void print(const struct ctl *ctl, json_t *plan)
     }
 }
 
-/* Adds the offsets in [topic] to [plan], or all if it is NULL. Sets [*is_started] if the group has
- * fixed its start there. */
+/* Adds the row's topic to [started] if the group has started it. A topic's rows are consecutive.
+ * In Kafka's topics an import has its own rule (direct-reads.md). */
+static void add_if_started(json_t *started, const json_t *row)
+{
+    json_t *topic = json_object_get(row, "topic");
+    bool is_started = json_is_true(json_object_get(row, "is_started"));
+    bool is_own = !json_is_true(json_object_get(row, "is_kafkas"));
+    bool is_listed = json_equal(topic, json_array_get(started, json_array_size(started) - 1));
+    if (is_started && is_own && !is_listed) {
+        json_array_append(started, topic);
+    }
+}
+
+/* Adds the offsets in [topic] to [plan], or all if it is NULL, and the topics' names to [started]
+ * if the group has started them. */
 static enum ctl_status fetch(struct ctl *ctl,
                              const char *group,
                              const char *topic,
                              json_t *plan,
-                             bool *is_started)
+                             json_t *started)
 {
     json_t *response;
     char *path = client_path("/v1/groups/", group, "/offsets");
@@ -47,18 +70,11 @@ static enum ctl_status fetch(struct ctl *ctl,
         if (topic != NULL && strcmp(ctl_text(row, "topic"), topic) != 0) {
             continue;
         }
-        json_t *started = json_object_get(row, "is_started");
-        if (json_is_true(started)) {
-            *is_started = true;
-        }
+        add_if_started(started, row);
         const json_t *committed = json_object_get(row, "committed");
-        if (!json_is_integer(committed)) {
-            continue;
-        }
-        json_t *added = seek_plan_add(plan, row, json_integer_value(committed));
-        json_object_set(added, "metadata", json_object_get(row, "metadata"));
-        if (json_is_true(started)) {
-            json_object_set(added, "is_started", started);
+        if (json_is_integer(committed)) {
+            json_object_set(seek_plan_add(plan, row, json_integer_value(committed)), "metadata",
+                            json_object_get(row, "metadata"));
         }
     }
     json_decref(response);
@@ -68,14 +84,15 @@ static enum ctl_status fetch(struct ctl *ctl,
 
 enum ctl_status group_export_run(struct ctl *ctl, int argc, char **argv)
 {
-    bool is_started = false;
     json_t *plan = json_array();
+    json_t *started = json_array();
     (void)argc;
-    enum ctl_status status = fetch(ctl, argv[0], NULL, plan, &is_started);
+    enum ctl_status status = fetch(ctl, argv[0], NULL, plan, started);
     if (status == CTL_OK) {
-        print(ctl, plan);
+        print(ctl, plan, started);
     }
     json_decref(plan);
+    json_decref(started);
     return status;
 }
 
@@ -132,20 +149,18 @@ static enum ctl_status delete_pages(struct ctl *ctl, const char *group, const ch
     return status;
 }
 
-static void print_deletion(const struct ctl *ctl, const char *group, json_t *plan, bool is_certain)
+static void print_deletion(const struct ctl *ctl, const char *group, json_t *undo, bool is_certain)
 {
     if (ctl->is_json) {
-        json_t *json = json_pack("{sb s{sO}}", "executed", ctl->executes, "undo", "offsets", plan);
+        json_t *json = json_pack("{sb sO}", "executed", ctl->executes, "undo", undo);
         ctl_print_json(json);
         json_decref(json);
-    } else if (ctl->executes && json_array_size(plan) == 0) {
-        puts("The group had no offsets there. Its next subscription starts anew.");
     } else if (ctl->executes) {
         printf("%sTo undo this, run:\n", is_certain ? "The offsets are deleted.\n" : "");
-        seek_report_print_import(ctl, group, plan);
+        seek_report_print_import(ctl, group, undo);
     } else {
         printf("Offsets that this would delete, with any mirror in Kafka: %zu.\n",
-               json_array_size(plan));
+               json_array_size(json_object_get(undo, "offsets")));
     }
     if (!ctl->executes) {
         preview_warn();
@@ -155,18 +170,23 @@ static void print_deletion(const struct ctl *ctl, const char *group, json_t *pla
 enum ctl_status group_delete_offsets_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *plan = json_array();
+    json_t *started = json_array();
     (void)argc;
-    bool is_started = false;
-    enum ctl_status status = fetch(ctl, argv[0], argv[1], plan, &is_started);
-    if (status == CTL_OK && json_array_size(plan) == 0 && !is_started) {
+    enum ctl_status status = fetch(ctl, argv[0], argv[1], plan, started);
+    if (status == CTL_OK && json_array_size(plan) + json_array_size(started) == 0) {
         ctl_error("offsets in %s not found; rosterctl group describe lists the group's", argv[1]);
         status = CTL_REJECTED;
+    } else if (status == CTL_OK && ctl->executes) {
+        status = delete_pages(ctl, argv[0], argv[1]);
     } else if (status == CTL_OK) {
-        status = (ctl->executes ? delete_pages : check_unsubscribed)(ctl, argv[0], argv[1]);
+        status = check_unsubscribed(ctl, argv[0], argv[1]);
     }
     if (status == CTL_OK || status == CTL_UNKNOWN) {
-        print_deletion(ctl, argv[0], plan, status == CTL_OK);
+        json_t *undo = export_of(plan, started);
+        print_deletion(ctl, argv[0], undo, status == CTL_OK);
+        json_decref(undo);
     }
     json_decref(plan);
+    json_decref(started);
     return status;
 }

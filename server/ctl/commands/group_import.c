@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "server/core/limits.h"
+#include "server/ctl/cli/preview.h"
+#include "server/ctl/client/client.h"
 #include "server/ctl/commands/seek_plan.h"
 
 /* Removes the quotes around a field, and one of each two inside it. */
@@ -78,7 +80,7 @@ static bool read_csv(FILE *file, const char *name, const char *group, json_t *pl
 }
 
 /* The leader checks the items. */
-static bool read_json(FILE *file, const char *name, json_t *plan)
+static bool read_json(FILE *file, const char *name, json_t *plan, json_t *started)
 {
     json_error_t error;
     json_t *json = json_loadf(file, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
@@ -87,22 +89,23 @@ static bool read_json(FILE *file, const char *name, json_t *plan)
         return false;
     }
     json_array_extend(plan, json_object_get(json, "offsets"));
+    json_array_extend(started, json_object_get(json, "started"));
     json_decref(json);
     return true;
 }
 
-static bool read_file(const char *name, const char *group, json_t *plan)
+static bool read_file(const char *name, const char *group, json_t *plan, json_t *started)
 {
     FILE *file = strcmp(name, "-") == 0 ? stdin : fopen(name, "r");
     bool is_valid = false;
     if (file != NULL) {
-        is_valid = ungetc(getc(file), file) == '{' ? read_json(file, name, plan)
+        is_valid = ungetc(getc(file), file) == '{' ? read_json(file, name, plan, started)
                                                    : read_csv(file, name, group, plan);
     }
     if (file == NULL || ferror(file) != 0) {
         ctl_error("cannot read %s: %s", name, strerror(errno));
         is_valid = false;
-    } else if (is_valid && json_array_size(plan) == 0) {
+    } else if (is_valid && json_array_size(plan) + json_array_size(started) == 0) {
         ctl_error("%s has no offsets for the group %s", name, group);
         is_valid = false;
     }
@@ -112,12 +115,88 @@ static bool read_file(const char *name, const char *group, json_t *plan)
     return is_valid;
 }
 
+/* Removes from [topics] those that the group has started already, as after an undo. Setting the
+ * start needs a permission that setting offsets does not. */
+static void drop_started(struct ctl *ctl, const char *group, json_t *topics)
+{
+    if (json_array_size(topics) == 0) {
+        return;
+    }
+    char *path = client_path("/v1/groups/", group, "/offsets");
+    json_t *page = client_probe(ctl->client, path);
+    const json_t *rows = json_object_get(page, "offsets");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (!json_is_true(json_object_get(row, "is_started"))) {
+            continue;
+        }
+        for (size_t k = json_array_size(topics); k > 0; k--) {
+            if (json_equal(json_array_get(topics, k - 1), json_object_get(row, "topic"))) {
+                json_array_remove(topics, k - 1);
+            }
+        }
+    }
+    json_decref(page);
+    free(path);
+}
+
+/* Otherwise a worker that starts at the latest offsets would skip the records of the shards that
+ * have no offset: R34 (start). */
+static enum ctl_status start_topics(struct ctl *ctl, const char *group, const json_t *topics)
+{
+    char *path = client_path("/v1/groups/", group, "/start");
+    enum ctl_status status = CTL_OK;
+    for (size_t i = 0; i < json_array_size(topics) && status == CTL_OK; i++) {
+        json_t *response = NULL;
+        json_t *body = json_pack("{ss sO}", "at", "earliest", "topic", json_array_get(topics, i));
+        status = client_request(ctl->client, "PUT", path, body, &response);
+        json_decref(response);
+        json_decref(body);
+    }
+    if (status != CTL_OK) {
+        ctl_error(
+            "the offsets are set, but the group's start is not; if its workers start at the "
+            "latest offsets, repeat the import before you start them");
+        status = CTL_UNKNOWN;
+    }
+    free(path);
+    return status;
+}
+
+/* For a file without offsets, of which no seek reports anything. */
+static void print_started(const struct ctl *ctl, const char *group)
+{
+    if (ctl->is_json) {
+        json_t *json = json_pack("{sb s[]}", "executed", ctl->executes, "offsets");
+        ctl_print_json(json);
+        json_decref(json);
+    } else if (ctl->executes) {
+        ctl_print_done(ctl, "group", group, "starts at 0 in the imported topics");
+    }
+    if (!ctl->executes) {
+        preview_warn();
+    }
+}
+
 enum ctl_status group_import_run(struct ctl *ctl, int argc, char **argv)
 {
+    const char *group = argv[0];
     json_t *plan = json_array();
+    json_t *started = json_array();
     (void)argc;
-    enum ctl_status status =
-        read_file(argv[1], argv[0], plan) ? seek_plan_run(ctl, argv[0], plan) : CTL_USAGE;
+    enum ctl_status status = read_file(argv[1], group, plan, started) ? CTL_OK : CTL_USAGE;
+    bool has_offsets = json_array_size(plan) > 0;
+    if (status == CTL_OK && has_offsets) {
+        status = seek_plan_run(ctl, group, plan);
+    }
+    if (status == CTL_OK && ctl->executes) {
+        drop_started(ctl, group, started);
+        status = start_topics(ctl, group, started);
+    }
+    if (status == CTL_OK && !has_offsets) {
+        print_started(ctl, group);
+    }
     json_decref(plan);
+    json_decref(started);
     return status;
 }

@@ -27,8 +27,10 @@ static json_t *undo_of(const json_t *plan)
     return json_pack("{so}", "offsets", rows);
 }
 
-void seek_report_print_import(const struct ctl *ctl, const char *group, const json_t *rows)
+void seek_report_print_import(const struct ctl *ctl, const char *group, const json_t *export)
 {
+    const json_t *rows = json_object_get(export, "offsets");
+    const json_t *started = json_object_get(export, "started");
     struct buf line = BUF_EMPTY;
     shell_put(&line, "rosterctl group import --execute");
     suggestion_put_connection(&line, ctl);
@@ -38,8 +40,14 @@ void seek_report_print_import(const struct ctl *ctl, const char *group, const js
     buf_close(&line);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_dumpf(json_array_get(rows, i), stdout, JSON_ENSURE_ASCII);
-        puts(i + 1 < json_array_size(rows) ? "," : "\n]}\nEOF");
+        puts(i + 1 < json_array_size(rows) ? "," : "");
     }
+    printf("]");
+    if (started != NULL) {
+        printf(", \"started\": ");
+        json_dumpf(started, stdout, JSON_ENSURE_ASCII);
+    }
+    puts("}\nEOF");
 }
 
 static void print_undo(const struct ctl *ctl, const char *group, const json_t *plan)
@@ -50,7 +58,7 @@ static void print_undo(const struct ctl *ctl, const char *group, const json_t *p
     if (count > 0) {
         printf("To undo this%s, run:\n",
                count < json_array_size(plan) ? " for the shards that had an offset" : "");
-        seek_report_print_import(ctl, group, rows);
+        seek_report_print_import(ctl, group, undo);
     }
     json_decref(undo);
 }

@@ -15,7 +15,7 @@ struct seek_report {
 /* Prints the old and new offsets, and the undo of a seek that is done. A dry run with
  * --remove-owner also looks up the owners' other shards, which can fail. */
 enum ctl_status seek_report_print(struct ctl *ctl, const struct seek_report *report);
-/* Prints a shell command that imports [rows], a plan that is not empty. */
-void seek_report_print_import(const struct ctl *ctl, const char *group, const json_t *rows);
+/* Prints a shell command that imports [export], an object as `group export -o json` prints it. */
+void seek_report_print_import(const struct ctl *ctl, const char *group, const json_t *export);
 
 #endif

@@ -47,7 +47,7 @@ class Alone(unittest.TestCase):
             (("shard", "delete", "t/a", "b"), "b does not begin with t/"),
             (("shard", "delete", "t", "tt/a"), "invalid shard name"),
             (("topic", "merge", "t/a"), "usage"),
-            (("group", "start", "g", "now"), "latest or earliest"),
+            (("group", "start", "g", "now"), "latest, earliest or default"),
             (("topic", "holders", "t", "x/y"), "partition must be a number"),
         ):
             done = rosterctl(*args)

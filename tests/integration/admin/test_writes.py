@@ -210,7 +210,8 @@ class Writes(http_api.AdminTest):
         start = "/v1/groups/to%20come/start"
         for body, phrase in (
             ({}, '"at" must be a string'),
-            ({"at": "x"}, '"latest" or "earliest"'),
+            ({"at": "x"}, '"latest", "earliest" or "default"'),
+            ({"at": "latest", "topic": "jobs"}, 'must be "earliest"'),
             ({"at": "latest", "x": 1}, 'Unknown field "x"'),
             (b"", "must be a string"),
         ):

@@ -4,7 +4,7 @@ group, and what rosterctl does with parents that are retired or deleted."""
 import json
 import subprocess
 
-from tests.harness import base, timing, worker_api
+from tests.harness import base, http_api, timing, worker_api
 from tests.harness.programs import OK, REJECTED, ROSTERCTL
 
 MANIFEST = "topics: {bots: {shards: [eu, us, asia]}}"
@@ -74,7 +74,14 @@ class Positions(worker_api.Case):
         self.assertIn("already started, such as jobs", self.ctl("group start g latest").stderr)
         self.assertEqual(self.starts(1, topic="jobs"), {"0": 0})
 
-        self.assertIn("starts anew", self.ctl("group delete-offsets g jobs --execute").stdout)
+        # Without any offset, the start is still copied by an export and restored by an undo.
+        self.ctl("group import copy - --execute", self.ctl("group export g -o json").stdout)
+        self.assertEqual(self.starts(1, "copy", "jobs", start="latest"), {"0": 0})
+        undo = self.ctl("group delete-offsets g jobs --execute").stdout.split("EOF")[1][1:]
+        self.ctl("group import g - --execute", undo)
+        self.assertEqual(self.starts(1, topic="jobs"), {"0": 0})
+
+        self.ctl("group delete-offsets g jobs --execute")
         self.assertEqual(self.starts(1, topic="jobs"), {"0": 100})
         self.ctl("group start other latest")
         self.ctl("group start other default")
@@ -92,6 +99,14 @@ class Positions(worker_api.Case):
         self.ctl("group import g - --skip-retired", "bots,0,3\n", status=REJECTED)
         self.ctl("group seek g 3 bots --skip-retired --execute")
         self.assertEqual(self.starts(2), {"east": 3, "west": 3})
+
+    def test_only_an_import_retires_a_shard_at_once(self):
+        body = {"shards": [{"partition": 0, "end": 10, "is_retired": True}]}
+        path = "/v1/topics/jobs/shards/split"
+        self.assert_rejected(http_api.send(self.port, "POST", path, body), 400, "is_retired")
+        self.ctl("group seek g 1 jobs --execute")
+        response = http_api.send(self.cluster.admin_ports[1], "POST", path, body)
+        self.assert_rejected(response, 409, "A group has worked on partition 0")
 
     def test_apply_skips_a_deleted_parent(self):
         self.ctl("apply -f -", MANIFEST.replace(", asia", ""))

@@ -190,25 +190,6 @@ static void propose_waiting(struct coordinator *c,
     batch_propose(c, runtime, audit_of(c, req, record));
 }
 
-/* An exported group had started these topics, so their shards without an offset begin at 0 here,
- * too. Otherwise a worker that starts at the latest offsets would skip their records. */
-static void add_started(struct request *req,
-                        const struct seek_state *seek,
-                        struct record_seek_begun *record)
-{
-    const struct group_seek_request *request = req->body;
-    struct range *topics = arena_alloc_raw(req->arena, (size_t)seek->shards_count * sizeof *topics);
-    int32_t count = 0;
-    for (int32_t i = 0; i < seek->shards_count; i++) {
-        if (request->offsets[i].is_started) {
-            topics[count++] = (struct range){seek->shards[i].topic, 0, 1};
-        }
-    }
-    struct range_set started = range_set_of_unsorted(req->arena, topics, count);
-    record->started = ranges_write(req->arena, started.ranges, started.count);
-    record->started_count = started.count;
-}
-
 /* Responds to the request or delays it, unless this returns an error. */
 static struct request_error begin(struct coordinator *c,
                                   struct request *req,
@@ -223,7 +204,6 @@ static struct request_error begin(struct coordinator *c,
                                        .removes_owner = request->remove_owner,
                                        .shards = seek->shards,
                                        .shards_count = seek->shards_count};
-    add_started(req, seek, &record);
     /* An owner's next commit would undo the seek, so its shards are paused and released first. Only
      * if nobody can own them are the offsets set at once: R31 (seeks). */
     bool waits =

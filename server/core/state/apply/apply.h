@@ -114,12 +114,11 @@ struct topic *apply_seal(struct apply *apply,
 bool apply_shard_forgotten(struct state *state, struct topic *topic, int32_t partition);
 /* Replaces the group's shard state with [shards], without the entries that are obsolete. */
 void apply_store_shards(struct state *state, struct group_slot *slot, struct group_shards shards);
-/* Starts the group at 0 in those of [topics] whose start has not begun. They may be unsorted,
- * repeat or not exist. */
-void apply_start_at_earliest(struct state *state,
-                             struct group_slot *slot,
-                             const uint64_t *topics,
-                             int32_t topics_count);
+/* Call when a worker has joined. A start at the earliest offsets has none to store, so the join
+ * fixes it without a further record: R34 (start). */
+void apply_start_joined(struct state *state,
+                        struct group_slot *slot,
+                        const struct record_consumer_member *record);
 /* Call after offsets of [topic] were deleted. If none is left, the group has left the topic, and
  * its next subscription starts anew. O(partitions). */
 void apply_start_forget_if_unused(struct state *state, struct group_slot *slot, uint64_t topic);

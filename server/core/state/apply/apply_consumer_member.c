@@ -110,27 +110,6 @@ static void put(struct apply *apply,
     consumer_add_member(cow, group, member_new(cow, group, &fields));
 }
 
-/* A start at the earliest offsets has none to store, so a worker's join fixes it without a further
- * record: R34 (start). */
-static void start_topics(struct state *state,
-                         struct group_slot *slot,
-                         const struct record_consumer_member *record)
-{
-    if (group_start_for_worker(slot->committed, record->starts_latest) != GROUP_START_EARLIEST) {
-        return;
-    }
-    uint64_t *topics =
-        arena_alloc_raw(&state->arena, (size_t)record->topics_count * sizeof *topics);
-    int32_t count = 0;
-    for (int32_t i = 0; i < record->topics_count; i++) {
-        const struct topic *topic = state_topic(state, record->topics[i]);
-        if (topic != NULL) {
-            topics[count++] = topic->id;
-        }
-    }
-    apply_start_at_earliest(state, slot, topics, count);
-}
-
 void apply_consumer_member(struct apply *apply, const void *body)
 {
     const struct record_consumer_member *record = body;
@@ -163,7 +142,7 @@ void apply_consumer_member(struct apply *apply, const void *body)
     apply_consumer_raise(apply, group, record->epoch);
     state_update_group(state, group, count);
     if (record->capacity != 0) {
-        start_topics(state, slot, record);
+        apply_start_joined(state, slot, record);
     }
 }
 

@@ -133,24 +133,37 @@ void apply_topics_started(struct apply *apply, const void *body)
 
 /* ---- Effects of other records ---- */
 
-void apply_start_at_earliest(struct state *state,
-                             struct group_slot *slot,
-                             const uint64_t *topics,
-                             int32_t topics_count)
+static bool has_worker_at_latest(const struct group *group)
 {
-    const struct group *group = slot->committed;
-    struct arena *arena = &state->arena;
-    struct range *ranges = arena_alloc_raw(arena, (size_t)topics_count * sizeof *ranges);
-    int32_t count = 0;
-    for (int32_t i = 0; i < topics_count; i++) {
-        bool exists = state_topic_by_id(state, topics[i]) != NULL;
-        /* A start that has begun is completed as it was begun. */
-        bool has_begun = group_start_fixed_from(group, topics[i]) < LIMIT_PARTITIONS;
-        if (exists && !has_begun) {
-            ranges[count++] = started_from(topics[i], 0);
+    for (int32_t i = 0; i < group->members_count; i++) {
+        bool starts_latest = consumer_worker_of(group->members[i])->starts_latest;
+        if (group_start_for_worker(group, starts_latest) == GROUP_START_LATEST) {
+            return true;
         }
     }
-    if (count == 0) {
+    return false;
+}
+
+void apply_start_joined(struct state *state,
+                        struct group_slot *slot,
+                        const struct record_consumer_member *record)
+{
+    const struct group *group = slot->committed;
+    if (group_start_for_worker(group, record->starts_latest) != GROUP_START_EARLIEST) {
+        return;
+    }
+    struct arena *arena = &state->arena;
+    struct range *ranges = arena_alloc_raw(arena, (size_t)record->topics_count * sizeof *ranges);
+    int32_t count = 0;
+    for (int32_t i = 0; i < record->topics_count; i++) {
+        const struct topic *topic = state_topic(state, record->topics[i]);
+        /* A start that has begun is completed as it was begun. */
+        if (topic != NULL && group_start_fixed_from(group, topic->id) == LIMIT_PARTITIONS) {
+            ranges[count++] = started_from(topic->id, 0);
+        }
+    }
+    /* An older worker may have asked for a start that is not stored yet. The scan decides then. */
+    if (count == 0 || has_worker_at_latest(group)) {
         return;
     }
     struct range_set started = range_set_of_unsorted(arena, ranges, count);
@@ -159,10 +172,9 @@ void apply_start_at_earliest(struct state *state,
     apply_store_shards(state, slot, shards);
 }
 
-/* Offsets are usually deleted in ascending order, so the search from the end stops early. */
 static bool has_offset_in(const struct group *group, const struct topic *topic)
 {
-    for (int32_t partition = topic->partitions_count - 1; partition >= 0; partition--) {
+    for (int32_t partition = 0; partition < topic->partitions_count; partition++) {
         if (offsets_find(&group->offsets, topic->id, partition) != NULL) {
             return true;
         }

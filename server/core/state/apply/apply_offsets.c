@@ -2,6 +2,7 @@
  * index, R4 (checked commits), so a removed member cannot commit. */
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
+#include "server/core/containers/ids.h"
 #include "server/core/state/apply/apply.h"
 #include "server/core/state/group/group_pause.h"
 #include "server/core/state/topic/lineage.h"
@@ -441,7 +442,28 @@ void apply_offsets_deleted(struct apply *apply, const void *body)
         }
     }
     apply_offset_sync_deleted(apply->state, slot);
-    apply_start_forget_if_unused(apply->state, slot, record->topic);
+    if (record->leaves_topic) {
+        apply_start_forget_if_unused(apply->state, slot, record->topic);
+    }
+}
+
+/* Checks each topic once, since that may look at all of its partitions. */
+static void forget_starts(struct state *state,
+                          struct group_slot *slot,
+                          const struct record_offsets_expired *record)
+{
+    if (group_shards_of(slot->committed)->started.count == 0) {
+        return;
+    }
+    uint64_t *topics =
+        arena_alloc_raw(&state->arena, (size_t)record->offsets_count * sizeof *topics);
+    for (int32_t i = 0; i < record->offsets_count; i++) {
+        topics[i] = record->offsets[i].topic;
+    }
+    int32_t count = ids_sort(topics, record->offsets_count);
+    for (int32_t i = 0; i < count; i++) {
+        apply_start_forget_if_unused(state, slot, topics[i]);
+    }
 }
 
 void apply_offsets_expired(struct apply *apply, const void *body)
@@ -465,10 +487,5 @@ void apply_offsets_expired(struct apply *apply, const void *body)
             remove_row(apply->state, slot, row);
         }
     }
-    for (int32_t i = 0; i < record->offsets_count; i++) {
-        uint64_t topic = record->offsets[i].topic;
-        if (i == 0 || topic != record->offsets[i - 1].topic) {
-            apply_start_forget_if_unused(apply->state, slot, topic);
-        }
-    }
+    forget_starts(apply->state, slot, record);
 }

@@ -123,18 +123,6 @@ static void inherit_ids(struct arena *arena, struct seek_state *seek, const stru
     }
 }
 
-static void mark_started(struct state *state,
-                         struct group_slot *slot,
-                         const struct record_seek_begun *record)
-{
-    uint64_t *topics =
-        arena_alloc_raw(&state->arena, (size_t)record->started_count * sizeof *topics);
-    for (int32_t i = 0; i < record->started_count; i++) {
-        topics[i] = record->started[i].topic;
-    }
-    apply_start_at_earliest(state, slot, topics, record->started_count);
-}
-
 void apply_seek_begun(struct apply *apply, const void *body)
 {
     const struct record_seek_begun *record = body;
@@ -173,9 +161,6 @@ void apply_seek_begun(struct apply *apply, const void *body)
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
     } else {
         complete(apply, slot, &seek);
-    }
-    if (apply->result.error == KAFKA_NONE) {
-        mark_started(state, slot, record);
     }
 }
 

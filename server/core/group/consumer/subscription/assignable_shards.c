@@ -16,6 +16,7 @@ enum { WORK_UNIT = 2, LOOKUP = 8, CHILD = 4 * LOOKUP };
 struct pass {
     struct assignable_shards *assignable;
     struct arena *arena;
+    const struct state *state;
     const struct group *group;
     int64_t cost;
     int64_t max;
@@ -170,6 +171,10 @@ static bool check_start(struct pass *pass, uint64_t topic, enum group_start star
         assignable->has_deferred = true;
         return false;
     }
+    if (assignable->is_over_quota &&
+        topic_starts_may_store(pass->group, state_topic_by_id(pass->state, topic), start)) {
+        return false;
+    }
     child_grants_add_topic(&assignable->grants, (struct new_topic_start){topic, start});
     return true;
 }
@@ -180,7 +185,7 @@ int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
                                    int64_t max)
 {
     struct assignable_shards *assignable = &subscriptions->assignable;
-    struct pass pass = {assignable, &subscriptions->arena, group, 0, max * WORK_UNIT};
+    struct pass pass = {assignable, &subscriptions->arena, state, group, 0, max * WORK_UNIT};
     bool has_pauses = group_policy_rules(group, POLICY_PAUSE).count > 0;
     size_t place = 0;
     if (assignable->topics == NULL) {

@@ -38,6 +38,7 @@ struct assignable_shards {
     /* Topics from this id on count as empty if the group has yet to start them; 0: none do. */
     uint64_t deferred_from;
     bool has_deferred;
+    bool is_over_quota; /* so do the topics whose start may have offsets to store */
 
     /* State of the topic being scanned. */
     int32_t next;

@@ -16,11 +16,6 @@ void consumer_shards_close(struct consumer_shards *shards)
     shards->deferred_from = 0;
 }
 
-uint64_t consumer_shards_deferred_from(const struct consumer_shards *shards)
-{
-    return deadline_is_set(&shards->start_retry) ? shards->rejected_topic : shards->deferred_from;
-}
-
 bool consumer_shards_are_pending(const struct group_runtime *runtime)
 {
     return !child_grants_is_empty(&runtime->consumer->shards.grants);
@@ -48,7 +43,7 @@ static bool scan_shards(struct coordinator *c, struct group_runtime *runtime)
         assignable_shards_take(assignable, &shards->grants, &shards->awaited);
         shards->blocks_target = shards->grants.topics.len > 0;
         shards->deferred_from = shards->blocks_target ? scan->first_new_topic : 0;
-        if (assignable->has_deferred && !deadline_is_set(&shards->start_retry)) {
+        if (assignable->has_deferred) {
             scan->topics_version = 0; /* forces another scan */
         }
         c->runtime.looked += assignable->shards_count;
@@ -197,15 +192,15 @@ static void defer_start(struct coordinator *c,
     while (start->offsets_count == 0) {
         start++;
     }
-    effects_log(&c->effects, EFFECT_WARN,
-                "start_blocked group=%s topic=%s error=POLICY_VIOLATION hint=\"the topic has no "
-                "owners until its offsets fit; check coordinator.max.offsets and "
-                "coordinator.max.state.bytes\"",
-                effect_text(&c->effects, runtime->slot->committed->name),
-                effect_text(&c->effects, state_topic_by_id(c->state, start->topic)->name));
+    effects_log(
+        &c->effects, EFFECT_WARN,
+        "start_blocked group=%s topic=%s error=POLICY_VIOLATION hint=\"new topics with ends "
+        "have no owners until their offsets fit; check coordinator.max.offsets and "
+        "coordinator.max.state.bytes\"",
+        effect_text(&c->effects, runtime->slot->committed->name),
+        effect_text(&c->effects, state_topic_by_id(c->state, start->topic)->name));
     struct consumer_shards *shards = &runtime->consumer->shards;
     consumer_shards_close(shards);
-    shards->rejected_topic = start->topic;
     shards->start_retry.fire = retry_start;
     deadline_set(&c->deadlines, &shards->start_retry, c->now_ms + LIMIT_FULL_RETRY_MS);
     consumer_runtime_shards_changed(c, runtime);
@@ -217,7 +212,7 @@ static void propose_starts(struct coordinator *c, struct group_runtime *runtime)
     const struct buf *topics = &runtime->consumer->shards.grants.topics;
     int32_t count = (int32_t)(topics->len / sizeof(struct new_topic_start));
     struct record_topics_started record =
-        topic_starts_record(c->state, group, (const void *)topics->data, count, &c->effects.arena);
+        topic_starts_record(c, runtime->slot, (const void *)topics->data, count, &c->effects.arena);
     int64_t offsets = 0;
     for (int32_t i = 0; i < record.topics_count; i++) {
         offsets += record.topics[i].offsets_count;

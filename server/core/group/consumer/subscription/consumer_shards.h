@@ -19,14 +19,10 @@ struct consumer_shards {
     bool blocks_target;             /* the target waits until [grants] is proposed */
     bool has_blocked_target;        /* the due target has already waited once for children */
     uint64_t deferred_from;         /* the first topic id that the next scan defers */
-    /* While [start_retry] is set, all scans defer the topics from [rejected_topic] on. */
-    struct deadline start_retry;
-    uint64_t rejected_topic;
+    struct deadline start_retry;    /* while it is set, scans defer the starts that store offsets */
 };
 
 void consumer_shards_close(struct consumer_shards *shards);
-/* The first topic id that a new scan must defer; 0: none. */
-uint64_t consumer_shards_deferred_from(const struct consumer_shards *shards);
 
 /* Scans for newly assignable shards. Returns true if there are any, or if the scan is incomplete.
  * No target job may be running. For Kafka consumers without a start setting, it is O(1) while no

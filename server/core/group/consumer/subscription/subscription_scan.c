@@ -61,8 +61,9 @@ struct job_subscriptions *subscription_scan_continue(struct coordinator *c,
         }
         scan->subscriptions = job_subscriptions_new(group);
         scan->subscriptions->is_taken = must_queue ? &c->scan_queue.is_taken : NULL;
-        scan->subscriptions->assignable.deferred_from =
-            consumer_shards_deferred_from(&runtime->consumer->shards);
+        scan->subscriptions->assignable.deferred_from = runtime->consumer->shards.deferred_from;
+        scan->subscriptions->assignable.is_over_quota =
+            deadline_is_set(&runtime->consumer->shards.start_retry);
         scan->subscriptions->assignable.partitions_left = c->limits.group_partitions_max;
         scan->first_new_topic = state_next_id(c->state);
         scan->version = group->version;

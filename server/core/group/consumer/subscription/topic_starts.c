@@ -1,7 +1,9 @@
 #include "server/core/group/consumer/subscription/topic_starts.h"
 
 #include "rpc/base/minmax.h"
+#include "server/core/group/runtime/member_principal.h"
 #include "server/core/limits.h"
+#include "server/core/request/coordinator_private.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/lineage.h"
@@ -16,6 +18,39 @@ bool topic_starts_is_running(const struct group *group, uint64_t topic)
 {
     struct range all = {topic, 0, LIMIT_PARTITIONS};
     return !consumer_owners_is_unowned(group->consumer->owners, all);
+}
+
+static bool is_latest(const struct group *group, const struct topic *topic, enum group_start start)
+{
+    /* The setting may have changed, or the worker may have left, since the first record. */
+    bool is_resumed = group_start_fixed_from(group, topic->id) < LIMIT_PARTITIONS;
+    return is_resumed || start == GROUP_START_LATEST;
+}
+
+bool topic_starts_may_store(const struct group *group,
+                            const struct topic *topic,
+                            enum group_start start)
+{
+    /* The ends of Kafka's topics are not in the state. The gateway stores them before a worker
+     * joins (gateway/offsets/start_offsets.c). */
+    bool has_ends = topic->lineage != NULL;
+    return has_ends && is_latest(group, topic, start) && !topic_starts_is_running(group, topic->id);
+}
+
+/* Offsets keep shards from being retired, so a member that may not commit them must not get them
+ * this way. Adds its work to [*steps]. */
+static bool has_reader(const struct coordinator *c,
+                       const struct group_slot *slot,
+                       const struct topic *topic,
+                       int64_t *steps)
+{
+    const struct group *group = slot->committed;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        if (member_principal_subscribes(c, slot, group->members[i], topic, steps)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool has_offset(const struct group *group, const struct topic *topic, int32_t partition)
@@ -75,34 +110,31 @@ static void add_ends(const struct group *group,
     }
 }
 
-struct record_topics_started topic_starts_record(const struct state *state,
-                                                 const struct group *group,
+struct record_topics_started topic_starts_record(const struct coordinator *c,
+                                                 const struct group_slot *slot,
                                                  const struct new_topic_start *topics,
                                                  int32_t count,
                                                  struct arena *arena)
 {
+    const struct group *group = slot->committed;
     struct record_topics_started record = {.group = group->id};
     record.topics = arena_alloc(arena, (size_t)count * sizeof *record.topics);
     int32_t partitions_left = LIMIT_COMMIT_PARTITIONS;
+    int64_t steps = 0;
     size_t place = 0;
-    for (int32_t i = 0; i < count && partitions_left > 0; i++) {
-        const struct topic *topic = state_topic_in_order(state, topics[i].topic, &place);
+    for (int32_t i = 0; i < count && partitions_left > 0 && steps < LIMIT_SCAN_BATCH; i++) {
+        const struct topic *topic = state_topic_in_order(c->state, topics[i].topic, &place);
         if (topic == NULL) {
             continue;
         }
-        int32_t fixed_from = group_start_fixed_from(group, topic->id);
-        /* The setting may have changed, or the worker may have left, since the first record. */
-        bool is_resumed = fixed_from < LIMIT_PARTITIONS;
         struct record_topic_start *out = &record.topics[record.topics_count++];
         out->topic = topic->id;
-        out->is_latest = is_resumed || topics[i].start == GROUP_START_LATEST;
-
-        /* The ends of Kafka's topics are not in the state. The gateway stores them before a worker
-         * joins (gateway/offsets/start_offsets.c). */
-        bool has_ends = topic->lineage != NULL;
-        if (!out->is_latest || !has_ends || topic_starts_is_running(group, topic->id)) {
+        out->is_latest = is_latest(group, topic, topics[i].start);
+        if (!topic_starts_may_store(group, topic, topics[i].start) ||
+            !has_reader(c, slot, topic, &steps)) {
             continue;
         }
+        int32_t fixed_from = group_start_fixed_from(group, topic->id);
         int32_t end = min(fixed_from, topic->partitions_count);
         int32_t partitions = min(end, partitions_left);
         out->first = (uint64_t)(end - partitions);

@@ -7,6 +7,10 @@
 #include "server/core/state/group/group_start.h"
 #include "server/core/state/records/record.h"
 
+struct coordinator;
+struct group_slot;
+struct topic;
+
 struct new_topic_start {
     uint64_t topic;
     enum group_start start; /* earliest or latest */
@@ -19,10 +23,15 @@ bool topic_starts_are_needed(const struct group *group);
 /* Whether a member holds a partition of the topic. The group then already runs there. */
 bool topic_starts_is_running(const struct group *group, uint64_t topic);
 
+/* Whether the group's start in the topic may have offsets to store. */
+bool topic_starts_may_store(const struct group *group,
+                            const struct topic *topic,
+                            enum group_start start);
+
 /* Builds the record for [topics], which ascend, in [arena]. It decides the offsets of at most
  * LIMIT_COMMIT_PARTITIONS partitions, and leaves the others to a later record. */
-struct record_topics_started topic_starts_record(const struct state *state,
-                                                 const struct group *group,
+struct record_topics_started topic_starts_record(const struct coordinator *c,
+                                                 const struct group_slot *slot,
                                                  const struct new_topic_start *topics,
                                                  int32_t count,
                                                  struct arena *arena);

@@ -236,7 +236,8 @@ static void put_offsets_gone(struct random_log *h, const struct group *group, st
         return;
     }
     if (random_log_random(h, 2) == 0) {
-        struct record_offsets_deleted record = {group->id, expired[0].topic, partitions, count};
+        struct record_offsets_deleted record = {group->id, expired[0].topic, partitions, count,
+                                                .leaves_topic = count < 4};
         record_append(out, RECORD_OFFSETS_DELETED, &record);
     } else {
         struct record_offsets_expired record = {group->id, group->version, expired, count};

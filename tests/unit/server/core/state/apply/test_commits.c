@@ -156,7 +156,7 @@ Test(commits, go_by_an_operators_act)
     state_fixture_commit(&t, g, 0, -1, topic, 0, 1, "x");
     state_fixture_commit(&t, g, 0, -1, topic, 1, 1, "y");
     uint64_t partitions[3] = {0, 2, UINT64_MAX};
-    struct record_offsets_deleted record = {g, topic, partitions, 3};
+    struct record_offsets_deleted record = {g, topic, partitions, .partitions_count = 3};
     cr_assert_eq(state_fixture_put(&t, RECORD_OFFSETS_DELETED, &record).error, 0);
     cr_assert_null(state_fixture_offset(&t, g, topic, 0));
     cr_assert_not_null(state_fixture_offset(&t, g, topic, 1));

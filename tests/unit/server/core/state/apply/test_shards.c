@@ -187,7 +187,7 @@ Test(shards, are_retired_as_they_were_seen)
     cr_assert_eq(shard(0)->state, SHARD_SEALED);
     state_fixture_commit(&t, g, 0, -1, topic, 0, 10, "");
     uint64_t partition = 0;
-    struct record_offsets_deleted deleted = {g, topic, &partition, 1};
+    struct record_offsets_deleted deleted = {g, topic, &partition, .partitions_count = 1};
     state_fixture_put(&t, RECORD_OFFSETS_DELETED, &deleted);
     cr_assert_gt(shard(0)->version, left, "has no offset any more");
     retire(0, left);

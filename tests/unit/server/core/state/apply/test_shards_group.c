@@ -188,7 +188,7 @@ Test(group_shards, a_start_is_stored_once_for_each_partition)
     uint64_t deleted = 2;
     state_fixture_commit(&t, g, 0, -1, topic, 1, 5, "");
     state_fixture_put(&t, RECORD_OFFSETS_DELETED,
-                      &(struct record_offsets_deleted){g, topic, &deleted, 1});
+                      &(struct record_offsets_deleted){g, topic, &deleted, .partitions_count = 1});
     cr_assert_eq(start_topic(0), 0);
     cr_assert_eq(fixed_from(), 0);
     cr_assert_eq(state_fixture_offset(&t, g, topic, 0)->offset, 10);
