@@ -252,6 +252,11 @@ enum { RAFTLOG_NODES_MAX = 63 };
 /* Lists the members by ascending id, then the learners that are up. Returns their number. */
 size_t raftlog_nodes(const struct raftlog *log, struct raftlog_node nodes[RAFTLOG_NODES_MAX]);
 
+/* The random number that the cluster has drawn when it was formed or restored
+ * (membership/cluster_identity.h). It is 0 until a node with an empty disk has joined, and then
+ * never changes. */
+uint64_t raftlog_cluster_identity(const struct raftlog *log);
+
 /* The time to compare stamps with when something is to expire: R19 (wall clock). No jump of the
  * system clock advances it. -1: the clocks of a majority are unknown, or disagree. */
 int64_t raftlog_expiry_clock_ms(struct raftlog *log);

@@ -126,6 +126,11 @@ static bool set_marker(struct raftlog *log, enum data_dir_marker marker, char *m
     return rv == 0 || disk_error_format(message, len, rv, "cannot write %s/voter", log->data.dir);
 }
 
+uint64_t raftlog_cluster_identity(const struct raftlog *log)
+{
+    return log->epoch.identity;
+}
+
 /* Saves the identity of the cluster that a node with an empty disk joins. 0 draws a new one. */
 static bool save_identity(struct raftlog *log, uint64_t identity, char *message, size_t len)
 {

@@ -16,6 +16,7 @@ struct backup_job {
     uv_work_t work;
     const struct config *config;
     struct driver *driver;
+    struct cluster_identity identity;
     struct snapshot_view *frozen;
     struct buf tail; /* for each proposal its struct raftlog_entry, then its bytes */
     bool is_readable;
@@ -33,11 +34,12 @@ static void encode(struct backup_job *job, struct snapshot_view *frozen)
     struct tm fields;
     snprintf(hash, sizeof hash, "%016llx", (unsigned long long)totals->hash);
     strftime(made, sizeof made, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&job->made_s, &fields));
-    json_t *about = json_pack("{ss ss ss si sI ss sI sI sI}", "cluster_id", job->config->cluster_id,
-                              "made", made, "version", ROSTER_VERSION, "feature_level",
-                              totals->feature_level, "index", (json_int_t)totals->index,
-                              "state_hash", hash, "topics", (json_int_t)totals->topics, "groups",
-                              (json_int_t)totals->groups, "offsets", (json_int_t)totals->offsets);
+    json_t *about =
+        json_pack("{ss ss ss ss si sI ss sI sI sI}", "cluster_id", job->config->cluster_id,
+                  "cluster_identity", job->identity.text, "made", made, "version", ROSTER_VERSION,
+                  "feature_level", totals->feature_level, "index", (json_int_t)totals->index,
+                  "state_hash", hash, "topics", (json_int_t)totals->topics, "groups",
+                  (json_int_t)totals->groups, "offsets", (json_int_t)totals->offsets);
     backup_file_begin(&job->file, about);
     state_encode(frozen, &job->file);
     backup_file_end(&job->file);
@@ -103,6 +105,7 @@ void backup_job_start(const struct config *config,
     *job = (struct backup_job){.work.data = job,
                                .config = config,
                                .driver = driver,
+                               .identity = driver->cluster_identity,
                                .frozen = driver_log_freeze(driver),
                                .made_s = clock_wall_ms() / 1000,
                                .done = done,

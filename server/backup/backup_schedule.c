@@ -4,7 +4,6 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
-#include "server/backup/backup_dir.h"
 #include "server/backup/backup_job.h"
 #include "server/system/clock.h"
 #include "server/system/log/audit_log.h"
@@ -28,15 +27,17 @@ static void schedule_next(struct backup_schedule *schedule)
 
 static void begin_io(struct backup_schedule *schedule, uv_work_cb run, uv_after_work_cb done)
 {
+    /* A copy for the thread. A node with an empty disk has no identity at its first scan, so it
+     * finds no backup, and writes one as soon as it has joined. */
+    schedule->dir = (struct backup_dir){schedule->config, schedule->driver->cluster_identity};
     ensure(uv_queue_work(schedule->driver->loop, &schedule->work, run, done) == 0);
 }
 
 static void write_in_thread(uv_work_t *work)
 {
     struct backup_schedule *s = work->data;
-    const struct config *config = s->config;
-    s->is_written = backup_dir_add(config, s->at_ms, buf_span(&s->file), s->path, s->write_error);
-    s->prune_error = s->is_written ? backup_dir_prune(config, s->at_ms) : 0;
+    s->is_written = backup_dir_add(&s->dir, s->at_ms, buf_span(&s->file), s->path, s->write_error);
+    s->prune_error = s->is_written ? backup_dir_prune(&s->dir, s->at_ms) : 0;
     s->bytes = s->file.len;
     buf_close(&s->file);
 }
@@ -93,7 +94,7 @@ static void on_due(void *ctx)
 static void scan_in_thread(uv_work_t *work)
 {
     struct backup_schedule *schedule = work->data;
-    schedule->at_ms = backup_dir_newest_ms(schedule->config);
+    schedule->at_ms = backup_dir_newest_ms(&schedule->dir);
 }
 
 static void on_scanned(uv_work_t *work, int status)

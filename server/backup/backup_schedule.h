@@ -5,6 +5,7 @@
 
 #include <limits.h>
 
+#include "server/backup/backup_dir.h"
 #include "server/backup/backup_status.h"
 #include "server/config/config.h"
 #include "server/driver/driver.h"
@@ -22,6 +23,7 @@ struct backup_schedule {
     uv_work_t work;
 
     /* The backup in progress. Owned by the pool thread while it runs. */
+    struct backup_dir dir;
     int64_t at_ms; /* wall clock */
     struct buf file;
     size_t bytes;

@@ -26,6 +26,12 @@
 struct coordinator;
 struct state;
 
+/* raftlog_cluster_identity() as 16 hex digits. Unlike cluster.id, it differs after a cluster was
+ * formed again with the same configuration. Empty: this node has not joined a cluster yet. */
+struct cluster_identity {
+    char text[17];
+};
+
 /* Callbacks for EFFECT_RESPONSE and EFFECT_BUILD_RESPONSE. They must not call a driver input. */
 struct driver_events {
     void (*response)(void *ctx, struct request *req, const void *response);
@@ -39,7 +45,8 @@ struct driver {
     struct coordinator *coordinator;
     struct driver_events events;
     uint64_t node_id;
-    uint64_t leader_id; /* as the log reports; 0: no known leader */
+    struct cluster_identity cluster_identity; /* known at the latest when a leader is */
+    uint64_t leader_id;                       /* as the log reports; 0: no known leader */
     uint64_t leader_changes;
     int64_t election_timeout_ms;
     int64_t polled_ms;   /* when the loop last ran, by the monotonic clock */

@@ -1,5 +1,7 @@
 #include "server/driver/driver_log.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "rpc/base/ensure.h"
@@ -73,6 +75,16 @@ static void on_deposed(void *ctx)
     log_event(LOG_LEVEL_INFO, "deposed");
 }
 
+/* Keeps a copy, because responses are still encoded after the log has been closed. */
+static void copy_cluster_identity(struct driver *driver)
+{
+    uint64_t identity = raftlog_cluster_identity(driver->log);
+    if (identity != 0) {
+        snprintf(driver->cluster_identity.text, sizeof driver->cluster_identity.text, "%016" PRIx64,
+                 identity);
+    }
+}
+
 static void on_leader(void *ctx, uint64_t node_id)
 {
     struct driver *driver = ctx;
@@ -87,6 +99,7 @@ static void on_leader(void *ctx, uint64_t node_id)
     struct raftlog_stats stats = {0};
     if (driver->log != NULL) {
         raftlog_stats(driver->log, &stats);
+        copy_cluster_identity(driver);
     }
     coordinator_leader(driver->coordinator, node_id, stats.term, now_ms);
     driver_end_input(driver, now_ms);
@@ -181,7 +194,11 @@ bool driver_log_open(struct driver *driver,
                      size_t message_len)
 {
     options->loop = driver->loop;
-    return raftlog_open(&driver->log, options, &events, driver, message, message_len) == RAFTLOG_OK;
+    if (raftlog_open(&driver->log, options, &events, driver, message, message_len) != RAFTLOG_OK) {
+        return false;
+    }
+    copy_cluster_identity(driver);
+    return true;
 }
 
 static void on_log_closed(void *ctx)

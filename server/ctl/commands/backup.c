@@ -34,11 +34,12 @@ static void describe(const struct ctl *ctl, const struct backup_file *file, FILE
         return;
     }
     fprintf(out,
-            "backup %s of cluster %s, created %s\n%s topics, %s groups, %s offsets; index %s, "
+            "backup %s of cluster %s, identity %s, created %s\n%s topics, %s groups, %s offsets; "
+            "index %s, "
             "state hash %s, feature level %s\n",
-            file->id, ctl_text(about, "cluster_id"), ctl_text(about, "made"),
-            ctl_text(about, "topics"), ctl_text(about, "groups"), ctl_text(about, "offsets"),
-            ctl_text(about, "index"), ctl_text(about, "state_hash"),
+            file->id, ctl_text(about, "cluster_id"), ctl_text(about, "cluster_identity"),
+            ctl_text(about, "made"), ctl_text(about, "topics"), ctl_text(about, "groups"),
+            ctl_text(about, "offsets"), ctl_text(about, "index"), ctl_text(about, "state_hash"),
             ctl_text(about, "feature_level"));
 }
 
@@ -147,6 +148,16 @@ enum ctl_status backup_run(struct ctl *ctl, int argc, char **argv)
     return status == CTL_OK ? backup_fetch(ctl, CLIENT_ANY_NODE, "/v1/backup", argv[0]) : status;
 }
 
+void backup_warn_if_empty(const struct backup_file *file)
+{
+    if (json_integer_value(json_object_get(file->about, "offsets")) == 0) {
+        ctl_error(
+            "this backup has no offsets. If its cluster was formed again after a loss, "
+            "use a backup with another identity than %s",
+            ctl_text(file->about, "cluster_identity"));
+    }
+}
+
 enum ctl_status backup_verify_run(struct ctl *ctl, int argc, char **argv)
 {
     struct buf bytes;
@@ -154,6 +165,7 @@ enum ctl_status backup_verify_run(struct ctl *ctl, int argc, char **argv)
     (void)argc;
     enum ctl_status status = backup_load(argv[0], &bytes, &file);
     if (status == CTL_OK) {
+        backup_warn_if_empty(&file);
         describe(ctl, &file, stdout);
     }
     json_decref(file.about);

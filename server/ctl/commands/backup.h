@@ -10,6 +10,10 @@
  */
 enum ctl_status backup_load(const char *name, struct buf *bytes, struct backup_file *file);
 
+/* Warns of a backup without offsets, such as the first one of a cluster that replaces a lost one.
+ */
+void backup_warn_if_empty(const struct backup_file *file);
+
 /* Gets a backup with client_transfer(), checks it, writes a new file, and describes it. */
 enum ctl_status backup_fetch(struct ctl *ctl, size_t node, const char *path, const char *name);
 

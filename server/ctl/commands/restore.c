@@ -156,7 +156,10 @@ enum ctl_status restore_file(struct ctl *ctl, const char *name, bool is_recovery
 {
     struct restore r = {.ctl = ctl, .is_recovery = is_recovery};
     enum ctl_status status = backup_load(name, &r.bytes, &r.file);
-    status = status == CTL_OK ? execute(&r) : status;
+    if (status == CTL_OK) {
+        backup_warn_if_empty(&r.file);
+        status = execute(&r);
+    }
     json_decref(r.file.about);
     buf_close(&r.bytes);
     return status;

@@ -33,7 +33,9 @@ class BackupTest(LifecycleTest):
         return self.cluster.directory / name
 
     def about(self, path):
-        return json.loads(self.ctl("backup", "verify", path, "-o", "json"))
+        """A warning may follow the description."""
+        output = self.ctl("backup", "verify", path, "-o", "json")
+        return json.JSONDecoder().raw_decode(output)[0]
 
     def run_with(self, settings, *nodes):
         """Starts nodes again with further settings."""
@@ -185,11 +187,12 @@ class Backup(BackupTest):
         self.commit("g", {JOB: 5})
         folder = self.cluster.directory / "backups"
         folder.mkdir()
+        identity = self.about(self.backup())["cluster_identity"]
         others = [
             "notes",
-            "roster-test-node11-20200101T000000Z.backup",
-            "roster-test-node1-20200101T000000Z.backup",
-        ]  # of a data directory that was lost
+            f"roster-test-{identity}-node11-20200101T000000Z.backup",
+            "roster-test-0123456789abcdef-node1-20200101T000000Z.backup",  # of a lost cluster
+        ]
         for name in (*others, "roster-test-node1.part"):
             (folder / name).touch()
         self.run_with({"backup.dir": folder, "backup.interval.ms": 1000, "backup.keep": 2}, 1)
