@@ -140,6 +140,7 @@ add_library(core STATIC
     group/worker/worker_check.c
     group/worker/worker_heartbeat.c
     group/worker/worker_join.c
+    group/worker/worker_lost_offsets.c
     group/worker/worker_leave.c
     group/worker/worker_offsets.c
     group/worker/worker_poll.c
@@ -233,6 +234,7 @@ add_library(core STATIC
     state/group/group_start.c
     state/group/group_subscribes.c
     state/group/group_version.c
+    state/group/lost_offsets.c
     state/group/member.c
     state/group/rebalance_history.c
     state/group/standalone_commits.c

@@ -193,6 +193,10 @@ enum {
     LIMIT_DEPARTED = 4096,      /* none: ids of departed workers that are kept ... */
     LIMIT_DEPARTED_MS = 60000,  /* ... this long, to reject late duplicates of their joins */
 
+    /* Workers that come from another cluster (state/group/lost_offsets.h). */
+    LIMIT_FORMER_CLUSTER_BYTES = 64,       /* INVALID_REQUEST */
+    LIMIT_PROVISIONAL_OFFSETS_MS = 600000, /* after a group has begun without offsets */
+
     /* Failing and stalled shards (group/consumer/placement/failures.h). */
     LIMIT_FAILURE_ERROR_BYTES = 512,  /* none: truncated */
     LIMIT_STALL_LOCATION_BYTES = 200, /* none: truncated */

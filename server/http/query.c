@@ -73,11 +73,12 @@ static struct span *text_field(struct query *query, struct span name)
         const char *name;
         struct span *field;
     } texts[] = {
-        {"prefix", &query->prefix}, {"topic", &query->topic},
-        {"shard", &query->shard},   {"cause", &query->cause},
-        {"search", &query->search}, {"member", &query->member},
-        {"status", &query->status}, {"sort", &query->sort},
-        {"group", &query->group},   {"transactional_id", &query->transactional_id},
+        {"prefix", &query->prefix},   {"topic", &query->topic},
+        {"shard", &query->shard},     {"cause", &query->cause},
+        {"search", &query->search},   {"member", &query->member},
+        {"status", &query->status},   {"sort", &query->sort},
+        {"group", &query->group},     {"transactional_id", &query->transactional_id},
+        {"cluster", &query->cluster},
     };
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         if (span_equal(name, span_from_cstr(texts[i].name))) {

@@ -26,6 +26,7 @@ struct query {
     struct span member;
     struct span status;
     struct span sort;
+    struct span cluster;
     bool is_stale; /* the node that is asked responds from its own state */
     bool is_forced;
     int64_t at_ms; /* since 1970; -1: not given, like those below */

@@ -6,13 +6,14 @@
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"
 #include "server/http/respond.h"
+#include "server/server.h"
 #include "server/system/clock.h"
 #include "server/system/worker_id.h"
 
 #define FIELDS                                                                                \
     "version topics session_ms address name capacity rack release_ms start offsets released " \
     "finished load leaving draining delta wait_ms process failures rejoin prepare_ms ready "  \
-    "stalled lag"
+    "stalled lag former_cluster"
 
 enum { ITEM_STEPS = 4, LOAD_UNITS = 1000 };
 static const double report_max = 1e12;
@@ -91,8 +92,27 @@ static bool read_draining(struct exchange *exchange,
                           struct worker_heartbeat_request *req)
 {
     bool is_valid = read_flag(exchange, json, "draining", &req->draining);
-    req->wall_ms = req->draining ? clock_wall_ms() : 0;
+    if (req->draining) {
+        req->wall_ms = clock_wall_ms();
+    }
     return is_valid;
+}
+
+/* The coordinator does not know the cluster's identity, so it is told only of other clusters. */
+static bool read_former_cluster(struct exchange *exchange,
+                                const json_t *json,
+                                struct worker_heartbeat_request *req)
+{
+    struct span former = SPAN_EMPTY;
+    if (!read_text(exchange, json, "former_cluster", &former)) {
+        return false;
+    }
+    const char *own = exchange->server->driver.cluster_identity.text;
+    if (!span_is_empty(former) && !span_equal(former, span_from_cstr(own))) {
+        req->former_cluster = former;
+        req->wall_ms = clock_wall_ms();
+    }
+    return true;
 }
 
 static bool read_start(struct exchange *exchange, const json_t *json, bool *starts_latest)
@@ -352,6 +372,7 @@ bool heartbeat_decode(struct exchange *exchange,
            read_load(exchange, json, req) && read_failures(exchange, json, req) &&
            read_lag(exchange, json, req) && read_stalled(exchange, json, req) &&
            read_flag(exchange, json, "rejoin", &req->rejoin) &&
+           read_former_cluster(exchange, json, req) &&
            read_flag(exchange, json, "leaving", &req->leaving) &&
            read_draining(exchange, json, req) && read_flag(exchange, json, "delta", &req->delta) &&
            read_number(exchange, json, "wait_ms", &req->wait_ms);

@@ -133,9 +133,9 @@ static void write_rejected(struct exchange *exchange,
     }
 }
 
-static void write_stall_ms(struct exchange *exchange, struct span group)
+/* [slot] is NULL if the group has been deleted meanwhile, here and in the next function. */
+static void write_stall_ms(struct exchange *exchange, const struct group_slot *slot)
 {
-    const struct group_slot *slot = state_group(exchange_state(exchange), group);
     int32_t ms = (int32_t)exchange->server->config->health_threshold_ms;
     if (slot != NULL) {
         ms = group_policy_disables(slot->committed, "stalled")
@@ -144,6 +144,17 @@ static void write_stall_ms(struct exchange *exchange, struct span group)
     }
     if (ms != DEFAULT_STALL_MS) {
         json_writer_set_number(&exchange->text, "stall_ms", ms);
+    }
+}
+
+/* The offsets are the group's, not the worker's own. A standby has had no shard, and must still
+ * name its former cluster, since it may be the first to reach an empty one. */
+static void write_cluster(struct exchange *exchange, const struct group_slot *slot)
+{
+    struct buf *out = &exchange->text;
+    json_writer_set_string(out, "cluster", exchange->server->driver.cluster_identity.text);
+    if (slot != NULL && slot->committed->offsets.count > 0) {
+        json_writer_set_bool(out, "has_offsets", true);
     }
 }
 
@@ -161,7 +172,9 @@ void heartbeat_encode(struct exchange *exchange,
     }
     json_writer_set_number(out, "version", response->version);
     json_writer_set_number(out, "valid_ms", response->valid_ms);
-    write_stall_ms(exchange, request->req.group_id);
+    const struct group_slot *slot = state_group(exchange_state(exchange), request->req.group_id);
+    write_cluster(exchange, slot);
+    write_stall_ms(exchange, slot);
     if (request->req.version == 0) {
         json_writer_set_number(out, "max_text_bytes",
                                driver_limits(&exchange->server->driver)->offset_metadata_bytes_max);

@@ -74,6 +74,8 @@ static void begin_response(struct exchange *exchange,
 {
     json_writer_begin_object(&exchange->text);
     json_writer_set_number(&exchange->text, "version", (int64_t)version);
+    json_writer_set_string(&exchange->text, "cluster",
+                           exchange->server->driver.cluster_identity.text);
     if (since != 0) {
         json_writer_set_number(&exchange->text, "since", (int64_t)since);
     }
@@ -175,9 +177,15 @@ static void await_change(struct watcher *watcher)
     } else if (owner_epoch_of_batch(state_totals(cache->all->state)) < watcher->known) {
         reject_unavailable(
             exchange,
-            "This node has not reached your version yet. Try another node. If all nodes return "
-            "this error, the version is from another cluster: omit it.");
+            "This node has not reached your version yet. Try another node. Send \"cluster\" with "
+            "the version, in case it is from another cluster.");
     } else if (!has_change || asks_for_one(exchange)) {
+        /* The group may have moved to another cluster, to which the client's address now leads. It
+         * finds out only with a new connection. */
+        bool is_long_poll = watcher->latest_ms != 0;
+        if (is_long_poll && state_group(cache->all->state, cache->group) == NULL) {
+            exchange->is_last = true;
+        }
         respond_inline(watcher);
     } else {
         watcher->listing = owners_response_acquire(&watch->listings, cache, watcher->known);
@@ -257,6 +265,19 @@ static void on_ended(struct exchange *exchange)
     watch_cache_release(watcher->cache, driver_now_ms(&exchange->server->driver));
 }
 
+/* The version that the client has of this cluster's owners; 0: none. Those of another cluster are
+ * not comparable: it would wait for a higher one for ever, or get a delta to the wrong base. */
+static uint64_t known_version(const struct exchange *exchange)
+{
+    const struct query *query = &exchange->query;
+    struct span own = span_from_cstr(exchange->server->driver.cluster_identity.text);
+    bool is_of_other_cluster = !span_is_empty(query->cluster) && !span_equal(query->cluster, own);
+    if (query->version < 0 || is_of_other_cluster) {
+        return 0;
+    }
+    return (uint64_t)query->version;
+}
+
 void watch_respond(struct exchange *exchange, const void *response)
 {
     struct watch *watch = &((struct workers *)exchange->port->options.owner)->watch;
@@ -266,8 +287,8 @@ void watch_respond(struct exchange *exchange, const void *response)
     deadline_init(&watcher->deadline, on_deadline);
     watcher->exchange = exchange;
     watcher->cache = watch_cache_acquire(&watch->caches, exchange->parts[0]);
-    watcher->known = query->version < 0 ? 0 : (uint64_t)query->version;
-    if (query->version > 0 && query->wait_ms > 0) {
+    watcher->known = known_version(exchange);
+    if (watcher->known > 0 && query->wait_ms > 0) {
         int64_t wait_ms = min(query->wait_ms, WORKERS_WAIT_MS);
         watcher->earliest_ms = exchange->began_ms + WORKERS_WATCH_PAUSE_MS;
         watcher->latest_ms = exchange->began_ms + max(wait_ms, WORKERS_WATCH_PAUSE_MS);

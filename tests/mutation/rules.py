@@ -322,6 +322,13 @@ RULES = {
     2342: part("R34", "a start replaces an offset", "core.apply"),
     2343: part("R34", "an interrupted start is not completed", "scenario.worker.latest_large"),
     2344: part("R34", "a group that has started at the latest expires", "scenario.worker.latest"),
+    2351: part(
+        "R35", "a pause for lost offsets is applied after an import", "scenario.worker.lost_offsets"
+    ),
+    2352: part("R35", "a late worker pauses a resumed group again", "scenario.worker.lost_offsets"),
+    2353: part("R35", "a newly started worker hides the loss", "scenario.worker.lost_offsets"),
+    2354: part("R35", "start offsets hide the loss", "scenario.cutover.lost_offsets"),
+    2355: part("R35", "imported offsets stay provisional", "scenario.worker.lost_offsets"),
 }
 
 # One of each layer.

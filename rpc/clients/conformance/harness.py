@@ -136,10 +136,15 @@ class Harness(contextlib.ExitStack):
         )
         self.checker = Checker(self.enter_context(open(self.folder / "steps", "w+b", buffering=0)))
         self.is_over = threading.Event()
+        self.rosterd = rosterd
+        self.start_cluster()
+
+    def start_cluster(self):
+        """Starts an empty cluster with the topic. Later calls and proxies go to this one."""
         with open(self.folder / "errors", "ab") as errors:
             node = self.enter_context(
                 subprocess.Popen(
-                    [rosterd, "--throwaway", "--group.shard.backoff.max.ms=0"],
+                    [self.rosterd, "--throwaway", "--group.shard.backoff.max.ms=0"],
                     stdin=subprocess.PIPE,
                     stdout=subprocess.PIPE,
                     stderr=errors,
@@ -147,7 +152,8 @@ class Harness(contextlib.ExitStack):
             )
         self.node = json.loads(node.stdout.readline() or "null")
         if not self.node:
-            raise SystemExit(f"{rosterd} did not start:\n{(self.folder / 'errors').read_text()}")
+            errors = (self.folder / "errors").read_text()
+            raise SystemExit(f"{self.rosterd} did not start:\n{errors}")
         self.call("POST", f"/v1/topics/{TOPIC}/shards", {"create": NAMES})
 
     def __exit__(self, *error):

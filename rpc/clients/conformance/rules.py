@@ -16,6 +16,8 @@ RULES = {
     "pause": "Ask the work to stop at two thirds of the lease, but keep heartbeating. The watchdog "
     "spares a worker in which nothing runs.",
     "resync": "Say version 0 once the lease has run out. After the first 200, add `rejoin`.",
+    "cluster": "Remember the `cluster` of the last response with `has_offsets`, also for later "
+    "UUIDs. Send it as `former_cluster` with every version 0.",
     "retry": "Follow a 307. After a 5xx with any body, a 200 that is not Roster's, a broken "
     "connection or a timeout, ask the next node. "
     "After joining, also retry a 401 or 403.",

@@ -13,7 +13,7 @@ import time
 
 from proxy import Request, Response, error_response
 from rules import Violation
-from harness import NAMES, SHORT_SESSION_MS, TOPIC, Unsupported
+from harness import GROUP, NAMES, SHORT_SESSION_MS, TOPIC, Unsupported
 
 SCENARIOS = {}
 ROUNDS = 3
@@ -434,6 +434,43 @@ def removed(harness):
     a.await_shards(4, "gone")
     if not logins[0].heartbeat.get("rejoin"):
         raise Violation("resync", "A has joined with a new UUID, but without rejoin.")
+
+
+@scenario
+def rebuilt(harness):
+    """The cluster is replaced by an empty one, twice. The worker starts no shard over."""
+
+    def intercept(call):
+        response = call.forward()
+        if call.heartbeat and response.status == 200:
+            responses.append(response.body)
+        return response
+
+    responses = []
+    a = harness.worker(intercept).start().await_shards(4)
+    harness.wait(
+        lambda: any(r.get("has_offsets") for r in responses), "save", "A commits an offset"
+    )
+    a.await_heartbeats(2, "save")
+    lost = responses[0]["cluster"]
+    if any(member.heartbeats[0].get("former_cluster") for member in a.members()):
+        raise Violation("cluster", "A has named a former cluster in its first heartbeat.")
+
+    # The first empty cluster has no offsets either, so the worker must still name the lost one.
+    for _ in range(2):
+        known = {response["cluster"] for response in responses}
+        harness.start_cluster()
+        a.proxy.node = harness.node["workers"]
+        harness.wait(lambda: responses[-1]["cluster"] not in known, "gone", "A joins again")
+        a.await_heartbeats(2, "retry")
+        named = a.members()[-1].heartbeats[0].get("former_cluster")
+        if named != lost:
+            raise Violation("cluster", f"A has joined with former_cluster {named}, not {lost}.")
+    if any(response.get("shards") for response in responses if response["cluster"] != lost):
+        raise Violation("cluster", "An empty cluster has assigned shards to A.")
+
+    harness.call("POST", f"/v1/groups/{GROUP}/resume", {"all": True}, port="admin")
+    a.await_shards(4).stop()
 
 
 def retries_final_commit(harness, status):

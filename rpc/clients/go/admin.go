@@ -21,6 +21,7 @@ type Owner struct {
 }
 
 type ownersResponse struct {
+	Cluster        string
 	Version, Since int64
 	Owners         map[string]*Owner
 }
@@ -145,13 +146,16 @@ func (c *Client) Watch(ctx context.Context, group string, seen func(map[string]*
 	var last ownersResponse
 	for ctx.Err() == nil {
 		var result ownersResponse
-		query := fmt.Sprintf("owners?version=%d&wait_ms=%d", last.Version, watchWait.Milliseconds())
+		query := fmt.Sprintf("owners?cluster=%s&version=%d&wait_ms=%d",
+			url.QueryEscape(last.Cluster), last.Version, watchWait.Milliseconds())
 		path := pathOf("groups", group, query)
 		outcome := c.attempt(ctx, "GET", path, nil, &result, watchWait+requestTimeout)
 		if outcome.Status != 200 && outcome.Status != 503 {
 			return outcome
 		}
-		if outcome.Status == 503 || (result.Version == last.Version && last.Owners != nil) {
+		// A version has a meaning only within its cluster.
+		isUnchanged := result.Cluster == last.Cluster && result.Version == last.Version
+		if outcome.Status == 503 || (isUnchanged && last.Owners != nil) {
 			continue
 		}
 		for shard, owner := range last.Owners {

@@ -36,6 +36,8 @@ type response struct {
 	Refused      map[string]string
 	Prepare      map[string]IncomingShard
 	Drained      bool
+	Cluster      string
+	HasOffsets   bool `json:"has_offsets"`
 }
 
 func (r *response) isValid() bool { return r.ValidMs != nil }
@@ -229,7 +231,8 @@ func (m *member) report(wait time.Duration) object {
 		"capacity": orNull(m.Capacity), "name": orNull(m.Name), "rack": orNull(m.Rack),
 		"release_ms": orNull(m.Release.Milliseconds()), "start": orNull(m.Start),
 		"process": m.process, "rejoin": m.hasJoined, "failures": failing,
-		"wait_ms": wait.Milliseconds(), "leaving": m.ctx.Err() != nil && m.Back == 0,
+		"former_cluster": orNull(m.formerCluster),
+		"wait_ms":        wait.Milliseconds(), "leaving": m.ctx.Err() != nil && m.Back == 0,
 		"offsets": saved, "released": released, "finished": finished, "load": load}
 	if m.Capacity == PinnedOnly {
 		heartbeat["capacity"] = 0
@@ -281,6 +284,9 @@ func (m *member) applyResponse(result response, sent time.Duration) {
 	m.renewLease(sent, time.Duration(*result.ValidMs)*time.Millisecond)
 	if result.MaxTextBytes != nil {
 		m.maxTextBytes.Store(result.MaxTextBytes)
+	}
+	if result.HasOffsets {
+		m.formerCluster = result.Cluster
 	}
 	if m.ackedSeq == 0 {
 		m.readiness.hasJoined.Store(true)

@@ -47,3 +47,25 @@ func TestTheRouterRetriesOnlyAMissingOrWrongOwner(t *testing.T) {
 	expect(t, worker.Shard("bots/alice", epoch) == nil, true)
 	expect(t, <-ended, nil)
 }
+
+func TestAWatchFollowsItsGroupToAClusterWithLowerVersions(t *testing.T) {
+	startWithOwner := func(t *testing.T, address string) string {
+		node, _ := start(t)
+		path := "/v1/groups/crew/members/00000000-0000-4000-8000-000000000001"
+		heartbeat := map[string]any{
+			"version": 0, "topics": []string{"bots"}, "session_ms": 300000, "address": address}
+		expect(t, node.Client.Call(background, "PUT", path, heartbeat, nil), nil)
+		return node.Workers
+	}
+	ctx, stop := context.WithCancel(background)
+	defer stop()
+	older, addresses := startWithOwner(t, "to:80"), make(chan string, 2)
+	t.Run("the newer cluster ends with this subtest", func(t *testing.T) {
+		client := roster.NewClient(startWithOwner(t, "from:80"), older)
+		go client.Watch(ctx, "crew", func(owners map[string]*roster.Owner) {
+			addresses <- owners["bots/alice"].Address
+		})
+		expect(t, <-addresses, "from:80")
+	})
+	expect(t, <-addresses, "to:80")
+}

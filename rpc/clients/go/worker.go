@@ -60,6 +60,8 @@ type Worker struct {
 	lastError    atomic.Pointer[error]
 	maxTextBytes atomic.Pointer[int] // the cluster's limit, once it is known
 	lastCallback chan struct{}       // closed when all callbacks so far have returned
+
+	formerCluster string // the last cluster on which the group had offsets
 }
 
 // Run works until ctx ends, hands all shards over, and returns nil. It retries through outages.

@@ -6,6 +6,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/state/group/group_cutover.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/lost_offsets.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/offsets/group_sync.h"
 #include "server/gateway/offsets/limits.h"
@@ -96,6 +97,19 @@ static void check_split(struct check *check)
     }
 }
 
+static void check_lost_offsets(struct check *check)
+{
+    const struct policy_rule *pause = lost_offsets_pause(check->slot->committed);
+    if (pause == NULL) {
+        return;
+    }
+    struct finding *finding = &check->findings[FINDING_OFFSETS_LOST];
+    finding->count = 1;
+    finding_set_detail(finding, "%.*s", (int)pause->text.len, (const char *)pause->text.data);
+    /* Its command is a plain resume, which would start every shard over. */
+    check->findings[FINDING_PAUSED].count = 0;
+}
+
 static void check_policy(struct check *check)
 {
     const struct group *group = check->slot->committed;
@@ -137,6 +151,7 @@ void check_group(struct check *check)
     check_size(check);
     check_split(check);
     check_rewinds(check);
+    check_lost_offsets(check);
     check_policy(check);
     if (failures_are_incomplete(check->slot)) {
         check->findings[FINDING_NOT_MONITORED] =

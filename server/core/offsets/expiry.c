@@ -91,7 +91,7 @@ static bool is_in_use(const struct state *state, const struct group_slot *slot)
     const struct group *group = slot->committed;
     return runtime_phase(slot) != GROUP_EMPTY || group->pending_count > 0 ||
            group_cutover_needs_mirror(group, NULL) || group_start_keeps_group(state, group) ||
-           group_policy_exists(state, group);
+           group_policy_exists(state, group) || group_ext(group)->was_paused_for_loss;
 }
 
 static void scan_group(struct coordinator *c, const struct group_slot *slot, struct buf *records)

@@ -162,6 +162,7 @@ static void close_handle(uv_handle_t *handle, void *ctx)
 static void close_worker(struct worker *worker)
 {
     member_close(worker);
+    json_decref(worker->former_cluster);
     transport_free(worker->transport);
     probe_port_free(worker->probe_port);
     uv_close((uv_handle_t *)&worker->prepare, NULL);

@@ -125,6 +125,10 @@ static void handle_heartbeat(struct worker *worker, json_t *response)
         log_event(LOG_LEVEL_INFO, "joined group=%s member=%s", worker->options.group, member->id);
     }
     member->has_joined = worker->has_ever_joined = true;
+    if (json_is_true(json_object_get(response, "has_offsets"))) {
+        json_decref(worker->former_cluster);
+        worker->former_cluster = json_incref(json_object_get(response, "cluster"));
+    }
     worker->stats.heartbeats++;
     log_dedup_reset(&error_log);
     assignment_apply(worker, response);
@@ -269,6 +273,9 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
     json_t *body = member->version == 0 ? join_request(options) : json_object();
     if (member->version == 0 && worker->has_ever_joined) {
         json_object_set_new(body, "rejoin", json_true());
+    }
+    if (member->version == 0 && worker->former_cluster != NULL) {
+        json_object_set(body, "former_cluster", worker->former_cluster);
     }
     json_object_set_new(body, "version", json_integer(member->version));
     json_object_set_new(body, "wait_ms", json_integer(wait_ms));

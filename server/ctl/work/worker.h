@@ -38,6 +38,7 @@ struct worker {
     struct output outputs[WORKER_OUTPUTS]; /* our standard output and standard error */
     struct rlimit files;                   /* the limit on open files that the commands get */
     json_t *assignment;                    /* "shards" of the last response */
+    json_t *former_cluster;                /* the last "cluster" that had offsets; NULL: none */
     struct work_task *tasks;
     bool has_ever_joined;     /* a heartbeat was accepted */
     bool is_stopping;         /* graceful shutdown has begun */

@@ -93,6 +93,46 @@ class Alone(worker_api.Case):
             router.hold(self.port, 1).read_response(), 503, "not reached your version"
         )
 
+    def test_a_version_counts_only_in_its_own_cluster(self):
+        """A group moves between two clusters, in both directions."""
+
+        def ask(cluster, known, wait_ms):
+            query = f"cluster={known['cluster']}&version={known['version']}&wait_ms={wait_ms}"
+            return http_api.send(cluster.workers_ports[1], "GET", f"{OWNERS}?{query}")
+
+        older, newer = self.begin(), self.begin()
+        views = {}
+        for cluster in older, newer:
+            self.settle([worker_api.Member(cluster)], [4])
+            views[cluster] = http_api.send(cluster.workers_ports[1], "GET", OWNERS).json
+        self.assertLess(views[older]["version"], views[newer]["version"])
+        for source, target in (newer, older), (older, newer):
+            response = ask(target, views[source], 25_000)
+            self.assertEqual(response.status, 200, response)
+            self.assertNotIn("since", response.json)
+            for field in "cluster", "version", "owners":
+                self.assertEqual(response.json[field], views[target][field])
+
+        # A node that is behind its own cluster still takes nobody back.
+        ahead = {**views[older], "version": views[newer]["version"]}
+        self.assert_rejected(ask(older, ahead, 1), 503, "not reached your version")
+
+    def test_an_idle_watch_of_a_missing_group_ends_its_connection(self):
+        """Otherwise a router would stay with the cluster that its group has left."""
+
+        def closes_after_a_watch():
+            router = Router()
+            router.poll(self.port)
+            return router.hold(self.port, 1).getresponse().will_close
+
+        self.begin()
+        member = worker_api.Member(self.cluster)
+        self.settle([member], [4])
+        member.leave()
+        self.assertFalse(closes_after_a_watch())
+        self.assertEqual(http_api.delete(self.cluster, 1, "/v1/groups/g").status, 204)
+        self.assertTrue(closes_after_a_watch())
+
     def test_names_and_topics_that_are_gone(self):
         self.begin()
         worker_api.call(

@@ -97,6 +97,7 @@ static const struct {
     {"seek", SHARD_REQUEST_GroupSeek},
     {"seek_status", SHARD_REQUEST_GroupSeekStatus},
     {"copy", REQUEST_OFFSET_SYNC_COPY},
+    {"store_start", REQUEST_OFFSET_SYNC_START},
     {"mirrored", REQUEST_OFFSET_SYNC_MIRRORED},
     {"release", REQUEST_OFFSET_SYNC_RELEASE},
     {"learn", REQUEST_OFFSET_SYNC_TXN_OUTCOME},
@@ -242,8 +243,8 @@ static void run_kafka(struct command *cmd)
 
 static void run_import_waits(struct command *cmd)
 {
-    static const char *const kinds[] = {"none",  "take", "learn", "visit",
-                                        "erase", "copy", "merge", "adopt"};
+    static const char *const kinds[] = {"none", "take",  "learn", "visit",          "erase",
+                                        "copy", "merge", "adopt", "start_earliest", "start_latest"};
     struct import_spec order;
     for (enum import_queue queue = 0; queue < IMPORT_QUEUES; queue++) {
         while (import_waits_next(coordinator_of(cmd), queue, cmd->w->now_ms, &order)) {

@@ -435,12 +435,13 @@ static const struct api *move_api(int16_t key)
                                    .max_version = 9,
                                    .request = offset_commit_request_schema,
                                    .response = offset_sync_response_schema};
-    return key < REQUEST_OFFSET_SYNC_TXN_CHECK ? &move : &txn;
+    bool is_txn = key == REQUEST_OFFSET_SYNC_TXN_CHECK || key == REQUEST_OFFSET_SYNC_TXN_MARK;
+    return is_txn ? &txn : &move;
 }
 
 const struct api *world_api(int16_t key)
 {
-    if (key >= REQUEST_OFFSET_SYNC_COPY && key <= REQUEST_OFFSET_SYNC_TXN_MARK) {
+    if (key >= REQUEST_OFFSET_SYNC_COPY && key <= REQUEST_OFFSET_SYNC_START) {
         return move_api(key);
     }
     const struct api *api = api_find(key);

@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
@@ -245,6 +246,32 @@ public class Library {
         }
     }
 
+    static void addOwner(Client client, String address) throws Exception {
+        client.createShards("moving", List.of("alice"));
+        client.call("PUT", "/v1/groups/moved/members/" + UUID.randomUUID(), Map.of(
+                "version", 0, "topics", List.of("moving"), "session_ms", 300000,
+                "address", address));
+    }
+
+    static void aWatchFollowsItsGroupToAClusterWithLowerVersions(Throwaway older) throws Exception {
+        var addresses = new LinkedBlockingQueue<String>();
+        addOwner(older.client(), "to:80");
+        try (var newer = new Throwaway()) {
+            addOwner(newer.client(), "from:80");
+            var client = new Client(List.of(newer.workers(), older.workers()));
+            spawn(() -> {
+                client.watch("moved", owners -> {
+                    var address = owners.get("moving/alice").address();
+                    addresses.add(address);
+                    return "from:80".equals(address);
+                });
+                return null;
+            });
+            expect(addresses.take(), "from:80");
+        }
+        expect(addresses.take(), "to:80");
+    }
+
     static void aClosedRouterSendsNothing(Client client) throws Exception {
         var end = start(client, shard -> shard.sleep(Integer.MAX_VALUE));
         var router = client.router(GROUP);
@@ -281,6 +308,7 @@ public class Library {
             aMistakeEndsTheWorker(node.client());
             keysAreHashedAsByKafka();
             theRouterRetriesOnlyAMissingOrWrongOwner(node.client());
+            aWatchFollowsItsGroupToAClusterWithLowerVersions(node);
             aClosedRouterSendsNothing(node.client());
             aDrainWithoutADeadlineEndsWithASuccessor(node.client());
             thePortIs9095UnlessOneIsNamed();

@@ -113,16 +113,17 @@ class Client {
   }
 
   async *watch(group, { signal } = {}) {
-    const path = `${pathOf('groups', group, 'owners')}?wait_ms=${WATCH_WAIT_MS}&version=`;
-    let owners, version;
+    const path = `${pathOf('groups', group, 'owners')}?wait_ms=${WATCH_WAIT_MS}`;
+    let owners, cluster, version; // A version has a meaning only within its cluster.
     while (!signal?.aborted) {
+      const known = new URLSearchParams({ cluster: cluster ?? '', version: version ?? 0 });
       const [status, result] = await this.attempt(
-        'GET', path + (version ?? 0), undefined, WATCH_WAIT_MS + TIMEOUT_MS, signal);
+        'GET', `${path}&${known}`, undefined, WATCH_WAIT_MS + TIMEOUT_MS, signal);
       if (status !== 200 && status !== 503) throw new RosterError(status, result);
-      if (status === 503 || result.version === version) continue;
+      if (status === 503 || (result.cluster === cluster && result.version === version)) continue;
       const merged = 'since' in result ? { ...owners, ...result.owners } : result.owners;
       owners = Object.fromEntries(Object.entries(merged).filter(([, owner]) => owner));
-      version = result.version;
+      ({ cluster, version } = result);
       yield { ...owners };
     }
   }

@@ -57,8 +57,9 @@ class Member extends EventEmitter {
   }
 
   // Resolves when the membership and all its work have ended.
-  async runSession(hasJoined) {
+  async runSession(hasJoined, formerCluster) {
     this.hasJoined = hasJoined;
+    this.formerCluster = formerCluster; // the last cluster on which the group had offsets
     await this.watchdog.start(`${this.path}?back_ms=${this.backMs}`, this.client.credentials);
     try {
       this.updateWatchdog();
@@ -166,6 +167,7 @@ class Member extends EventEmitter {
     const heartbeat = JSON.stringify({
       ...this.joinFields, offsets, released, finished, load,
       rejoin: this.hasJoined,
+      former_cluster: this.formerCluster,
       failures: this.failures(),
       stalled: bounded(this.stalls()),
       lag: bounded(lags),
@@ -249,6 +251,7 @@ class Member extends EventEmitter {
     this.latest = { version, shards: this.isLeaving ? {} : shards, release };
     this.latest.stallMs = response.stall_ms;
     this.maxTextBytes = response.max_text_bytes ?? this.maxTextBytes;
+    if (response.has_offsets) this.formerCluster = response.cluster;
     this.pending.acknowledge(batch, refused);
     const revoked = [];
     for (const [id, shard] of this.shards) {

@@ -21,8 +21,10 @@ exports.Worker = class Worker {
 
   async run() {
     try {
+      let formerCluster;
       for (let hasJoined = false; !this.#isStopping; hasJoined = true) {
-        await this.#member.runSession(hasJoined);
+        await this.#member.runSession(hasJoined, formerCluster);
+        ({ formerCluster } = this.#member);
         this.#member = this.#newMember();
         if (!this.#isStopping) await sleep(BACKOFF_MS);
       }

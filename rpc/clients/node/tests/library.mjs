@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import dns from 'node:dns/promises';
 import { EventEmitter, on, once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -399,6 +400,20 @@ test('keys are hashed as by Kafka', () => {
     assert.equal(shardFor('t', key, Number(count)), `t/${partition}`);
   }
   assert.throws(() => shardFor('t', 'key', 0), RangeError);
+});
+
+test('a watch follows its group to a cluster with lower versions', async (t) => {
+  const join = (node, address) => node.client.call(
+    'PUT', `/v1/groups/crew/members/${randomUUID()}`,
+    { version: 0, topics: ['bots'], session_ms: 300000, address });
+  const older = await start(t);
+  await join(older, 'to:80');
+  const newer = await start(t);
+  await join(newer, 'from:80');
+  const watch = new Client([newer.workers, older.workers]).watch('crew');
+  assert.equal((await next(watch))['bots/alice'].address, 'from:80');
+  await newer.close();
+  assert.equal((await next(watch))['bots/alice'].address, 'to:80');
 });
 
 test('the router retries only a missing or wrong owner', async (t) => {

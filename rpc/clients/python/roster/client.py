@@ -131,23 +131,23 @@ class Client:
 
     def watch(self, group: str, stop: threading.Event | None = None) -> Iterator[dict[str, Owner]]:
         """Yields all owners, now and after each change, until `stop`. Retries through outages."""
-        path = f"/v1/groups/{quote(group, '')}/owners?wait_ms={WATCH_WAIT_S * 1000}&version="
+        path = f"/v1/groups/{quote(group, '')}/owners?wait_ms={WATCH_WAIT_S * 1000}"
         owners: dict[str, Owner] = {}
-        version = None
+        cluster, version = "", None  # A version has a meaning only within its cluster.
         while not (stop and stop.is_set()):
             status, result = self._transport.attempt(
                 "GET",
-                f"{path}{version or 0}",
+                f"{path}&cluster={quote(cluster, '')}&version={version or 0}",
                 None,
                 WATCH_WAIT_S + TIMEOUT_S,
-                required=("version",),
+                required=("cluster", "version"),
             )
             if status not in (200, 503):
                 raise Error(status, result)
-            if status == 200 and result["version"] != version:
+            if status == 200 and (result["cluster"], result["version"]) != (cluster, version):
                 merged = {**owners, **result["owners"]} if "since" in result else result["owners"]
                 owners = {shard: owner for shard, owner in merged.items() if owner}
-                version = result["version"]
+                cluster, version = result["cluster"], result["version"]
                 yield dict(owners)
 
     def router(self, group: str) -> Router:

@@ -31,6 +31,8 @@ class Events:
     has_joined: bool = False
     has_failed: bool = False
     has_succeeded: bool = False
+    # The last cluster on which the group had offsets. It outlasts a membership too.
+    former_cluster: str | None = None
     pending: queue.SimpleQueue[Callable[[], None] | None] = dataclasses.field(
         default_factory=queue.SimpleQueue
     )

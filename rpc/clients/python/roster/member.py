@@ -179,6 +179,7 @@ class Member:
                     **self.join_fields,
                     "process": self.process,
                     "rejoin": self.has_joined,
+                    "former_cluster": self.events.former_cluster,
                     "version": self.version if sent < self.lease_end else 0,
                     "wait_ms": int(wait_s * 1000),
                     "leaving": self.is_leaving and not self.back_ms,
@@ -256,6 +257,8 @@ class Member:
             log.info(
                 "joined the group %s as %s", self.group, self.join_fields.get("name", self.process)
             )
+        if result.get("has_offsets"):
+            self.events.former_cluster = result["cluster"]
         self.valid_s = result["valid_ms"] / 1000
         self.stop_at, self.lease_end = sent + self.valid_s * 2 / 3, sent + self.valid_s
         self.version, self.release = result["version"], result.get("release", {})

@@ -9,6 +9,7 @@ import signal
 import threading
 import time
 import unittest
+import uuid
 from concurrent import futures
 from pathlib import Path
 from unittest import mock
@@ -81,6 +82,21 @@ class Routing(unittest.TestCase):
                 )
         self.assertRaises(ValueError, roster.shard_for, "t", "key", 0)
         self.assertRaises(TypeError, roster.shard_for, "t", 7, 1)
+
+    def test_a_watch_follows_its_group_to_a_cluster_with_lower_versions(self):
+        def join(node, address):
+            node.client.create_shards("bots", ["alice"])
+            heartbeat = {"version": 0, "topics": ["bots"], "session_ms": LONG_S * 1000}
+            path = f"/v1/groups/{GROUP}/members/{uuid.uuid4()}"
+            node.client.call("PUT", path, {**heartbeat, "address": address})
+
+        older = self.stack.enter_context(roster.Throwaway())
+        join(older, "to:80")
+        with roster.Throwaway() as newer:
+            join(newer, "from:80")
+            watch = roster.Client([newer.workers, older.workers]).watch(GROUP)
+            self.assertEqual(next(watch)["bots/alice"]["address"], "from:80")
+        self.assertEqual(next(watch)["bots/alice"]["address"], "to:80")
 
     def test_only_a_missing_or_wrong_owner_is_retried(self):
         self.assertRaises(roster.NotOwner, self.router.call, "users/0", self.fail, timeout=0)

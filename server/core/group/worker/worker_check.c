@@ -84,6 +84,8 @@ struct request_error worker_check_join(const struct worker_heartbeat *hb)
         {"The length of the address", (int64_t)request->address.len, 0, LIMIT_ADDRESS_BYTES},
         {"The length of the name", (int64_t)request->name.len, 0, LIMIT_INSTANCE_ID_BYTES},
         {"The length of process", (int64_t)request->process.len, 0, LIMIT_PROCESS_BYTES},
+        {"The length of former_cluster", (int64_t)request->former_cluster.len, 0,
+         LIMIT_FORMER_CLUSTER_BYTES},
         {"The length of the rack", (int64_t)request->rack.len, 0, LIMIT_RACK_ID_BYTES},
         {"The capacity", request->capacity, 0, LIMIT_CAPACITY},
         {"release_ms", request->release_ms, 1, INT32_MAX},

@@ -4,7 +4,8 @@
  * (group/consumer/consumer_runtime.h), the handler runs again after each wait:
  *
  * 1. worker_check.c validates and authorizes the request.
- * 2. worker_join.c adds the member if it is new.
+ * 2. worker_join.c adds the member if it is new, after worker_lost_offsets.c has paused the group
+ *    if the worker's offsets are missing.
  * 3. worker_offsets.c and worker_reconcile.c fill in at most one record.
  * 4. worker_poll.c long-polls while the assignment is unchanged, then returns to 3.
  * 5. worker_response.c builds the response.
@@ -33,6 +34,7 @@ struct worker_heartbeat {
     bool has_written;  /* it has proposed a record */
     bool is_permitted; /* its principal may read the topics of its member */
     bool has_proposed_drain;
+    bool has_proposed_pause; /* for lost offsets, and has not logged it yet */
 
     int32_t writable_count; /* of its offsets, at worker_offsets_collect() */
 
@@ -69,6 +71,9 @@ void worker_respond_unknown_member(const struct worker_heartbeat *hb, const char
 
 /* Adds the worker to the group; [slot] may be NULL. Delays or rejects the request. */
 void worker_join(struct worker_heartbeat *hb, struct group_slot *slot);
+/* Pauses the group if the joining worker had offsets on another cluster, and this one lacks them.
+ * Returns true if the request was delayed or rejected. Requires [runtime]. */
+bool worker_lost_offsets_delays(struct worker_heartbeat *hb);
 /* Clears the subscription of a worker that is leaving. Delays or rejects the request. */
 void worker_join_unsubscribe(struct worker_heartbeat *hb);
 /* Starts the drain that the worker asks for. Delays or rejects the request. */

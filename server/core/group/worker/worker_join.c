@@ -156,6 +156,9 @@ void worker_join(struct worker_heartbeat *hb, struct group_slot *slot)
         return;
     }
     hb->runtime = runtime_of(hb->c, slot);
+    if (worker_lost_offsets_delays(hb)) {
+        return;
+    }
     struct record_consumer_member record = record_of(hb);
     if (holder != NULL) {
         take_name(hb, holder, &record);

@@ -5,6 +5,7 @@
 #include "server/core/containers/names.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/rebalance_tracker.h"
+#include "server/core/state/group/lost_offsets.h"
 
 static bool ids_are_valid(const struct group *group,
                           const struct member *old,
@@ -158,7 +159,10 @@ void apply_consumer_member(struct apply *apply, const void *body)
     }
     struct group *group = state_edit_group(state, slot);
     group_edit_ext(group)->empty_since_ms = -1;
-    group->had_workers |= record->capacity != 0;
+    if (record->capacity != 0) {
+        lost_offsets_note_start(state, group);
+        group->had_workers = true;
+    }
     put(apply, group, old, record);
     apply_consumer_raise(apply, group, record->epoch);
     state_update_group(state, group, count);

@@ -188,6 +188,19 @@ void apply_member_replaced(struct apply *apply, const void *body)
     apply->result.id = member->id;
 }
 
+static bool must_not_expire(const struct state *state, const struct group *group)
+{
+    /* Deleted offsets that Kafka still has would be imported again: R29 (mirror). */
+    if (group->offsets.count > 0 || group_cutover_needs_mirror(group, NULL)) {
+        return true;
+    }
+    /* A new group of this name would be paused again: R35 (lost offsets). */
+    if (group_ext(group)->was_paused_for_loss) {
+        return true;
+    }
+    return group_start_keeps_group(state, group) || group_policy_exists(state, group);
+}
+
 void apply_group_deleted(struct apply *apply, const void *body)
 {
     const struct record_group_deleted *record = body;
@@ -197,13 +210,10 @@ void apply_group_deleted(struct apply *apply, const void *body)
     }
     const struct group *group = slot->committed;
     /* A join or a commit may have entered the log since the deletion was decided: R5 (conditional
-     * decisions). Automatic deletion also spares a group whose deleted offsets Kafka still has,
-     * since they would be imported again: R29 (mirror). */
-    bool is_in_use = group->members_count > 0 || group->pending_count > 0 ||
-                     (record->only_without_offsets &&
-                      (group->offsets.count > 0 || group_cutover_needs_mirror(group, NULL) ||
-                       group_start_keeps_group(apply->state, group) ||
-                       group_policy_exists(apply->state, group)));
+     * decisions). */
+    bool has_members = group->members_count > 0 || group->pending_count > 0;
+    bool is_in_use =
+        has_members || (record->only_without_offsets && must_not_expire(apply->state, group));
     if (is_in_use) {
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
         return;

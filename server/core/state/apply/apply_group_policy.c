@@ -2,6 +2,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/rebalance_tracker.h"
+#include "server/core/state/group/lost_offsets.h"
 
 static int16_t check(const struct state *state,
                      const struct group *group,
@@ -14,6 +15,10 @@ static int16_t check(const struct state *state,
         if (!changes.at[i].is_removed && !group_policy_is_live(state, group, &changes.at[i])) {
             return KAFKA_RESOURCE_NOT_FOUND;
         }
+    }
+    /* An import may have entered the log since the leader decided: R5 (conditional decisions). */
+    if (changes.at->is_for_loss && !lost_offsets_need_pause(state, group)) {
+        return KAFKA_DUPLICATE_RESOURCE;
     }
     return KAFKA_NONE;
 }
@@ -75,6 +80,9 @@ void apply_group_policy(struct apply *apply, const void *body)
     /* Nobody commits to a paused shard, so its offset could otherwise expire at the resume. */
     if (changes.at->kind == POLICY_PAUSE && changes.at->is_removed) {
         group_edit_ext(group)->retained_since_ms = state->totals.stamp_ms;
+    }
+    if (changes.at->is_for_loss) {
+        group_edit_ext(group)->was_paused_for_loss = true;
     }
     /* Keeps the group's version, since a new one would discard a running subscription scan. */
     if (!rebalances) {

@@ -2,6 +2,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
 #include "server/core/state/apply/apply.h"
+#include "server/core/state/group/lost_offsets.h"
 
 /* The entry of group_shards.started for the topic's partitions from [first] on. */
 static struct range started_from(uint64_t topic, int32_t first)
@@ -76,6 +77,14 @@ static bool is_undecided(const struct group *group, uint64_t topic, int32_t part
     return !has_offset && !has_owner;
 }
 
+/* Start offsets must not pass for those of a lost cluster: R35 (lost offsets). */
+static void note_start(struct state *state, struct group_slot *slot)
+{
+    struct group *group = state_edit_group(state, slot);
+    lost_offsets_note_start(state, group);
+    state_account_group(state, group, group->members_count);
+}
+
 static void store_offsets(struct state *state,
                           struct group_slot *slot,
                           const struct topic *topic,
@@ -97,6 +106,7 @@ static void store_offsets(struct state *state,
         }
     }
     if (stored.offsets_count > 0) {
+        note_start(state, slot);
         apply_put_start(state, slot, &stored);
     }
 }

@@ -5,6 +5,7 @@
 #include "server/core/limits.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/group/group_seek.h"
+#include "server/core/state/group/lost_offsets.h"
 
 /* Returns a writable copy, in which deleted shards have no topic. */
 static struct seek_state without_deleted(struct state *state, const struct seek_state *from)
@@ -64,6 +65,7 @@ static void complete(struct apply *apply, struct group_slot *slot, const struct 
         shard->metadata = row == NULL ? SPAN_EMPTY : arena_copy(arena, offset_row_metadata(row));
     }
     apply_put_seek(apply->state, slot, &commit);
+    lost_offsets_note_seek(state_edit_group(apply->state, slot));
     seek.status = SEEK_DONE;
     apply_store_seek(apply->state, slot, &seek);
 }

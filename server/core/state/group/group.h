@@ -41,6 +41,10 @@ struct group_ext {
     int64_t empty_since_ms;
     /* When a pause last ended or a member was fenced; 0: never. Offset retention restarts then. */
     int64_t retained_since_ms;
+    /* When work began without any offset; 0: it did not, or a seek has set offsets since. See
+     * lost_offsets.h for these two fields. */
+    int64_t began_empty_ms;
+    bool was_paused_for_loss;
     uint64_t leader; /* member.id; 0: none */
     struct pending_member *pending;
     struct group_shards *shards;       /* group/group_shards.h; NULL: nothing */

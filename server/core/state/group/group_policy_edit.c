@@ -16,6 +16,10 @@ static bool is_valid(const struct policy_rule *rule)
         rule->user.len > LIMIT_USER_NAME_BYTES) {
         return false;
     }
+    if (rule->is_for_loss) {
+        bool is_whole_group = rule->subject == 0 && rule->partition == -1;
+        return rule->kind == POLICY_PAUSE && is_whole_group && !rule->is_removed;
+    }
     switch (rule->kind) {
         case POLICY_SETTING:
             return rule->partition == -1 && rule->subject < GROUP_SETTINGS &&
@@ -46,7 +50,8 @@ bool group_policy_fits(struct policy_rules rules)
 {
     int32_t counts[POLICY_KINDS] = {0};
     for (int32_t i = 0; i < rules.count; i++) {
-        if (!rules.at[i].is_for_seek) { /* LIMIT_SEEK_SHARDS bounds those */
+        /* LIMIT_SEEK_SHARDS bounds the pauses of a seek, and a group has one for lost offsets. */
+        if (!rules.at[i].is_for_seek && !rules.at[i].is_for_loss) {
             counts[rules.at[i].kind]++;
         }
     }
@@ -97,8 +102,9 @@ static struct group_policy *policy_new(const struct cow *cow,
         policy->size += state_size_of_rule(&rule);
         hash = hash_word(hash, (uint64_t)rule.kind << 32 | (uint32_t)rule.partition);
         hash = hash_word(hash_word(hash, rule.subject), (uint64_t)rule.value);
-        hash = hash_word(hash, (uint64_t)rule.is_for_seek << 33 | (uint64_t)rule.is_retained << 32 |
-                                   (uint32_t)rule.epoch);
+        uint64_t flags =
+            (uint64_t)rule.is_for_loss << 2 | (uint64_t)rule.is_for_seek << 1 | rule.is_retained;
+        hash = hash_word(hash, flags << 32 | (uint32_t)rule.epoch);
         hash = hash_span(hash_span(hash, rule.text), rule.user);
     }
     policy->count = rules.count;

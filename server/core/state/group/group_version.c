@@ -20,6 +20,9 @@ uint64_t group_hash(const struct group *group)
     hash = hash_word(hash, (uint64_t)group->had_workers << 2 |
                                (uint64_t)group->has_assignment << 1 | group->is_changed);
     hash = hash_word(hash, ext->leader);
+    if (ext->began_empty_ms != 0 || ext->was_paused_for_loss) {
+        hash = hash_word(hash_word(hash, (uint64_t)ext->began_empty_ms), ext->was_paused_for_loss);
+    }
     uint64_t sum =
         hash_end(hash) + ext->members_hash + group_cutover_hash(group->id, group_cutover_of(group));
     sum += ext->shards == NULL ? 0 : ext->shards->hash;

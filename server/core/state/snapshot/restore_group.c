@@ -90,6 +90,10 @@ bool restore_group(struct snapshot_reader *r, const void *body)
         group_edit_ext(group)->empty_since_ms = row->empty_since_ms;
         group_edit_ext(group)->retained_since_ms = row->retained_since_ms;
     }
+    if (row->began_empty_ms != 0 || row->was_paused_for_loss) {
+        group_edit_ext(group)->began_empty_ms = row->began_empty_ms;
+        group_edit_ext(group)->was_paused_for_loss = row->was_paused_for_loss;
+    }
     if (row->cutover_stage != CUTOVER_NONE) {
         group_cutover_set(group, (struct group_cutover){
                                      .stage = (uint8_t)row->cutover_stage,

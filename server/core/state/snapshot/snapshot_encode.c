@@ -214,6 +214,8 @@ static void put_group(struct encoding *e, const struct group *group)
         .has_assignment = group->has_assignment,
         .is_changed = group->is_changed,
         .had_workers = group->had_workers,
+        .began_empty_ms = group_ext(group)->began_empty_ms,
+        .was_paused_for_loss = group_ext(group)->was_paused_for_loss,
         .policy = (struct policy_rule *)(uintptr_t)group_policy_all(group).at,
         .policy_count = group_policy_all(group).count,
         .seek = (struct seek_state *)(uintptr_t)group_seek_of(group),

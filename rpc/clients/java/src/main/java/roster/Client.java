@@ -99,15 +99,18 @@ public final class Client extends Nodes {
     /** Shows all owners, now and after each change, while goesOn says so. Retries on outages. */
     public void watch(String group, Predicate<Map<String, Owner>> goesOn)
             throws RosterException, InterruptedException {
-        var path = "/v1/groups/" + quote(group) + "/owners?wait_ms=" + WATCH_WAIT_MS + "&version=";
+        var path = "/v1/groups/" + quote(group) + "/owners?wait_ms=" + WATCH_WAIT_MS;
         var owners = new HashMap<String, Owner>();
-        for (Object version = null; !Thread.interrupted(); ) {
-            var response = attempt("GET", path + (version == null ? 0 : version), null,
-                    WATCH_WAIT_MS + TIMEOUT_MS, "version");
+        var known = ""; // the query for the last version, which has a meaning only in its cluster
+        while (!Thread.interrupted()) {
+            var response =
+                    attempt("GET", path + known, null, WATCH_WAIT_MS + TIMEOUT_MS, "version");
             if (response.status() == 503) continue;
             var result = resultOf(response);
-            if (result.get("version").equals(version)) continue;
-            version = result.get("version");
+            var latest = "&cluster=%s&version=%s".formatted(
+                    quote(String.valueOf(result.get("cluster"))), result.get("version"));
+            if (latest.equals(known)) continue;
+            known = latest;
             if (!result.containsKey("since")) owners.clear();
             Json.object(result.get("owners")).forEach(
                     (shard, owner) -> owners.compute(shard, (id, old) -> ownerOf(owner)));

@@ -241,6 +241,7 @@ final class Member {
         health.reportStalls(heartbeat, running,
                 (Long) lastResponse.getOrDefault("stall_ms", Health.DEFAULT_STALL_MS));
         heartbeat.put("rejoin", hasJoined);
+        if (worker.formerCluster != null) heartbeat.put("former_cluster", worker.formerCluster);
         heartbeat.putAll(Map.of("topics", worker.topics, "wait_ms", waitMs,
                 "version", sent < leaseEnd ? lastResponse.get("version") : 0,
                 "leaving", isLeaving && worker.backMs() == 0,
@@ -261,6 +262,9 @@ final class Member {
         stopAt = leaseEnd - (leaseEnd - sent) / 3;
         graceMs = Math.min((leaseEnd - stopAt) / 2, MAX_GRACE_MS);
         if (lastResponse.get("max_text_bytes") instanceof Long limit) worker.maxTextBytes = limit;
+        if (Boolean.TRUE.equals(lastResponse.get("has_offsets"))) {
+            worker.formerCluster = (String) lastResponse.get("cluster");
+        }
         updateWatchdog();
         if (!hasLeader) events.info(ackedSeq == 0 ? "joined" : "reached a leader again");
         hasLeader = worker.hasJoined = true;

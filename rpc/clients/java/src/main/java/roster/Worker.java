@@ -38,6 +38,7 @@ public final class Worker {
     volatile WarmupStep onPrepare, onDiscard;
     volatile long maxTextBytes = 4096; // until the cluster has stated its limit
     volatile boolean hasJoined, hasFailed, hasSucceeded; // for readiness; never reset
+    volatile String formerCluster; // the last one on which the group had offsets; null: none
     private volatile Member member;
     private volatile Status.State stateWithoutMember = Status.State.JOINING;
 

@@ -1,0 +1,42 @@
+#include "server/core/state/group/lost_offsets.h"
+
+#include "server/core/limits.h"
+#include "server/core/state/group/group_policy.h"
+#include "server/core/state/restore_fence.h"
+#include "server/core/state/state_edit.h"
+
+static bool are_provisional(const struct state *state, const struct group *group)
+{
+    int64_t began_ms = group_ext(group)->began_empty_ms;
+    return began_ms != 0 && state->totals.stamp_ms - began_ms <= LIMIT_PROVISIONAL_OFFSETS_MS;
+}
+
+bool lost_offsets_need_pause(const struct state *state, const struct group *group)
+{
+    /* The operator has chosen the backup, even if it is older than the group. */
+    bool is_restored = fence_restores(state->totals.index) > 0;
+    if (is_restored || group_ext(group)->was_paused_for_loss) {
+        return false;
+    }
+    return group->offsets.count == 0 || are_provisional(state, group);
+}
+
+const struct policy_rule *lost_offsets_pause(const struct group *group)
+{
+    const struct policy_rule *pause = group_policy_pause(group, 0, -1);
+    return pause != NULL && pause->is_for_loss ? pause : NULL;
+}
+
+void lost_offsets_note_start(const struct state *state, struct group *group)
+{
+    if (!group->had_workers && group->offsets.count == 0) {
+        group_edit_ext(group)->began_empty_ms = state->totals.stamp_ms;
+    }
+}
+
+void lost_offsets_note_seek(struct group *group)
+{
+    if (group_ext(group)->began_empty_ms != 0) {
+        group_edit_ext(group)->began_empty_ms = 0;
+    }
+}
