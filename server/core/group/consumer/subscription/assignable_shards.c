@@ -6,6 +6,7 @@
 #include "rpc/base/minmax.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/lost_offsets.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
@@ -140,11 +141,15 @@ static int32_t admit(struct assignable_shards *assignable, int32_t partitions)
     return admitted;
 }
 
-/* Where the group starts in the topic that is being scanned. GROUP_START_UNSET: Kafka consumers
- * decide that themselves. */
+/* Where the group starts in the topic that is being scanned. GROUP_START_UNSET: that is not fixed
+ * now, as for Kafka consumers, which decide it themselves. */
 static enum group_start start_of(const struct job_subscriptions *subscriptions,
                                  const struct group *group)
 {
+    /* An import may still say that the group has started the topic: R35 (lost offsets). */
+    if (lost_offsets_pause(group) != NULL) {
+        return GROUP_START_UNSET;
+    }
     if (group_start_setting(group) == GROUP_START_LATEST) {
         return GROUP_START_LATEST;
     }
