@@ -355,3 +355,6 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                 cluster, leader, method, path, body_for(method, path, "new"), **names
             )
             self.assertEqual(found.status, status, found)
+        unknown_topic = {"at": "earliest", "topic": "missing"}
+        found = self.request(cluster, leader, "PUT", "/v1/groups/{group}/start", unknown_topic)
+        self.assertEqual(found.status, 404, found)
