@@ -161,8 +161,8 @@ enum {
     LIMIT_FULL_RETRY_MS = 5000,
     /* How long a request waits for its proposal: R11 (deadlines). */
     LIMIT_PROPOSAL_TIMEOUT_MS = 5000,
-    /* A consumer group's request may be delayed several times. It gets COORDINATOR_NOT_AVAILABLE if
-     * the total could exceed this. */
+    /* A LeaveGroup, or a consumer group's request, may be delayed several times. It gets
+     * COORDINATOR_NOT_AVAILABLE if the total could exceed this. */
     LIMIT_WAITS_MS = 13000,
     /* A join waits this long for a target assignment, then completes without partitions. */
     LIMIT_FIRST_TARGET_MS = 3000,

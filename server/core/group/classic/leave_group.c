@@ -267,7 +267,7 @@ void leave_group(struct coordinator *c, struct group_slot *slot, struct request 
                     effect_host(&c->effects, req->client_host));
     }
     if (result.is_deferred && runtime->removals != NULL) {
-        pending_leaves_add(runtime, req, result.response);
+        pending_leaves_add(c, &runtime->leaves, req, result.response);
     } else {
         response_items(c, req, result.response);
     }

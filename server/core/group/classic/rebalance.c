@@ -119,13 +119,11 @@ static int32_t rebalance_timeout_ms(const struct group_runtime *runtime)
     return longest_ms;
 }
 
-/* The generation is obsolete, so clients that wait for its assignment must rejoin. */
-static void fail_syncs(struct coordinator *c, struct group_runtime *runtime)
+static void fail_syncs(struct coordinator *c, struct group_runtime *runtime, int16_t error)
 {
-    deadline_clear(&c->deadlines, &runtime->sync_due);
     for (struct member_session *session = TAILQ_FIRST(&runtime->sessions); runtime->syncs > 0;
          session = TAILQ_NEXT(session, link)) {
-        session_fail_sync(c, session, KAFKA_REBALANCE_IN_PROGRESS);
+        session_fail_sync(c, session, error);
     }
 }
 
@@ -136,6 +134,29 @@ static void await_quiet(struct coordinator *c, struct group_runtime *runtime)
     int64_t left_ms = runtime->delay_end_ms - c->now_ms;
     int32_t quiet_ms = c->limits.initial_rebalance_quiet_ms;
     rebalance_expect_joins(c, runtime, left_ms < quiet_ms ? (int32_t)left_ms : quiet_ms);
+}
+
+void rebalance_fail_joins(struct coordinator *c, struct group_runtime *runtime, int16_t error)
+{
+    for (struct member_session *session = TAILQ_FIRST(&runtime->sessions), *next; session != NULL;
+         session = next) {
+        next = TAILQ_NEXT(session, link);
+        if (session->kind == SESSION_CANDIDATE) {
+            session_reject(c, session, error, CAUSE_NONE);
+        } else {
+            session_fail_requests(c, session, error);
+        }
+    }
+}
+
+/* The join phase is over, but other writes have kept its generation from being proposed. The
+ * clients must retry, R11 (deadlines), and need a new join phase to do so in time. */
+static void generation_overdue(void *ctx, struct deadline *deadline)
+{
+    struct coordinator *c = ctx;
+    struct group_runtime *runtime = container_of(deadline, struct group_runtime, join_due);
+    rebalance_fail_joins(c, runtime, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    rebalance_restart(c, runtime);
 }
 
 static void join_due(void *ctx, struct deadline *deadline)
@@ -151,6 +172,8 @@ static void join_due(void *ctx, struct deadline *deadline)
     }
     runtime->is_overdue = true;
     runtime_mark_dirty(c, runtime);
+    deadline->fire = generation_overdue;
+    deadline_set(&c->deadlines, deadline, c->now_ms + LIMIT_PROPOSAL_TIMEOUT_MS);
 }
 
 void rebalance_expect_joins(struct coordinator *c,
@@ -191,7 +214,9 @@ void rebalance_begin(struct coordinator *c,
     runtime->initiator = 0;
     runtime->last_rejoined = 0;
     runtime->is_second_round = false;
-    fail_syncs(c, runtime);
+    /* The generation is obsolete, so clients that wait for its assignment must rejoin. */
+    deadline_clear(&c->deadlines, &runtime->sync_due);
+    fail_syncs(c, runtime, KAFKA_REBALANCE_IN_PROGRESS);
     rebalance_limiter_release(c, runtime); /* the rebalance needs their JoinGroups */
     runtime->started_ms = c->now_ms;
     rebalance_restart(c, runtime);
@@ -213,6 +238,9 @@ static void sync_due(void *ctx, struct deadline *deadline)
     struct group_runtime *runtime = container_of(deadline, struct group_runtime, sync_due);
     if (runtime->pending_writes > 0) { /* SyncGroups may be queued behind the pending write */
         deadline_set(&c->deadlines, deadline, c->now_ms + SYNC_RECHECK_MS);
+        if (c->now_ms >= runtime->sync_end_ms) {
+            fail_syncs(c, runtime, KAFKA_COORDINATOR_NOT_AVAILABLE); /* R11 (deadlines) */
+        }
         return;
     }
     struct member_session *session;
@@ -238,6 +266,7 @@ void rebalance_arm_sync(struct coordinator *c, struct group_runtime *runtime)
         int32_t timeout_ms = group->members[i]->rebalance_timeout_ms;
         longest_ms = max(longest_ms, timeout_ms);
     }
+    runtime->sync_end_ms = c->now_ms + longest_ms + LIMIT_PROPOSAL_TIMEOUT_MS;
     runtime->sync_due.fire = sync_due;
     deadline_set(&c->deadlines, &runtime->sync_due, c->now_ms + longest_ms);
 }

@@ -17,6 +17,9 @@ void rebalance_begin(struct coordinator *c,
 /* Restarts the join phase with a full timeout, for example after the log rejected the
  * generation. */
 void rebalance_restart(struct coordinator *c, struct group_runtime *runtime);
+/* Fails all delayed JoinGroups with [error], and rejects the candidates. No generation may be in
+ * flight, since it would need their sessions. */
+void rebalance_fail_joins(struct coordinator *c, struct group_runtime *runtime, int16_t error);
 /* Whether the member's JoinGroup is charged to it (group/runtime/rebalance_limiter.h). It is not
  * during a rebalance, nor for the second round of a cooperative rebalance (KIP-429) that another
  * client triggered. */

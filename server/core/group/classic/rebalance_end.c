@@ -223,23 +223,22 @@ static void generation_done(struct coordinator *c,
     rebalance_arm_sync(c, runtime);
 }
 
-/* Fails all JoinGroups. If the log has rejected the generation, the join phase restarts. After a
- * timeout the generation may still be applied, so the candidates keep the sessions that
- * promote_session() will need. */
+/* Fails all JoinGroups. If the log has rejected the generation, the join phase restarts. */
 static void generation_failed(struct coordinator *c,
                               struct group_runtime *runtime,
                               const struct write_result *outcome)
 {
-    for (struct member_session *session = TAILQ_FIRST(&runtime->sessions), *next; session != NULL;
-         session = next) {
-        next = TAILQ_NEXT(session, link);
-        if (outcome->is_rejected && session->kind == SESSION_CANDIDATE) {
-            session_reject(c, session, outcome->error, CAUSE_NONE);
-        } else {
+    if (!outcome->is_rejected) {
+        /* The generation may still be applied, so the candidates keep the sessions that
+         * promote_session() will need. */
+        struct member_session *session;
+        TAILQ_FOREACH (session, &runtime->sessions, link) {
             session_fail_requests(c, session, outcome->error);
         }
+        return;
     }
-    if (outcome->is_rejected && runtime->stage == REBALANCE_GENERATING) {
+    rebalance_fail_joins(c, runtime, outcome->error);
+    if (runtime->stage == REBALANCE_GENERATING) {
         rebalance_restart(c, runtime);
         pending_write_retry(c, runtime);
     }

@@ -29,7 +29,7 @@ static void removal_done(struct coordinator *c,
             session_free(c, session);
         }
     }
-    pending_leaves_complete(c, &runtime->proposed_leaves, KAFKA_NONE);
+    pending_leaves_complete_proposed(c, &runtime->leaves, KAFKA_NONE);
     if (runtime->slot->committed->members_count == 0 && runtime->slot->committed->generation > 0 &&
         runtime->cause != CAUSE_NONE) {
         rebalance_cause_log_empty(c, runtime);
@@ -40,7 +40,7 @@ static void removal_failed(struct coordinator *c,
                            struct group_runtime *runtime,
                            const struct write_result *outcome)
 {
-    pending_leaves_complete(c, &runtime->proposed_leaves, outcome->error);
+    pending_leaves_complete_proposed(c, &runtime->leaves, outcome->error);
     if (outcome->is_rejected) {
         pending_write_retry(c, runtime); /* the removals are still scheduled */
     }
@@ -106,7 +106,7 @@ void removal_propose(struct coordinator *c, struct group_runtime *runtime)
         record_append(&records, RECORD_MEMBERS_REMOVED, &members);
     }
     if (is_all) { /* else LeaveGroups wait for the rest, too */
-        pending_leaves_mark_proposed(runtime);
+        pending_leaves_mark_proposed(c, &runtime->leaves);
     }
     pending_write_propose(c, runtime, &records, removal_done, removal_failed);
 }

@@ -426,7 +426,7 @@ static void on_failed(struct coordinator *c,
     for (struct request *req; (req = request_list_pop(&cg->in_batch)) != NULL;) {
         response_send_error(c, req, outcome->error);
     }
-    pending_leaves_complete(c, &runtime->proposed_leaves, outcome->error);
+    pending_leaves_complete_proposed(c, &runtime->leaves, outcome->error);
     /* After a timeout the batch may still be applied, and on_applied() then needs its claims. */
     if (outcome->is_rejected) {
         audit_settle(outcome->data, outcome->error);

@@ -166,7 +166,7 @@ static void clear_runtime(struct coordinator *c, struct group_runtime *runtime)
     deadline_clear(&c->deadlines, &runtime->grace);
     if (runtime->removals == NULL) {
         rebalance_cause_clear(runtime);
-        pending_leaves_complete(c, &runtime->pending_leaves, KAFKA_NONE);
+        pending_leaves_complete_scheduled(c, &runtime->leaves, KAFKA_NONE);
     }
 }
 

@@ -1,24 +1,43 @@
-/* LeaveGroup requests that are delayed until all their removals have been applied. */
+/* LeaveGroup requests that are delayed until all their removals have been applied.
+ *
+ * A request first waits until the removals are proposed, for example while a consumer group
+ * computes a target. It then waits for that proposal. Both waits together end within LIMIT_WAITS_MS
+ * of its arrival: R11 (deadlines). The removals stay scheduled if it times out. */
 #ifndef SERVER_CORE_GROUP_RUNTIME_PENDING_LEAVES_H
 #define SERVER_CORE_GROUP_RUNTIME_PENDING_LEAVES_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
-struct request;
+#include "server/core/containers/deadline.h"
+#include "server/core/request/request.h"
+
 struct coordinator;
-struct pending_leave;
-struct group_runtime;
+
+struct pending_leaves {
+    struct request_list scheduled; /* some of their removals are not proposed yet */
+    struct request_list proposed;  /* their removals are in flight */
+    struct deadline due;           /* the earliest deadline in [scheduled] */
+};
+
+void pending_leaves_init(struct pending_leaves *leaves);
+bool pending_leaves_is_empty(const struct pending_leaves *leaves);
 
 /* Delays a request that has called session_schedule_removal(), and stores its response. */
-void pending_leaves_add(struct group_runtime *runtime, struct request *req, const void *response);
+void pending_leaves_add(struct coordinator *c,
+                        struct pending_leaves *leaves,
+                        struct request *req,
+                        const void *response);
+/* Call when all scheduled removals have been proposed. */
+void pending_leaves_mark_proposed(struct coordinator *c, struct pending_leaves *leaves);
 
-/* All scheduled removals have been proposed: moves the requests to runtime->proposed_leaves. */
-void pending_leaves_mark_proposed(struct group_runtime *runtime);
-
-/* Completes and empties runtime->pending_leaves or runtime->proposed_leaves. With KAFKA_NONE the
- * stored responses are sent. */
-void pending_leaves_complete(struct coordinator *c,
-                             struct pending_leave **pending_leaves,
-                             int16_t error);
+/* Each responds to the requests of one list with [error]. With KAFKA_NONE, they get their stored
+ * responses. */
+void pending_leaves_complete_scheduled(struct coordinator *c,
+                                       struct pending_leaves *leaves,
+                                       int16_t error);
+void pending_leaves_complete_proposed(struct coordinator *c,
+                                      struct pending_leaves *leaves,
+                                      int16_t error);
 
 #endif

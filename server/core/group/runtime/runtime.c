@@ -37,6 +37,7 @@ static struct group_runtime *add_runtime(struct coordinator *c, struct group_slo
     TAILQ_INIT(&runtime->sessions);
     runtime->removals_last = &runtime->removals;
     request_list_init(&runtime->waiting);
+    pending_leaves_init(&runtime->leaves);
     deadline_init(&runtime->join_due, NULL);
     deadline_init(&runtime->late_due, NULL);
     deadline_init(&runtime->sync_due, NULL);
@@ -84,8 +85,7 @@ static void unmark(struct coordinator *c, struct group_runtime *runtime)
 
 static void runtime_free(struct coordinator *c, struct group_runtime *runtime)
 {
-    ensure(runtime->waiting.count == 0 && runtime->pending_leaves == NULL &&
-           runtime->proposed_leaves == NULL);
+    ensure(runtime->waiting.count == 0 && pending_leaves_is_empty(&runtime->leaves));
     while (!TAILQ_EMPTY(&runtime->sessions)) {
         session_free(c, TAILQ_FIRST(&runtime->sessions));
     }
@@ -134,8 +134,8 @@ void runtime_on_group_deleted(struct coordinator *c, struct group_slot *slot)
     for (struct request *req; (req = request_list_pop(&runtime->waiting)) != NULL;) {
         request_list_push(&c->orphans, req);
     }
-    pending_leaves_complete(c, &runtime->pending_leaves, KAFKA_UNKNOWN_MEMBER_ID);
-    pending_leaves_complete(c, &runtime->proposed_leaves, KAFKA_UNKNOWN_MEMBER_ID);
+    pending_leaves_complete_scheduled(c, &runtime->leaves, KAFKA_UNKNOWN_MEMBER_ID);
+    pending_leaves_complete_proposed(c, &runtime->leaves, KAFKA_UNKNOWN_MEMBER_ID);
     kind_of(c, runtime)->orphan(c, runtime);
     runtime_free(c, runtime);
 }
@@ -144,7 +144,7 @@ void runtime_redirect(struct coordinator *c, struct group_runtime *runtime)
 {
     rebalance_limiter_release(c, runtime);
     ready_redirect_all(c, &runtime->waiting);
-    pending_leaves_complete(c, &runtime->pending_leaves, KAFKA_NOT_COORDINATOR);
+    pending_leaves_complete_scheduled(c, &runtime->leaves, KAFKA_NOT_COORDINATOR);
     kind_of(c, runtime)->redirect(c, runtime);
 }
 
@@ -156,7 +156,7 @@ void runtime_drop_all(struct coordinator *c)
     while (!LIST_EMPTY(&c->runtime.all)) {
         struct group_runtime *runtime = LIST_FIRST(&c->runtime.all);
         runtime->pending_writes = 0; /* its proposals have been dropped */
-        pending_leaves_complete(c, &runtime->proposed_leaves, KAFKA_NOT_COORDINATOR);
+        pending_leaves_complete_proposed(c, &runtime->leaves, KAFKA_NOT_COORDINATOR);
         runtime_redirect(c, runtime);
         runtime_free(c, runtime);
     }

@@ -13,6 +13,7 @@
 #include <sys/queue.h>
 
 #include "server/core/containers/table.h"
+#include "server/core/group/runtime/pending_leaves.h"
 #include "server/core/group/runtime/session.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/state/records/record.h"
@@ -61,16 +62,15 @@ struct group_runtime {
     struct table by_instance;        /* candidates only; the state indexes the members */
     struct member_session *removals; /* sessions scheduled for removal, in order */
     struct member_session **removals_last;
-    struct pending_leave *pending_leaves;  /* LeaveGroups that wait for scheduled removals */
-    struct pending_leave *proposed_leaves; /* LeaveGroups that wait for removals in flight */
-    int32_t members_joined;                /* members with a delayed JoinGroup */
-    int32_t syncs;                         /* delayed SyncGroups */
-    int32_t members_unconfirmed;           /* members that may not know their ids */
-    int32_t candidates;                    /* clients that join for the first time */
-    int32_t candidates_joined;             /* candidates with a delayed JoinGroup */
-    int32_t pending;                       /* issued but unused member ids */
-    int32_t pending_proposed;              /* ids whose record is in flight */
-    int64_t bytes; /* what the delayed JoinGroups would add to group->bytes */
+    struct pending_leaves leaves; /* LeaveGroups that wait for removals */
+    int32_t members_joined;       /* members with a delayed JoinGroup */
+    int32_t syncs;                /* delayed SyncGroups */
+    int32_t members_unconfirmed;  /* members that may not know their ids */
+    int32_t candidates;           /* clients that join for the first time */
+    int32_t candidates_joined;    /* candidates with a delayed JoinGroup */
+    int32_t pending;              /* issued but unused member ids */
+    int32_t pending_proposed;     /* ids whose record is in flight */
+    int64_t bytes;                /* what the delayed JoinGroups would add to group->bytes */
 
     struct ignored_rewind *ignored_rewind; /* owned; NULL: there was none */
 
@@ -83,6 +83,7 @@ struct group_runtime {
     int32_t timeout_ms;       /* JOINING: the rebalance timeout */
     struct deadline late_due; /* JOINING: next step of rebalance_delay_track() */
     struct deadline sync_due; /* members that have sent no SyncGroup by then are removed */
+    int64_t sync_end_ms;      /* no SyncGroup waits beyond this, even for a pending write */
     struct deadline grace;    /* a rebalance waits for unconfirmed members until then */
 
     /* The cause of the current or next rebalance (rebalance_cause.h). */

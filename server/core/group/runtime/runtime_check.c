@@ -59,7 +59,7 @@ static void check_group(const struct group_runtime *runtime)
     ensure(candidates == runtime->candidates && pending == runtime->pending);
     ensure(candidates_joined == runtime->candidates_joined && syncs == runtime->syncs);
     ensure(runtime->slot->runtime == runtime);
-    ensure(runtime->proposed_leaves == NULL || runtime->pending_writes > 0);
+    ensure(runtime->leaves.proposed.count == 0 || runtime->pending_writes > 0);
     check_members(runtime);
 }
 

@@ -258,7 +258,7 @@ void consumer_session_remove(struct coordinator *c, struct group_runtime *runtim
     append_removed(c, runtime, session, true);
     append_removed(c, runtime, session, false);
     if (session == NULL) { /* else LeaveGroups wait for the rest, too */
-        pending_leaves_mark_proposed(runtime);
+        pending_leaves_mark_proposed(c, &runtime->leaves);
     }
 }
 
@@ -293,7 +293,7 @@ void consumer_session_removed(struct coordinator *c, struct group_runtime *runti
         }
     }
     respond_to_leaves(c, runtime);
-    pending_leaves_complete(c, &runtime->proposed_leaves, KAFKA_NONE);
+    pending_leaves_complete_proposed(c, &runtime->leaves, KAFKA_NONE);
     if (group->members_count == 0 && runtime->cause != CAUSE_NONE) {
         rebalance_cause_log_empty(c, runtime);
     }
