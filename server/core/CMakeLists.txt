@@ -76,7 +76,7 @@ add_library(core STATIC
     group/consumer/placement/failures.c
     group/consumer/placement/placement.c
     group/consumer/placement/placement_assign.c
-    group/consumer/placement/placement_eject.c
+    group/consumer/placement/placement_avoid.c
     group/consumer/placement/placement_limit.c
     group/consumer/placement/placement_pause.c
     group/consumer/placement/placement_roles.c

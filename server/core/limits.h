@@ -211,6 +211,10 @@ enum {
     LIMIT_CRASH_SHARDS = 1000000,   /* none: in the topics with strikes, over all groups */
     LIMIT_CRASH_RESET_MS = 60000,   /* strikes expire when an owner has survived this long, */
     LIMIT_CRASH_MEMORY_MS = 900000, /* or else this long after the back-off */
+    /* A member is young if twice its uptime, plus the margin, is less than the longest uptime.
+     * Uptimes count up to the maximum, so that five minutes always suffice. */
+    LIMIT_CRASH_YOUNG_MARGIN_MS = 10000,
+    LIMIT_CRASH_UPTIME_MAX_MS = 610000,
 
     /* Requests that the gateway delays until Kafka responds: COORDINATOR_LOAD_IN_PROGRESS. */
     LIMIT_IMPORT_MS = 3000,        /* for one group */

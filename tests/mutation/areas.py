@@ -90,12 +90,12 @@ AREAS = {
         [
             "server/core/group/consumer/placement/failure_move.c",
             "server/core/group/consumer/placement/failures.c",
-            "server/core/group/consumer/placement/placement_eject.c",
+            "server/core/group/consumer/placement/placement_avoid.c",
             "server/core/group/consumer/placement/strikes.c",
         ],
-        WORKER_TESTS,
+        WORKER_TESTS + r"|^core\.crash_loops",
         r"^sim\.workers",
-        WORKER_PROGRAMS,
+        [*WORKER_PROGRAMS, "test_crash_loops"],
     ),
     "health": Area(
         [

@@ -29,7 +29,7 @@ const EVENTS = {
   pin: 'A shard was pinned',
   unpin: 'A shard was unpinned',
   delay: 'The rebalance delay ended',
-  backoff: 'A back-off began or ended',
+  backoff: 'A back-off began or ended, or strikes expired',
   warmup: 'A warm-up finished',
 }
 const PHASES = {

@@ -1,6 +1,10 @@
 """The back-off of shards whose owners crash, as operators see and control it."""
 
+import time
+
 from tests.harness import http_api, worker_api
+
+YOUNG_MARGIN_S = 10  # LIMIT_CRASH_YOUNG_MARGIN_MS
 
 
 class CrashBackoff(worker_api.Case):
@@ -57,6 +61,28 @@ class CrashBackoff(worker_api.Case):
         self.wait_reported(["jobs/0"])
         survivor = worker_api.Member(self.cluster)
         self.wait(has_ended, 30, "it lasts as long as the strikes")
+
+    def test_the_shard_of_a_bad_worker_runs_elsewhere_and_the_worker_is_named(self):
+        def has_run_long():
+            healthy.send_heartbeat()
+            return time.monotonic() > started + YOUNG_MARGIN_S + 2
+
+        def names_the_worker():
+            healthy.send_heartbeat()
+            return "were all on bad" in str(self.admin("GET", "health").json["findings"])
+
+        self.begin(shards=2, settings={"health.threshold.ms": 60_000})
+        healthy = worker_api.Member(self.cluster, name="healthy")
+        self.settle([healthy], [2])
+        started = time.monotonic()
+        self.wait(has_run_long, 60, "the clock stands still")
+        for _ in range(2):
+            bad = worker_api.Member(self.cluster, name="bad")
+            self.settle([healthy, bad], [1, 1])
+            worker_api.call(self.cluster, "DELETE", f"{bad.path}?cause=crash")
+        self.settle([healthy, worker_api.Member(self.cluster, name="bad")], [2, 0])
+        self.assertEqual(len(healthy.shards), 2)
+        self.wait(names_the_worker, 30, "the doctor does not name the worker")
 
     def test_a_group_can_switch_it_off(self):
         self.begin(shards=1)

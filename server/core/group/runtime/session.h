@@ -53,12 +53,14 @@ struct consumer_session {
     struct deadline revoke_due;    /* the revocation timeout */
     int64_t began_ms;              /* when the member joined, or this leader took it over */
     int64_t heard_ms;              /* the last renewal by the client; -1: none */
-    uint64_t batch;                /* the last batch of the group with a record of this member */
+    int64_t worked_ms; /* for how long it has had shards, between began_ms and heard_ms */
+    uint64_t batch;    /* the last batch of the group with a record of this member */
     struct principal
         *principal; /* a reference, for group/consumer/subscription/regex_acl.h; may be NULL */
     uint32_t delegate_version;  /* of [principal] at the last heartbeat */
     bool is_sample;             /* [principal] is a sample principal of the group */
     bool is_inherited;          /* it joined under an earlier leader */
+    bool had_shards;            /* at heard_ms */
     bool is_revoke_extended;    /* the rebalance limiter extends revoke_due only once */
     bool awaits_first_response; /* this member id has had no response, so it holds no lease */
     int32_t uncertain_epoch;    /* the member epoch, if the client may never have received the

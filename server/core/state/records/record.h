@@ -54,7 +54,7 @@ enum rebalance_cause {
     CAUSE_DRAIN,    /* a member began to drain */
     CAUSE_UNDRAIN,  /* a drain was cancelled */
     CAUSE_DELAY,    /* the rebalance delay of a spare or a draining member ended */
-    CAUSE_BACKOFF,  /* a shard's back-off began or ended */
+    CAUSE_BACKOFF,  /* a shard's back-off began or ended, or its strikes expired */
     CAUSE_WARMUP,   /* a member finished warming up shards */
     CAUSES          /* the number of causes */
 };

@@ -78,7 +78,10 @@ static int64_t bound_ms(const struct sim *sim)
     int64_t rebalance_ms = sim->options.rebalance_ms;
     int64_t more_ms = sim->options.subscribers > 0 ? PATTERNS_MS : 0;
     more_ms += sim->options.has_shards ? SHARDS_MS : 0;
-    more_ms += has_backoff(sim) ? sim->options.limits.backoff_max_ms : 0;
+    if (has_backoff(sim)) {
+        /* After the last back-off, the group is balanced again when the strikes have expired. */
+        more_ms += sim->options.limits.backoff_max_ms + LIMIT_CRASH_RESET_MS;
+    }
     return (session_ms > rebalance_ms ? session_ms : rebalance_ms) + 10000 + more_ms;
 }
 

@@ -13,7 +13,7 @@
 #include "tests/simulation/cluster/world/node.h"
 
 enum { STEP_MS = 100, DEATHS = 3 };
-enum { BACKOFF_SHORT_MS = 500, BACKOFF_DEFAULT_MS = 300000 };
+enum { BACKOFF_SHORT_MS = 500, BACKOFF_DEFAULT_MS = 300000, STRIKES_SWEEP_MS = 5000 };
 /* After an outage, all shards are assigned within RETURN_MS of the workers' return. */
 enum { OUTAGE_MS = 120000, RETURN_MS = 15000 };
 
@@ -57,10 +57,12 @@ static const struct group *committed_group(const struct sim *sim)
     return state_group(coordinator_state(sim->reference), WORKER_SET_GROUP)->committed;
 }
 
-/* Seeks and back-offs must end without an operator. */
+/* Seeks and back-offs must end without an operator. So must the strikes that keep a shard away from
+ * a young worker. */
 static void await_deadlines(struct sim *sim)
 {
-    int64_t end_ms = sim->now_ms + worker_set.backoff_max_ms + 2 * sim->options.session_ms;
+    int64_t strikes_ms = worker_set.backoff_max_ms + LIMIT_CRASH_RESET_MS + STRIKES_SWEEP_MS;
+    int64_t end_ms = sim->now_ms + strikes_ms + 2 * sim->options.session_ms;
     while (committed_group(sim)->consumer->pending_cause != CAUSE_NONE ||
            group_seek_is_waiting(committed_group(sim))) {
         if (sim->now_ms > end_ms) {

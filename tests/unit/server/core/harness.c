@@ -6,7 +6,7 @@
 #include "server/core/group/consumer/target/job.h"
 #include "tests/unit/server/core/limits.h"
 
-enum { NODE = 1, TERM = 1 };
+enum { NODE = 1 };
 
 static void propose(struct harness *harness, const struct effect *effect)
 {
@@ -48,8 +48,14 @@ void harness_init(struct harness *harness,
         .now_ms = 1000,
         .response = response,
     };
-    coordinator_winning(harness->core, TERM, harness->now_ms);
-    coordinator_elected(harness->core, TERM, harness->now_ms);
+    harness_elect(harness);
+}
+
+void harness_elect(struct harness *harness)
+{
+    harness->term++;
+    coordinator_winning(harness->core, harness->term, harness->now_ms);
+    coordinator_elected(harness->core, harness->term, harness->now_ms);
     harness_drain(harness);
 }
 
@@ -98,7 +104,7 @@ void harness_commit_round(struct harness *harness)
         struct buf records = harness->waiting[i].records;
         struct applied applied = {
             .index = ++harness->index,
-            .term = TERM,
+            .term = harness->term,
             .number = harness->waiting[i].number,
             .own = true,
             .stamp_ms = harness->now_ms,

@@ -15,6 +15,7 @@ struct harness_entry {
 
 struct harness {
     struct coordinator *core;
+    uint64_t term;
     uint64_t index; /* of the last entry that was applied */
     int64_t now_ms;
     struct harness_entry *waiting; /* proposed, not committed */
@@ -38,6 +39,8 @@ void harness_request(struct harness *harness, struct request *req);
 /* Delivers a node's registration. */
 void harness_registration(struct harness *harness, uint64_t node_id, struct span registration);
 void harness_depose(struct harness *harness);
+/* Makes the coordinator the leader of the next term. */
+void harness_elect(struct harness *harness);
 void harness_tick(struct harness *harness, int64_t to_ms);
 /* Commits and applies only what waits now: one round trip of the log. */
 void harness_commit_round(struct harness *harness);

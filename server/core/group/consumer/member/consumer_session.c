@@ -79,8 +79,13 @@ void consumer_session_touch(struct coordinator *c,
                             struct member_session *session,
                             const struct member *member)
 {
-    session->consumer->awaits_first_response = false;
-    session->consumer->heard_ms = c->now_ms;
+    struct consumer_session *consumer = session->consumer;
+    if (consumer->had_shards && consumer->heard_ms >= 0) {
+        consumer->worked_ms += c->now_ms - consumer->heard_ms;
+    }
+    consumer->had_shards = consumer_partitions_of(member) > 0;
+    consumer->awaits_first_response = false;
+    consumer->heard_ms = c->now_ms;
     deadline_set(&c->deadlines, &session->expiry,
                  c->now_ms + consumer_session_timeout_ms(c, session, member));
 }
@@ -157,6 +162,7 @@ void consumer_session_arm(struct coordinator *c,
     consumer_session_touch(c, session, member);
     session->consumer->began_ms = c->now_ms;
     session->consumer->heard_ms = -1;
+    session->consumer->worked_ms = 0;
     session->consumer->is_inherited = false;
     if (consumer_is_fenced(member) &&
         member->session_timeout_ms > consumer_session_timeout_ms(c, session, member)) {

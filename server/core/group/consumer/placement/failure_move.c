@@ -36,11 +36,11 @@ static const struct member *source_of(const struct coordinator *c,
     const struct failure_report *report = &shard->report;
     const struct member *owner = consumer_owner(group, report->topic, report->partition);
     struct ranges target = consumer_target_of(owner);
-    int32_t at = ranges_before(target, report->topic, report->partition);
-    bool is_kept = at < target.count && target.at[at].topic == report->topic &&
-                   target.at[at].first <= report->partition;
-    return is_kept && !placement_is_pinned(group, owner, report->topic, report->partition) ? owner
-                                                                                           : NULL;
+    bool is_moving = ranges_find(target.at, target.count, report->topic, report->partition) == NULL;
+    if (is_moving || placement_is_pinned(group, owner, report->topic, report->partition)) {
+        return NULL;
+    }
+    return owner;
 }
 
 /* 0 if the shard has not failed on the member; otherwise higher for a more recent failure. */
@@ -57,9 +57,32 @@ static bool is_better(const struct shard_failure *shard,
                       const struct member *a,
                       const struct member *b)
 {
-    int32_t order = recency(shard, a) - recency(shard, b);
-    return order != 0 ? order < 0
-                      : target_size(a) * job_capacity(b) < target_size(b) * job_capacity(a);
+    if (recency(shard, a) != recency(shard, b)) {
+        return recency(shard, a) < recency(shard, b);
+    }
+    /* The fewer shards for its capacity, the better. */
+    return target_size(a) * job_capacity(b) < target_size(b) * job_capacity(a);
+}
+
+/* How many shards a move may add to the member's target. */
+static int64_t room_of(const struct coordinator *c,
+                       const struct group *group,
+                       const struct member *member)
+{
+    int64_t size_max = min(c->limits.member_partitions_max, LIMIT_HEARTBEAT_SHARDS);
+    int64_t room = placement_room(state_group_by_id(c->state, group->id), member);
+    return min(size_max - target_size(member), room);
+}
+
+static bool can_take(const struct coordinator *c,
+                     const struct group *group,
+                     const struct move *move,
+                     const struct member *member)
+{
+    if (member == move->from || !consumer_is_worker(member) || member->consumer->is_away) {
+        return false;
+    }
+    return room_of(c, group, member) > 0 && consumer_subscribes_by_name(member, move->topic->name);
 }
 
 /* The search starts at another member in each epoch, so that ties do not exclude any. */
@@ -67,15 +90,11 @@ static void choose_destination(const struct coordinator *c,
                                const struct group *group,
                                struct move *move)
 {
-    int64_t size_max = min(c->limits.member_partitions_max, LIMIT_HEARTBEAT_SHARDS);
-    const struct group_slot *slot = state_group_by_id(c->state, group->id);
     int32_t candidates = 0;
     for (int64_t i = 0; i < group->members_count; i++) {
         const struct member *member =
             group->members[(i + group->generation) % group->members_count];
-        if (member == move->from || !consumer_is_worker(member) || member->consumer->is_away ||
-            target_size(member) >= size_max || placement_room(slot, member) == 0 ||
-            !consumer_subscribes_by_name(member, move->topic->name)) {
+        if (!can_take(c, group, move, member)) {
             continue;
         }
         candidates++;
@@ -85,8 +104,8 @@ static void choose_destination(const struct coordinator *c,
     }
     if (move->to != NULL) {
         int64_t parts = min(candidates, SPREAD);
-        int64_t room = min(size_max - target_size(move->to), placement_room(slot, move->to));
-        move->shards_max = min((target_size(move->from) + parts - 1) / parts, room);
+        int64_t share = (target_size(move->from) + parts - 1) / parts;
+        move->shards_max = min(share, room_of(c, group, move->to));
     }
 }
 

@@ -3,9 +3,9 @@
  * A move only edits the target assignments of two members, so the handover is an ordinary release.
  * It bypasses the assignor, which would restore the balance by giving healthy shards to the failing
  * worker. While the shard runs elsewhere, that worker is *ejected*, as in Envoy's outlier
- * detection: rebalances give it no shards. It is tried again when the shard has not failed for
- * LIMIT_FAILURE_MEMORY_MS, and for LIMIT_FAILURE_MEMORY_RUNS intervals of rare work such as a cron
- * job. */
+ * detection: rebalances give it no shards (placement_avoid.c). It is tried again when the shard has
+ * not failed for LIMIT_FAILURE_MEMORY_MS, and for LIMIT_FAILURE_MEMORY_RUNS intervals of rare work
+ * such as a cron job. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_FAILURE_MOVE_H
 #define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_FAILURE_MOVE_H
 

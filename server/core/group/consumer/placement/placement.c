@@ -260,8 +260,9 @@ void placement_prepare(struct coordinator *c, struct group_runtime *runtime, str
     const struct group *group = runtime->slot->committed;
     const struct member *without = group_member_by_id(group, job->without);
     bool keeps_blocks = job->assignor == ASSIGNOR_RANGE && job->pending_cause == CAUSE_BACKOFF;
-    if (without == NULL && !keeps_blocks && !is_needed(group) &&
-        runtime->consumer->failures.shards.count == 0) {
+    bool may_avoid_members = runtime->consumer->failures.shards.count > 0 ||
+                             strikes_has_assignable_suspects(&runtime->consumer->strikes);
+    if (without == NULL && !keeps_blocks && !may_avoid_members && !is_needed(group)) {
         return;
     }
     job->previous_plan = runtime->consumer->placement.plan;
@@ -282,6 +283,7 @@ void placement_prepare(struct coordinator *c, struct group_runtime *runtime, str
     copy_sought(group, job);
     copy_readiness(runtime, job->plan);
     failure_move_mark_ejected(runtime, job->plan);
+    strikes_list_suspects(runtime, job);
 }
 
 void placement_on_target_proposed(struct placement *placement, struct job *job)

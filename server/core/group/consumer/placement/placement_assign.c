@@ -188,7 +188,8 @@ static struct assignor_result assign_active(const struct placement_run *run)
     int32_t *indices = placement_ints(run, run->members_count, NO_MEMBER);
     int32_t count = 0;
     for (int32_t i = 0; i < run->members_count; i++) {
-        if (run->members[i].role == PLAN_ACTIVE && !run->members[i].is_away) {
+        bool is_active = run->members[i].role == PLAN_ACTIVE && !run->members[i].is_away;
+        if (is_active && !placement_is_passed_over(run, i)) {
             active[count] = input.members[i];
             active[count].current = current[i].ranges;
             active[count].current_count = current[i].range_count;
@@ -249,28 +250,50 @@ static int32_t count_moves(const struct placement_run *run, int32_t max)
     return moves;
 }
 
+/* Finds the member that each shard should stay with, and the members that take part. Afterwards,
+ * [current] and the roles are the assignor's input, and only pinned shards are planned. */
+static void prepare(struct placement_run *run)
+{
+    list_shards(run);
+    for (int32_t i = 0; i < run->members_count; i++) {
+        read_target(run, i);
+    }
+    /* Each of these overrides [current]. A spare comes last, so that it also inherits the paused
+     * shards of the member that it replaces. */
+    placement_read_former(run);
+    placement_resume_moves(run);
+    placement_choose_roles(run);
+    /* A pinned shard is neither a substitute nor a suspect. */
+    apply_pins(run);
+    placement_release_substitutes(run);
+    placement_mark_suspects(run);
+}
+
+/* Plans an owner for every shard that some member has room for. */
+static struct assignor_result choose_owners(const struct placement_run *run)
+{
+    struct assignor_result result = assign_active(run);
+    int32_t unowned = placement_limit(run);
+    /* Spares wait only to avoid moves, which does not justify leaving shards without an owner. */
+    if (unowned > 0 && activate_spares(run)) {
+        result = assign_active(run);
+        placement_limit(run);
+    }
+    placement_keep_unowned(run);
+    /* These only use the room that is left, so no shard loses its owner. */
+    placement_avoid_ejected(run);
+    placement_place_suspects(run);
+    return result;
+}
+
 struct assignor_result placement_assign(const struct job *job, struct arena *scratch)
 {
     struct placement_run run = {.job = job,
                                 .members = job->plan->members,
                                 .members_count = job->plan->members_count,
                                 .scratch = scratch};
-    list_shards(&run);
-    for (int32_t i = 0; i < run.members_count; i++) {
-        read_target(&run, i);
-    }
-    placement_read_former(&run);
-    placement_resume_moves(&run);
-    placement_choose_roles(&run);
-    apply_pins(&run);
-    placement_release_substitutes(&run);
-    struct assignor_result result;
-    /* Spares wait only to avoid moves, which does not justify leaving shards without an owner. */
-    do {
-        result = assign_active(&run);
-    } while (placement_limit(&run) > 0 && activate_spares(&run));
-    placement_keep_unowned(&run);
-    placement_avoid_ejected(&run);
+    prepare(&run);
+    struct assignor_result result = choose_owners(&run);
     placement_retain(&run);
     /* The plan records where shards will end up, so it is written before moves are deferred. */
     write_plan(&run);

@@ -5,7 +5,7 @@
  * 2. placement_assign.c runs the assignor for the active members and the unpinned shards. A member
  * that is away only keeps its target.
  * 3. placement_limit.c enforces max_shards, and returns to draining members what nobody can take.
- * 4. placement_eject.c keeps new shards from workers on which work has kept failing.
+ * 4. placement_avoid.c keeps shards away from members on which work has failed or may crash.
  * 5. placement_warmup.c derives the target from the plan, without the moves that await a warm-up.
  *
  * Around these, placement_pause.c returns paused shards to their former owners.
@@ -23,12 +23,20 @@ struct placement_pin {
     int32_t topic, partition, member;
 };
 
+/* A suspect shard (strikes.h). */
+struct placement_suspect {
+    int32_t topic, partition;
+    int32_t owner_worked_ms; /* plan_member.worked_ms of the owner that crashed last */
+};
+
 struct placement_input {
     int64_t now_ms;
     int32_t delay_ms;
     int32_t max_shards; /* INT32_MAX: no limit */
     struct placement_pin *pins;
     int32_t pins_count;
+    struct placement_suspect *suspects;
+    int32_t suspects_count;
     struct range_set sought; /* under max_shards: the shards of the group's latest seek */
 };
 
@@ -43,6 +51,13 @@ struct placed_shard {
     bool is_withheld;
     bool is_suspended; /* withheld only for a pause or a back-off; see assignable.resumed */
     bool is_pinned;
+    bool is_suspect;
+    bool avoids_young; /* it is a suspect, and its last owner crashed young */
+};
+
+/* As in struct plan_member. */
+struct placement_ages {
+    int32_t uptime_ms, worked_ms;
 };
 
 struct placement_run {
@@ -51,7 +66,9 @@ struct placement_run {
     int32_t members_count;
     struct placed_shard *shards; /* by topic and partition */
     int32_t shards_count;
-    int32_t *first; /* per topic: the index of its partition 0 */
+    int32_t *first;                      /* per topic: the index of its partition 0 */
+    struct placement_ages *highest_ages; /* per topic, of its subscribers; NULL without suspects */
+    bool avoids_young;                   /* some shard does */
     struct arena *scratch;
 };
 
@@ -85,7 +102,14 @@ void placement_keep_unowned(const struct placement_run *run);
 void placement_retain(const struct placement_run *run);
 /* How many more shards each member could have, given [planned]. In the scratch arena. */
 int32_t *placement_rooms(const struct placement_run *run);
+/* Sets [is_suspect], [avoids_young] and [highest_ages]. Needs the roles and the pins. */
+void placement_mark_suspects(struct placement_run *run);
+/* Whether the assignor must leave out an active member, because it is young and single shards
+ * cannot be redirected. */
+bool placement_is_passed_over(const struct placement_run *run, int32_t member);
+/* Both change [planned], but only for shards that would get a new owner. */
 void placement_avoid_ejected(const struct placement_run *run);
+void placement_place_suspects(const struct placement_run *run);
 /* Sets [current] for the moves that the previous plan has deferred. */
 void placement_resume_moves(const struct placement_run *run);
 /* Call when the plan is written. Resets [planned] to [target] for the moves that must wait. */

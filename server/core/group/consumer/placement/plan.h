@@ -23,7 +23,10 @@ struct plan_member {
 
     enum plan_role role;
     bool is_away;
-    bool is_ejected;   /* see failure_move.h */
+    bool is_ejected; /* see failure_move.h */
+    /* Set only if the job has suspect shards (strikes.h). At most LIMIT_CRASH_UPTIME_MAX_MS. */
+    int32_t uptime_ms;
+    int32_t worked_ms; /* the part of its uptime in which it had shards */
     int64_t joined_ms; /* INT64_MIN: before the first plan */
     int64_t drain_ms;  /* when it stops waiting for a spare; PLAN_NEVER: it is not draining */
     bool was_retained, is_retained; /* group_policy_retains(), before and with this plan */
@@ -41,7 +44,9 @@ struct placement_plan {
     int32_t references;          /* counted in the event loop */
     struct plan_member *members; /* in the order of the group */
     int32_t members_count;
-    int64_t warmup_due_ms; /* the earliest incoming_due_ms, or PLAN_NEVER */
+    int64_t warmup_due_ms;        /* the earliest incoming_due_ms, or PLAN_NEVER */
+    bool has_redirected_suspects; /* it may be unbalanced until the strikes of suspect shards expire
+                                   */
     struct arena arena;
 };
 

@@ -1,9 +1,11 @@
 #include "server/core/group/consumer/placement/strikes.h"
 
+#include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/placement/placement_steps.h"
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
 #include "server/core/group/consumer/target/target.h"
 #include "server/core/group/runtime/rebalance_limiter.h"
@@ -18,6 +20,8 @@ enum { SWEEP_MIN_MS = 250, SWEEP_MAX_MS = 5000 };
 enum { DELAYS_MAX = 128 };
 /* Bounds of a shard's excess. The upper one also applies to its moves. */
 enum { LEVEL_MIN = -2, LEVEL_MAX = 16 };
+/* A single crash says little about a shard. */
+enum { SUSPECT_STRIKES = 2 };
 
 struct topic_strikes {
     uint64_t id;
@@ -33,13 +37,34 @@ static void drop(struct coordinator *c, struct strikes *strikes, struct topic_st
     free(topic);
 }
 
-/* Between half and all of 4 s up to level 2, then of 12 s, 48 s and so on. Level 3 is short because
- * a shard can reach it by chance during an outage. */
+static bool is_suspect(const struct shard_strikes *shard)
+{
+    return shard->strikes >= SUSPECT_STRIKES;
+}
+
+/* Between half and all of 4 s up to level 2, then of 8 s, 32 s and so on. A healthy shard can reach
+ * level 3 by chance. It should then run within 15 s, although a Kafka consumer learns of it only
+ * with its next heartbeat. */
 static int64_t backoff_ms(const struct coordinator *c, int level, uint8_t jitter)
 {
-    int64_t full_ms =
-        min(level <= 2 ? 4000 : INT64_C(12000) << 2 * (level - 3), c->limits.backoff_max_ms);
+    int64_t full_ms = 4000;
+    if (level >= 3) {
+        full_ms = INT64_C(8000) << 2 * (level - 3);
+    }
+    full_ms = min(full_ms, c->limits.backoff_max_ms);
     return full_ms - full_ms / 2 * jitter / UINT8_MAX;
+}
+
+/* Counts only up to the last heartbeat, since the member may have crashed unnoticed. */
+static int32_t uptime_ms(const struct consumer_session *session)
+{
+    int64_t ms = max(session->heard_ms - session->began_ms, 0);
+    return (int32_t)min(ms, LIMIT_CRASH_UPTIME_MAX_MS);
+}
+
+static int32_t worked_ms(const struct consumer_session *session)
+{
+    return (int32_t)min(session->worked_ms, uptime_ms(session));
 }
 
 /* ---- The median ---- */
@@ -53,7 +78,9 @@ struct tally {
  * not suffice, since one of two workers may own that many. */
 static bool raise_median(struct coordinator *c, struct group_runtime *runtime, struct tally tally)
 {
-    if (tally.above == 0 || (2 * tally.above <= tally.total + 1 && tally.above < tally.total)) {
+    bool is_all = tally.above > 0 && tally.above >= tally.total;
+    bool is_clear_majority = 2 * tally.above > tally.total + 1;
+    if (!is_all && !is_clear_majority) {
         return false;
     }
     uint64_t at = 0;
@@ -87,9 +114,22 @@ static void end_backoff(struct coordinator *c,
     }
 }
 
+/* Whether the target, or the one being computed, may have redirected suspects. */
+static bool may_be_unbalanced(const struct consumer_runtime *cg)
+{
+    const struct placement_plan *plan = cg->placement.plan;
+    return cg->target_job != 0 || (plan != NULL && plan->has_redirected_suspects);
+}
+
 static void clear(struct coordinator *c, struct group_runtime *runtime, struct shard_strikes *shard)
 {
     end_backoff(c, runtime, shard);
+    if (is_suspect(shard)) {
+        runtime->consumer->strikes.suspects_count--;
+        if (may_be_unbalanced(runtime->consumer)) {
+            target_request(c, runtime, CAUSE_BACKOFF);
+        }
+    }
     *shard = (struct shard_strikes){0};
 }
 
@@ -101,11 +141,25 @@ static int64_t expired_ms(const struct coordinator *c,
     /* Only an owner that has kept running shows that the shard is healthy. Without one, the strikes
      * are kept for longer. */
     const struct member_session *session = owner == NULL ? NULL : session_of(runtime, owner);
-    if (session != NULL &&
-        session->consumer->heard_ms - session->consumer->began_ms >= LIMIT_CRASH_RESET_MS) {
+    if (session != NULL && uptime_ms(session->consumer) >= LIMIT_CRASH_RESET_MS) {
         return session->consumer->heard_ms - LIMIT_CRASH_RESET_MS;
     }
     return c->now_ms - LIMIT_CRASH_MEMORY_MS;
+}
+
+static void tally_add(const struct coordinator *c,
+                      struct tally *tally,
+                      const struct shard_strikes *shard,
+                      bool has_owner)
+{
+    bool is_recent = shard->until_ms > c->now_ms - LIMIT_CRASH_RESET_MS;
+    bool has_crashed = !has_owner && shard->strikes > 0 && is_recent;
+    if (has_crashed) {
+        tally->total++; /* it already includes the shards with an owner */
+    }
+    if (shard->excess > 0 && (has_crashed || has_owner)) {
+        tally->above++;
+    }
 }
 
 /* Returns when the topic needs its next sweep; INT64_MAX: no strike is left. */
@@ -130,10 +184,12 @@ static int64_t sweep_topic(struct coordinator *c,
             owner = consumer_owners_from(group->consumer->owners, topic->id, p, &cursor);
             limit_ms = expired_ms(c, runtime, group_member_by_id(group, owner.member));
         }
+        /* Nothing expires while the work keeps failing. */
         if (shard->until_ms < c->now_ms && failures_of(runtime->slot, topic->id, p) != NULL) {
             shard->until_ms = c->now_ms;
         }
-        if (is_off || shard->until_ms <= limit_ms || shard_names_live_end(live, p, p + 1) == p) {
+        bool is_obsolete = is_off || shard_names_live_end(live, p, p + 1) == p;
+        if (is_obsolete || shard->until_ms <= limit_ms) {
             clear(c, runtime, shard);
         } else if (shard->until_ms <= c->now_ms) {
             end_backoff(c, runtime, shard);
@@ -141,14 +197,7 @@ static int64_t sweep_topic(struct coordinator *c,
         } else {
             next_ms = min(next_ms, shard->until_ms);
         }
-        bool has_crashed = owner.member == 0 && shard->strikes > 0 &&
-                           shard->until_ms > c->now_ms - LIMIT_CRASH_RESET_MS;
-        if (has_crashed) {
-            tally->total++;
-        }
-        if (shard->excess > 0 && (has_crashed || owner.member != 0)) {
-            tally->above++;
-        }
+        tally_add(c, tally, shard, owner.member != 0);
     }
     return next_ms;
 }
@@ -255,50 +304,102 @@ static struct shard_strikes *track(struct coordinator *c,
     return topic->shards;
 }
 
-static void strike(const struct coordinator *c, struct shard_strikes *shard, uint64_t seed)
-{
-    shard->excess = (int8_t)min(shard->excess + 1, LEVEL_MAX);
-    shard->jitter = (uint8_t)hash_of_id(seed);
-    shard->until_ms =
-        c->now_ms + (++shard->strikes > 1 ? backoff_ms(c, shard->excess, shard->jitter) : 0);
-}
-
 void strikes_add_move(struct coordinator *c,
                       struct group_runtime *runtime,
                       const struct topic *topic,
                       int32_t partition)
 {
-    struct shard_strikes *shards = is_enabled(c, runtime->slot->committed, true)
-                                       ? track(c, &runtime->consumer->strikes, topic)
-                                       : NULL;
-    if (shards != NULL) {
-        struct shard_strikes *shard = &shards[partition];
+    if (!is_enabled(c, runtime->slot->committed, true)) {
+        return;
+    }
+    struct shard_strikes *shards = track(c, &runtime->consumer->strikes, topic);
+    if (shards == NULL) {
+        return;
+    }
+    struct shard_strikes *shard = &shards[partition];
+    shard->moves = (int8_t)min(shard->moves + 1, LEVEL_MAX);
+    shard->until_ms = c->now_ms;
+    if (shard->moves > 1) {
         uint8_t jitter = (uint8_t)hash_of_id((uint64_t)c->now_ms); /* one for the whole move */
-        shard->moves = (int8_t)min(shard->moves + 1, LEVEL_MAX);
-        shard->until_ms = c->now_ms + (shard->moves > 1 ? backoff_ms(c, shard->moves, jitter) : 0);
+        shard->until_ms += backoff_ms(c, shard->moves, jitter);
     }
 }
 
-/* The outcome of one crash, with the shard that has the most strikes. */
-struct summary {
-    int32_t struck, withheld, strikes;
+/* One crash, while its strikes are given. */
+struct crash {
+    int32_t owner_worked_ms;
+    uint64_t seed;
+    int64_t shards_per_delay;
+    int32_t struck_count, withheld_count;
+    /* The shard with the most strikes. */
     const struct topic *topic;
-    int32_t partition;
+    int32_t partition, strikes;
 };
+
+static void strike(const struct coordinator *c,
+                   struct strikes *strikes,
+                   struct crash *crash,
+                   struct shard_strikes *shard)
+{
+    uint64_t delay_number = (uint64_t)(crash->struck_count / crash->shards_per_delay);
+    crash->struck_count++;
+    shard->strikes++;
+    shard->excess = (int8_t)min(shard->excess + 1, LEVEL_MAX);
+    shard->jitter = (uint8_t)hash_of_id(crash->seed + delay_number);
+    shard->owner_worked_ms = crash->owner_worked_ms;
+    shard->until_ms = c->now_ms;
+    if (shard->strikes == SUSPECT_STRIKES) {
+        strikes->suspects_count++;
+    }
+    if (is_suspect(shard)) {
+        shard->until_ms += backoff_ms(c, shard->excess, shard->jitter);
+        shard->is_backing_off = true;
+        strikes->withheld_count++;
+        crash->withheld_count++;
+    }
+}
+
+static void strike_range(struct coordinator *c,
+                         struct strikes *strikes,
+                         struct crash *crash,
+                         struct range range)
+{
+    const struct topic *topic = state_topic_by_id(c->state, range.topic);
+    if (topic == NULL) {
+        return;
+    }
+    struct shard_strikes *shards = track(c, strikes, topic);
+    if (shards == NULL) {
+        return;
+    }
+    for (int32_t p = range.first; p < range.first + range.count; p++) {
+        /* A shard that was moving reaches its next owner before a new target withholds it. Counting
+         * that crash too would single it out during an outage. */
+        if (shards[p].is_backing_off) {
+            continue;
+        }
+        strike(c, strikes, crash, &shards[p]);
+        if (shards[p].strikes > crash->strikes) {
+            crash->topic = topic;
+            crash->partition = p;
+            crash->strikes = shards[p].strikes;
+        }
+    }
+}
 
 static void log_backoff(struct coordinator *c,
                         const struct group *group,
                         const struct member *member,
-                        const struct summary *sum)
+                        const struct crash *crash)
 {
     struct effects *effects = &c->effects;
     struct shard_digits digits;
     effects_log(effects, EFFECT_WARN,
                 "shard_backing_off group=%s member=%s count=%d topic=%s shard=%s strikes=%d",
                 effect_text(effects, group->name), effect_text(effects, member->member_id),
-                sum->withheld, effect_text(effects, sum->topic->name),
-                effect_text(effects, shard_names_of(sum->topic, sum->partition, &digits)),
-                sum->strikes);
+                crash->withheld_count, effect_text(effects, crash->topic->name),
+                effect_text(effects, shard_names_of(crash->topic, crash->partition, &digits)),
+                crash->strikes);
 }
 
 void strikes_add_crash(struct coordinator *c,
@@ -311,37 +412,21 @@ void strikes_add_crash(struct coordinator *c,
         return;
     }
     struct range_set held = consumer_held(member, &c->effects.arena);
-    int64_t block = range_set_partitions(&held) / DELAYS_MAX + 1;
-    uint64_t seed = hash_of_id(member->id + (uint64_t)c->now_ms);
-    struct summary sum = {0};
+    struct crash crash = {
+        .owner_worked_ms = worked_ms(session_of(runtime, member)->consumer),
+        .seed = hash_of_id(member->id + (uint64_t)c->now_ms),
+        .shards_per_delay = range_set_partitions(&held) / DELAYS_MAX + 1,
+    };
     for (int32_t i = 0; i < held.count; i++) {
-        struct range range = held.ranges[i];
-        const struct topic *topic = state_topic_by_id(c->state, range.topic);
-        struct shard_strikes *shards = topic == NULL ? NULL : track(c, strikes, topic);
-        for (int32_t p = range.first; shards != NULL && p < range.first + range.count; p++) {
-            /* A shard that was moving reaches its next owner before a new target withholds it.
-             * Counting that crash too would single it out during an outage. */
-            if (shards[p].is_backing_off) {
-                continue;
-            }
-            strike(c, &shards[p], seed + (uint64_t)(sum.struck++ / block));
-            if (shards[p].strikes > 1) {
-                strikes->withheld_count++;
-                shards[p].is_backing_off = true;
-                sum.withheld++;
-            }
-            if (shards[p].strikes > sum.strikes) {
-                sum = (struct summary){sum.struck, sum.withheld, shards[p].strikes, topic, p};
-            }
-        }
+        strike_range(c, strikes, &crash, held.ranges[i]);
     }
-    if (sum.withheld > 0) {
-        log_backoff(c, group, member, &sum);
+    if (crash.withheld_count > 0) {
+        log_backoff(c, group, member, &crash);
         target_request(c, runtime, CAUSE_BACKOFF);
     }
 }
 
-/* ---- Queries ---- */
+/* ---- Jobs ---- */
 
 static void withhold(const struct topic_strikes *topic, struct assignor_topic *out, struct job *job)
 {
@@ -352,8 +437,12 @@ static void withhold(const struct topic_strikes *topic, struct assignor_topic *o
             continue;
         }
         if (bits == NULL) {
+            /* The job's present bitmap is read-only, so it gets a copy. */
             bits = arena_alloc(&job->arena, size);
-            out->withheld = out->withheld == NULL ? bits : memcpy(bits, out->withheld, size);
+            if (out->withheld != NULL) {
+                memcpy(bits, out->withheld, size);
+            }
+            out->withheld = bits;
             job->pending_cause = CAUSE_BACKOFF;
         }
         lineage_mark(bits, p);
@@ -362,16 +451,17 @@ static void withhold(const struct topic_strikes *topic, struct assignor_topic *o
 
 void strikes_withhold(const struct strikes *strikes, struct job *job)
 {
+    if (strikes->withheld_count == 0 || job->input.topic_count == 0) {
+        return;
+    }
     struct assignable_shards *assignable = &job->subscriptions->assignable;
-    size_t size = (size_t)job->input.topic_count * sizeof *assignable->topics;
     /* For `range`, placement must tell these shards from consumed ones. */
-    if (strikes->withheld_count > 0 && job->assignor == ASSIGNOR_RANGE &&
-        assignable->resumed == NULL && size > 0) {
+    if (job->assignor == ASSIGNOR_RANGE && assignable->resumed == NULL) {
+        size_t size = (size_t)job->input.topic_count * sizeof *assignable->topics;
         assignable->resumed = memcpy(arena_alloc_raw(&job->arena, size), assignable->topics, size);
     }
     uint64_t at = 0;
     for (const struct topic_strikes *topic;
-         strikes->withheld_count > 0 &&
          (topic = sorted_array_next(&strikes->topics, &at)) != NULL;) {
         int32_t index = ids_find(job->topics, job->input.topic_count, topic->id);
         if (index >= 0) {
@@ -379,6 +469,43 @@ void strikes_withhold(const struct strikes *strikes, struct job *job)
         }
     }
 }
+
+bool strikes_has_assignable_suspects(const struct strikes *strikes)
+{
+    return strikes->suspects_count > strikes->withheld_count;
+}
+
+void strikes_list_suspects(const struct group_runtime *runtime, struct job *job)
+{
+    const struct strikes *strikes = &runtime->consumer->strikes;
+    if (!strikes_has_assignable_suspects(strikes)) {
+        return;
+    }
+    const struct group *group = runtime->slot->committed;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct consumer_session *session = session_of(runtime, group->members[i])->consumer;
+        job->plan->members[i].uptime_ms = uptime_ms(session);
+        job->plan->members[i].worked_ms = worked_ms(session);
+    }
+    struct placement_input *input = job->placement;
+    int32_t count_max = strikes->suspects_count - strikes->withheld_count;
+    input->suspects = arena_alloc_raw(&job->arena, (size_t)count_max * sizeof *input->suspects);
+    uint64_t at = 0;
+    for (const struct topic_strikes *topic;
+         (topic = sorted_array_next(&strikes->topics, &at)) != NULL;) {
+        int32_t index = ids_find(job->topics, job->input.topic_count, topic->id);
+        for (int32_t p = 0; index >= 0 && p < topic->count; p++) {
+            const struct shard_strikes *shard = &topic->shards[p];
+            if (is_suspect(shard) && !shard->is_backing_off) {
+                ensure(input->suspects_count < count_max);
+                input->suspects[input->suspects_count++] =
+                    (struct placement_suspect){index, p, shard->owner_worked_ms};
+            }
+        }
+    }
+}
+
+/* ---- Queries ---- */
 
 static const struct strikes *table_of(const struct group_slot *slot)
 {

@@ -88,16 +88,29 @@ static bool must_list(const struct plan_member *member)
            !range_set_is_subset(&member->old_former, &member->former);
 }
 
+/* The plan is not replicated. This cause tells the next leader that another target must follow:
+ * R1 (state implies action). */
+static int8_t pending_cause_of(const struct job *job)
+{
+    const struct placement_plan *plan = job->plan;
+    if (plan == NULL) {
+        return job->pending_cause;
+    }
+    if (plan->warmup_due_ms != PLAN_NEVER) {
+        return CAUSE_WARMUP;
+    }
+    if (plan->has_redirected_suspects) {
+        return CAUSE_BACKOFF;
+    }
+    if (job->pending_cause == CAUSE_NONE && plan_due_ms(plan, 0) != PLAN_NEVER) {
+        return CAUSE_DELAY;
+    }
+    return job->pending_cause;
+}
+
 static void write_target(struct job *job, struct assignor_result result, struct arena *scratch)
 {
-    /* The plan is not replicated. This field tells the next leader that another target must follow:
-     * R1 (state implies action). */
-    if (job->plan != NULL && job->plan->warmup_due_ms != PLAN_NEVER) {
-        job->pending_cause = CAUSE_WARMUP;
-    } else if (job->plan != NULL && job->pending_cause == CAUSE_NONE &&
-               plan_due_ms(job->plan, 0) != PLAN_NEVER) {
-        job->pending_cause = CAUSE_DELAY;
-    }
+    job->pending_cause = pending_cause_of(job);
     struct record_consumer_target record = {
         .group = job->group,
         .epoch = job->epoch,

@@ -87,6 +87,15 @@ struct span *fixture_names(int32_t first, int32_t count)
     return names;
 }
 
+int32_t fixture_shard_number(struct span id)
+{
+    int32_t number = 0;
+    for (size_t i = strlen("t/s"); i < id.len; i++) {
+        number = 10 * number + id.data[i] - '0';
+    }
+    return number;
+}
+
 const struct shard_names_response *fixture_create(int32_t first, int32_t count, int32_t weight)
 {
     struct shard_names_request request = {.topic = SPAN_LITERAL("t"),
@@ -143,10 +152,7 @@ static void report_failures(int worker, struct worker_heartbeat_request *request
 
 static void take(int worker, struct span id, int64_t owner_epoch)
 {
-    int shard = 0;
-    for (size_t i = strlen("t/s"); i < id.len; i++) {
-        shard = 10 * shard + id.data[i] - '0';
-    }
+    int32_t shard = fixture_shard_number(id);
     if (fixture.owner[shard] >= 0 && fixture.owner[shard] != worker) {
         fixture.moves++;
         fixture.moved_ms[shard] = fixture.harness.now_ms;

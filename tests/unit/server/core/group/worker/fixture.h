@@ -43,6 +43,8 @@ const void **fixture_begin(int16_t key, int16_t version, const void *request);
 const void *fixture_request(int16_t key, int16_t version, const void *request);
 /* The names of the shards [first, first + count). */
 struct span *fixture_names(int32_t first, int32_t count);
+/* 7 for the shard id "t/s7". */
+int32_t fixture_shard_number(struct span id);
 const struct shard_names_response *fixture_create(int32_t first, int32_t count, int32_t weight);
 
 /* Changes the policy of "g", which must succeed. */

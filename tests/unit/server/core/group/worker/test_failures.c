@@ -69,7 +69,7 @@ Test(failures, a_single_shard_moves_to_a_healthy_worker_and_stays)
 
 Test(failures, a_shard_that_fails_everywhere_visits_all_workers_with_backoff)
 {
-    static const int64_t backoffs_s[] = {0, 0, 4, 12, 48, 192, 300, 300};
+    static const int64_t backoffs_s[] = {0, 0, 4, 8, 32, 128, 300, 300};
     int visits[4] = {0};
     start(1, 4);
     for (int i = 0; i < 4; i++) {

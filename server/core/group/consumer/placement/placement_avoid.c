@@ -1,0 +1,308 @@
+/* Step 4 of placement_steps.h: keeps shards away from members that are likely to fail them.
+ *
+ * - An ejected member (failure_move.h) gets no further shards.
+ * - A suspect shard (strikes.h) does not join another one while some member has none.
+ * - A young member gets no suspect whose last owner was young too.
+ *
+ * On a host where all work crashes, an idle member grows old. So a member is *untried* if it is
+ * young by the time in which it had shards. Such a member is only the second choice for a suspect,
+ * and its crash counts as that of a young one.
+ *
+ * The rules redirect a shard after the assignor has run. None leaves it without an owner: if no
+ * other member can take it, the assignor's choice stands. */
+#include "rpc/base/minmax.h"
+#include "server/core/assignor/tournament.h"
+#include "server/core/group/consumer/placement/placement_steps.h"
+
+static bool is_present_and_active(const struct placement_run *run, int32_t member)
+{
+    return run->members[member].role == PLAN_ACTIVE && !run->members[member].is_away;
+}
+
+static struct assignor_subscription subscription_of(const struct placement_run *run, int32_t member)
+{
+    const struct assignor_input *input = &run->job->input;
+    return input->subscriptions[input->members[member].subscription];
+}
+
+/* ---- Young members ---- */
+
+static void raise_ages(struct placement_ages *ages, int32_t uptime_ms, int32_t worked_ms)
+{
+    ages->uptime_ms = max(ages->uptime_ms, uptime_ms);
+    ages->worked_ms = max(ages->worked_ms, worked_ms);
+}
+
+/* Returns the highest ages among the active subscribers of each topic. Going through the
+ * subscriptions avoids visiting every topic for every member. */
+static struct placement_ages *highest_ages(const struct placement_run *run)
+{
+    const struct assignor_input *input = &run->job->input;
+    struct placement_ages *by_subscription =
+        arena_alloc(run->scratch, (size_t)input->subscription_count * sizeof *by_subscription);
+    for (int32_t i = 0; i < run->members_count; i++) {
+        if (is_present_and_active(run, i)) {
+            raise_ages(&by_subscription[input->members[i].subscription], run->members[i].uptime_ms,
+                       run->members[i].worked_ms);
+        }
+    }
+    struct placement_ages *by_topic =
+        arena_alloc(run->scratch, (size_t)input->topic_count * sizeof *by_topic);
+    for (int32_t i = 0; i < input->subscription_count; i++) {
+        struct assignor_subscription subscription = input->subscriptions[i];
+        for (int32_t k = 0; k < subscription.topic_count; k++) {
+            raise_ages(&by_topic[subscription.topics[k]], by_subscription[i].uptime_ms,
+                       by_subscription[i].worked_ms);
+        }
+    }
+    return by_topic;
+}
+
+/* The margin keeps members that have started together, as after an outage, from being told apart.
+ * The first one would otherwise get all shards. */
+static bool is_young(const struct placement_run *run, int32_t age_ms, int32_t topic)
+{
+    return 2 * age_ms + LIMIT_CRASH_YOUNG_MARGIN_MS < run->highest_ages[topic].uptime_ms;
+}
+
+/* Whether another subscriber of the topic is a better owner for a suspect. */
+static bool has_better_peer(const struct placement_run *run, int32_t member, int32_t topic)
+{
+    if (is_young(run, run->members[member].uptime_ms, topic)) {
+        return true;
+    }
+    bool is_untried = is_young(run, run->members[member].worked_ms, topic);
+    bool has_tried_peer = !is_young(run, run->highest_ages[topic].worked_ms, topic);
+    return is_untried && has_tried_peer;
+}
+
+void placement_mark_suspects(struct placement_run *run)
+{
+    const struct placement_input *input = run->job->placement;
+    if (input->suspects_count == 0) {
+        return;
+    }
+    run->highest_ages = highest_ages(run);
+    for (int32_t i = 0; i < input->suspects_count; i++) {
+        struct placement_suspect suspect = input->suspects[i];
+        struct placed_shard *shard = placement_shard(run, suspect.topic, suspect.partition);
+        bool is_assignable = shard != NULL && !shard->is_withheld && !shard->is_pinned;
+        if (!is_assignable) {
+            continue;
+        }
+        shard->is_suspect = true;
+        if (is_young(run, suspect.owner_worked_ms, suspect.topic)) {
+            shard->avoids_young = true;
+            run->avoids_young = true;
+        }
+    }
+}
+
+bool placement_is_passed_over(const struct placement_run *run, int32_t member)
+{
+    if (!run->avoids_young || run->job->assignor != ASSIGNOR_RANGE) {
+        return false;
+    }
+    /* The best subscriber of each topic remains, so every shard still gets an owner. */
+    struct assignor_subscription subscription = subscription_of(run, member);
+    for (int32_t i = 0; i < subscription.topic_count; i++) {
+        if (!has_better_peer(run, member, subscription.topics[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* ---- Redirection ---- */
+
+enum avoided { AVOID_EJECTED, AVOID_YOUNG, AVOID_UNTRIED, AVOID_SUSPECTS };
+
+/* The members that may take the redirected shards of one topic. */
+struct takers {
+    const struct placement_run *run;
+    enum avoided avoided;
+    int32_t topic;           /* -1: none yet */
+    int32_t *room;           /* per member: how many more shards it may have */
+    int32_t *shards;         /* per member: how many are planned for it */
+    int32_t *suspects;       /* per member: how many of those are suspects */
+    struct tournament loads; /* of the members that can take a shard of [topic] */
+};
+
+/* Adds the shard to the counts of its planned owner, or removes it if [change] is -1. */
+static void count_shard(struct takers *takers, const struct placed_shard *shard, int32_t change)
+{
+    takers->shards[shard->planned] += change;
+    if (shard->is_suspect) {
+        takers->suspects[shard->planned] += change;
+    }
+}
+
+static struct takers takers_new(const struct placement_run *run, enum avoided avoided)
+{
+    struct takers takers = {.run = run,
+                            .avoided = avoided,
+                            .topic = -1,
+                            .room = placement_rooms(run),
+                            .shards = placement_ints(run, run->members_count, 0),
+                            .suspects = placement_ints(run, run->members_count, 0)};
+    tournament_init(&takers.loads, run->members_count, run->scratch);
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        if (run->shards[i].planned != NO_MEMBER) {
+            count_shard(&takers, &run->shards[i], 1);
+        }
+    }
+    return takers;
+}
+
+static bool is_avoided(const struct takers *takers, int32_t member, int32_t topic)
+{
+    const struct placement_run *run = takers->run;
+    switch (takers->avoided) {
+        case AVOID_YOUNG:
+            return is_young(run, run->members[member].uptime_ms, topic);
+        case AVOID_UNTRIED:
+            return is_young(run, run->members[member].worked_ms, topic);
+        case AVOID_SUSPECTS:
+            return takers->suspects[member] > 0;
+        case AVOID_EJECTED:
+            break;
+    }
+    return run->members[member].is_ejected;
+}
+
+static bool has_room(const struct takers *takers, int32_t member)
+{
+    return member != NO_MEMBER && is_present_and_active(takers->run, member) &&
+           takers->room[member] > 0;
+}
+
+static bool can_take(const struct takers *takers, int32_t member)
+{
+    const struct placement_run *run = takers->run;
+    if (!has_room(takers, member) || run->members[member].is_ejected) {
+        return false;
+    }
+    return !is_avoided(takers, member, takers->topic) &&
+           placement_subscribes(run, member, takers->topic);
+}
+
+/* A member's load is the number of its shards, with one more, divided by its capacity. */
+static void update_load(struct takers *takers, int32_t member)
+{
+    int64_t load = TOURNAMENT_OUT;
+    if (can_take(takers, member)) {
+        int64_t shards = takers->shards[member] + 1;
+        load = shards * ASSIGNOR_CAPACITY / takers->run->job->input.members[member].capacity;
+    }
+    tournament_set(&takers->loads, member, load);
+}
+
+/* Plans the shard for [owner], so that it does not move, or else for the least loaded taker.
+ * [owner] may be NO_MEMBER. Returns false if nobody can take it. */
+static bool redirect(struct takers *takers, struct placed_shard *shard, int32_t owner)
+{
+    int32_t members_count = takers->run->members_count;
+    if (takers->topic != shard->topic) {
+        takers->topic = shard->topic;
+        for (int32_t i = 0; i < members_count; i++) {
+            update_load(takers, i);
+        }
+    }
+    int32_t to = owner;
+    if (!has_room(takers, owner)) {
+        to = tournament_winner(&takers->loads, 0, members_count, NO_MEMBER);
+    }
+    if (to == NO_MEMBER) {
+        return false;
+    }
+    count_shard(takers, shard, -1);
+    shard->planned = to;
+    count_shard(takers, shard, 1);
+    takers->room[to]--;
+    update_load(takers, to);
+    return true;
+}
+
+void placement_avoid_ejected(const struct placement_run *run)
+{
+    int32_t ejected = 0;
+    for (int32_t i = 0; i < run->members_count; i++) {
+        if (run->members[i].is_ejected) {
+            ejected++;
+        }
+    }
+    if (ejected == 0 || 2 * ejected > run->members_count) {
+        return; /* a common cause is likely, and the rest would be overloaded */
+    }
+    struct takers takers = takers_new(run, AVOID_EJECTED);
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        struct placed_shard *shard = &run->shards[i];
+        bool is_moving = shard->planned != NO_MEMBER && shard->planned != shard->current;
+        if (is_moving && !shard->is_pinned && run->members[shard->planned].is_ejected) {
+            redirect(&takers, shard, shard->current);
+        }
+    }
+}
+
+/* Compares with [target], because [current] may be a young spare that inherits the shard. */
+static bool gets_new_owner(const struct placed_shard *shard)
+{
+    return shard->planned != NO_MEMBER && shard->planned != shard->target;
+}
+
+/* Suspects that share an owner also share its next crash, which then does not tell them apart. */
+static void separate_suspects(const struct placement_run *run)
+{
+    struct takers takers = takers_new(run, AVOID_SUSPECTS);
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        struct placed_shard *shard = &run->shards[i];
+        if (!gets_new_owner(shard) || !shard->is_suspect || takers.suspects[shard->planned] == 1) {
+            continue;
+        }
+        int32_t owner = shard->target;
+        if (owner != NO_MEMBER && takers.suspects[owner] > 0) {
+            continue; /* it is no better off where it is */
+        }
+        if (redirect(&takers, shard, owner)) {
+            run->job->plan->has_redirected_suspects = true;
+        }
+    }
+}
+
+static void avoid_young(const struct placement_run *run, enum avoided avoided)
+{
+    struct takers takers = takers_new(run, avoided);
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        struct placed_shard *shard = &run->shards[i];
+        if (!gets_new_owner(shard) || !shard->avoids_young ||
+            !is_avoided(&takers, shard->planned, shard->topic)) {
+            continue;
+        }
+        if (redirect(&takers, shard, shard->target)) {
+            run->job->plan->has_redirected_suspects = true;
+        }
+    }
+}
+
+void placement_place_suspects(const struct placement_run *run)
+{
+    if (run->job->placement->suspects_count == 0) {
+        return;
+    }
+    if (run->job->assignor == ASSIGNOR_RANGE) {
+        /* Redirecting single shards would break co-partitioning. The assignor has left out the
+         * young members instead. */
+        for (int32_t i = 0; i < run->members_count; i++) {
+            if (is_present_and_active(run, i) && placement_is_passed_over(run, i)) {
+                run->job->plan->has_redirected_suspects = true;
+            }
+        }
+        return;
+    }
+    /* The later passes may undo this one, because a young member is the greater risk. */
+    separate_suspects(run);
+    /* Every young member is untried, so the last pass gets the shards for which no tried member had
+     * room. */
+    avoid_young(run, AVOID_UNTRIED);
+    avoid_young(run, AVOID_YOUNG);
+}
