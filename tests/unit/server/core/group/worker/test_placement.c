@@ -76,8 +76,7 @@ static void fail_over(void)
 {
     fixture_wait(100);
     harness_depose(&fixture.harness);
-    coordinator_elected(fixture.harness.core, 1, fixture.harness.now_ms);
-    harness_drain(&fixture.harness);
+    harness_elect(&fixture.harness);
     fixture_wait(100);
 }
 
