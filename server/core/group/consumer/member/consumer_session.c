@@ -79,8 +79,13 @@ void consumer_session_touch(struct coordinator *c,
                             struct member_session *session,
                             const struct member *member)
 {
-    session->consumer->awaits_first_response = false;
-    session->consumer->heard_ms = c->now_ms;
+    struct consumer_session *consumer = session->consumer;
+    if (consumer->had_shards && consumer->heard_ms >= 0) {
+        consumer->worked_ms += c->now_ms - consumer->heard_ms;
+    }
+    consumer->had_shards = consumer_partitions_of(member) > 0;
+    consumer->awaits_first_response = false;
+    consumer->heard_ms = c->now_ms;
     deadline_set(&c->deadlines, &session->expiry,
                  c->now_ms + consumer_session_timeout_ms(c, session, member));
 }
@@ -157,6 +162,7 @@ void consumer_session_arm(struct coordinator *c,
     consumer_session_touch(c, session, member);
     session->consumer->began_ms = c->now_ms;
     session->consumer->heard_ms = -1;
+    session->consumer->worked_ms = 0;
     session->consumer->is_inherited = false;
     if (consumer_is_fenced(member) &&
         member->session_timeout_ms > consumer_session_timeout_ms(c, session, member)) {
@@ -258,7 +264,7 @@ void consumer_session_remove(struct coordinator *c, struct group_runtime *runtim
     append_removed(c, runtime, session, true);
     append_removed(c, runtime, session, false);
     if (session == NULL) { /* else LeaveGroups wait for the rest, too */
-        pending_leaves_mark_proposed(runtime);
+        pending_leaves_mark_proposed(c, &runtime->leaves);
     }
 }
 
@@ -293,7 +299,7 @@ void consumer_session_removed(struct coordinator *c, struct group_runtime *runti
         }
     }
     respond_to_leaves(c, runtime);
-    pending_leaves_complete(c, &runtime->proposed_leaves, KAFKA_NONE);
+    pending_leaves_complete_proposed(c, &runtime->leaves, KAFKA_NONE);
     if (group->members_count == 0 && runtime->cause != CAUSE_NONE) {
         rebalance_cause_log_empty(c, runtime);
     }
