@@ -25,7 +25,7 @@ struct op {
 /* The offset that a partition had from this position in the log on. */
 struct version {
     uint64_t position;
-    int64_t op; /* -1: none */
+    int64_t op; /* the commit, whose number is the offset; -1: none; -2 - N: a start at N */
 };
 
 struct cell {
@@ -135,6 +135,11 @@ void oracle_offset_written(struct sim *sim,
                            const struct topic *topic,
                            int32_t partition,
                            struct span metadata);
+/* The group's start is in the log, and the partition now has this offset: R34 (start). */
+void oracle_offset_started(struct sim *sim,
+                           const struct group *group,
+                           const struct topic *topic,
+                           const struct offset_row *row);
 /* A commit is in the log, and this entry of it was not stored. [is_rewind]: it is a member's, and
  * below the stored offset. */
 void oracle_offset_skipped(struct sim *sim,

@@ -150,6 +150,31 @@ static void inspect_offsets(struct sim *sim,
     }
 }
 
+static void inspect_started_topic(struct sim *sim,
+                                  const struct group *group,
+                                  const struct record_topic_start *start)
+{
+    const struct topic *topic = state_topic_by_id(reference(sim), start->topic);
+    for (int32_t i = 0; topic != NULL && i < start->offsets_count; i++) {
+        const struct record_offset *offset = &start->offsets[i];
+        const struct offset_row *row =
+            offsets_find(&group->offsets, topic->id, (int32_t)offset->partition);
+        if (row != NULL && row->offset == offset->offset) {
+            oracle_offset_started(sim, group, topic, row);
+        }
+    }
+}
+
+static void inspect_started(struct sim *sim,
+                            const struct applying *applying,
+                            const struct record_topics_started *record)
+{
+    const struct group *group = group_of(sim, applying, record->group);
+    for (int32_t i = 0; group != NULL && i < record->topics_count; i++) {
+        inspect_started_topic(sim, group, &record->topics[i]);
+    }
+}
+
 /* The wall clock has gone on since the leader decided this. Offsets that were due then are due
  * now. */
 static void check_expiry(struct sim *sim,
@@ -344,6 +369,9 @@ static void after_apply(struct sim *sim, void *ctx, const struct record *record)
             break;
         case RECORD_OFFSETS:
             inspect_offsets(sim, applying, record->body);
+            break;
+        case RECORD_TOPICS_STARTED:
+            inspect_started(sim, applying, record->body);
             break;
         case RECORD_OFFSETS_EXPIRED:
             inspect_expired(sim, applying, record->body);

@@ -1,6 +1,7 @@
 /* Checks that offsets are linearizable, with one register per group and partition. Each commit
  * carries a unique number as its offset and in its metadata. From the log, the oracle knows when it
- * took effect, and so which values a read may return. */
+ * took effect, and so which values a read may return. An offset without metadata is one that the
+ * group's start has stored. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,6 +41,36 @@ static struct cell *find_cell(struct sim *sim,
         cell = cell->next;
     }
     return cell;
+}
+
+static struct cell *find_or_add_cell(struct sim *sim,
+                                     const struct group *group,
+                                     const struct topic *topic,
+                                     int32_t partition)
+{
+    char group_name[TEXT];
+    char topic_name[TEXT];
+    oracle_text(group_name, group->name);
+    oracle_text(topic_name, topic->name);
+    struct cell *cell = find_cell(sim, group_name, topic_name, partition);
+    if (cell != NULL) {
+        return cell;
+    }
+    cell = calloc(1, sizeof *cell);
+    ensure(cell != NULL);
+    memcpy(cell->group, group_name, TEXT);
+    memcpy(cell->topic, topic_name, TEXT);
+    cell->partition = partition;
+    cell->next = sim->oracle->cells;
+    sim->oracle->cells = cell;
+    return cell;
+}
+
+/* What struct version holds for an offset that is stored with this metadata. */
+static int64_t value_of(int64_t offset, struct span metadata)
+{
+    bool is_start = offset >= 0 && metadata.len <= 0;
+    return is_start ? -2 - offset : offset;
 }
 
 static void put_version(struct sim *sim, struct cell *cell, int64_t op)
@@ -101,21 +132,20 @@ void oracle_offset_written(struct sim *sim,
     } else {
         check_fence(sim, op, group);
     }
-    char names[2][TEXT];
-    oracle_text(names[0], group->name);
-    oracle_text(names[1], topic->name);
-    struct cell *cell = find_cell(sim, names[0], names[1], partition);
-    if (cell == NULL) {
-        cell = calloc(1, sizeof *cell);
-        ensure(cell != NULL);
-        memcpy(cell->group, names[0], TEXT);
-        memcpy(cell->topic, names[1], TEXT);
-        cell->partition = partition;
-        cell->next = sim->oracle->cells;
-        sim->oracle->cells = cell;
-    }
     op->position = sim->position;
-    put_version(sim, cell, (int64_t)op->id);
+    put_version(sim, find_or_add_cell(sim, group, topic, partition), (int64_t)op->id);
+}
+
+void oracle_offset_started(struct sim *sim,
+                           const struct group *group,
+                           const struct topic *topic,
+                           const struct offset_row *row)
+{
+    struct cell *cell = find_or_add_cell(sim, group, topic, row->partition);
+    /* A start that has replaced an offset gets no version, so oracle_check_cells() reports it. */
+    if (last_of(cell) == -1) {
+        put_version(sim, cell, value_of(row->offset, offset_row_metadata(row)));
+    }
 }
 
 void oracle_offset_skipped(struct sim *sim,
@@ -171,11 +201,12 @@ void oracle_check_read(struct sim *sim,
     oracle_text(name, topic);
     const struct cell *cell = find_cell(sim, group, name, partition);
     sim->oracle->reads++;
-    if (op_of(metadata) != (offset == -1 ? -1 : offset)) {
+    int64_t value = value_of(offset, metadata);
+    if (value >= -1 && op_of(metadata) != offset) {
         sim_fail(sim, "a read of %s shows offset %" PRId64 " with another's metadata", name,
                  offset);
     }
-    bool is_right = cell == NULL ? offset == -1 : had(cell, offset, low, high);
+    bool is_right = cell == NULL ? offset == -1 : had(cell, value, low, high);
     if (!is_right) {
         sim_fail(sim,
                  "a read of %s/%s-%d shows %" PRId64 ", which it was not between %" PRIu64
@@ -227,7 +258,7 @@ void oracle_check_cells(struct sim *sim)
             slot == NULL || topic == NULL
                 ? NULL
                 : offsets_find(&slot->committed->offsets, topic->id, cell->partition);
-        int64_t offset = row == NULL ? -1 : row->offset;
+        int64_t offset = row == NULL ? -1 : value_of(row->offset, offset_row_metadata(row));
         if (offset != last_of(cell)) {
             sim_fail(sim, "%s/%s-%d is %" PRId64 " and should be %" PRId64, cell->group,
                      cell->topic, cell->partition, offset, last_of(cell));
