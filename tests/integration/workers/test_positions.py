@@ -77,7 +77,9 @@ class Positions(worker_api.Case):
         # Without any offset, the start is still copied by an export and restored by an undo.
         self.ctl("group import copy - --execute", self.ctl("group export g -o json").stdout)
         self.assertEqual(self.starts(1, "copy", "jobs", start="latest"), {"0": 0})
-        undo = self.ctl("group delete-offsets g jobs --execute").stdout.split("EOF")[1].lstrip("'\n")
+        undo = (
+            self.ctl("group delete-offsets g jobs --execute").stdout.split("EOF")[1].lstrip("'\n")
+        )
         self.ctl("group import g - --execute", undo)
         self.assertEqual(self.starts(1, topic="jobs"), {"0": 0})
 

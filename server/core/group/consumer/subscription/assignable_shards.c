@@ -141,15 +141,11 @@ static int32_t admit(struct assignable_shards *assignable, int32_t partitions)
     return admitted;
 }
 
-/* Where the group starts in the topic that is being scanned. GROUP_START_UNSET: that is not fixed
- * now, as for Kafka consumers, which decide it themselves. */
-static enum group_start start_of(const struct job_subscriptions *subscriptions,
-                                 const struct group *group)
+/* Where the group wants to start in the topic that is being scanned. GROUP_START_UNSET: nowhere, as
+ * with Kafka consumers, which decide it themselves. */
+static enum group_start wanted_start(const struct job_subscriptions *subscriptions,
+                                     const struct group *group)
 {
-    /* An import may still say that the group has started the topic: R35 (lost offsets). */
-    if (lost_offsets_pause(group) != NULL) {
-        return GROUP_START_UNSET;
-    }
     if (group_start_setting(group) == GROUP_START_LATEST) {
         return GROUP_START_LATEST;
     }
@@ -157,6 +153,18 @@ static enum group_start start_of(const struct job_subscriptions *subscriptions,
         return GROUP_START_UNSET;
     }
     return subscriptions->starts[subscriptions->assignable.topics_count];
+}
+
+/* The start to fix now in the topic that is being scanned, or GROUP_START_UNSET. */
+static enum group_start start_of(const struct job_subscriptions *subscriptions,
+                                 const struct group *group)
+{
+    enum group_start start = wanted_start(subscriptions, group);
+    /* An import may still say that the group has started the topic: R35 (lost offsets). */
+    if (start == GROUP_START_LATEST && lost_offsets_pause(group) != NULL) {
+        return GROUP_START_UNSET;
+    }
+    return start;
 }
 
 /* Notes the topic if the group has yet to start it. Returns false if its start is deferred, so that
