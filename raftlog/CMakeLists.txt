@@ -9,6 +9,7 @@ add_library(raftlog STATIC
     crc32c.c
     disk_space.c
     libraft.c
+    mtu_probe.c
     network.c
     peer_exchange.c
     report.c

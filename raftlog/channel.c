@@ -126,10 +126,11 @@ static struct raftlog_channel *new_channel(struct raftlog *log,
     return channel;
 }
 
-struct raftlog_channel *raftlog_channel_dial(struct raftlog *log,
-                                             uint64_t node_id,
-                                             const struct raftlog_channel_events *events,
-                                             void *ctx)
+struct raftlog_channel *raftlog_channel_dial_for(struct raftlog *log,
+                                                 int purpose,
+                                                 uint64_t node_id,
+                                                 const struct raftlog_channel_events *events,
+                                                 void *ctx)
 {
     struct dial_target target;
     if (log->is_closing || !raftlog_network_find(log, node_id, &target)) {
@@ -137,9 +138,22 @@ struct raftlog_channel *raftlog_channel_dial(struct raftlog *log,
     }
     struct raftlog_channel *channel = new_channel(log, events);
     channel->ctx = ctx;
-    channel->dial =
-        dial_start(log->loop, &target, HELLO_CHANNEL, &log->self, on_handshake, channel);
+    channel->dial = dial_start(log->loop, &target, (enum hello_purpose)purpose, &log->self,
+                               on_handshake, channel);
     return channel;
+}
+
+struct raftlog_channel *raftlog_channel_dial(struct raftlog *log,
+                                             uint64_t node_id,
+                                             const struct raftlog_channel_events *events,
+                                             void *ctx)
+{
+    return raftlog_channel_dial_for(log, HELLO_CHANNEL, node_id, events, ctx);
+}
+
+size_t raftlog_channel_segment_bytes(const struct raftlog_channel *channel)
+{
+    return channel->socket == NULL ? 0 : peer_socket_segment_bytes(channel->socket);
 }
 
 void raftlog_channel_listen(struct raftlog *log, struct raftlog_channel_acceptor acceptor)
@@ -147,14 +161,16 @@ void raftlog_channel_listen(struct raftlog *log, struct raftlog_channel_acceptor
     log->acceptor = acceptor;
 }
 
-void raftlog_channel_accept(struct raftlog *log, const struct handshake_result *result)
+void raftlog_channel_accept(struct raftlog *log,
+                            const struct raftlog_channel_acceptor *acceptor,
+                            const struct handshake_result *result)
 {
-    if (log->acceptor.accepted == NULL) {
+    if (acceptor->accepted == NULL) {
         peer_socket_close(result->socket);
         return;
     }
-    struct raftlog_channel *channel = new_channel(log, log->acceptor.events);
-    channel->ctx = log->acceptor.accepted(log->acceptor.ctx, channel);
+    struct raftlog_channel *channel = new_channel(log, acceptor->events);
+    channel->ctx = acceptor->accepted(acceptor->ctx, channel);
     on_handshake(channel, result);
 }
 

@@ -51,8 +51,18 @@ void raftlog_channel_send(struct raftlog_channel *channel);
 
 /* ---- For this folder ---- */
 
+/* Like raftlog_channel_dial(), but [purpose], an enum hello_purpose, says who accepts it. */
+struct raftlog_channel *raftlog_channel_dial_for(struct raftlog *log,
+                                                 int purpose,
+                                                 uint64_t node_id,
+                                                 const struct raftlog_channel_events *events,
+                                                 void *ctx);
 /* Takes ownership of result->socket. */
-void raftlog_channel_accept(struct raftlog *log, const struct handshake_result *result);
+void raftlog_channel_accept(struct raftlog *log,
+                            const struct raftlog_channel_acceptor *acceptor,
+                            const struct handshake_result *result);
+/* The size of a message that fills a packet. 0: the channel is still connecting. */
+size_t raftlog_channel_segment_bytes(const struct raftlog_channel *channel);
 /* Closes the channels with outdated security parameters, or all if the log is closing. */
 void raftlog_channel_revalidate(struct raftlog *log);
 

@@ -7,19 +7,8 @@
 
 #include "raftlog/raftlog_state.h"
 
-enum {
-    LEADER_TRANSFER_TIMEOUT_MS = 5000,
-    /* Hysteresis: the alarm clears when free space exceeds the minimum by one eighth. */
-    RECOVERY_PART = 8
-};
-
-static void transfer_leadership(struct raftlog *log)
-{
-    if (log->raft.state == RAFT_LEADER && !log->leader_transfer.is_active &&
-        raftlog_leader_transfer_is_possible(log)) {
-        raftlog_transfer(log, LEADER_TRANSFER_TIMEOUT_MS, NULL, NULL);
-    }
-}
+/* Hysteresis: the alarm clears when free space exceeds the minimum by one eighth. */
+enum { RECOVERY_PART = 8 };
 
 void raftlog_disk_space_tick(struct raftlog *log)
 {
@@ -55,8 +44,5 @@ void raftlog_disk_space_tick(struct raftlog *log)
         log->is_disk_low = false;
         report_log(&log->report, RAFTLOG_INFO, "raftlog_disk_recovered dir=%s free_bytes=%" PRIu64,
                    log->data.raft_dir, free_bytes);
-    }
-    if (log->is_disk_low && log->is_started) {
-        transfer_leadership(log);
     }
 }

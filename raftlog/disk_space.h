@@ -1,5 +1,5 @@
 /* Monitors free disk space. A failed write is fatal (G6, fail-stop), so a leader rejects proposals
- * and transfers leadership while there is still space for pending writes. */
+ * and transfers leadership (leader_transfer.h) while there is still space for pending writes. */
 #ifndef RAFTLOG_DISK_SPACE_H
 #define RAFTLOG_DISK_SPACE_H
 

@@ -57,7 +57,9 @@ static void on_accepted(void *ctx, const struct handshake_result *result)
     } else if (raftlog_members_find(log, result->peer.node_id)->identity != log->epoch.identity) {
         peer_socket_close(result->socket); /* one of the two had no identity during the handshake */
     } else if (result->purpose == HELLO_CHANNEL) {
-        raftlog_channel_accept(log, result);
+        raftlog_channel_accept(log, &log->acceptor, result);
+    } else if (result->purpose == HELLO_PROBE) {
+        raftlog_mtu_probe_accept(log, result);
     } else {
         peer_transport_accept(&log->transport, result);
     }

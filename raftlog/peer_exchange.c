@@ -252,7 +252,8 @@ void raftlog_peer_exchange_fill_status(void *ctx, uint64_t peer_id, struct peer_
                                    .applied_index = log->fsm.index,
                                    .wall_ms = raftlog_clocks_now_ms(log),
                                    .join_state = log->startup.join_state,
-                                   .is_disk_low = log->is_disk_low};
+                                   .is_disk_low = log->is_disk_low,
+                                   .mtu = raftlog_mtu_probe_verdict(log)};
     status->disk = log->disk;
     status->epoch = buf_span(&log->record);
     divergence_fill(&log->fsm.divergence, status);
@@ -320,6 +321,7 @@ void raftlog_peer_exchange_on_status(void *ctx,
     }
     raftlog_clocks_on_response(log, peer, status->wall_ms, round_trip_ms);
     peer->is_disk_low = status->is_disk_low;
+    peer->mtu = status->mtu;
     peer->applied_index = status->applied_index;
     if (peers_find(&log->peers, peer_id) != NULL) { /* a learner may only echo the leader's state */
         compare_hashes(log, peer_id, status);
@@ -333,21 +335,26 @@ bool raftlog_progress(const struct raftlog *log,
                       struct raftlog_progress *progress)
 {
     if (node_id == log->options.node_id) {
-        *progress = (struct raftlog_progress){.may_vote = log->startup.join_state == HELLO_VOTER,
-                                              .is_disk_low = log->is_disk_low,
-                                              .applied_index = log->fsm.index};
+        enum peer_status_mtu mtu = raftlog_mtu_probe_verdict(log);
+        *progress =
+            (struct raftlog_progress){.may_vote = log->startup.join_state == HELLO_VOTER,
+                                      .is_disk_low = log->is_disk_low,
+                                      .loses_large_packets = mtu == PEER_STATUS_MTU_BLACK_HOLE,
+                                      .applied_index = log->fsm.index};
         return true;
     }
     const struct peer *peer = raftlog_members_find(log, node_id);
     if (peer == NULL || !peer->is_known) {
         return false;
     }
-    *progress = (struct raftlog_progress){.may_vote = peer->join_state == HELLO_VOTER,
-                                          .is_down = peer->is_down,
-                                          .is_disk_low = peer->is_disk_low,
-                                          .silent_ms = uv_now(log->loop) - peer->alive_at_ms,
-                                          .applied_index = peer->applied_index,
-                                          .protection = peer->protection};
+    *progress =
+        (struct raftlog_progress){.may_vote = peer->join_state == HELLO_VOTER,
+                                  .is_down = peer->is_down,
+                                  .is_disk_low = peer->is_disk_low,
+                                  .loses_large_packets = peer->mtu == PEER_STATUS_MTU_BLACK_HOLE,
+                                  .silent_ms = uv_now(log->loop) - peer->alive_at_ms,
+                                  .applied_index = peer->applied_index,
+                                  .protection = peer->protection};
     return true;
 }
 

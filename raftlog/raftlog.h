@@ -288,8 +288,9 @@ struct raftlog_progress {
     bool may_vote; /* false: its disk is new or was emptied, and it has not caught up yet */
     bool is_down;  /* the last dial failed, and the node has not connected since */
     bool is_disk_low;
-    uint64_t silent_ms;                 /* the age of the last request that it has responded to */
-    uint64_t applied_index;             /* as in struct raftlog_entry */
+    bool loses_large_packets; /* only small ones pass between it and a majority (mtu_probe.h) */
+    uint64_t silent_ms;       /* the age of the last request that it has responded to */
+    uint64_t applied_index;   /* as in struct raftlog_entry */
     enum raftlog_protection protection; /* of the latest connection with another node */
 };
 /* Returns false if nothing was received from that node since this process started. */

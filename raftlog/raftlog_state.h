@@ -4,7 +4,8 @@
  * - replication/: proposals, reads, snapshots and leadership
  * - membership/: voters and configuration epochs
  * - network.c, peer_exchange.c, channel.c: communication with peers
- * - libraft.c, clocks.c, disk_space.c: libraft's setup, and the clock and disk monitors */
+ * - libraft.c, clocks.c, disk_space.c, mtu_probe.c: libraft's setup, and the monitors of the clock,
+ *   the disk and the network */
 #ifndef RAFTLOG_RAFTLOG_STATE_H
 #define RAFTLOG_RAFTLOG_STATE_H
 
@@ -21,6 +22,7 @@
 #include "raftlog/membership/epoch_close.h"
 #include "raftlog/membership/epoch_switch.h"
 #include "raftlog/membership/voters.h"
+#include "raftlog/mtu_probe.h"
 #include "raftlog/peer/peer_control.h"
 #include "raftlog/peer/peer_listener.h"
 #include "raftlog/peer/peer_transport.h"
@@ -78,6 +80,7 @@ struct raftlog {
     struct peer_control control;
     LIST_HEAD(, raftlog_channel) channels;
     struct raftlog_channel_acceptor acceptor;
+    struct mtu_probe mtu_probe;
 
     uv_check_t check;
     uv_prepare_t prepare;

@@ -91,7 +91,7 @@ enum hello_status hello_decode_opening(const uint8_t in[HELLO_OPENING_LEN],
     if (opening->version != HELLO_VERSION) {
         return HELLO_BAD_VERSION;
     }
-    if (in[6] < HELLO_RAFT || in[6] > HELLO_CHANNEL || in[7] > (OFFER_MODE | OFFER_CERTIFICATE)) {
+    if (in[6] < HELLO_RAFT || in[6] > HELLO_PROBE || in[7] > (OFFER_MODE | OFFER_CERTIFICATE)) {
         return HELLO_MALFORMED;
     }
     opening->purpose = (enum hello_purpose)in[6];

@@ -44,7 +44,8 @@ enum {
 enum hello_purpose {
     HELLO_RAFT = 1,    /* libraft's messages, from the dialer to the acceptor */
     HELLO_CONTROL = 2, /* status requests and responses (peer_status.h) */
-    HELLO_CHANNEL = 3  /* the application's messages (channel.h) */
+    HELLO_CHANNEL = 3, /* the application's messages (channel.h) */
+    HELLO_PROBE = 4    /* full-size packets and their echoes (mtu_probe.h) */
 };
 
 enum hello_role { HELLO_DIALER, HELLO_ACCEPTOR };

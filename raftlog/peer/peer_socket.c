@@ -115,3 +115,16 @@ void peer_socket_tune(struct peer_socket *socket)
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
     setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &(int){TC_PRIO_INTERACTIVE}, sizeof(int));
 }
+
+size_t peer_socket_segment_bytes(const struct peer_socket *socket)
+{
+    uv_os_fd_t fd = -1;
+    int bytes = 0;
+    if (uv_fileno((const uv_handle_t *)&socket->tcp, &fd) != 0) {
+        return 0;
+    }
+    if (getsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &bytes, &(socklen_t){sizeof bytes}) != 0) {
+        return 0;
+    }
+    return (size_t)bytes;
+}

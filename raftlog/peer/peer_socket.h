@@ -45,6 +45,9 @@ struct buf peer_socket_encrypt(struct peer_socket *socket, struct buf plain);
  * connections that it has dialed. */
 void peer_socket_tune(struct peer_socket *socket);
 
+/* The most bytes that the kernel now puts into one packet of this connection. 0: unknown. */
+size_t peer_socket_segment_bytes(const struct peer_socket *socket);
+
 /* Writes [bytes] unchanged and frees them. [written], which may be NULL, gets 0 or a libuv error,
  * possibly before this returns. */
 void peer_socket_write(uv_stream_t *stream,

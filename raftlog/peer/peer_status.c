@@ -7,7 +7,8 @@ enum {
     CHECKPOINT_LEN = 16,
     JOIN_STATE_AT = 49,
     LOW_AT = 50,
-    COUNT_AT = 51,
+    MTU_AT = 51,
+    COUNT_AT = 52,
     CONFIG_EPOCH_HEAD_LEN = 10
 };
 
@@ -25,6 +26,7 @@ void peer_status_encode(const struct peer_status *status, struct buf *out)
     buf_put_be64(out, (uint64_t)status->wall_ms);
     buf_put_u8(out, (uint8_t)status->join_state);
     buf_put_u8(out, status->is_disk_low);
+    buf_put_u8(out, (uint8_t)status->mtu);
     buf_put_u8(out, status->checkpoints_count);
     for (uint8_t i = 0; i < status->checkpoints_count; i++) {
         buf_put_be64(out, status->checkpoints[i].index);
@@ -42,7 +44,7 @@ bool peer_status_decode(struct span message, struct peer_status *status)
     if (message.len < PEER_STATUS_FIXED_LEN ||
         (at[0] != PEER_STATUS_REQUEST && at[0] != PEER_STATUS_RESPONSE) ||
         at[JOIN_STATE_AT] >= HELLO_JOIN_STATES || at[LOW_AT] > 1 ||
-        at[COUNT_AT] > PEER_STATUS_CHECKPOINTS_MAX ||
+        at[MTU_AT] >= PEER_STATUS_MTU_VERDICTS || at[COUNT_AT] > PEER_STATUS_CHECKPOINTS_MAX ||
         message.len < PEER_STATUS_FIXED_LEN + (size_t)at[COUNT_AT] * CHECKPOINT_LEN) {
         return false;
     }
@@ -55,6 +57,7 @@ bool peer_status_decode(struct span message, struct peer_status *status)
                                    .wall_ms = (int64_t)bytes_be64(at + 41),
                                    .join_state = (enum hello_join_state)at[JOIN_STATE_AT],
                                    .is_disk_low = at[LOW_AT] != 0,
+                                   .mtu = (enum peer_status_mtu)at[MTU_AT],
                                    .checkpoints_count = at[COUNT_AT]};
     for (uint8_t i = 0; i < status->checkpoints_count; i++) {
         const uint8_t *from = at + PEER_STATUS_FIXED_LEN + CHECKPOINT_LEN * (size_t)i;

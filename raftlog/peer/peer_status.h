@@ -1,8 +1,8 @@
 /* The status message, which peers exchange once a second on the control connection:
  *
  * u32 length, u8 kind, u64 request number, u64 term, u64 last index, u64 acked index, u64 applied
- * batch index, i64 wall clock ms, u8 join state, u8 disk is low, u8 count x (u64 batch index, u64
- * state hash), u64 disk id, u16 length, the configuration epoch's record
+ * batch index, i64 wall clock ms, u8 join state, u8 disk is low, u8 MTU verdict, u8 count x (u64
+ * batch index, u64 state hash), u64 disk id, u16 length, the configuration epoch's record
  *
  * All numbers are big-endian. Pure: no clock, no I/O. */
 #ifndef RAFTLOG_PEER_STATUS_H
@@ -12,12 +12,20 @@
 
 enum {
     PEER_STATUS_CHECKPOINTS_MAX = 16,
-    PEER_STATUS_FIXED_LEN = 52, /* after the length */
+    PEER_STATUS_FIXED_LEN = 53, /* after the length */
     PEER_STATUS_LEN_MAX =
         PEER_STATUS_FIXED_LEN + 16 * PEER_STATUS_CHECKPOINTS_MAX + 10 + CONFIG_EPOCH_BYTES_MAX
 };
 
 enum peer_status_kind { PEER_STATUS_REQUEST = 1, PEER_STATUS_RESPONSE = 2 };
+
+/* Whether a node exchanges full-size packets with a majority (mtu_probe.h). */
+enum peer_status_mtu {
+    PEER_STATUS_MTU_UNKNOWN = 0, /* there is no recent evidence either way */
+    PEER_STATUS_MTU_OK = 1,
+    PEER_STATUS_MTU_BLACK_HOLE = 2, /* it does not, although small packets pass */
+    PEER_STATUS_MTU_VERDICTS
+};
 
 struct peer_status_checkpoint {
     uint64_t index;
@@ -34,6 +42,7 @@ struct peer_status {
     int64_t wall_ms;
     enum hello_join_state join_state;
     bool is_disk_low; /* it does not want to lead */
+    enum peer_status_mtu mtu;
     uint8_t checkpoints_count;
     struct peer_status_checkpoint checkpoints[PEER_STATUS_CHECKPOINTS_MAX];
     uint64_t disk;

@@ -2,6 +2,7 @@
 #ifndef RAFTLOG_PEERS_H
 #define RAFTLOG_PEERS_H
 
+#include "raftlog/peer/peer_status.h"
 #include "raftlog/peer/security_params.h"
 #include "raftlog/raftlog.h"
 #include "raftlog/report.h"
@@ -26,6 +27,7 @@ struct peer {
     uint64_t last_index;
     uint64_t applied_index; /* ours; 0 until its first status comes */
     bool is_disk_low;
+    enum peer_status_mtu mtu;
     uint64_t last_seen_ms; /* monotonic */
     uint64_t alive_at_ms;  /* send time of the last request that it responded to */
     /* Of that response. [term] and [last_index] may be older, from a request that has come late. */

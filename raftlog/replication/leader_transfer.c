@@ -6,9 +6,10 @@
 #include "raftlog/membership/members.h"
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
-/* The timeout of a transfer to a specific node, and the backoff after a failure, both in election
- * timeouts. The backoff is needed because a transfer blocks proposals. */
+/* The timeout of a transfer after which this node keeps running, and the backoff after a failure,
+ * both in election timeouts. The backoff is needed because a transfer blocks proposals. */
 enum { TRANSFER_TIMEOUTS = 2, BACKOFF_TIMEOUTS = 10 };
 
 static void finish(struct raftlog *log, bool transferred)
@@ -32,26 +33,37 @@ bool raftlog_is_peer_active(const struct raftlog *log, uint64_t node_id)
     return peer != NULL && peers_is_active(peer, uv_now(log->loop));
 }
 
-/* Whether this node could lead. One that is rejoining does not campaign, and one whose disk is
- * nearly full would hand leadership back. */
-static bool is_eligible(const struct raftlog *log, const struct peer *peer)
+static enum leader_fitness fitness_of(bool is_disk_low, enum peer_status_mtu mtu)
 {
-    return peer->join_state == HELLO_VOTER && !peer->is_disk_low &&
-           peers_is_active(peer, uv_now(log->loop));
-}
-
-bool raftlog_leader_transfer_is_possible(const struct raftlog *log)
-{
-    for (size_t i = 0; i < log->peers.count; i++) {
-        if (is_eligible(log, &log->peers.items[i])) {
-            return true;
-        }
+    if (is_disk_low) {
+        return LEADER_UNFIT;
     }
-    return false;
+    if (mtu == PEER_STATUS_MTU_BLACK_HOLE) {
+        return LEADER_LOSES_PACKETS;
+    }
+    return mtu == PEER_STATUS_MTU_OK ? LEADER_FIT : LEADER_UNPROVEN;
 }
 
-/* The most up-to-date eligible node other than [except], or 0. */
-static uint64_t choose(const struct raftlog *log, uint64_t except)
+static enum leader_fitness own_fitness(const struct raftlog *log)
+{
+    return fitness_of(log->is_disk_low, raftlog_mtu_probe_verdict(log));
+}
+
+static enum leader_fitness peer_fitness(const struct raftlog *log, const struct peer *peer)
+{
+    uint64_t now_ms = uv_now(log->loop);
+    /* A node that is rejoining does not campaign. */
+    if (peer->join_state != HELLO_VOTER || !peers_is_active(peer, now_ms)) {
+        return LEADER_UNFIT;
+    }
+    enum leader_fitness fitness = fitness_of(peer->is_disk_low, peer->mtu);
+    /* An old report may be from before a fault that affects all nodes. */
+    bool is_report_old = now_ms - peer->alive_at_ms > PEER_CONTROL_FRESH_MS;
+    return is_report_old ? min(fitness, LEADER_UNPROVEN) : fitness;
+}
+
+/* The most up-to-date node other than [except] that has [fitness_min], or 0. */
+static uint64_t choose(const struct raftlog *log, enum leader_fitness fitness_min, uint64_t except)
 {
     const struct raft *raft = &log->raft;
     uint64_t best_id = 0;
@@ -60,7 +72,7 @@ static uint64_t choose(const struct raftlog *log, uint64_t except)
         const struct raft_progress *progress = &raft->leader_state.progress[i];
         uint64_t id = raft->configuration.servers[i].id;
         const struct peer *peer = peers_find(&log->peers, id);
-        if (peer == NULL || id == except || !is_eligible(log, peer)) {
+        if (peer == NULL || id == except || peer_fitness(log, peer) < fitness_min) {
             continue;
         }
         if (best_id == 0 || progress->match_index > best_index) {
@@ -69,6 +81,25 @@ static uint64_t choose(const struct raftlog *log, uint64_t except)
         }
     }
     return best_id;
+}
+
+/* The node to ask next, or 0. The attempts alternate, since the last node may be unable to win. */
+static uint64_t choose_next(const struct raftlog *log)
+{
+    const struct leader_transfer *leader_transfer = &log->leader_transfer;
+    if (leader_transfer->transferee_id != 0) {
+        return leader_transfer->transferee_id;
+    }
+    /* A node that loses packets would hand leadership on, so it is the last resort. */
+    enum leader_fitness preferred = max(leader_transfer->fitness_min, LEADER_UNPROVEN);
+    uint64_t id = choose(log, preferred, leader_transfer->tried_id);
+    if (id == 0) {
+        id = choose(log, leader_transfer->fitness_min, leader_transfer->tried_id);
+    }
+    if (id == 0) {
+        id = choose(log, leader_transfer->fitness_min, 0);
+    }
+    return id;
 }
 
 static void on_library_done(struct raft_transfer *request)
@@ -80,11 +111,7 @@ static void on_library_done(struct raft_transfer *request)
 static void ask_next(struct raftlog *log)
 {
     struct leader_transfer *leader_transfer = &log->leader_transfer;
-    uint64_t id = leader_transfer->transferee_id != 0 ? leader_transfer->transferee_id
-                                                      : choose(log, leader_transfer->tried_id);
-    if (id == 0) {
-        id = choose(log, 0);
-    }
+    uint64_t id = choose_next(log);
     leader_transfer->next_try_ms = uv_now(log->loop) + log->options.heartbeat_ms;
     if (id == 0) {
         return;
@@ -140,10 +167,35 @@ static void begin(struct raftlog *log, uint64_t transferee_id, unsigned timeout_
     leader_transfer->deadline_ms = uv_now(log->loop) + timeout_ms;
     leader_transfer->next_try_ms = 0;
     leader_transfer->transferee_id = transferee_id;
+    leader_transfer->fitness_min = LEADER_LOSES_PACKETS;
     leader_transfer->tried_id = 0;
     leader_transfer->done = NULL;
     report_log(&log->report, RAFTLOG_INFO, "raftlog_leader_transfer_begun timeout_ms=%u",
                timeout_ms);
+}
+
+void raftlog_leader_transfer_tick(struct raftlog *log)
+{
+    struct leader_transfer *leader_transfer = &log->leader_transfer;
+    if (!log->is_started || log->raft.state != RAFT_LEADER || leader_transfer->is_active) {
+        return;
+    }
+    enum leader_fitness fitness = own_fitness(log);
+    if (fitness >= LEADER_UNPROVEN) {
+        return;
+    }
+    /* An unfit leader accepts no proposals anyway, so it needs no backoff, and any successor will
+     * do. One that loses packets still serves, and all nodes may have its fault without knowing
+     * yet. It needs a successor whose probes pass. */
+    bool still_serves = fitness == LEADER_LOSES_PACKETS;
+    if (still_serves && uv_now(log->loop) < leader_transfer->backoff_until_ms) {
+        return;
+    }
+    enum leader_fitness fitness_min = still_serves ? LEADER_FIT : LEADER_LOSES_PACKETS;
+    if (choose(log, fitness_min, 0) != 0) {
+        begin(log, 0, TRANSFER_TIMEOUTS * log->options.election_timeout_ms);
+        leader_transfer->fitness_min = fitness_min;
+    }
 }
 
 void raftlog_transfer(struct raftlog *log,
@@ -152,14 +204,15 @@ void raftlog_transfer(struct raftlog *log,
                       void *ctx)
 {
     struct leader_transfer *leader_transfer = &log->leader_transfer;
-    if (!log->is_started || log->raft.state != RAFT_LEADER || log->peers.count == 0 ||
-        (leader_transfer->is_active && leader_transfer->transferee_id == 0)) {
+    bool can_transfer = log->is_started && log->raft.state == RAFT_LEADER && log->peers.count > 0;
+    bool is_awaited_already = leader_transfer->is_active && leader_transfer->done != NULL;
+    if (!can_transfer || is_awaited_already) {
         if (done != NULL) {
             done(ctx, false);
         }
         return;
     }
-    begin(log, 0, timeout_ms); /* supersedes a transfer to a specific node */
+    begin(log, 0, timeout_ms); /* supersedes that of an operator or an impaired leader */
     leader_transfer->done = done;
     leader_transfer->ctx = ctx;
     raftlog_leader_transfer_poll(log);
@@ -185,11 +238,14 @@ enum raftlog_outcome raftlog_transfer_to(struct raftlog *log,
         text = "is down. Start it, or choose another one";
     } else if (peer->is_disk_low) {
         text = "has a disk that is nearly full. Free up space, or choose another one";
+    } else if (peer->mtu == PEER_STATUS_MTU_BLACK_HOLE && own_fitness(log) == LEADER_FIT) {
+        text = "loses large packets. Correct its MTU, or choose another one";
     } else {
         outcome = RAFTLOG_PENDING;
         text = "becomes the leader when it has the whole log";
-        if (uv_now(log->loop) >= log->leader_transfer.backoff_until_ms && is_eligible(log, peer) &&
-            raftlog_members_keeps_up(log, node_id)) {
+        bool is_ready =
+            peer_fitness(log, peer) != LEADER_UNFIT && raftlog_members_keeps_up(log, node_id);
+        if (is_ready && uv_now(log->loop) >= log->leader_transfer.backoff_until_ms) {
             begin(log, node_id, TRANSFER_TIMEOUTS * log->options.election_timeout_ms);
         }
     }

@@ -1,6 +1,10 @@
 /* Leadership transfer (Raft thesis, section 3.10). Pending proposals are applied first. Then the
  * most up-to-date voter gets TimeoutNow, then the next, until another node leads or the timeout
- * expires. Implements raftlog_transfer(), raftlog_transfer_to() and raftlog_is_peer_active(). */
+ * expires. Implements raftlog_transfer(), raftlog_transfer_to() and raftlog_is_peer_active().
+ *
+ * A leader also begins a transfer by itself if it is impaired, and a voter is known to be fitter.
+ * Leadership only ever moves up in this order, so two impaired nodes cannot pass it back and forth.
+ */
 #ifndef RAFTLOG_REPLICATION_LEADER_TRANSFER_H
 #define RAFTLOG_REPLICATION_LEADER_TRANSFER_H
 
@@ -9,6 +13,14 @@
 #include <stdint.h>
 
 struct raftlog;
+
+/* How well a node could lead, from worst to best. */
+enum leader_fitness {
+    LEADER_UNFIT,         /* it would accept no proposals, or does not campaign */
+    LEADER_LOSES_PACKETS, /* it would serve only small requests (mtu_probe.h) */
+    LEADER_UNPROVEN,      /* nothing is known against it */
+    LEADER_FIT
+};
 
 /* libraft writes to a request after its callback, so all requests are kept until the log is
  * closed. */
@@ -22,9 +34,10 @@ struct leader_transfer {
     bool is_requested; /* raft_transfer() has not called back yet */
     uint64_t deadline_ms;
     uint64_t next_try_ms;
-    uint64_t backoff_until_ms; /* raftlog_transfer_to() begins none before this */
-    uint64_t transferee_id;    /* 0: any voter */
-    uint64_t tried_id;         /* the target of the last attempt */
+    uint64_t backoff_until_ms;       /* after a failed transfer */
+    uint64_t transferee_id;          /* 0: any voter */
+    enum leader_fitness fitness_min; /* of that voter */
+    uint64_t tried_id;               /* the target of the last attempt */
     void (*done)(void *ctx, bool transferred);
     void *ctx;
     struct leader_transfer_request *requests;
@@ -33,8 +46,8 @@ struct leader_transfer {
 /* Call in each loop iteration. */
 void raftlog_leader_transfer_poll(struct raftlog *log);
 
-/* Whether any peer is eligible to lead. */
-bool raftlog_leader_transfer_is_possible(const struct raftlog *log);
+/* Call once a second. Begins the transfer of an impaired leader. */
+void raftlog_leader_transfer_tick(struct raftlog *log);
 
 void raftlog_leader_transfer_close(struct raftlog *log);
 

@@ -63,7 +63,14 @@ static void check_nodes(const struct subject *cluster, const struct driver *driv
                 "The node last reported too little free disk space (disk.free.min.bytes)",
                 "Never remove files from data.dir. Enlarge its disk, or remove other files.");
         }
-        if (!cluster_findings_is_up(driver, nodes[i].id)) {
+        bool is_up = cluster_findings_is_up(driver, nodes[i].id);
+        if (is_up && progress.loses_large_packets) {
+            add(&node, "error", "large_packets_lost",
+                "Small packets pass between this node and the others, but full-size ones are lost",
+                "The likely cause is an MTU that is larger than the network's. Lower the MTU of "
+                "the node's interface, or repair the network.");
+        }
+        if (!is_up) {
             snprintf(text, sizeof text, "The node does not respond to node %llu",
                      (unsigned long long)driver->node_id);
             add(&node, "error", "node_down", text,

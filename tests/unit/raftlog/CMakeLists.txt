@@ -18,6 +18,7 @@ add_executable(test_raftlog
     test_loaded.c
     test_acked_index.c
     test_messages.c
+    test_mtu_probe.c
     test_order.c
     test_peer_frame.c
     test_posix_fallocate.c

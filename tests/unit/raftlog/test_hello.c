@@ -71,7 +71,7 @@ Test(hello, opening_round_trip)
     bytes[5] = HELLO_VERSION + 1;
     cr_assert_eq(hello_decode_opening(bytes, &back), HELLO_BAD_VERSION);
     bytes[5] = HELLO_VERSION;
-    bytes[6] = HELLO_CHANNEL + 1;
+    bytes[6] = HELLO_PROBE + 1;
     cr_assert_eq(hello_decode_opening(bytes, &back), HELLO_MALFORMED);
     memset(bytes, 0, sizeof bytes);
     bytes[0] = 1; /* the first bytes of libraft's AppendEntries */
@@ -176,6 +176,7 @@ Test(status, round_trip_and_limits)
                                  .wall_ms = -6,
                                  .join_state = HELLO_BOOTSTRAPPED,
                                  .is_disk_low = true,
+                                 .mtu = PEER_STATUS_MTU_BLACK_HOLE,
                                  .checkpoints_count = PEER_STATUS_CHECKPOINTS_MAX};
     status.checkpoints[PEER_STATUS_CHECKPOINTS_MAX - 1].hash = 77;
     struct buf out = BUF_EMPTY;
@@ -185,6 +186,7 @@ Test(status, round_trip_and_limits)
     cr_assert_eq(back.applied_index, 5);
     cr_assert_eq(back.wall_ms, -6);
     cr_assert(back.is_disk_low);
+    cr_assert_eq(back.mtu, PEER_STATUS_MTU_BLACK_HOLE);
     cr_assert_eq(back.checkpoints[PEER_STATUS_CHECKPOINTS_MAX - 1].hash, 77);
     for (size_t len = 0; len < out.len - 4; len++) {
         cr_assert_not(peer_status_decode(span_of(out.data + 4, len), &back));

@@ -5,19 +5,6 @@
 
 TestSuite(leader_transfer, .init = leader_set_up);
 
-Test(leader_transfer, is_possible_to_a_voter_with_room_on_its_disk)
-{
-    cr_assert(raftlog_leader_transfer_is_possible(&log_));
-    peer.is_disk_low = true;
-    cr_assert_not(raftlog_leader_transfer_is_possible(&log_), "it would hand leadership back");
-    peer.is_disk_low = false;
-    peer.join_state = HELLO_REJOINING;
-    cr_assert_not(raftlog_leader_transfer_is_possible(&log_), "it would not stand for election");
-    peer.join_state = HELLO_VOTER;
-    peer.is_known = false;
-    cr_assert_not(raftlog_leader_transfer_is_possible(&log_), "nobody knows whether it runs");
-}
-
 /* ---- Who is asked ---- */
 
 static raft_id requested;
@@ -95,6 +82,109 @@ Test(leader_transfer, of_a_node_that_stops_replaces_that_of_an_operator)
     raftlog_transfer(&log_, 5000, NULL, NULL);
     cr_assert_eq(log_.leader_transfer.transferee_id, 0);
     cr_assert_eq(log_.leader_transfer.deadline_ms, uv_now(log_.loop) + 5000);
+    raftlog_leader_transfer_close(&log_);
+}
+
+/* ---- A leader that is impaired ---- */
+
+static struct peer voters[2];
+
+/* Node 1 leads, and its probes pass. Node 3 has a longer log than node 2. */
+static void set_up_three_nodes(void)
+{
+    static struct raft_server servers[] = {{.id = 1}, {.id = 2}, {.id = 3}};
+    static struct raft_progress progress[] = {
+        {.match_index = 9}, {.match_index = 7}, {.match_index = 8}};
+    uint64_t now_ms = uv_now(log_.loop);
+    for (size_t i = 0; i < 2; i++) {
+        voters[i] = peer;
+        voters[i].id = i + 2;
+        voters[i].alive_at_ms = now_ms;
+        voters[i].mtu = PEER_STATUS_MTU_OK;
+        log_.mtu_probe.paths[i] = (struct mtu_probe_path){.node_id = i + 2, .passed_ms = now_ms};
+    }
+    log_.peers = (struct peers){.items = voters, .count = 2};
+    log_.raft.id = log_.guard.leader_id = log_.options.node_id = 1;
+    log_.raft.configuration = (struct raft_configuration){.servers = servers, .n = 3};
+    log_.raft.leader_state.progress = progress;
+    log_.guard.leading_term = log_.guard.barrier_term = 3;
+    log_.options.election_timeout_ms = 100;
+}
+
+static void lose_large_packets(void)
+{
+    for (size_t i = 0; i < 2; i++) {
+        log_.mtu_probe.paths[i].passed_ms = 0;
+        log_.mtu_probe.paths[i].overtaken = MTU_PROBE_OVERTAKEN_MAX;
+    }
+}
+
+/* Returns the node that the leader asks by itself, or 0, and forgets that transfer. */
+static raft_id successor(void)
+{
+    requested = 0;
+    raftlog_leader_transfer_tick(&log_);
+    raftlog_leader_transfer_poll(&log_);
+    cr_assert_eq(log_.leader_transfer.is_active, requested != 0,
+                 "it would block proposals in vain");
+    raftlog_leader_transfer_close(&log_);
+    log_.leader_transfer.is_active = false;
+    log_.leader_transfer.is_requested = false;
+    return requested;
+}
+
+Test(leader_transfer, of_a_low_disk_goes_to_a_voter_with_room_on_its_disk)
+{
+    set_up_three_nodes();
+    cr_assert_eq(successor(), 0);
+    log_.is_disk_low = true;
+    cr_assert_eq(successor(), 3);
+    voters[1].mtu = PEER_STATUS_MTU_BLACK_HOLE;
+    cr_assert_eq(successor(), 2);
+    voters[0].is_disk_low = true;
+    cr_assert_eq(successor(), 3, "small requests are better than none");
+    voters[1].join_state = HELLO_REJOINING;
+    cr_assert_eq(successor(), 0, "it would not stand for election");
+    voters[1].join_state = HELLO_VOTER;
+    voters[1].is_known = false;
+    cr_assert_eq(successor(), 0, "nobody knows whether it runs");
+}
+
+Test(leader_transfer, of_lost_packets_goes_only_to_a_voter_whose_probes_pass)
+{
+    set_up_three_nodes();
+    lose_large_packets();
+    cr_assert_eq(successor(), 3);
+    voters[1].mtu = PEER_STATUS_MTU_UNKNOWN;
+    cr_assert_eq(successor(), 2);
+    voters[0].is_disk_low = true;
+    cr_assert_eq(successor(), 0, "it would hand leadership back");
+    voters[0].is_disk_low = false;
+    voters[0].alive_at_ms -= PEER_CONTROL_FRESH_MS + 1;
+    cr_assert_eq(successor(), 0, "its report is old");
+}
+
+Test(leader_transfer, of_lost_packets_leaves_time_for_proposals_after_a_failure)
+{
+    set_up_three_nodes();
+    lose_large_packets();
+    raftlog_leader_transfer_tick(&log_);
+    log_.loop->time += 200;
+    raftlog_leader_transfer_poll(&log_);
+    log_.loop->time += 999;
+    cr_assert_eq(successor(), 0);
+    log_.loop->time += 1;
+    cr_assert_eq(successor(), 3);
+}
+
+Test(leader_transfer, of_a_node_that_stops_replaces_that_of_an_impaired_one)
+{
+    set_up_three_nodes();
+    lose_large_packets();
+    raftlog_leader_transfer_tick(&log_);
+    raftlog_transfer(&log_, 5000, NULL, NULL);
+    cr_assert_eq(log_.leader_transfer.deadline_ms, uv_now(log_.loop) + 5000);
+    cr_assert_eq(log_.leader_transfer.fitness_min, LEADER_LOSES_PACKETS);
     raftlog_leader_transfer_close(&log_);
 }
 

@@ -47,7 +47,7 @@ set(SIM_WRAPPED
         renameat unlink unlinkat flock fstat statvfs fstatfs fcntl posix_fallocate eventfd opendir
         fdopendir readdir dirfd closedir
         io_setup io_destroy io_submit io_getevents write_fallback_reason
-        raft_uv_init setsockopt getaddrinfo freeaddrinfo
+        raft_uv_init getsockopt setsockopt getaddrinfo freeaddrinfo
         coordinator_request coordinator_disconnected coordinator_apply coordinator_tick coordinator_winning
         coordinator_elected coordinator_suspended coordinator_deposed coordinator_proposal_rejected
         coordinator_leader coordinator_node coordinator_computed coordinator_stopping

@@ -33,7 +33,7 @@ PURE = set(
 # reserving room in the log's files (stream.c, read_poller.c, files.c).
 UNREACHED = set(
     """
-    accept4 bind getegid getgroups getsockopt listen socket
+    accept4 bind getegid getgroups listen socket
     epoll_create1 epoll_ctl epoll_wait recv dlsym pthread_create pthread_detach
     fallocate fread fwrite fclose ferror fopen fputc
     __fprintf_chk fprintf fputs stderr stdout puts""".split()

@@ -1,6 +1,7 @@
 /* libuv's TCP sockets and pipes above endpoints, as in stream.c of libuv 1.44. */
 #include <errno.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -703,12 +704,24 @@ int __wrap_setsockopt(int fd, int level, int option, const void *value, unsigned
     if (level == SOL_SOCKET && option == SO_PRIORITY) {
         return 0;
     }
-    ensure(level == IPPROTO_TCP && option == 18 && len == sizeof timeout_ms); /* TCP_USER_TIMEOUT */
+    ensure(level == IPPROTO_TCP && option == TCP_USER_TIMEOUT && len == sizeof timeout_ms);
     memcpy(&timeout_ms, value, sizeof timeout_ms);
     struct socket *socket = descriptor->socket;
     socket->user_timeout_us = (int64_t)timeout_ms * WORLD_MS;
     if (socket->endpoint != NULL) {
         endpoint_set_timeouts(socket->endpoint, socket->user_timeout_us, socket->keepalive_s);
     }
+    return 0;
+}
+
+/* A node only asks for the size of a segment, and gets that of Ethernet. */
+int __wrap_getsockopt(int fd, int level, int option, void *value, unsigned *len);
+int __wrap_getsockopt(int fd, int level, int option, void *value, unsigned *len)
+{
+    const int segment_bytes = 1448;
+    const struct descriptor *descriptor = descriptor_get(fd);
+    ensure(descriptor != NULL && descriptor->kind == DESCRIPTOR_SOCKET);
+    ensure(level == IPPROTO_TCP && option == TCP_MAXSEG && *len == sizeof segment_bytes);
+    memcpy(value, &segment_bytes, sizeof segment_bytes);
     return 0;
 }
