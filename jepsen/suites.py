@@ -60,6 +60,13 @@ SUITES = {
         Suite("partition", "network partitions", ("partition",), nodes=5),
         Suite("flaky", "packet loss, delays and connection resets", ("flaky", "connections")),
         Suite(
+            "mtu",
+            "a node's network drops large packets, while the log has only small entries",
+            ("mtu",),
+            workloads=("probe", "few_workers"),
+            floors={"leader_changes": 1},
+        ),
+        Suite(
             "crash",
             "processes are killed, or lose power",
             ("crash",),
@@ -110,6 +117,7 @@ SUITES = {
                 "partition-one-way",
                 "pause-leader",
                 "flaky-mixed",
+                "mtu-leader",
                 "reset-storm",
                 "power-all",
                 "rolling-restart",
@@ -251,6 +259,7 @@ SUITES = {
             (
                 "partition",
                 "flaky",
+                "mtu",
                 "connections",
                 "crash",
                 "pause",

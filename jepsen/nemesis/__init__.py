@@ -12,6 +12,7 @@ from jepsen.nemesis import (
     disks,
     flaky,
     kafka,
+    mtu,
     operator,
     partition,
     pause,
@@ -24,6 +25,7 @@ FAMILIES = {
     for module in (
         partition,
         flaky,
+        mtu,
         connections,
         crash,
         pause,

@@ -116,7 +116,7 @@ class Faults(unittest.TestCase):
     def check_effect(self, fault, begun):
         self.assertIsInstance(begun["targets"], list)
         hit = [self.lab.ids_by_name[name] for name in begun["targets"]]
-        if fault.name.startswith(("partition", "isolate", "flaky")):
+        if fault.name.startswith(("partition", "isolate", "flaky", "mtu")):
             self.assertTrue(self.lab.net.rules)
         if fault.name.startswith(("kill", "power", "restart-storm")):
             self.assertTrue(all(not self.lab.is_alive(i) for i in hit))
@@ -148,6 +148,9 @@ class Faults(unittest.TestCase):
 
     def test_flaky(self):
         self.run_family("flaky")
+
+    def test_mtu(self):
+        self.run_family("mtu")
 
     def test_connections(self):
         self.run_family("connections")

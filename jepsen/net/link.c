@@ -85,7 +85,8 @@ size_t link_decide(struct link *link,
 {
     link->counters.frames++;
     link->counters.bytes += len;
-    if (link->rule.drop) {
+    bool exceeds_mtu = link->rule.mtu != 0 && len > LINK_PROTECTED_BYTES + link->rule.mtu;
+    if (link->rule.drop || exceeds_mtu) {
         link->counters.dropped++;
         return 0;
     }
@@ -152,6 +153,7 @@ bool link_set(struct link_rule *rule, const char *key, const char *value)
         {.name = "jitter_us", .max = hour_us, .amount = &rule->jitter_us},
         {.name = "reorder_us", .max = hour_us, .amount = &rule->reorder_us},
         {.name = "rate_bytes", .max = UINT32_MAX, .amount = &rule->rate_bytes},
+        {.name = "mtu", .max = UINT16_MAX, .amount = &rule->mtu},
     };
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
         if (strcmp(key, keys[i].name) != 0 || !control_number(value, keys[i].max, &number)) {

@@ -1,9 +1,9 @@
 /* What happens to a frame in one direction between two ports.
  *
- * The steps are, in this order: drop (all frames), loss (at random) and duplication. Then each copy
- * may get one wrong byte, or be held (until it is released, in order). The rate comes next, with a
- * queue of RULE_BACKLOG_MS, beyond which frames are dropped, and then delay and jitter. Frames keep
- * their order, except those that "reorder" delays further.
+ * The steps are, in this order: drop (all frames, or those above the MTU), loss (at random) and
+ * duplication. Then each copy may get one wrong byte, or be held (until it is released, in order).
+ * The rate comes next, with a queue of RULE_BACKLOG_MS, beyond which frames are dropped, and then
+ * delay and jitter. Frames keep their order, except those that "reorder" delays further.
  *
  * The code is pure: it gets the time as a parameter, and returns what has to be done. */
 #ifndef JEPSEN_NET_LINK_H
@@ -34,6 +34,7 @@ struct link_rule {
     uint64_t jitter_us;
     uint64_t reorder_us; /* additional delay of a reordered frame */
     uint64_t rate_bytes; /* per second; 0: any */
+    uint64_t mtu;        /* the largest IP packet that passes, in bytes; 0: any */
 };
 
 struct link_counters {
@@ -84,7 +85,8 @@ bool link_next_held(const struct link *link, size_t *at, const uint8_t **frame, 
 void link_forget(struct link *link);
 
 /* Sets a key of the rule from text: drop, hold (0 or 1), loss, duplicate, reorder, corrupt (ppm),
- * delay_us, jitter_us, reorder_us, rate_bytes. Returns false if there is no such key or value. */
+ * delay_us, jitter_us, reorder_us, rate_bytes, mtu. Returns false if there is no such key or value.
+ */
 bool link_set(struct link_rule *rule, const char *key, const char *value);
 
 /* Removes all faults from the line. Queues are forgotten, and the caller sends the held frames. */
