@@ -124,6 +124,8 @@ void credentials_apply(CURL *curl)
         curl_easy_setopt(curl, CURLOPT_CAINFO, value_of(CA_FILE));
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL); /* no other CA counts */
     }
+    /* By default libcurl keeps the CAs for a day, and would reject the nodes after a new CA. */
+    curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L);
     curl_easy_setopt(curl, CURLOPT_SSLCERT, value_of(CERT_FILE));
     curl_easy_setopt(curl, CURLOPT_SSLKEY, value_of(KEY_FILE));
     curl_easy_setopt(curl, CURLOPT_KEYPASSWD, ""); /* OpenSSL would prompt for a passphrase */

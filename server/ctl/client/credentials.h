@@ -22,7 +22,8 @@ bool credentials_are_given(void);
 bool credentials_has_entry(const char *entry);
 
 /* Sets the credentials on a request. Rereads the password or token file each time, and keeps the
- * last content if the file is missing or empty. */
+ * last content if the file is missing or empty. The CA, certificate and key are read for each new
+ * connection. */
 void credentials_apply(CURL *curl);
 
 /* Return a hint, with a leading space, for a failed TLS handshake or a status of 401 or 403;

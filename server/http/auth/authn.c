@@ -255,6 +255,20 @@ bool authn_reject_revoked(struct exchange *exchange)
     return has_ended;
 }
 
+bool authn_needs_new_connection(const struct exchange *exchange)
+{
+    bool is_rejected =
+        exchange->status == HTTP_STATUS_UNAUTHORIZED || exchange->status == HTTP_STATUS_FORBIDDEN;
+    bool has_logged_in =
+        exchange->auth_kind == AUTH_TOKEN_FILE || exchange->auth_kind == AUTH_GRANT;
+    /* The connection of a forwarded request is the follower's, which decides. */
+    if (!is_rejected || has_logged_in || exchange->conn->is_remote) {
+        return false;
+    }
+    const struct config_listener *listener = exchange->port->options.listener;
+    return exchange->env->tls->listener[listener->index].info.asks_for_certificate;
+}
+
 /* ---- Forwarded requests ---- */
 
 /* 0 unless the request has the password of an existing user. */

@@ -24,6 +24,11 @@ void authn_authenticate(struct exchange *exchange);
  * responds with 401 and returns true. */
 bool authn_reject_revoked(struct exchange *exchange);
 
+/* Whether the response rejects a client whose user may come from its certificate. That is fixed for
+ * a connection, so the connection must end. Otherwise a worker that has connected with a wrong
+ * certificate, or withheld one from a CA that the node did not trust yet, would never recover. */
+bool authn_needs_new_connection(const struct exchange *exchange);
+
 /* Copy the client's identity into an envelope on the follower, and out of it on the leader. */
 void authn_export(const struct exchange *exchange, struct envelope *envelope);
 void authn_import(struct exchange *exchange, const struct envelope *envelope);

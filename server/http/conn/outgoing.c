@@ -7,6 +7,7 @@
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "server/http/access_log.h"
+#include "server/http/auth/authn.h"
 #include "server/http/conn/http_conn.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
@@ -140,6 +141,9 @@ static bool must_be_last(const struct exchange *exchange)
 {
     bool is_heartbeat = exchange->status < HTTP_STATUS_BAD_REQUEST && exchange->route != NULL &&
                         exchange->route->kind == ROUTE_HEARTBEAT;
+    if (authn_needs_new_connection(exchange)) {
+        return true;
+    }
     return exchange->conn->is_excess || exchange->conn->is_over_rate ||
            *exchange->env->stop_phase != STOP_RUNNING ||
            (exchange->port->listener.is_paused && !is_heartbeat);

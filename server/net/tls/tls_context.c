@@ -269,7 +269,8 @@ static bool set_client_auth(struct builder *m)
 {
     const char *asks = m->listener->ssl_client_auth;
     bool is_required = m->info->requires_certificate = strcasecmp(asks, "required") == 0;
-    if (is_required || strcasecmp(asks, "requested") == 0) {
+    m->info->asks_for_certificate = is_required || strcasecmp(asks, "requested") == 0;
+    if (m->info->asks_for_certificate) {
         if (sk_X509_num(m->trusted.certificates) == 0) {
             return fail(m,
                         "ssl.client.auth=%s: set ssl.truststore.location to a file with the CAs "

@@ -26,7 +26,8 @@ struct tls_info {
     int64_t chain_expires_s;   /* the earliest of the own certificates */
     int64_t trust_expires_s;   /* the earliest of the trusted ones that are valid now; 0: none */
     bool lacks_host;           /* clients that check listener->host will reject the certificate */
-    bool requires_certificate; /* of clients */
+    bool asks_for_certificate; /* of clients */
+    bool requires_certificate;
 };
 
 /* Blocks while it reads the files. On error, returns NULL and fills [message]. Free the result with

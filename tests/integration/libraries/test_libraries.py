@@ -97,9 +97,11 @@ def test_conformance(project):
     assert re.search(f"stalled +{location}", result.stdout), "a stall names the application's line"
 
 
-@only_full
-def test_secured_cluster(project):
-    tests = f"{ROOT}/tests/integration/security/test_http_clients.py::Library"
+@pytest.mark.parametrize(
+    "file", [pytest.param("test_http_clients.py", marks=only_full), "test_rotation.py"]
+)
+def test_secured_cluster(project, file):
+    tests = f"{ROOT}/tests/integration/security/{file}::Library"
     environment = {**os.environ, "LIBRARY": shlex.join(project.counter)}
     subprocess.run(
         [sys.executable, "-m", "pytest", tests], env=environment, check=True, timeout=TIMEOUT_S
