@@ -21,6 +21,7 @@ add_executable(rosterctl
     cli/preview.c
     cli/suggestion.c
     cli/table.c
+    cli/time_limit.c
     client/client.c
     commands/acls.c
     commands/backup.c

@@ -54,7 +54,7 @@ const struct command_option commands_global_options[] = {
     {"bootstrap", "HOST[:PORT],...",
      "admin endpoints ($ROSTER_BOOTSTRAP, or localhost); the default port is 9094", 0, 'b'},
     {"output", "table|wide|json", "output format (table); wide shows all columns in full", 0, 'o'},
-    {"timeout", "DURATION", "timeout of the command, such as 30s or 5m (15s)", 0, 0},
+    {"timeout", "DURATION", "timeout of the whole command, such as 5m (15s per request)", 0, 0},
 #include "server/ctl/client/credentials.def"
     {"help", "", "shows help for the command", 0, 'h'},
     {0},

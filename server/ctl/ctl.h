@@ -25,7 +25,7 @@ struct ctl {
     struct client *client;
     const struct line *line;
     bool is_json;
-    int64_t timeout_ms; /* 0: --timeout was not given */
+    int64_t timeout_ms; /* 0: --timeout was not given. Waits use cli/time_limit.h */
     /* Options that only some commands have. NULL or 0: not given. */
     const char *prefix;
     const char *state;

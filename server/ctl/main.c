@@ -4,14 +4,17 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "server/ctl/cli/completion.h"
 #include "server/ctl/cli/duration.h"
 #include "server/ctl/cli/help.h"
 #include "server/ctl/cli/line.h"
 #include "server/ctl/cli/suggestion.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/client/credentials.h"
 #include "server/ctl/ctl.h"
@@ -20,7 +23,7 @@
 #include "server/ctl/work/watchdog.h"
 #include "server/ctl/work/work.h"
 
-enum { TIMEOUT_MS_MIN = 1000, TIMEOUT_MS_MAX = 3600 * 1000, WATCH_INTERVAL_S = 2 };
+enum { TIMEOUT_MS_MIN = 1000, TIMEOUT_MS_MAX = 3600 * 1000, WATCH_INTERVAL_MS = 2000 };
 
 bool ctl_parse_number(const char *text, int64_t max, int64_t *out)
 {
@@ -153,10 +156,14 @@ static bool open_client(struct ctl *ctl, const struct line *line)
     return ctl->client != NULL;
 }
 
-/* Continues after failures of the cluster, since that is when people watch. */
+/* Continues after failures of the cluster, since that is when people watch. --timeout ends the
+ * watch, with the status of the last run. */
 static enum ctl_status watch(struct ctl *ctl, const struct line *line)
 {
-    for (;; sleep(WATCH_INTERVAL_S)) {
+    if (ctl->timeout_ms > CLIENT_TIMEOUT_MS) {
+        client_set_timeout(ctl->client, CLIENT_TIMEOUT_MS); /* or one run could take all the time */
+    }
+    for (;;) {
         if (!ctl->is_json && isatty(STDOUT_FILENO)) {
             puts("\033[H\033[J"); /* clears the screen */
         }
@@ -166,6 +173,11 @@ static enum ctl_status watch(struct ctl *ctl, const struct line *line)
         }
         ctl_errors_flush(status);
         client_reset_probes(ctl->client);
+        int64_t left_ms = max(time_limit_left_ms(), 0);
+        uv_sleep((unsigned)min(left_ms, WATCH_INTERVAL_MS));
+        if (time_limit_has_passed()) {
+            return status;
+        }
     }
 }
 
@@ -173,6 +185,9 @@ static enum ctl_status dispatch(struct ctl *ctl, struct line *line)
 {
     if (!take_global_options(ctl, line)) {
         return CTL_USAGE;
+    }
+    if (ctl->timeout_ms > 0) {
+        time_limit_start(ctl->timeout_ms, ctl->is_json);
     }
     if (line_value(line, "help") != NULL) {
         return help_run(ctl, line->argc, line->argv);
@@ -199,6 +214,10 @@ static enum ctl_status run(int argc, char **argv)
     enum ctl_status status = dispatch(&ctl, &line);
     bool has_changed = ctl.client != NULL && client_has_changed(ctl.client);
     client_free(ctl.client);
+    if (status == CTL_UNREACHABLE && has_changed && time_limit_has_passed()) {
+        ctl_error("the command is incomplete, but some of its changes were applied");
+        status = CTL_UNKNOWN;
+    }
     if (fflush(stdout) != 0 || ferror(stdout) != 0) {
         ctl_error("cannot write the output: %s%s", strerror(errno),
                   has_changed ? "\nThe change was applied." : "");

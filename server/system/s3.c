@@ -20,6 +20,7 @@ struct request {
     size_t headers_count;
     struct buf *response;
     size_t max_bytes;
+    int64_t timeout_ms;
     bool has_etag;
 };
 
@@ -149,6 +150,7 @@ static bool perform(struct request *request,
     set_endpoint(easy, region, url + strlen(SCHEME));
     sign(request, region, body);
     libcurl.setopt(easy, CURLOPT_NOSIGNAL, 1L);
+    libcurl.setopt(easy, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
     libcurl.setopt(easy, CURLOPT_CONNECTTIMEOUT, (long)STALL_S);
     libcurl.setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)STALL_S);
     libcurl.setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1024L);
@@ -174,15 +176,21 @@ static bool perform(struct request *request,
     return false;
 }
 
-bool s3_put(const char *url, struct span bytes, bool is_exclusive, char error[S3_ERROR_BYTES])
+bool s3_put(const char *url,
+            struct span bytes,
+            bool is_exclusive,
+            int64_t timeout_ms,
+            char error[S3_ERROR_BYTES])
 {
     if (strchr(url + strlen(SCHEME), '/') == NULL || url[strlen(url) - 1] == '/') {
         snprintf(error, S3_ERROR_BYTES, "add the name of the object"); /* or it creates a bucket */
         return false;
     }
     struct buf response = BUF_EMPTY;
-    struct request request = {
-        .easy = libcurl.init(), .response = &response, .max_bytes = PUT_RESPONSE_BYTES};
+    struct request request = {.easy = libcurl.init(),
+                              .response = &response,
+                              .max_bytes = PUT_RESPONSE_BYTES,
+                              .timeout_ms = timeout_ms};
     libcurl.setopt(request.easy, CURLOPT_CUSTOMREQUEST, "PUT");
     libcurl.setopt(request.easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)bytes.len);
     libcurl.setopt(request.easy, CURLOPT_POSTFIELDS, bytes.data);
@@ -199,8 +207,13 @@ bool s3_put(const char *url, struct span bytes, bool is_exclusive, char error[S3
     return is_stored;
 }
 
-bool s3_get(const char *url, struct buf *out, size_t max_bytes, char error[S3_ERROR_BYTES])
+bool s3_get(const char *url,
+            struct buf *out,
+            size_t max_bytes,
+            int64_t timeout_ms,
+            char error[S3_ERROR_BYTES])
 {
-    struct request request = {.easy = libcurl.init(), .response = out, .max_bytes = max_bytes};
+    struct request request = {
+        .easy = libcurl.init(), .response = out, .max_bytes = max_bytes, .timeout_ms = timeout_ms};
     return perform(&request, url, SPAN_LITERAL(""), error);
 }

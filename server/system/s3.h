@@ -6,7 +6,7 @@
 
 #include "rpc/base/buf.h"
 
-enum { S3_ERROR_BYTES = 512 };
+enum { S3_ERROR_BYTES = 512, S3_NO_TIMEOUT = 0 };
 
 bool s3_is_url(const char *name);
 
@@ -14,9 +14,19 @@ bool s3_is_url(const char *name);
  * to [url] or below it. Returns NULL or an error. */
 const char *s3_prepare(const char *url);
 
+/* A transfer fails if it takes longer than [timeout_ms], or if it stalls for a minute. */
+
 /* With [is_exclusive], an existing object is an error. The store never keeps a partial object. */
-bool s3_put(const char *url, struct span bytes, bool is_exclusive, char error[S3_ERROR_BYTES]);
+bool s3_put(const char *url,
+            struct span bytes,
+            bool is_exclusive,
+            int64_t timeout_ms,
+            char error[S3_ERROR_BYTES]);
 /* Fills the empty [out], which the caller closes also after a failure. */
-bool s3_get(const char *url, struct buf *out, size_t max_bytes, char error[S3_ERROR_BYTES]);
+bool s3_get(const char *url,
+            struct buf *out,
+            size_t max_bytes,
+            int64_t timeout_ms,
+            char error[S3_ERROR_BYTES]);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "server/ctl/cli/time_limit.h"
 
 enum { GENERATED_LETTERS = 26 }; /* of five bits each */
 
@@ -24,7 +25,10 @@ char *password_generate(void)
 
 static char *prompt(const char *question)
 {
+    /* Being ended at the prompt would leave the terminal without echo. */
+    time_limit_suspend();
     const char *typed = getpass(question);
+    time_limit_resume();
     char *copy = memory_strdup(typed != NULL ? typed : "");
     return copy;
 }

@@ -12,6 +12,7 @@
 #include "rpc/base/minmax.h"
 #include "rpc/build.h"
 #include "server/ctl/cli/duration.h"
+#include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/addresses.h"
 #include "server/ctl/client/credentials.h"
 #include "server/ctl/client/kafka_port.h"
@@ -28,6 +29,8 @@ enum {
     RESPONSE_BYTES_MAX = 256 << 20, /* no JSON is nearly as long as this */
     MESSAGE_BYTES = 1024,
 };
+
+_Static_assert((int)ATTEMPT_MS <= (int)TIME_LIMIT_GRACE_MS, "a late write gets this long");
 
 struct client {
     CURL *curl;
@@ -114,6 +117,18 @@ struct request {
     int64_t wait_ms;  /* how long a healthy node may delay its response */
 };
 
+static bool is_upload(const struct request *request)
+{
+    return !span_is_null(request->file);
+}
+
+/* How long --timeout lets a request take that begins now. Only a read may begin after it. */
+static int64_t allowed_ms(const struct request *request)
+{
+    bool is_read = request->is_transfer ? !is_upload(request) : strcmp(request->method, "GET") == 0;
+    return is_read ? time_limit_read_ms() : time_limit_left_ms();
+}
+
 static void report_error(struct client *client, const char *node, const char *why)
 {
     snprintf(client->message, sizeof client->message, "%s: %s", node, why);
@@ -165,14 +180,15 @@ static void set_up(struct client *client,
     }
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
     if (request->is_transfer) {
-        curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
+        int64_t total_ms = time_limit_is_set() ? max(allowed_ms(request), 1) : 0;
+        curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)total_ms);
         curl_easy_setopt(curl, CURLOPT_NOPROGRESS, (long)!isatty(STDERR_FILENO));
         curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
         curl_easy_setopt(curl, CURLOPT_XFERINFODATA, client);
         curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
         curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)(client->timeout_ms / 1000));
     }
-    if (!span_is_null(request->file)) {
+    if (is_upload(request)) {
         curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, "PUT");
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->file.len);
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, (const void *)request->file.data);
@@ -231,7 +247,8 @@ static enum outcome handle_transport_error(struct client *client,
     curl_easy_getinfo(client->curl, CURLINFO_REQUEST_SIZE, &sent);
     bool is_lost = request->is_change && sent > 0;
     bool was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
-    if (was_closed && !is_lost && kafka_port_responds(node, CONNECT_TIMEOUT_MS)) {
+    int check_ms = (int)min(time_limit_read_ms(), CONNECT_TIMEOUT_MS);
+    if (was_closed && !is_lost && check_ms > 0 && kafka_port_responds(node, check_ms)) {
         return KAFKA_PORT;
     }
     /* An error response is more informative than another node's timeout. */
@@ -274,7 +291,11 @@ static enum outcome perform(struct client *client, const struct request *request
     if (code != CURLE_OK) {
         return handle_transport_error(client, request, node, code);
     }
-    return status >= 200 && status < 300 ? DONE : explain(client, status, request->is_change);
+    if (status < 200 || status >= 300) {
+        return explain(client, status, request->is_change);
+    }
+    client->message[0] = '\0';
+    return DONE;
 }
 
 /* A write follows no redirect. */
@@ -312,6 +333,7 @@ static enum outcome attempt_change(struct client *client,
         return outcome == DONE ? TRY_NEXT : outcome;
     }
     memcpy(leader, client->endpoint, sizeof leader);
+    time_limit_note_change();
     outcome = attempt(client, request, leader, max(left_ms, ATTEMPT_MS));
     client->has_changed |= outcome == DONE;
     return outcome;
@@ -328,7 +350,8 @@ static void pause_ms(long ms)
 /* Queries each node [rounds] times at most. */
 static enum outcome retry(struct client *client, const struct request *request, size_t rounds)
 {
-    int64_t until_ms = clock_monotonic_ms() + client->timeout_ms - client->probed_ms;
+    int64_t total_ms = min(client->timeout_ms - client->probed_ms, allowed_ms(request));
+    int64_t until_ms = clock_monotonic_ms() + total_ms;
     int64_t max_ms = ATTEMPT_MS + request->wait_ms;
     client->has_response = false;
     client->has_timed_out = false;
@@ -406,7 +429,9 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
                       client->message);
             return CTL_UNKNOWN;
         default:
-            if (client->has_response) {
+            if (client->message[0] == '\0') { /* earlier requests have used up the time */
+                ctl_error("timed out after %s", duration_format(client->timeout_ms).text);
+            } else if (client->has_response) {
                 ctl_error("timed out after %s: %s", duration_format(client->timeout_ms).text,
                           client->message);
             } else {
@@ -466,6 +491,9 @@ enum ctl_status client_transfer(struct client *client,
         .path = path, .is_transfer = true, .file = *file, .is_pinned = node != CLIENT_ANY_NODE};
     client->at = request.is_pinned ? node : client->at;
     client->shown_percent = -1;
+    if (is_upload(&request)) {
+        time_limit_note_change();
+    }
     enum outcome outcome = retry(client, &request, SIZE_MAX);
     if (client->shown_percent >= 0) {
         fputc('\n', stderr);
@@ -508,6 +536,9 @@ static enum ctl_status post_repeatedly(struct client *client,
     int64_t began_ms = clock_monotonic_ms();
     json_t *pending = NULL;
     enum outcome outcome;
+    if (!is_dry_run(request.method, path, body)) {
+        time_limit_note_change();
+    }
     for (long ms = POLL_PAUSE_MS;; ms += ms < POLL_PAUSE_MS_MAX ? ms / 2 : 0) {
         outcome = retry(client, &request, SIZE_MAX);
         json_t *step = peek(client, outcome);
@@ -522,7 +553,7 @@ static enum ctl_status post_repeatedly(struct client *client,
         if (!is_pending) {
             break;
         }
-        pause_ms(ms);
+        pause_ms(min(ms, max(time_limit_left_ms(), 0)));
         client->probed_ms = clock_monotonic_ms() - began_ms;
     }
     free(text);
@@ -564,6 +595,10 @@ static json_t *get_from(struct client *client,
                         int64_t ms)
 {
     char *node;
+    ms = min(ms, time_limit_read_ms());
+    if (ms <= 0) {
+        return NULL;
+    }
     ensure(asprintf(&node, strchr(host, ':') != NULL ? "%s://[%s]:%d" : "%s://%s:%d",
                     nodes_has_tls(client->nodes.urls[client->at]) ? "https" : "http", host,
                     port) > 0);
@@ -586,8 +621,13 @@ json_t *client_await_from(struct client *client, const char *host, int port, con
 json_t *client_probe_at(struct client *client, size_t node, const char *path)
 {
     const struct request request = {.method = "GET", .path = path};
-    int64_t max_ms = CLIENT_TIMEOUT_MS; /* a hung node must not use up a long --timeout */
-    int64_t timeout_ms = min(client->timeout_ms, max_ms);
+    /* Hung nodes must leave time for the other nodes, and for the rest of the command. */
+    int64_t share_ms = time_limit_left_ms() / (int64_t)(client->nodes.count + 1);
+    int64_t timeout_ms = min(max(share_ms, TIME_LIMIT_READ_MS), CLIENT_TIMEOUT_MS);
+    timeout_ms = min(timeout_ms, time_limit_read_ms());
+    if (timeout_ms <= 0) {
+        return NULL;
+    }
     long status = 0;
     client->tls_failures = 0;
     enum outcome outcome = attempt(client, &request, client->nodes.urls[node], timeout_ms);
@@ -609,9 +649,9 @@ json_t *client_probe(struct client *client, const char *path)
     return peek(client, outcome);
 }
 
-bool client_pause(struct client *client, int64_t began_ms)
+bool client_pause(int64_t began_ms)
 {
-    if (clock_monotonic_ms() - began_ms >= min(client->timeout_ms, CLIENT_PROBES_MS)) {
+    if (time_limit_has_passed() || clock_monotonic_ms() - began_ms >= CLIENT_PROBES_MS) {
         return false;
     }
     pause_ms(ROUND_PAUSE_MS);

@@ -1,8 +1,11 @@
 /* Blocking HTTP client for the admin ports of the nodes in --bootstrap.
  *
  * It follows redirects. If a node is unreachable, unresponsive or knows no leader, it retries the
- * others until --timeout. A write is sent only once, to a node that has just responded as the
- * leader. If the response is lost, the outcome is unknown. */
+ * others until the timeout. A write is sent only once, to a node that has just responded as the
+ * leader. If the response is lost, the outcome is unknown.
+ *
+ * The client's timeout limits each request. A given --timeout also limits all of them together
+ * (cli/time_limit.h). */
 #ifndef SERVER_CTL_CLIENT_CLIENT_H
 #define SERVER_CTL_CLIENT_CLIENT_H
 
@@ -66,9 +69,9 @@ json_t *client_await_from(struct client *client, const char *host, int port, con
 /* Queries each node only once, and prints nothing. Returns the first response, or NULL. The time
  * counts towards the --timeout of the next client_request(). */
 json_t *client_probe(struct client *client, const char *path);
-/* Sleeps before another probe. Returns false at once if --timeout or CLIENT_PROBES_MS have
+/* Sleeps before another probe. Returns false at once after --timeout, or if CLIENT_PROBES_MS have
  * passed since the monotonic time [began_ms]. */
-bool client_pause(struct client *client, int64_t began_ms);
+bool client_pause(int64_t began_ms);
 /* Whether a probe has failed for a reason that a retry does not cure. */
 bool client_was_rejected(const struct client *client);
 /* Adds the node of the last client_get_from() to --bootstrap, and continues there. */
@@ -86,9 +89,9 @@ json_t *client_probe_at(struct client *client, size_t node, const char *path);
 
 #define CLIENT_ANY_NODE SIZE_MAX
 
-/* Downloads a file, or uploads [*file] if it is not null. --timeout limits stalls, not the total
- * time. Errors are as in client_request(). [*file] is then the response, valid until the next
- * request. Shows the progress if stderr is a terminal. */
+/* Downloads a file, or uploads [*file] if it is not null. The client's timeout limits stalls, and
+ * only a given --timeout the total time. Errors are as in client_request(). [*file] is then the
+ * response, valid until the next request. Shows the progress if stderr is a terminal. */
 enum ctl_status client_transfer(struct client *client,
                                 size_t node,
                                 const char *path,

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "rpc/base/minmax.h"
+#include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/restore.h"
 #include "server/system/atomic_file.h"
@@ -52,10 +54,15 @@ static bool prepare_bucket(const char *url)
     return error == NULL;
 }
 
+static int64_t bucket_timeout_ms(void)
+{
+    return time_limit_is_set() ? max(time_limit_left_ms(), 1) : S3_NO_TIMEOUT;
+}
+
 static enum ctl_status download(const char *url, struct buf *bytes, struct backup_file *file)
 {
     char error[S3_ERROR_BYTES];
-    if (!s3_get(url, bytes, BACKUP_FILE_BYTES_MAX, error)) {
+    if (!s3_get(url, bytes, BACKUP_FILE_BYTES_MAX, bucket_timeout_ms(), error)) {
         ctl_error("cannot read %s: %s", url, error);
         return CTL_UNREACHABLE;
     }
@@ -65,7 +72,7 @@ static enum ctl_status download(const char *url, struct buf *bytes, struct backu
 static enum ctl_status upload(const char *url, struct span bytes)
 {
     char error[S3_ERROR_BYTES];
-    if (!s3_put(url, bytes, true, error)) {
+    if (!s3_put(url, bytes, true, bucket_timeout_ms(), error)) {
         ctl_error("cannot write %s (%zu bytes): %s", url, bytes.len, error);
         return CTL_UNREACHABLE;
     }

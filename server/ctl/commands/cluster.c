@@ -218,7 +218,7 @@ static enum ctl_status fetch(struct client *client, bool needs_fresh, json_t **v
         }
         is_stale = needs_fresh && !is_fresh(*view, age_ms);
     } while ((is_stale || (!has_leader && find_finding(*view, "no_leader", NULL) == NULL)) &&
-             client_pause(client, began_ms));
+             client_pause(began_ms));
     if (is_stale) {
         add_finding(*view, "unknown", "nodes_not_observed",
                     "A node has not responded to its peers since this command began",

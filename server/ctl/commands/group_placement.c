@@ -4,9 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
-#include "server/system/clock.h"
 
 enum { POLL_MS = 500 };
 
@@ -76,7 +76,6 @@ static void describe_busy(const json_t *member, char *line, size_t size)
  */
 static enum ctl_status wait_for_drain(struct ctl *ctl, const char *name, const json_t *drained)
 {
-    int64_t until_ms = ctl->timeout_ms == 0 ? INT64_MAX : clock_monotonic_ms() + ctl->timeout_ms;
     json_t *ids = json_object();
     json_t *group;
     char shown[256] = "";
@@ -93,7 +92,7 @@ static enum ctl_status wait_for_drain(struct ctl *ctl, const char *name, const j
             ctl_error("waiting for %s", line);
             memcpy(shown, line, sizeof shown);
         }
-        if (is_done || is_cancelled || clock_monotonic_ms() >= until_ms) {
+        if (is_done || is_cancelled || time_limit_has_passed()) {
             break;
         }
         usleep(POLL_MS * 1000);

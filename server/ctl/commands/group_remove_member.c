@@ -3,10 +3,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/ctl.h"
-#include "server/system/clock.h"
 
 enum { POLL_MS = 500 };
 
@@ -28,11 +28,10 @@ static enum ctl_status wait_for_lease(struct ctl *ctl,
                                       const char *id,
                                       const char *name)
 {
-    int64_t until_ms = ctl->timeout_ms == 0 ? INT64_MAX : clock_monotonic_ms() + ctl->timeout_ms;
     char *path = client_path("/v1/groups/", group, "");
     bool is_done = false;
     ctl_error("waiting until member %s has stopped or its lease has expired", name);
-    while (!is_done && clock_monotonic_ms() < until_ms) {
+    while (!is_done && !time_limit_has_passed()) {
         json_t *response;
         usleep(POLL_MS * 1000);
         if (client_pages(ctl->client, path, "members", &response) != CTL_OK) {

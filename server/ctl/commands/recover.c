@@ -1,6 +1,7 @@
 /* rosterctl cluster recover: makes a backup of the best log that is left, and restores it. */
 #include <string.h>
 
+#include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/backup.h"
 #include "server/ctl/commands/restore.h"
@@ -92,7 +93,11 @@ static enum ctl_status choose(const struct ctl *ctl, size_t *chosen)
         }
         json_array_append_new(logs, log);
     }
-    if (status == CTL_UNREACHABLE) {
+    /* A node that was not given the time to respond may have the best log. */
+    if (status == CTL_OK && time_limit_has_passed()) {
+        ctl_error("timed out while asking the nodes for their logs; use a longer --timeout");
+        status = CTL_UNREACHABLE;
+    } else if (status == CTL_UNREACHABLE) {
         ctl_error(
             "no node with a log is reachable; start those that still have their data, or restore a "
             "backup");

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "rpc/base/minmax.h"
+#include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/backup.h"
 #include "server/system/clock.h"
@@ -117,11 +118,11 @@ static void print_missing(const struct restore *r, const char *before)
 static enum ctl_status execute(struct restore *r)
 {
     char next[CLUSTER_ID_BYTES_MAX + 1];
-    int64_t until_ms =
-        clock_monotonic_ms() + (r->ctl->timeout_ms > 0 ? r->ctl->timeout_ms : WAIT_MS);
+    int64_t until_ms = clock_monotonic_ms() + min(time_limit_left_ms(), WAIT_MS);
     enum ctl_status status = serve_all(r);
     restore_suggest(r->ctl->client, &r->file, next);
-    if (status == CTL_OK && r->missing > 0) {
+    /* A node that there was no time to ask may already have used the suggested id. */
+    if (status == CTL_OK && r->missing > 0 && time_limit_read_ms() > 0) {
         fprintf(stderr,
                 "Stop all nodes of the old cluster. Then start all nodes of the new one with\n\n"
                 "    cluster.id=%s\n\n",

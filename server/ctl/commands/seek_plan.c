@@ -10,6 +10,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "server/core/limits.h"
+#include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/commands/group_members.h"
 #include "server/ctl/commands/seek_report.h"
@@ -17,6 +18,8 @@
 
 enum { BATCH_BYTES = 60000 }; /* one request fits the default of admin.request.max.bytes */
 enum { POLL_MS = 200, QUIET_MS = 1000 /* a shorter wait is not reported */ };
+/* A seek expires with the --timeout of its command, which waits this much longer to see that. */
+enum { EXPIRY_GRACE_MS = TIME_LIMIT_GRACE_MS / 2 };
 enum { PLACE_BYTES = LIMIT_TOPIC_NAME_BYTES + LIMIT_SHARD_NAME_BYTES + 2 }; /* of TOPIC/SHARD */
 
 json_int_t seek_plan_number(const char *text)
@@ -222,8 +225,12 @@ static void report_wait(const struct ctl *ctl,
     }
 }
 
-/* Replaces [*seek] with its latest description until it has ended. CTL_OK: it is done. */
-static enum ctl_status await_end(struct ctl *ctl, const char *group, json_t **seek)
+/* Replaces [*seek] with its latest description until it has ended, or until [grace_ms] after
+ * --timeout. CTL_OK: it is done. */
+static enum ctl_status await_end(struct ctl *ctl,
+                                 const char *group,
+                                 int64_t grace_ms,
+                                 json_t **seek)
 {
     char *path = client_path("/v1/groups/", group, "/seek");
     json_t *id = json_incref(json_object_get(*seek, "id"));
@@ -231,6 +238,11 @@ static enum ctl_status await_end(struct ctl *ctl, const char *group, json_t **se
     enum ctl_status status = CTL_OK;
     int64_t quiet_until_ms = clock_monotonic_ms() + QUIET_MS;
     while (status == CTL_OK && has_status(*seek, "waiting")) {
+        if (time_limit_left_ms() + grace_ms <= 0) {
+            ctl_error("timed out while the seek is waiting; it continues");
+            status = CTL_UNKNOWN;
+            break;
+        }
         if (clock_monotonic_ms() >= quiet_until_ms) {
             report_wait(ctl, group, *seek, reported);
         }
@@ -266,8 +278,8 @@ static json_t *request_of(const struct ctl *ctl, json_t *batch, bool is_dry_run)
         json_pack("{so so sb sb sb sb}", "offsets", batch, "id", json_sprintf("%016llx", id),
                   "dry_run", is_dry_run, "remove_owner", ctl->removes_owner, "allow_out_of_range",
                   ctl->allows_out_of_range, "force", ctl->is_forced);
-    int64_t timeout_ms = ctl->timeout_ms;
-    if (timeout_ms > 0) {
+    if (time_limit_is_set()) {
+        int64_t timeout_ms = max(time_limit_left_ms(), 1);
         json_object_set_new(body, "timeout_ms", json_integer(min(timeout_ms, LIMIT_SEEK_MS)));
     }
     return body;
@@ -297,7 +309,7 @@ static enum ctl_status send_batches(struct ctl *ctl, const json_t *plan, struct 
             report->is_new = json_is_true(json_object_get(seek, "is_new"));
             report->has_members = json_is_true(json_object_get(seek, "has_members"));
         } else if (status == CTL_OK) {
-            status = await_end(ctl, report->group, &seek);
+            status = await_end(ctl, report->group, EXPIRY_GRACE_MS, &seek);
         }
         if (status == CTL_OK) {
             json_array_extend(report->rows, json_object_get(seek, "offsets"));
@@ -373,7 +385,7 @@ enum ctl_status seek_plan_run_latest(struct ctl *ctl, const char *group)
             "the latest seek began at %s; if the change had several batches, only the last is "
             "shown",
             ctl_time(seek, "began_ms"));
-        status = await_end(ctl, group, &seek);
+        status = await_end(ctl, group, 0, &seek);
     }
     if (status == CTL_OK && !ctl->cancels) {
         seek_report_print(
