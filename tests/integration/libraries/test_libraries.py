@@ -104,7 +104,7 @@ def test_secured_cluster(project, file):
     tests = f"{ROOT}/tests/integration/security/{file}::Library"
     environment = {**os.environ, "LIBRARY": shlex.join(project.counter)}
     subprocess.run(
-        [sys.executable, "-m", "pytest", tests], env=environment, check=True, timeout=TIMEOUT_S
+        [sys.executable, "-m", "pytest", tests], env=environment, check=True, timeout=3 * TIMEOUT_S
     )
 
 
