@@ -1,4 +1,5 @@
 #include "server/workers/heartbeat_encode.h"
+#include "server/core/state/group/lost_offsets.h"
 
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
@@ -148,12 +149,18 @@ static void write_stall_ms(struct exchange *exchange, const struct group_slot *s
 }
 
 /* The offsets are the group's, not the worker's own. A standby has had no shard, and must still
- * name its former cluster, since it may be the first to reach an empty one. */
+ * name its former cluster, since it may be the first to reach an empty one. While the offsets count
+ * as lost, workers must keep naming the cluster that had them. */
+static bool has_offsets(const struct group *group)
+{
+    return group->offsets.count > 0 && lost_offsets_pause(group) == NULL;
+}
+
 static void write_cluster(struct exchange *exchange, const struct group_slot *slot)
 {
     struct buf *out = &exchange->text;
     json_writer_set_string(out, "cluster", exchange->server->driver.cluster_identity.text);
-    if (slot != NULL && slot->committed->offsets.count > 0) {
+    if (slot != NULL && has_offsets(slot->committed)) {
         json_writer_set_bool(out, "has_offsets", true);
     }
 }

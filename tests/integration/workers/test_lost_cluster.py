@@ -94,6 +94,17 @@ class LostCluster(worker_api.Case):
         self.settle([late], [1])
         self.assertEqual(late.send_heartbeat()["cluster"], response["cluster"])
 
+    def test_paused_workers_keep_their_former_cluster(self):
+        """Otherwise a second installation would be told to restore the empty cluster's backup."""
+        self.begin(shards=1)
+        lost = self.work_until(70)
+        self.lose_all_disks()
+        self.work_until(3)
+        member = worker_api.Member(self.cluster, former_cluster=lost)
+        self.assertNotIn("has_offsets", member.send_heartbeat())
+        self.ctl("group", "resume", "g", "--all")
+        self.assertIs(member.send_heartbeat()["has_offsets"], True)
+
     def test_the_workers_of_a_deleted_group_go_on(self):
         self.begin(shards=1)
         cluster = self.work_until(70)

@@ -5,6 +5,7 @@
 #include "server/core/containers/ids.h"
 #include "server/core/state/apply/apply.h"
 #include "server/core/state/group/group_pause.h"
+#include "server/core/state/group/lost_offsets.h"
 #include "server/core/state/topic/lineage.h"
 
 /* Maximum number of rows to preallocate. A record may repeat a partition, so more could be
@@ -386,6 +387,18 @@ static struct record_offsets without_foreign(struct apply *apply,
     return own;
 }
 
+/* A Kafka consumer that shares its group with workers may be the first to reach a cluster that has
+ * replaced a lost one: R35 (lost offsets). */
+static void note_first_commit(struct state *state, struct group_slot *slot)
+{
+    if (slot->committed->offsets.count > 0) {
+        return;
+    }
+    struct group *group = state_edit_group(state, slot);
+    lost_offsets_note_start(state, group);
+    state_account_group(state, group, group->members_count);
+}
+
 void apply_offsets(struct apply *apply, const void *body)
 {
     const struct record_offsets *record = body;
@@ -404,6 +417,7 @@ void apply_offsets(struct apply *apply, const void *body)
         return;
     }
     if (own.member != 0) {
+        note_first_commit(state, slot);
         apply->result.ignored += apply_put_offsets(state, slot, &own);
         return;
     }

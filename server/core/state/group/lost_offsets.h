@@ -26,7 +26,7 @@ const struct policy_rule *lost_offsets_pause(const struct group *group);
 /* ---- For apply. [group] must come from state_edit_group(), and the caller updates its hash ----
  */
 
-/* Call before the group gets its first worker, and before start offsets are stored. */
+/* Call before a worker joins, and before start offsets or a Kafka consumer's are stored. */
 void lost_offsets_note_start(const struct state *state, struct group *group);
 /* An operator has set offsets, so they are no longer provisional. */
 void lost_offsets_note_seek(struct group *group);
