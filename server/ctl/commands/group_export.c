@@ -10,20 +10,29 @@
 #include "server/ctl/commands/seek_plan.h"
 #include "server/ctl/commands/seek_report.h"
 
+/* The offsets of a group, or of one of its topics. */
+struct group_export {
+    json_t *plan;    /* as in seek_plan.h */
+    json_t *started; /* the names of the topics that the group has started */
+    /* A shard of a started topic has no offset, so only [started] says that it begins at 0. */
+    bool has_implicit_start;
+};
+
 /* Returns a new object in the format that `group import` reads. */
-static json_t *export_of(json_t *plan, json_t *started)
+static json_t *export_of(const struct group_export *exported)
 {
-    json_t *json = json_pack("{sO}", "offsets", plan);
-    if (json_array_size(started) > 0) {
-        json_object_set(json, "started", started);
+    json_t *json = json_pack("{sO}", "offsets", exported->plan);
+    if (json_array_size(exported->started) > 0) {
+        json_object_set(json, "started", exported->started);
     }
     return json;
 }
 
-static void print(const struct ctl *ctl, json_t *plan, json_t *started)
+static void print(const struct ctl *ctl, const struct group_export *exported)
 {
+    const json_t *plan = exported->plan;
     if (ctl->is_json) {
-        json_t *json = export_of(plan, started);
+        json_t *json = export_of(exported);
         ctl_print_json(json);
         json_decref(json);
         return;
@@ -33,33 +42,43 @@ static void print(const struct ctl *ctl, json_t *plan, json_t *started)
         printf("%s,%s,%s\n", ctl_text(row, "topic"), ctl_text(row, "partition"),
                ctl_text(row, "offset"));
     }
+    fflush(stdout); /* the remarks come last */
     if (seek_plan_has_names(plan)) {
-        fflush(stdout); /* the remark comes last */
         ctl_error(
             "Kafka's CSV format identifies shards by number; use -o json to export their names");
     }
-}
-
-/* Adds the row's topic to [started] if the group has started it. A topic's rows are consecutive.
- * In Kafka's topics an import has its own rule (direct-reads.md). */
-static void add_if_started(json_t *started, const json_t *row)
-{
-    json_t *topic = json_object_get(row, "topic");
-    bool is_started = json_is_true(json_object_get(row, "is_started"));
-    bool is_own = !json_is_true(json_object_get(row, "is_kafkas"));
-    bool is_listed = json_equal(topic, json_array_get(started, json_array_size(started) - 1));
-    if (is_started && is_own && !is_listed) {
-        json_array_append(started, topic);
+    if (exported->has_implicit_start) {
+        ctl_error(
+            "CSV omits the shards that are still at 0; use -o json if the importing group starts "
+            "at the latest offsets");
     }
 }
 
-/* Adds the offsets in [topic] to [plan], or all if it is NULL, and the topics' names to [started]
- * if the group has started them. */
+/* Notes the row's topic if the group has started it. A topic's rows are consecutive. In Kafka's
+ * topics an import has its own rule (direct-reads.md). */
+static void add_if_started(struct group_export *exported, const json_t *row)
+{
+    bool is_started = json_is_true(json_object_get(row, "is_started"));
+    bool is_own = !json_is_true(json_object_get(row, "is_kafkas"));
+    if (!is_started || !is_own) {
+        return;
+    }
+    json_t *topic = json_object_get(row, "topic");
+    json_t *started = exported->started;
+    bool is_listed = json_equal(topic, json_array_get(started, json_array_size(started) - 1));
+    if (!is_listed) {
+        json_array_append(started, topic);
+    }
+    if (!json_is_integer(json_object_get(row, "committed"))) {
+        exported->has_implicit_start = true;
+    }
+}
+
+/* Adds [topic] to [exported], or all topics if it is NULL. */
 static enum ctl_status fetch(struct ctl *ctl,
                              const char *group,
                              const char *topic,
-                             json_t *plan,
-                             json_t *started)
+                             struct group_export *exported)
 {
     json_t *response;
     char *path = client_path("/v1/groups/", group, "/offsets");
@@ -70,11 +89,11 @@ static enum ctl_status fetch(struct ctl *ctl,
         if (topic != NULL && strcmp(ctl_text(row, "topic"), topic) != 0) {
             continue;
         }
-        add_if_started(started, row);
+        add_if_started(exported, row);
         const json_t *committed = json_object_get(row, "committed");
         if (json_is_integer(committed)) {
-            json_object_set(seek_plan_add(plan, row, json_integer_value(committed)), "metadata",
-                            json_object_get(row, "metadata"));
+            json_t *added = seek_plan_add(exported->plan, row, json_integer_value(committed));
+            json_object_set(added, "metadata", json_object_get(row, "metadata"));
         }
     }
     json_decref(response);
@@ -84,15 +103,14 @@ static enum ctl_status fetch(struct ctl *ctl,
 
 enum ctl_status group_export_run(struct ctl *ctl, int argc, char **argv)
 {
-    json_t *plan = json_array();
-    json_t *started = json_array();
+    struct group_export exported = {.plan = json_array(), .started = json_array()};
     (void)argc;
-    enum ctl_status status = fetch(ctl, argv[0], NULL, plan, started);
+    enum ctl_status status = fetch(ctl, argv[0], NULL, &exported);
     if (status == CTL_OK) {
-        print(ctl, plan, started);
+        print(ctl, &exported);
     }
-    json_decref(plan);
-    json_decref(started);
+    json_decref(exported.plan);
+    json_decref(exported.started);
     return status;
 }
 
@@ -169,11 +187,11 @@ static void print_deletion(const struct ctl *ctl, const char *group, json_t *und
 
 enum ctl_status group_delete_offsets_run(struct ctl *ctl, int argc, char **argv)
 {
-    json_t *plan = json_array();
-    json_t *started = json_array();
+    struct group_export exported = {.plan = json_array(), .started = json_array()};
     (void)argc;
-    enum ctl_status status = fetch(ctl, argv[0], argv[1], plan, started);
-    if (status == CTL_OK && json_array_size(plan) + json_array_size(started) == 0) {
+    enum ctl_status status = fetch(ctl, argv[0], argv[1], &exported);
+    bool is_empty = json_array_size(exported.plan) + json_array_size(exported.started) == 0;
+    if (status == CTL_OK && is_empty) {
         ctl_error("offsets in %s not found; rosterctl group describe lists the group's", argv[1]);
         status = CTL_REJECTED;
     } else if (status == CTL_OK && ctl->executes) {
@@ -182,11 +200,11 @@ enum ctl_status group_delete_offsets_run(struct ctl *ctl, int argc, char **argv)
         status = check_unsubscribed(ctl, argv[0], argv[1]);
     }
     if (status == CTL_OK || status == CTL_UNKNOWN) {
-        json_t *undo = export_of(plan, started);
+        json_t *undo = export_of(&exported);
         print_deletion(ctl, argv[0], undo, status == CTL_OK);
         json_decref(undo);
     }
-    json_decref(plan);
-    json_decref(started);
+    json_decref(exported.plan);
+    json_decref(exported.started);
     return status;
 }

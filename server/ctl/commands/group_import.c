@@ -115,29 +115,80 @@ static bool read_file(const char *name, const char *group, json_t *plan, json_t 
     return is_valid;
 }
 
+/* Appends the rows of the group's present offsets to [rows]. A missing group has none. */
+static void fetch_present(struct ctl *ctl, const char *group, json_t *rows)
+{
+    char *path = client_path("/v1/groups/", group, "/offsets");
+    json_t *response = client_probe(ctl->client, path);
+    if (json_is_string(json_object_get(response, "next"))) {
+        json_decref(response);
+        client_pages(ctl->client, path, "offsets", &response);
+    }
+    json_array_extend(rows, json_object_get(response, "offsets"));
+    json_decref(response);
+    free(path);
+}
+
+/* Returns the index of the row's topic in [topics], or the size of that list. */
+static size_t find_topic(const json_t *topics, const json_t *row)
+{
+    const json_t *topic = json_object_get(row, "topic");
+    size_t i = 0;
+    while (i < json_array_size(topics) && !json_equal(json_array_get(topics, i), topic)) {
+        i++;
+    }
+    return i;
+}
+
+/* Returns TOPIC/SHARD as a new string. */
+static json_t *shard_id_of(const json_t *row)
+{
+    return json_sprintf("%s/%s", ctl_text(row, "topic"), seek_plan_shard(row));
+}
+
+/* In a topic that the exported group had started, a shard without a row was at 0. The import does
+ * not lower such a shard, because the row may have been removed from the file on purpose. */
+static void warn_of_kept_offsets(const json_t *present, const json_t *plan, const json_t *started)
+{
+    json_t *planned = json_object();
+    for (size_t i = 0; i < json_array_size(plan); i++) {
+        json_t *id = shard_id_of(json_array_get(plan, i));
+        json_object_set_new(planned, json_string_value(id), json_true());
+        json_decref(id);
+    }
+    json_t *kept = json_array();
+    for (size_t i = 0; i < json_array_size(present); i++) {
+        const json_t *row = json_array_get(present, i);
+        json_t *id = shard_id_of(row);
+        bool is_above_zero = json_integer_value(json_object_get(row, "committed")) > 0;
+        bool was_started = find_topic(started, row) < json_array_size(started);
+        bool is_planned = json_object_get(planned, json_string_value(id)) != NULL;
+        if (is_above_zero && was_started && !is_planned) {
+            json_array_append(kept, id);
+        }
+        json_decref(id);
+    }
+    if (json_array_size(kept) > 0) {
+        ctl_error(
+            "shards that have an offset here but none in the file: %zu, such as %s. They keep it. "
+            "If they should begin at 0, as in the exported group, use rosterctl group seek.",
+            json_array_size(kept), json_string_value(json_array_get(kept, 0)));
+    }
+    json_decref(kept);
+    json_decref(planned);
+}
+
 /* Removes from [topics] those that the group has started already, as after an undo. Setting the
  * start needs a permission that setting offsets does not. */
-static void drop_started(struct ctl *ctl, const char *group, json_t *topics)
+static void drop_started(const json_t *present, json_t *topics)
 {
-    if (json_array_size(topics) == 0) {
-        return;
-    }
-    char *path = client_path("/v1/groups/", group, "/offsets");
-    json_t *page = client_probe(ctl->client, path);
-    const json_t *rows = json_object_get(page, "offsets");
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        if (!json_is_true(json_object_get(row, "is_started"))) {
-            continue;
-        }
-        for (size_t k = json_array_size(topics); k > 0; k--) {
-            if (json_equal(json_array_get(topics, k - 1), json_object_get(row, "topic"))) {
-                json_array_remove(topics, k - 1);
-            }
+    for (size_t i = 0; i < json_array_size(present); i++) {
+        const json_t *row = json_array_get(present, i);
+        size_t index = find_topic(topics, row);
+        if (json_is_true(json_object_get(row, "is_started")) && index < json_array_size(topics)) {
+            json_array_remove(topics, index);
         }
     }
-    json_decref(page);
-    free(path);
 }
 
 /* Otherwise a worker that starts at the latest offsets would skip the records of the shards that
@@ -161,6 +212,20 @@ static enum ctl_status start_topics(struct ctl *ctl, const char *group, const js
     }
     free(path);
     return status;
+}
+
+/* [started] has the topics that the exported group had started. */
+static enum ctl_status import_starts(struct ctl *ctl,
+                                     const char *group,
+                                     const json_t *plan,
+                                     json_t *started)
+{
+    json_t *present = json_array();
+    fetch_present(ctl, group, present);
+    warn_of_kept_offsets(present, plan, started);
+    drop_started(present, started);
+    json_decref(present);
+    return ctl->executes ? start_topics(ctl, group, started) : CTL_OK;
 }
 
 /* For a file without offsets, of which no seek reports anything. */
@@ -187,11 +252,12 @@ enum ctl_status group_import_run(struct ctl *ctl, int argc, char **argv)
     enum ctl_status status = read_file(argv[1], group, plan, started) ? CTL_OK : CTL_USAGE;
     bool has_offsets = json_array_size(plan) > 0;
     if (status == CTL_OK && has_offsets) {
-        status = seek_plan_run(ctl, group, plan);
+        json_t *sent = json_copy(plan); /* --skip-retired removes rows from it */
+        status = seek_plan_run(ctl, group, sent);
+        json_decref(sent);
     }
-    if (status == CTL_OK && ctl->executes) {
-        drop_started(ctl, group, started);
-        status = start_topics(ctl, group, started);
+    if (status == CTL_OK && json_array_size(started) > 0) {
+        status = import_starts(ctl, group, plan, started);
     }
     if (status == CTL_OK && !has_offsets) {
         print_started(ctl, group);

@@ -117,7 +117,10 @@ static void check_absent(struct import *im)
     const json_t *topics = json_object_get(found, "topics");
     for (size_t i = 0; i < json_array_size(topics); i++) {
         if (strcmp(ctl_text(json_array_get(topics, i), "topic"), im->topic) == 0) {
-            ctl_error("topic %s already exists. Nothing was changed.", im->topic);
+            ctl_error(
+                "topic %s already exists; delete it first, or import under another name. Nothing "
+                "was changed.",
+                im->topic);
             im->status = CTL_REJECTED;
         }
     }

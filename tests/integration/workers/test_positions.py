@@ -89,6 +89,22 @@ class Positions(worker_api.Case):
         self.ctl("group start other default")
         self.assertEqual(self.starts(1, "other", "jobs"), {"0": 0})
 
+    def test_a_copy_that_may_skip_records_warns(self):
+        self.ctl("topic create pair --partitions 2")
+        self.starts(2, topic="pair")
+        self.ctl("group seek g 7 pair/0 --execute")
+        self.assertIn("omits the shards that are still at 0", self.ctl("group export g").stderr)
+
+        exported = self.ctl("group export g -o json").stdout
+        self.assertEqual(self.ctl("group import new - --execute", exported).stderr, "")
+        self.ctl("topic end pair 0=30 1=30")
+        self.starts(2, "early", "pair", start="latest")
+        imported = self.ctl("group import early - --execute", exported)
+        self.assertIn("none in the file: 1, such as pair/1", imported.stderr)
+
+        self.ctl("group seek g 0 pair/1 --execute")
+        self.assertEqual(self.ctl("group export g").stderr, "")
+
     def test_a_seek_into_a_retired_shard_is_rejected(self):
         self.ctl("shard create bots eu")
         self.ctl("group seek g 10 bots --execute")
