@@ -7,7 +7,7 @@ shipped=$PWD/.build/shipped
 
 deploy/need "${build_tools[@]}" "${build_libraries[@]}" libcriterion-dev curl procps iproute2 strace \
     git libfaketime tzdata python3 python3-{pytest,pytest-xdist,jsonschema,prometheus-client} \
-    python3-{gevent,kafka,confluent-kafka,pyflakes}
+    python3-{gevent,hypothesis,kafka,confluent-kafka,pyflakes}
 
 # CI compiles the server several times. With the cache, a machine compiles only what has changed
 # since its last run, wherever the clone lies.

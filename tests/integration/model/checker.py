@@ -1,0 +1,118 @@
+"""Compares a node and its members with the model.
+
+After each operation the members send heartbeats until everything agrees with the model. That shows
+what must happen. To show what must not, barriers then make the node finish all its background work,
+and everything must still agree. The barriers come second because they would hide a change that the
+node fails to notice by itself.
+"""
+
+from tests.integration.model.node import wait_until
+
+BARRIER = "barrier"  # the name of a topic and of a group that no operation uses
+
+
+class Checker:
+    def __init__(self, node, model, members):
+        """[members] are the Workers and Consumers that are in their groups."""
+        self.node, self.model, self.members = node, model, members
+
+    def check(self):
+        wait_until(self._converge, self._differences)
+        if self.node.is_scanning:
+            self._wait_for_scans()
+        for group in sorted({member.group for member in self.members}):
+            self._wait_for_new_targets(group)
+        differences = self._differences()
+        assert not differences, differences
+
+    def send_heartbeats(self, members):
+        """A wrong start is a failure at once, even if the node would take the shard back."""
+        for member in members:
+            running = self.model.running(member.group)
+            for shard, offset in member.heartbeat().items():
+                where = f"group {member.group}: {shard}"
+                assert shard in running, f"{where} is assigned, and must not be"
+                assert offset == running[shard], (
+                    f"{where} starts at {offset} instead of {running[shard]}"
+                )
+
+    def _converge(self):
+        self.send_heartbeats(self.members)
+        return not self._differences()
+
+    # Comparisons
+
+    def _differences(self):
+        """A line for each difference; empty if there is none."""
+        expected, actual = self._expected(), self._actual()
+        return "\n".join(
+            f"{key} is {actual.get(key)} instead of {expected.get(key)}"
+            for key in sorted({*expected, *actual})
+            if actual.get(key) != expected.get(key)
+        )
+
+    def _expected(self):
+        facts = {f"topic {topic}": "present" for topic in self.model.topics}
+        for shard in self.model.shards():
+            facts[f"shard {shard.id}"] = f"{shard.state} with end {shard.end}"
+        for group in self.model.groups:
+            facts[f"group {group}"] = "present"
+            for shard, offset in self.model.offsets(group).items():
+                facts[f"group {group}: the offset of {shard}"] = offset
+            for shard, position in self.model.running(group).items():
+                facts[f"group {group}: the position of the owner of {shard}"] = position
+        return facts
+
+    def _actual(self):
+        facts = {}
+        for topic in self.node.topics():
+            facts[f"topic {topic}"] = "present"
+            for shard, row in self.node.shards(topic).items():
+                state = "ending" if row.get("phase") == "ending" else row["state"]
+                facts[f"shard {shard}"] = f"{state} with end {row['end']}"
+        for group in self.node.groups():
+            facts[f"group {group}"] = "present"
+            for shard, offset in self.node.offsets(group).items():
+                facts[f"group {group}: the offset of {shard}"] = offset
+        for member in self.members:
+            for shard, position in member.positions.items():
+                key = f"group {member.group}: the position of the owner of {shard}"
+                assert key not in facts, f"group {member.group}: {shard} has two owners"
+                facts[key] = position
+        return facts
+
+    # Barriers
+
+    def _wait_for_new_targets(self, group):
+        """Each change of max_shards makes the node compute a target from the present state. The
+        limit is too high to matter, and the second change removes it."""
+        members = [member for member in self.members if member.group == group]
+
+        def is_stable():
+            if self.node.call("GET", f"/v1/groups/{group}")["state"] == "Stable":
+                return True
+            self.send_heartbeats(members)
+            return False
+
+        for limit in (1000, None):
+            self.node.call("PUT", f"/v1/groups/{group}/settings", {"max_shards": limit})
+            wait_until(is_stable, lambda: f"group {group} does not become stable")
+
+    def _wait_for_scans(self):
+        """Gives the node a group to expire and a shard to retire. The scans that find them have
+        also seen everything that was there before."""
+        node = self.node
+        for limit in (1000, None):
+            node.call("PUT", f"/v1/groups/{BARRIER}/settings", {"max_shards": limit})
+        if not self.model.is_retirement_suspended:
+            node.call("POST", "/v1/topics", {"topic": BARRIER, "partitions": 1})
+            empty = {"shards": [{"partition": 0, "end": 0}]}
+            node.call("POST", f"/v1/topics/{BARRIER}/shards/seal", empty)
+            wait_until(
+                lambda: node.shards(BARRIER)[f"{BARRIER}/0"]["state"] == "retired",
+                lambda: "the node does not retire an empty shard",
+            )
+            node.call("DELETE", f"/v1/topics/{BARRIER}")
+        wait_until(
+            lambda: BARRIER not in node.groups(), lambda: "the node does not expire an empty group"
+        )

@@ -1,0 +1,421 @@
+"""The reference model: which shards a group must run, and at which offset each of them starts.
+
+It knows nothing of the node, and has no time and no concurrency. Each operation takes effect at
+once, and settle() then does what a node does in the background. Nor does it say which member owns
+a shard. A copy of the model is a backup.
+
+Operations take the names that an operator would type. A *scope* is a shard ("bots/a"), a topic
+("bots"), or ALL. An operation that a node may reject returns whether it is accepted.
+"""
+
+import dataclasses
+from dataclasses import field
+
+ACTIVE, SEALED, RETIRED = "active", "sealed", "retired"
+EARLIEST, LATEST = "earliest", "latest"
+ALL = "*"
+
+
+def topic_of(scope):
+    return scope.partition("/")[0]
+
+
+def wider_scopes(scope):
+    return {ALL, topic_of(scope)} - {scope}
+
+
+@dataclasses.dataclass(eq=False)
+class Shard:
+    """A deleted shard stays in its topic if it has parents or children. A later shard of the same
+    name is another object."""
+
+    topic: str
+    name: str
+    parents: tuple = ()
+    state: str = ACTIVE
+    end: int | None = None
+    is_deleted: bool = False
+
+    @property
+    def id(self):
+        return f"{self.topic}/{self.name}"
+
+    def scopes(self):
+        """The names that select it. A deleted shard's own name may belong to a new shard."""
+        return [self.topic] if self.is_deleted else [self.topic, self.id]
+
+    def is_unreachable_from(self, offset):
+        """Whether a group at this offset would never get the remaining records."""
+        return self.state == RETIRED and offset < self.end
+
+    def ancestors(self):
+        for parent in self.parents:
+            yield parent
+            yield from parent.ancestors()
+
+
+@dataclasses.dataclass
+class Topic:
+    shards: list = field(default_factory=list)  # parents come before their children
+    deleted_parents: set = field(default_factory=set)  # names
+    has_had_ends: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class Member:
+    topics: tuple
+    is_worker: bool  # otherwise a KIP-848 consumer
+    start: str = EARLIEST
+
+
+@dataclasses.dataclass
+class Group:
+    members: dict = field(default_factory=dict)  # by name, in the order of joining
+    offsets: dict = field(default_factory=dict)  # by Shard
+    pauses: set = field(default_factory=set)  # scopes
+    settings: dict = field(default_factory=dict)
+    start: str | None = None  # the operator's setting
+    started: set = field(default_factory=set)  # topics whose start is fixed
+    running: set = field(default_factory=set)  # shards that had an owner after the last operation
+    granted: set = field(default_factory=set)  # children that no longer wait for their parents
+    seeded: set = field(default_factory=set)  # shards whose offset was set before the first member
+    has_started_latest: bool = False
+    had_members: bool = False
+    had_workers: bool = False
+
+    def position(self, shard):
+        """Where the shard's next owner must start."""
+        return self.offsets.get(shard, 0)
+
+    def subscribers(self, topic):
+        return [member for member in self.members.values() if topic in member.topics]
+
+    def offsets_in(self, topic):
+        return [shard for shard in self.offsets if shard.topic == topic]
+
+    def is_paused(self, shard):
+        return not self.pauses.isdisjoint([ALL, *shard.scopes()])
+
+    def has_consumed(self, shard):
+        if shard.state == SEALED:
+            return self.position(shard) >= shard.end
+        return shard.state == RETIRED
+
+    def waits_for_parents(self, shard):
+        has_unretired_parent = any(parent.state != RETIRED for parent in shard.parents)
+        return has_unretired_parent and shard not in self.granted
+
+    def has_finished(self, parent):
+        """Whether the parent lets its children start."""
+        if self.is_paused(parent) or self.waits_for_parents(parent):
+            return False
+        return self.has_consumed(parent)
+
+    def must_run(self, shard):
+        if shard.is_deleted or not self.subscribers(shard.topic):
+            return False
+        if self.is_paused(shard) or self.waits_for_parents(shard):
+            return False
+        return not self.has_consumed(shard)
+
+    def holds(self, shard):
+        """Whether the group keeps a sealed shard from being retired."""
+        is_paused = self.is_paused(shard)
+        if self.has_consumed(shard) and not is_paused:
+            return False
+        is_paused_by_name = not self.pauses.isdisjoint(shard.scopes())
+        has_offset = any(read in self.offsets for read in (shard, *shard.parents))
+        expects_workers = self.had_workers and shard.topic in self.started
+        return any([is_paused_by_name, has_offset, expects_workers, self.subscribers(shard.topic)])
+
+    def remove_offsets(self, shards):
+        """A topic that loses its last offset in this way is new to the group again."""
+        for shard in shards:
+            del self.offsets[shard]
+            if not self.offsets_in(shard.topic):
+                self.forget_start(shard.topic)
+
+    def forget_start(self, topic):
+        self.started.discard(topic)
+        self.granted = {shard for shard in self.granted if shard.topic != topic}
+
+
+class Model:
+    def __init__(self):
+        self.topics = {}
+        self.groups = {}
+        self.is_retirement_suspended = False
+
+    # Queries
+
+    def shards(self, scope=ALL):
+        """The shards in the scope that are not deleted."""
+        return [
+            shard
+            for topic in self.topics.values()
+            for shard in topic.shards
+            if not shard.is_deleted and scope in (ALL, shard.topic, shard.id)
+        ]
+
+    def shard(self, shard_id):
+        """The shard, or None."""
+        return next(iter(self.shards(shard_id)), None)
+
+    def running(self, group_name):
+        """The shards that must have an owner, and no others: {shard id: position}."""
+        group = self.groups[group_name]
+        return {shard.id: group.position(shard) for shard in self.shards() if group.must_run(shard)}
+
+    def offsets(self, group_name):
+        """The saved positions: {shard id: offset}."""
+        return {shard.id: offset for shard, offset in self.groups[group_name].offsets.items()}
+
+    def _group(self, name):
+        """The group, which is created if there is none."""
+        return self.groups.setdefault(name, Group())
+
+    # Topics and shards
+
+    def create_shard(self, topic_name, name, parents=()):
+        topic = self.topics.setdefault(topic_name, Topic())
+        if self.shard(f"{topic_name}/{name}") is None:
+            topic.shards.append(Shard(topic_name, name, parents))
+            topic.deleted_parents.discard(name)
+
+    def apply_shards(self, topic_name, names):
+        """Creates the shards of a manifest. Returns the names that it skips."""
+        topic = self.topics.setdefault(topic_name, Topic())
+        skipped = [name for name in names if name in topic.deleted_parents]
+        for name in names:
+            if name not in skipped:
+                self.create_shard(topic_name, name)
+        return skipped
+
+    def report_end(self, shard_id, end):
+        shard = self.shard(shard_id)
+        shard.end = end
+        self.topics[shard.topic].has_had_ends = True
+
+    def seal(self, ends, children=()):
+        """Seals the shards of {shard id: end}. With children, this is a split or a merge."""
+        parents = tuple(self.shard(shard_id) for shard_id in ends)
+        for parent in parents:
+            self.report_end(parent.id, ends[parent.id])
+            parent.state = SEALED
+        for name in children:
+            self.create_shard(parents[0].topic, name, parents)
+
+    def delete_shard(self, shard_id):
+        shard = self.shard(shard_id)
+        topic = self.topics[shard.topic]
+        shard.is_deleted = True
+        shard.end = 0  # a deleted parent counts as empty
+        if any(shard in child.parents for child in topic.shards):
+            topic.deleted_parents.add(shard.name)
+        elif not shard.parents:
+            topic.shards.remove(shard)
+        for group in self.groups.values():
+            group.offsets.pop(shard, None)
+            group.pauses.discard(shard_id)
+
+    def delete_topic(self, name):
+        scopes = {name, *(shard.id for shard in self.shards(name))}
+        for group in self.groups.values():
+            group.remove_offsets(group.offsets_in(name))
+            group.forget_start(name)
+            group.pauses -= scopes
+        del self.topics[name]
+
+    def import_topic(self, name, topic):
+        """A placeholder group keeps the sealed shards from being retired."""
+        self.topics[name] = topic
+        has_ended = any(shard.state != ACTIVE for shard in topic.shards)
+        topic.has_had_ends = has_ended or any(shard.end is not None for shard in self.shards(name))
+        if any(shard.state == SEALED for shard in topic.shards):
+            self._group(f"import.{name}")
+        sealed = {shard.id: 0 for shard in self.shards(name) if shard.state == SEALED}
+        self.seek(f"import.{name}", sealed, skips_retired=False)
+
+    # Members
+
+    def join(self, group_name, name, member):
+        group = self._group(group_name)
+        group.members[name] = member
+        group.had_members = True
+        group.had_workers |= member.is_worker
+
+    def leave(self, group_name, name):
+        del self.groups[group_name].members[name]
+
+    def commit(self, group_name, offsets):
+        """Stores {shard id: offset}."""
+        group = self._group(group_name)
+        for shard_id, offset in offsets.items():
+            shard = self.shard(shard_id)
+            group.offsets[shard] = offset
+            group.seeded.discard(shard)
+
+    def commit_as_consumer(self, group_name, offsets, rewind_policy):
+        stored = self.offsets(group_name)
+        forward = {
+            shard_id: offset
+            for shard_id, offset in offsets.items()
+            if offset >= stored.get(shard_id, 0)
+        }
+        if rewind_policy == "reject" and forward != offsets:
+            return False
+        self.commit(group_name, offsets if rewind_policy == "allow" else forward)
+        return True
+
+    def commit_without_member(self, group_name, shard_id, offset):
+        group = self._group(group_name)
+        shard = self.shard(shard_id)
+        if group.members and not group.is_paused(shard):
+            return False
+        if shard.is_unreachable_from(offset):
+            return False
+        self.commit(group_name, {shard_id: offset})
+        return True
+
+    # Groups
+
+    def set_start(self, group_name, start):
+        """None removes the setting."""
+        self._group(group_name).start = start
+
+    def set_setting(self, group_name, key, value):
+        """None removes the setting."""
+        if value is not None:
+            self._group(group_name).settings[key] = value
+        elif group_name in self.groups:
+            self.groups[group_name].settings.pop(key, None)
+
+    def pause(self, group_name, scope):
+        group = self.groups[group_name]
+        if group.pauses.isdisjoint(wider_scopes(scope)):
+            group.pauses.add(scope)
+
+    def resume(self, group_name, scope):
+        group = self.groups[group_name]
+        if not group.pauses.isdisjoint(wider_scopes(scope)):
+            return False
+        group.pauses.discard(scope)
+        group.pauses = {paused for paused in group.pauses if scope not in wider_scopes(paused)}
+        return True
+
+    def seek(self, group_name, offsets, skips_retired, started=()):
+        """A seek or an import of {shard id: offset}. It sets all offsets or none. [started] are the
+        topics that the exported group had started."""
+        possible = {}
+        for shard_id, offset in offsets.items():
+            shard = self.shard(shard_id)
+            if shard is None or offset is None:
+                return False
+            if skips_retired and shard.state == RETIRED:
+                continue
+            if shard.is_unreachable_from(offset):
+                return False
+            possible[shard_id] = offset
+        if not possible:
+            return False
+        self.commit(group_name, possible)
+        group = self.groups[group_name]
+        for shard in map(self.shard, possible):
+            if not group.had_members:
+                group.seeded.add(shard)
+            if shard.topic in started:
+                group.started.add(shard.topic)
+        return True
+
+    def delete_offsets(self, group_name, topic):
+        group = self.groups[group_name]
+        if group.subscribers(topic):
+            return False
+        group.remove_offsets(group.offsets_in(topic))
+        group.forget_start(topic)
+        return True
+
+    def delete_group(self, name):
+        if self.groups[name].members:
+            return False
+        del self.groups[name]
+        return True
+
+    # The cluster
+
+    def pass_retention_time(self):
+        """The offsets of a group with members stay, since its consumers subscribe to all topics."""
+        self.is_retirement_suspended = False
+        for group in self.groups.values():
+            if group.members or group.had_workers:
+                continue
+            unpaused = [shard for shard in group.offsets if not group.is_paused(shard)]
+            group.remove_offsets([shard for shard in unpaused if shard not in group.seeded])
+
+    def restore(self):
+        """Turns a backup into the cluster that is restored from it."""
+        self.is_retirement_suspended = True
+        for group in self.groups.values():
+            group.members.clear()
+            group.running.clear()
+
+    # What a node does in the background
+
+    def settle(self, is_scanning):
+        """[is_scanning]: whether the node looks for shards to retire and for groups to expire."""
+        for group in self.groups.values():
+            for name, topic in self.topics.items():
+                if group.subscribers(name):
+                    self._fix_start(group, name)
+                    self._grant_children(group, topic)
+        if is_scanning:
+            self._expire_groups()
+        if is_scanning and not self.is_retirement_suspended:
+            self._retire_shards()
+        for group in self.groups.values():
+            group.running = {shard for shard in self.shards() if group.must_run(shard)}
+
+    def _fix_start(self, group, topic):
+        if topic in group.started:
+            return
+        workers = [member for member in group.subscribers(topic) if member.is_worker]
+        if not workers and group.start != LATEST:
+            return
+        group.started.add(topic)
+        if (group.start or workers[0].start) == EARLIEST:
+            return
+        group.has_started_latest = True
+        # Consumers that already run have begun at 0, even if they have not committed yet.
+        if any(shard.topic == topic for shard in group.running):
+            return
+        # A group that has read a shard must not skip what was written to its descendants.
+        read = set(group.offsets)
+        for shard in self.shards(topic):
+            has_records = shard.state != RETIRED and bool(shard.end)
+            if has_records and read.isdisjoint([shard, *shard.ancestors()]):
+                group.offsets[shard] = shard.end
+                group.seeded.discard(shard)
+
+    def _grant_children(self, group, topic):
+        for shard in topic.shards:
+            if all(group.has_finished(parent) for parent in shard.parents):
+                group.granted.add(shard)
+
+    def _retire_shards(self):
+        for topic in self.topics.values():
+            for shard in topic.shards:
+                is_next = all(parent.state == RETIRED for parent in shard.parents)
+                is_held = any(group.holds(shard) for group in self.groups.values())
+                if shard.state == SEALED and is_next and not is_held:
+                    shard.state = RETIRED
+
+    def _expire_groups(self):
+        self.groups = {name: group for name, group in self.groups.items() if self._is_in_use(group)}
+
+    def _is_in_use(self, group):
+        if any([group.members, group.offsets, group.pauses, group.settings, group.start]):
+            return True
+        # Starting such a topic a second time could give other positions.
+        return any(
+            group.has_started_latest or self.topics[topic].has_had_ends for topic in group.started
+        )

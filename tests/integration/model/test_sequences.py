@@ -1,0 +1,84 @@
+"""Sequences in which two features meet, and that the short form of test_random.py may miss. They
+need no assertions: every operation checks the node against the model."""
+
+from tests.integration.model import node
+from tests.integration.model.machine import Machine
+
+BOTS = ("bots",)
+
+
+class Sequences(node.Case):
+    def install(self, is_scanning):
+        state = Machine(self.node)
+        self.addCleanup(state.close_connections)
+        state.install(is_scanning)
+        return state
+
+    def test_a_start_at_latest_does_not_follow_the_end(self):
+        state = self.install(is_scanning=False)
+        state.report_end(shard="bots/a", end=4)
+        state.start_worker(group="g", topics=BOTS, start="latest")
+        state.report_end(shard="bots/a", end=8)
+        state.report_end(shard="bots/b", end=8)
+        state.crash_worker(name="w1")
+        state.start_worker(group="g", topics=BOTS, start="latest")
+
+    def test_a_start_at_latest_does_not_skip_the_records_of_a_running_consumer(self):
+        state = self.install(is_scanning=False)
+        state.report_end(shard="bots/a", end=4)
+        state.start_consumer(group="g")
+        state.set_start(group="g", start="latest")
+
+    def test_an_auto_commit_does_not_undo_a_commit(self):
+        state = self.install(is_scanning=False)
+        state.start_consumer(group="g")
+        state.save(work=("g", "bots/a"), records=4)
+        state.auto_commit(work=("g", "bots/a"), offset=0)
+
+    def test_a_retired_parent_is_not_rewound(self):
+        state = self.install(is_scanning=True)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.split(shard="bots/a", end=4)
+        state.finish(work=("g", "bots/a"))
+        state.seek(group="g", to="earliest", scope="bots", skips_retired=False)
+        state.seek(group="g", to=2, scope="bots", skips_retired=True)
+
+    def test_apply_does_not_create_a_deleted_parent(self):
+        state = self.install(is_scanning=False)
+        state.split(shard="bots/a", end=0)
+        state.delete_shard(shard="bots/a")
+        state.apply(topics=BOTS, group=None, prunes=False)
+        state.export_topic(topic="bots")
+        state.lose_disks()
+        state.import_topic(topic="bots")
+        state.apply(topics=BOTS, group=None, prunes=False)
+
+    def test_the_children_of_a_paused_parent_wait(self):
+        state = self.install(is_scanning=True)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.pause(group="g", scope="bots/a")
+        state.split(shard="bots/a", end=0)
+        state.resume(pause=("g", "bots/a"))
+
+    def test_no_shard_is_retired_unread_while_the_workers_are_down(self):
+        state = self.install(is_scanning=True)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.report_end(shard="bots/a", end=4)
+        state.stop_member(name="w1")
+        state.split(shard="bots/a", end=4)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+
+    def test_children_wait_again_after_the_offsets_are_deleted(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.split(shard="bots/a", end=4)
+        state.finish(work=("g", "bots/a"))
+        state.stop_member(name="w1")
+        state.delete_offsets(group="g", topic="bots")
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+
+    def test_offsets_that_are_set_before_the_first_member_do_not_expire(self):
+        state = self.install(is_scanning=False)
+        state.set_setting(group="g", setting=("crash_backoff", False), resets=False)
+        state.seek(group="g", to=2, scope="bots", skips_retired=False)
+        state.pass_retention_time()
