@@ -101,6 +101,7 @@ class Machine(stateful.RuleBasedStateMachine):
         self.steps = []  # as lines of Python
         self.members = {}  # by name
         self.outsiders = {}  # by name: workers that still run, but have lost their membership
+        self.offsets_seen_in = {}  # by worker: the last Model in which its group had offsets
         self.numbers = itertools.count(1)
         self.offset_exports = {}  # by group: (file, {shard id: offset}, started topics)
         self.topic_exports = {}  # by topic: (file, Topic)
@@ -142,6 +143,9 @@ class Machine(stateful.RuleBasedStateMachine):
 
     def check(self):
         self.checker().check()
+        for name in self.workers():
+            if self.model.offsets(self.members[name].group):
+                self.offsets_seen_in[name] = self.model
 
     def run_with_heartbeats(self, is_accepted, *args):
         """Runs a command of rosterctl that may wait for the members."""
@@ -413,7 +417,9 @@ class Machine(stateful.RuleBasedStateMachine):
         self.add_member(name, self.outsiders.pop(name))
 
     def add_member(self, name, member):
-        self.model.join(member.group, name, member.about)
+        # A restore and a loss of the disk replace the model, as they replace the cluster.
+        had_offsets_elsewhere = self.offsets_seen_in.get(name, self.model) is not self.model
+        self.model.join(member.group, name, member.about, had_offsets_elsewhere)
         self.members[name] = member
         member.join()
 

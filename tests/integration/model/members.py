@@ -18,6 +18,7 @@ class Worker:
         self.node, self.group, self.about = node, group, about
         self.member = None
         self.positions = {}
+        self.former_cluster = None
 
     def join(self):
         self.member = worker_api.Member(
@@ -33,9 +34,13 @@ class Worker:
     def id(self):
         return self.member.id
 
-    def heartbeat(self, **fields):
+    def heartbeat(self):
         epochs = {shard: at["owner_epoch"] for shard, at in self.member.shards.items()}
-        self.member.send_heartbeat(**fields)
+        if self.former_cluster is not None:
+            self.member.about["former_cluster"] = self.former_cluster
+        response = self.member.send_heartbeat()
+        if response.get("has_offsets"):
+            self.former_cluster = response["cluster"]
         started = {
             shard: at["offset"]
             for shard, at in self.member.shards.items()

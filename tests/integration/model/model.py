@@ -82,6 +82,8 @@ class Group:
     has_started_latest: bool = False
     had_members: bool = False
     had_workers: bool = False
+    is_provisional: bool = False  # it has recently begun without offsets, and none were set since
+    was_paused_for_loss: bool = False
 
     def position(self, shard):
         """Where the shard's next owner must start."""
@@ -128,6 +130,10 @@ class Group:
         expects_workers = self.had_workers and shard.topic in self.started
         return any([is_paused_by_name, has_offset, expects_workers, self.subscribers(shard.topic)])
 
+    def note_beginning(self):
+        if not self.had_workers and not self.offsets:
+            self.is_provisional = True
+
     def remove_offsets(self, shards):
         """A topic that loses its last offset in this way is new to the group again."""
         for shard in shards:
@@ -144,6 +150,7 @@ class Model:
     def __init__(self):
         self.topics = {}
         self.groups = {}
+        self.is_restored = False
         self.is_retirement_suspended = False
 
     # Queries
@@ -238,11 +245,21 @@ class Model:
 
     # Members
 
-    def join(self, group_name, name, member):
+    def join(self, group_name, name, member, had_offsets_elsewhere):
         group = self._group(group_name)
+        if had_offsets_elsewhere and not self.is_restored:
+            self._pause_for_loss(group)
+        if member.is_worker:
+            group.note_beginning()
         group.members[name] = member
         group.had_members = True
         group.had_workers |= member.is_worker
+
+    def _pause_for_loss(self, group):
+        lacks_offsets = not group.offsets or group.is_provisional
+        if lacks_offsets and not group.was_paused_for_loss:
+            group.was_paused_for_loss = True
+            group.pauses.add(ALL)
 
     def leave(self, group_name, name):
         del self.groups[group_name].members[name]
@@ -320,6 +337,7 @@ class Model:
             return False
         self.commit(group_name, possible)
         group = self.groups[group_name]
+        group.is_provisional = False
         for shard in map(self.shard, possible):
             if not group.had_members:
                 group.seeded.add(shard)
@@ -347,6 +365,7 @@ class Model:
         """The offsets of a group with members stay, since its consumers subscribe to all topics."""
         self.is_retirement_suspended = False
         for group in self.groups.values():
+            group.is_provisional = False
             if group.members or group.had_workers:
                 continue
             unpaused = [shard for shard in group.offsets if not group.is_paused(shard)]
@@ -354,6 +373,7 @@ class Model:
 
     def restore(self):
         """Turns a backup into the cluster that is restored from it."""
+        self.is_restored = True
         self.is_retirement_suspended = True
         for group in self.groups.values():
             group.members.clear()
@@ -393,6 +413,7 @@ class Model:
         for shard in self.shards(topic):
             has_records = shard.state != RETIRED and bool(shard.end)
             if has_records and read.isdisjoint([shard, *shard.ancestors()]):
+                group.note_beginning()
                 group.offsets[shard] = shard.end
                 group.seeded.discard(shard)
 
@@ -414,6 +435,8 @@ class Model:
 
     def _is_in_use(self, group):
         if any([group.members, group.offsets, group.pauses, group.settings, group.start]):
+            return True
+        if group.was_paused_for_loss:
             return True
         # Starting such a topic a second time could give other positions.
         return any(

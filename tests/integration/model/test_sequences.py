@@ -82,3 +82,14 @@ class Sequences(node.Case):
         state.set_setting(group="g", setting=("crash_backoff", False), resets=False)
         state.seek(group="g", to=2, scope="bots", skips_retired=False)
         state.pass_retention_time()
+
+    def test_no_shard_starts_over_after_the_loss_of_all_disks(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=BOTS, start="earliest")
+        state.save(work=("g", "bots/a"), records=4)
+        state.export_offsets(group="g")
+        state.lose_disks()
+        state.apply(topics=BOTS, group=None, prunes=False)
+        state.rejoin(name="w1")
+        state.import_offsets(source="g", group="g", skips_retired=False)
+        state.resume(pause=("g", "*"))
