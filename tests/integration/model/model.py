@@ -84,6 +84,7 @@ class Group:
     had_workers: bool = False
     is_provisional: bool = False  # it has recently begun without offsets, and none were set since
     was_paused_for_loss: bool = False
+    is_paused_for_loss: bool = False
 
     def position(self, shard):
         """Where the shard's next owner must start."""
@@ -259,6 +260,7 @@ class Model:
         lacks_offsets = not group.offsets or group.is_provisional
         if lacks_offsets and not group.was_paused_for_loss:
             group.was_paused_for_loss = True
+            group.is_paused_for_loss = True
             group.pauses.add(ALL)
 
     def leave(self, group_name, name):
@@ -316,6 +318,8 @@ class Model:
         group = self.groups[group_name]
         if not group.pauses.isdisjoint(wider_scopes(scope)):
             return False
+        if scope == ALL:
+            group.is_paused_for_loss = False
         group.pauses.discard(scope)
         group.pauses = {paused for paused in group.pauses if scope not in wider_scopes(paused)}
         return True
@@ -401,9 +405,13 @@ class Model:
         workers = [member for member in group.subscribers(topic) if member.is_worker]
         if not workers and group.start != LATEST:
             return
-        group.started.add(topic)
         if (group.start or workers[0].start) == EARLIEST:
+            group.started.add(topic)
             return
+        # An import may yet say that the lost cluster had started the topic.
+        if group.is_paused_for_loss:
+            return
+        group.started.add(topic)
         group.has_started_latest = True
         # Consumers that already run have begun at 0, even if they have not committed yet.
         if any(shard.topic == topic for shard in group.running):

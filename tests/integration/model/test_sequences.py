@@ -93,3 +93,15 @@ class Sequences(node.Case):
         state.rejoin(name="w1")
         state.import_offsets(source="g", group="g", skips_retired=False)
         state.resume(pause=("g", "*"))
+
+    def test_a_lost_group_does_not_start_at_latest_before_its_import(self):
+        state = self.install(is_scanning=False)
+        state.start_worker(group="g", topics=BOTS, start="latest")
+        state.save(work=("g", "bots/a"), records=4)
+        state.export_offsets(group="g")
+        state.lose_disks()
+        state.apply(topics=BOTS, group=None, prunes=False)
+        state.report_end(shard="bots/b", end=8)
+        state.rejoin(name="w1")
+        state.import_offsets(source="g", group="g", skips_retired=False)
+        state.resume(pause=("g", "*"))
