@@ -292,11 +292,16 @@ class Machine(stateful.RuleBasedStateMachine):
             if shard.state != RETIRED or self.model.groups.get(name, Group()).had_members
         ]
 
-    def groups_with_offsets(self):
-        return [group for group in self.groups() if self.model.offsets(group)]
+    def exportable_groups(self):
+        return [name for name, group in self.model.groups.items() if group.offsets or group.started]
 
     def exported_groups(self):
-        return sorted(self.offset_exports)
+        """Those whose started topics exist. Of another, rosterctl imports only a part."""
+        return [
+            group
+            for group, (_, _, started) in self.offset_exports.items()
+            if started.issubset(self.model.topics)
+        ]
 
     def importable_topics(self):
         """An import takes many requests, and a subscriber could start between any two of them."""
@@ -538,7 +543,7 @@ class Machine(stateful.RuleBasedStateMachine):
         is_accepted = self.model.seek(group, offsets, skips_retired)
         self.set_offsets(is_accepted, skips_retired, "seek", group, to, scope)
 
-    @operation(weight=2, group=groups_with_offsets)
+    @operation(weight=2, group=exportable_groups)
     def export_offsets(self, group):
         text = self.node.run("group", "export", group, "-o", "json").output
         path = self.node.write_file(f"{group}.json", text)
@@ -548,7 +553,7 @@ class Machine(stateful.RuleBasedStateMachine):
     @operation(weight=3, source=exported_groups, group=GROUPS, skips_retired=RARELY)
     def import_offsets(self, source, group, skips_retired):
         path, offsets, started = self.offset_exports[source]
-        is_accepted = self.model.seek(group, offsets, skips_retired, started)
+        is_accepted = self.model.import_offsets(group, offsets, started, skips_retired)
         self.set_offsets(is_accepted, skips_retired, "import", group, path)
 
     def set_offsets(self, is_accepted, skips_retired, *args):

@@ -324,9 +324,8 @@ class Model:
         group.pauses = {paused for paused in group.pauses if scope not in wider_scopes(paused)}
         return True
 
-    def seek(self, group_name, offsets, skips_retired, started=()):
-        """A seek or an import of {shard id: offset}. It sets all offsets or none. [started] are the
-        topics that the exported group had started."""
+    def seek(self, group_name, offsets, skips_retired):
+        """Sets all of {shard id: offset}, or none."""
         possible = {}
         for shard_id, offset in offsets.items():
             shard = self.shard(shard_id)
@@ -342,11 +341,15 @@ class Model:
         self.commit(group_name, possible)
         group = self.groups[group_name]
         group.is_provisional = False
-        for shard in map(self.shard, possible):
-            if not group.had_members:
-                group.seeded.add(shard)
-            if shard.topic in started:
-                group.started.add(shard.topic)
+        if not group.had_members:
+            group.seeded.update(self.shard(shard_id) for shard_id in possible)
+        return True
+
+    def import_offsets(self, group_name, offsets, started, skips_retired):
+        """[started] are the topics that the exported group had started."""
+        if offsets and not self.seek(group_name, offsets, skips_retired):
+            return False
+        self._group(group_name).started |= started
         return True
 
     def delete_offsets(self, group_name, topic):
