@@ -56,7 +56,7 @@ class Checker:
         for shard in self.model.shards():
             facts[f"shard {shard.id}"] = f"{shard.state} with end {shard.end}"
         for group in self.model.groups:
-            facts[f"group {group}"] = "present"
+            facts[f"group {group}"] = f"present with {len(self.model.offsets(group))} offsets"
             for shard, offset in self.model.offsets(group).items():
                 facts[f"group {group}: the offset of {shard}"] = offset
             for shard, position in self.model.running(group).items():
@@ -70,8 +70,9 @@ class Checker:
             for shard, row in self.node.shards(topic).items():
                 state = "ending" if row.get("phase") == "ending" else row["state"]
                 facts[f"shard {shard}"] = f"{state} with end {row['end']}"
-        for group in self.node.groups():
-            facts[f"group {group}"] = "present"
+        for group, row in self.node.groups().items():
+            # The count also has the offsets of a deleted topic, until the node removes them.
+            facts[f"group {group}"] = f"present with {row['offset_count']} offsets"
             for shard, offset in self.node.offsets(group).items():
                 facts[f"group {group}: the offset of {shard}"] = offset
         for member in self.members:

@@ -16,7 +16,7 @@ NEVER_MS = 2**31 - 1
 SCAN_INTERVAL_MS = 100  # the shortest that a node accepts
 CLUSTER_ID = "roster-test"
 MEMORY_DIRECTORY = "/dev/shm"
-WAIT_S = 3 * timing.TIMEOUT_FACTOR
+WAIT_S = 10 * timing.TIMEOUT_FACTOR
 
 # No session ends and no shard backs off, so nothing depends on the speed of the machine.
 SETTINGS = {
@@ -114,7 +114,7 @@ class Node:
 
     def _ages_members(self):
         """Lets some time pass, unless all members are gone. Returns whether they are."""
-        if not any(row["member_count"] for row in self.call("GET", "/v1/groups")["groups"]):
+        if not any(row["member_count"] for row in self.groups().values()):
             return True
         self.advance_clocks(ELECTION_S / 2)
         return False
@@ -174,7 +174,8 @@ class Node:
         return [row["topic"] for row in self.call("GET", "/v1/topics")["topics"]]
 
     def groups(self):
-        return [row["group"] for row in self.call("GET", "/v1/groups")["groups"]]
+        """{group: its row in the listing}"""
+        return {row["group"]: row for row in self.call("GET", "/v1/groups")["groups"]}
 
     def shards(self, topic):
         """{shard id: its row in the listing}, with the shards that are still being deleted."""

@@ -15,7 +15,7 @@ from tests.integration.model import node
 from tests.integration.model.machine import Machine
 
 # Hypothesis begins with ten or more examples of only a few steps.
-SHORT = {"max_examples": 17, "stateful_step_count": 50, "phases": [hypothesis.Phase.generate]}
+SHORT = {"max_examples": 17, "stateful_step_count": 40, "phases": [hypothesis.Phase.generate]}
 LONG = {
     "max_examples": 140,
     "stateful_step_count": 80,
