@@ -293,7 +293,12 @@ class Machine(stateful.RuleBasedStateMachine):
         ]
 
     def exportable_groups(self):
-        return [name for name, group in self.model.groups.items() if group.offsets or group.started]
+        """An export cannot say that a group has started a topic that has no shards."""
+        return [
+            name
+            for name, group in self.model.groups.items()
+            if (group.offsets or group.started) and all(map(self.model.shards, group.started))
+        ]
 
     def exported_groups(self):
         """Those whose started topics exist. Of another, rosterctl imports only a part."""
