@@ -117,7 +117,8 @@ class Machine(stateful.RuleBasedStateMachine):
         try:
             getattr(self, name)(**arguments)
         except Exception as error:
-            error.add_note("\n".join(["To replay this, add it to test_sequences.py:", *self.steps]))
+            # Hypothesis would not report the error if it fails to occur a second time.
+            print(f"\n{error}\nTo replay this, add it to test_sequences.py:", *self.steps, sep="\n")
             raise
 
     def install(self, is_scanning):
