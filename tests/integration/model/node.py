@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import subprocess
 import tempfile
 import time
@@ -83,6 +84,9 @@ class Node:
     def kill(self):
         if self.cluster.is_alive(1):
             self.cluster.kill(1)
+            # libfaketime removes these only at an exit. They would clash with a reused pid.
+            for prefix in ("faketime_shm", "sem.faketime_sem"):
+                pathlib.Path(f"/dev/shm/{prefix}_{self.cluster.pid(1)}").unlink(missing_ok=True)
 
     def stop(self):
         """Ends the node in an orderly way, so that a sanitizer looks for leaks."""
