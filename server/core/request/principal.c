@@ -4,6 +4,8 @@
 
 #include "rpc/base/buf.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
+#include "server/core/limits.h"
 
 struct principal *principal_new(struct span name, const uint8_t address[PRINCIPAL_ADDRESS_BYTES])
 {
@@ -32,6 +34,13 @@ struct span principal_login_name(const struct principal *principal)
 {
     size_t prefix = principal->is_relayed ? strlen(PRINCIPAL_RELAYED) : 0;
     return span_of(principal->name.data + prefix, principal->name.len - prefix);
+}
+
+struct span principal_user_name(const struct principal *principal)
+{
+    struct span user = principal_is_user(principal) ? principal->name : SPAN_NULL;
+    user.len = min(user.len, LIMIT_USER_NAME_BYTES);
+    return user;
 }
 
 struct principal *principal_hold(struct principal *principal)

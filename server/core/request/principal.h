@@ -64,6 +64,8 @@ static inline bool principal_is_user(const struct principal *principal)
 {
     return principal != NULL && !span_equal(principal->name, SPAN_LITERAL(PRINCIPAL_ANONYMOUS));
 }
+/* The name as a pause stores it, cut to LIMIT_USER_NAME_BYTES; null if it is not authenticated. */
+struct span principal_user_name(const struct principal *principal);
 /* Adds a reference, and returns [principal]. */
 struct principal *principal_hold(struct principal *principal);
 /* Drops a reference, and frees the principal with the last one. [principal] may be NULL. */

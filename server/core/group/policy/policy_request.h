@@ -26,8 +26,6 @@ struct group_policy_response *policy_progress(struct coordinator *c,
 
 /* ---- Shared with seeks ---- */
 
-/* The caller's name as a pause stores it; null if anonymous. */
-struct span policy_user(const struct request *req);
 /* Returns NON_EMPTY_GROUP while standalone consumers commit to the group. Call it after a read
  * barrier, whose timestamp it takes for the current time. [slot] may be NULL. */
 struct request_error policy_check_standalone(struct coordinator *c,

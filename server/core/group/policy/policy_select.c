@@ -208,13 +208,6 @@ static struct request_error extend_resume(struct selection *s)
     return REQUEST_ERROR_NONE;
 }
 
-struct span policy_user(const struct request *req)
-{
-    struct span user = principal_is_user(req->principal) ? req->principal->name : SPAN_NULL;
-    user.len = min(user.len, LIMIT_USER_NAME_BYTES);
-    return user;
-}
-
 struct request_error policy_check_standalone(struct coordinator *c,
                                              struct request *req,
                                              const struct group_slot *slot)
@@ -245,7 +238,7 @@ static struct request_error select_pauses(struct selection *s)
     s->common.text = s->request->reason;
     if (!s->request->removes) {
         s->common.value = s->request->wall_ms;
-        s->common.user = policy_user(s->req);
+        s->common.user = principal_user_name(s->req->principal);
     }
     struct request_error failure = select_named(s);
     if (failure.error != KAFKA_NONE) {

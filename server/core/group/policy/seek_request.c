@@ -200,7 +200,7 @@ static struct request_error begin(struct coordinator *c,
     const struct group_seek_request *request = req->body;
     struct record_seek_begun record = {.group = group->id,
                                        .id = seek->id,
-                                       .user = policy_user(req),
+                                       .user = principal_user_name(req->principal),
                                        .removes_owner = request->remove_owner,
                                        .shards = seek->shards,
                                        .shards_count = seek->shards_count};

@@ -2,7 +2,6 @@
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/wait.h"
-#include "server/core/group/policy/policy_request.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/lost_offsets.h"
@@ -26,7 +25,7 @@ static void propose_pause(struct worker_heartbeat *hb)
         .value = hb->request->wall_ms,
         .text = response_text(hb->req, "a worker had offsets on cluster %.*s",
                               RESPONSE_SPAN(hb->request->former_cluster)),
-        .user = policy_user(hb->req),
+        .user = principal_user_name(hb->req->principal),
         .is_for_loss = true,
     };
     struct record_group_policy record = {
