@@ -214,7 +214,7 @@ static enum ctl_status run(int argc, char **argv)
     enum ctl_status status = dispatch(&ctl, &line);
     bool has_changed = ctl.client != NULL && client_has_changed(ctl.client);
     client_free(ctl.client);
-    if (status == CTL_UNREACHABLE && has_changed && time_limit_has_passed()) {
+    if (status == CTL_UNREACHABLE && has_changed) {
         ctl_error("the command is incomplete, but some of its changes were applied");
         status = CTL_UNKNOWN;
     }

@@ -137,15 +137,16 @@ static void describe_status(long status, struct buf *response, char error[S3_ERR
 
 /* Sends and frees the request. Success needs an ETag, because a web page at a wrong endpoint may
  * respond with 200 to anything. */
-static bool perform(struct request *request,
-                    const char *url,
-                    struct span body,
-                    char error[S3_ERROR_BYTES])
+static enum s3_result perform(struct request *request,
+                              const char *url,
+                              struct span body,
+                              char error[S3_ERROR_BYTES])
 {
     _Static_assert(S3_ERROR_BYTES >= CURL_ERROR_SIZE, "libcurl writes its errors there");
     const char *region = variable("AWS_REGION", "us-east-1");
     CURL *easy = request->easy;
     long status = 0;
+    long sent = 0;
     ensure(easy != NULL);
     set_endpoint(easy, region, url + strlen(SCHEME));
     sign(request, region, body);
@@ -161,30 +162,34 @@ static bool perform(struct request *request,
     libcurl.setopt(easy, CURLOPT_WRITEDATA, request);
     CURLcode code = libcurl.perform(easy);
     libcurl.getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+    libcurl.getinfo(easy, CURLINFO_REQUEST_SIZE, &sent);
     libcurl.cleanup(easy);
     for (size_t i = 0; i < request->headers_count; i++) {
         free(request->headers[i].data);
     }
     if (code == CURLE_OK && status == 200 && request->has_etag) {
-        return true;
+        return S3_OK;
     }
     if (code == CURLE_OK) {
         describe_status(status, request->response, error);
     } else if (error[0] == '\0') {
         snprintf(error, S3_ERROR_BYTES, "libcurl error %d", (int)code);
     }
-    return false;
+    bool was_rejected = status >= 300;
+    bool was_cut_off = code != CURLE_OK && sent > 0 && !was_rejected;
+    bool is_from_proxy = status == 502 || status == 504;
+    return was_cut_off || is_from_proxy ? S3_UNKNOWN : S3_FAILED;
 }
 
-bool s3_put(const char *url,
-            struct span bytes,
-            bool is_exclusive,
-            int64_t timeout_ms,
-            char error[S3_ERROR_BYTES])
+enum s3_result s3_put(const char *url,
+                      struct span bytes,
+                      bool is_exclusive,
+                      int64_t timeout_ms,
+                      char error[S3_ERROR_BYTES])
 {
     if (strchr(url + strlen(SCHEME), '/') == NULL || url[strlen(url) - 1] == '/') {
         snprintf(error, S3_ERROR_BYTES, "add the name of the object"); /* or it creates a bucket */
-        return false;
+        return S3_FAILED;
     }
     struct buf response = BUF_EMPTY;
     struct request request = {.easy = libcurl.init(),
@@ -198,13 +203,13 @@ bool s3_put(const char *url,
     if (is_exclusive) {
         add_header(&request, "if-none-match", "*");
     }
-    bool is_stored = perform(&request, url, bytes, error);
-    if (is_stored && response.len > 0) { /* a static page can have an ETag, too */
+    enum s3_result result = perform(&request, url, bytes, error);
+    if (result == S3_OK && response.len > 0) { /* a static page can have an ETag, too */
         describe_status(200, &response, error);
-        is_stored = false;
+        result = S3_FAILED;
     }
     buf_close(&response);
-    return is_stored;
+    return result;
 }
 
 bool s3_get(const char *url,
@@ -215,5 +220,5 @@ bool s3_get(const char *url,
 {
     struct request request = {
         .easy = libcurl.init(), .response = out, .max_bytes = max_bytes, .timeout_ms = timeout_ms};
-    return perform(&request, url, SPAN_LITERAL(""), error);
+    return perform(&request, url, SPAN_LITERAL(""), error) == S3_OK;
 }

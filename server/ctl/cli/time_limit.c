@@ -102,6 +102,12 @@ int64_t time_limit_read_ms(void)
     return min(wanted_ms, left_ms + TIME_LIMIT_GRACE_MS);
 }
 
+int64_t time_limit_write_ms(void)
+{
+    int64_t left_ms = time_limit_left_ms();
+    return left_ms > 0 ? max(left_ms, TIME_LIMIT_GRACE_MS) : 0;
+}
+
 void time_limit_note_change(void)
 {
     limit.has_sent_change = true;

@@ -30,6 +30,8 @@ bool time_limit_has_passed(void);
 int64_t time_limit_left_ms(void);
 /* How long a read that begins now may take. It is not positive after the grace period. */
 int64_t time_limit_read_ms(void);
+/* How long a write that begins now may take. It is 0 after the deadline, when none may begin. */
+int64_t time_limit_write_ms(void);
 
 /* Call before a change is sent. From then on, the timer reports an unknown outcome. */
 void time_limit_note_change(void);

@@ -45,11 +45,13 @@ struct client {
     struct buf response;
     size_t response_bytes_max;
     bool is_too_long;
-    bool reconnects;     /* after a failed attempt, so that a load balancer picks another node */
-    bool has_timed_out;  /* a node of this round has not responded in time */
-    size_t tls_failures; /* attempts of this round that have failed in TLS */
-    bool has_changed;    /* a change was made */
-    bool has_response;   /* the message comes from a node */
+    bool reconnects;       /* after a failed attempt, so that a load balancer picks another node */
+    bool has_timed_out;    /* a node of this round has not responded in time */
+    size_t tls_failures;   /* attempts of this round that have failed in TLS */
+    bool has_changed;      /* a change was made */
+    bool has_response;     /* the message comes from a node */
+    bool has_lost_write;   /* an attempt of this request may have made its change */
+    bool has_reached_node; /* any node has responded since client_reset_probes() */
     char message[MESSAGE_BYTES];  /* why the request has not succeeded yet */
     char reported[MESSAGE_BYTES]; /* the last one that client_probe_at() has printed */
     char code[64];                /* the admin API's name for that error */
@@ -109,8 +111,9 @@ void client_free(struct client *client)
 struct request {
     const char *method;
     const char *path;
-    const char *body; /* NULL: none */
-    bool is_change;
+    const char *body;          /* NULL: none */
+    bool is_change;            /* a write that is sent only once */
+    bool is_idempotent_change; /* a write that is retried like a read */
     bool is_transfer;
     struct span file; /* to send; null: none */
     bool is_pinned;   /* only the node client->at is queried */
@@ -120,6 +123,11 @@ struct request {
 static bool is_upload(const struct request *request)
 {
     return !span_is_null(request->file);
+}
+
+static bool is_write(const struct request *request)
+{
+    return request->is_change || request->is_idempotent_change;
 }
 
 /* How long --timeout lets a request take that begins now. Only a read may begin after it. */
@@ -180,7 +188,8 @@ static void set_up(struct client *client,
     }
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
     if (request->is_transfer) {
-        int64_t total_ms = time_limit_is_set() ? max(allowed_ms(request), 1) : 0;
+        int64_t limit_ms = is_upload(request) ? time_limit_write_ms() : time_limit_read_ms();
+        int64_t total_ms = time_limit_is_set() ? max(limit_ms, 1) : 0;
         curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)total_ms);
         curl_easy_setopt(curl, CURLOPT_NOPROGRESS, (long)!isatty(STDERR_FILENO));
         curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
@@ -201,7 +210,7 @@ static void set_up(struct client *client,
 enum outcome { DONE, REJECTED, TRY_NEXT, LOST, KAFKA_PORT, WORKERS_PORT, REDIRECTED, TLS_FAILED };
 
 /* Copies the message of a JSON error response, or else the HTTP status. */
-static enum outcome explain(struct client *client, long status, bool is_change)
+static enum outcome explain(struct client *client, const struct request *request, long status)
 {
     json_t *json = json_loadb(client->response.len == 0 ? "" : (const char *)client->response.data,
                               client->response.len, 0, NULL);
@@ -227,8 +236,11 @@ static enum outcome explain(struct client *client, long status, bool is_change)
     snprintf(client->code, sizeof client->code, "%s",
              message != NULL ? ctl_text(json, "error") : "");
     json_decref(json);
+    if (is_write(request) && (is_from_proxy || status == 504)) {
+        client->has_lost_write = true;
+    }
     if (is_from_proxy) {
-        return is_change ? LOST : TRY_NEXT;
+        return request->is_change ? LOST : TRY_NEXT;
     }
     return is_redirected                    ? REDIRECTED
            : is_for_workers                 ? WORKERS_PORT
@@ -260,6 +272,11 @@ static enum outcome handle_transport_error(struct client *client,
     } else if (is_lost || !client->has_response) {
         report_error(client, node, curl_easy_strerror(code));
     }
+    /* A node that fails the TLS handshake has not read the request. */
+    bool has_failed_in_tls = hint[0] != '\0';
+    if (is_write(request) && sent > 0 && !has_failed_in_tls) {
+        client->has_lost_write = true;
+    }
     client->has_timed_out |= code == CURLE_OPERATION_TIMEDOUT;
     return is_lost ? LOST : TRY_NEXT;
 }
@@ -277,6 +294,9 @@ static enum outcome perform(struct client *client, const struct request *request
         curl_easy_setopt(client->curl, CURLOPT_HTTPHEADER, headers);
         curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, request->body);
     }
+    if (is_write(request)) {
+        time_limit_note_change();
+    }
     CURLcode code;
     do {
         code = curl_easy_perform(client->curl);
@@ -284,6 +304,7 @@ static enum outcome perform(struct client *client, const struct request *request
     curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
     curl_slist_free_all(headers);
     free(url);
+    client->has_reached_node |= status != 0;
     if (client->is_too_long) {
         report_error(client, node, "the response is too long");
         return request->is_change ? LOST : REJECTED;
@@ -292,13 +313,14 @@ static enum outcome perform(struct client *client, const struct request *request
         return handle_transport_error(client, request, node, code);
     }
     if (status < 200 || status >= 300) {
-        return explain(client, status, request->is_change);
+        return explain(client, request, status);
     }
     client->message[0] = '\0';
+    client->has_changed |= is_write(request);
     return DONE;
 }
 
-/* A write follows no redirect. */
+/* A write that is sent only once follows no redirect, and no write does after the deadline. */
 static enum outcome attempt(struct client *client,
                             const struct request *request,
                             const char *node,
@@ -311,7 +333,8 @@ static enum outcome attempt(struct client *client,
         enum outcome outcome = perform(client, request, max_ms);
         client->reconnects = outcome == TRY_NEXT;
         max_ms = until_ms - clock_monotonic_ms();
-        if (outcome != REDIRECTED || left == 0 || max_ms <= 0) {
+        bool is_too_late = max_ms <= 0 || allowed_ms(request) <= 0;
+        if (outcome != REDIRECTED || left == 0 || is_too_late) {
             return outcome == REDIRECTED ? TRY_NEXT : outcome;
         }
         client->has_response = had_response; /* prefer the leader's error */
@@ -333,10 +356,7 @@ static enum outcome attempt_change(struct client *client,
         return outcome == DONE ? TRY_NEXT : outcome;
     }
     memcpy(leader, client->endpoint, sizeof leader);
-    time_limit_note_change();
-    outcome = attempt(client, request, leader, max(left_ms, ATTEMPT_MS));
-    client->has_changed |= outcome == DONE;
-    return outcome;
+    return attempt(client, request, leader, max(left_ms, ATTEMPT_MS));
 }
 
 /* ---- Retries ---- */
@@ -362,6 +382,9 @@ static enum outcome retry(struct client *client, const struct request *request, 
             return TRY_NEXT;
         }
         int64_t share_ms = min(left_ms, max_ms);
+        if (request->is_idempotent_change) {
+            share_ms = max(share_ms, ATTEMPT_MS); /* the extra time of attempt_change() */
+        }
         enum outcome outcome =
             request->is_change ? attempt_change(client, request, share_ms, until_ms)
                                : attempt(client, request, client->nodes.urls[client->at], share_ms);
@@ -406,6 +429,10 @@ static enum ctl_status read_response(const struct client *client, bool is_change
 
 static enum ctl_status report(const struct client *client, enum outcome outcome)
 {
+    bool has_given_up = outcome == TRY_NEXT || outcome == TLS_FAILED;
+    if (has_given_up && client->has_lost_write) {
+        outcome = LOST;
+    }
     switch (outcome) {
         case DONE:
             return CTL_OK;
@@ -471,6 +498,7 @@ enum ctl_status client_request_ignoring(struct client *client,
     bool is_change = strcmp(method, "GET") != 0 && !is_dry_run(method, path, body);
     const struct request request = {
         .method = method, .path = path, .body = text, .is_change = is_change};
+    client->has_lost_write = false;
     enum outcome outcome = retry(client, &request, SIZE_MAX);
     client->probed_ms = 0;
     free(text);
@@ -487,13 +515,14 @@ enum ctl_status client_transfer(struct client *client,
                                 const char *path,
                                 struct span *file)
 {
-    const struct request request = {
-        .path = path, .is_transfer = true, .file = *file, .is_pinned = node != CLIENT_ANY_NODE};
+    const struct request request = {.path = path,
+                                    .is_idempotent_change = !span_is_null(*file),
+                                    .is_transfer = true,
+                                    .file = *file,
+                                    .is_pinned = node != CLIENT_ANY_NODE};
     client->at = request.is_pinned ? node : client->at;
     client->shown_percent = -1;
-    if (is_upload(&request)) {
-        time_limit_note_change();
-    }
+    client->has_lost_write = false;
     enum outcome outcome = retry(client, &request, SIZE_MAX);
     if (client->shown_percent >= 0) {
         fputc('\n', stderr);
@@ -531,14 +560,15 @@ static enum ctl_status post_repeatedly(struct client *client,
                                        json_t **response)
 {
     char *text = json_dumps(body, JSON_COMPACT);
-    const struct request request = {
-        .method = "POST", .path = path, .body = text, .wait_ms = wait_ms};
+    const struct request request = {.method = "POST",
+                                    .path = path,
+                                    .body = text,
+                                    .is_idempotent_change = !is_dry_run("POST", path, body),
+                                    .wait_ms = wait_ms};
     int64_t began_ms = clock_monotonic_ms();
     json_t *pending = NULL;
     enum outcome outcome;
-    if (!is_dry_run(request.method, path, body)) {
-        time_limit_note_change();
-    }
+    client->has_lost_write = false;
     for (long ms = POLL_PAUSE_MS;; ms += ms < POLL_PAUSE_MS_MAX ? ms / 2 : 0) {
         outcome = retry(client, &request, SIZE_MAX);
         json_t *step = peek(client, outcome);
@@ -643,6 +673,7 @@ json_t *client_probe_at(struct client *client, size_t node, const char *path)
 json_t *client_probe(struct client *client, const char *path)
 {
     int64_t began_ms = clock_monotonic_ms();
+    client->has_lost_write = false;
     enum outcome outcome = retry(client, &(struct request){.method = "GET", .path = path}, 1);
     client->probed_ms += clock_monotonic_ms() - began_ms;
     client->was_probe_rejected |= outcome != DONE && outcome != TRY_NEXT;
@@ -663,6 +694,16 @@ bool client_was_rejected(const struct client *client)
     return client->was_probe_rejected;
 }
 
+bool client_has_reached_node(const struct client *client)
+{
+    return client->has_reached_node;
+}
+
+enum ctl_status client_report_timeout(const struct client *client)
+{
+    return report(client, TRY_NEXT);
+}
+
 void client_add_last_node(struct client *client)
 {
     client->at = min(client->nodes.count, (size_t)NODES_MAX - 1);
@@ -680,6 +721,7 @@ void client_reset_probes(struct client *client)
 {
     client->probed_ms = 0;
     client->was_probe_rejected = false;
+    client->has_reached_node = false;
 }
 
 enum ctl_status client_pages(struct client *client,

@@ -45,15 +45,15 @@ enum ctl_status client_request_ignoring(struct client *client,
                                         json_t **response);
 
 /* Like client_request(), but repeats an idempotent POST while the response is 202 or lost. Returns
- * CTL_UNKNOWN if the timeout expires first, with the last 202 in [*response]. [wait_ms] is how long
- * the route may delay a 202. */
+ * CTL_UNKNOWN if the timeout expires after either, with the last 202, if any, in [*response].
+ * [wait_ms] is how long the route may delay a 202. */
 enum ctl_status client_post_until_done(struct client *client,
                                        const char *path,
                                        const json_t *body,
                                        int64_t wait_ms,
                                        json_t **response);
 
-/* The same, but a 202 is final. After CTL_UNREACHABLE the outcome is unknown. */
+/* The same, but a 202 is final. */
 enum ctl_status client_post_idempotent(struct client *client,
                                        const char *path,
                                        const json_t *body,
@@ -74,6 +74,10 @@ json_t *client_probe(struct client *client, const char *path);
 bool client_pause(int64_t began_ms);
 /* Whether a probe has failed for a reason that a retry does not cure. */
 bool client_was_rejected(const struct client *client);
+/* Whether any node has responded since client_reset_probes(), if only with an error. */
+bool client_has_reached_node(const struct client *client);
+/* Prints the error of a probe that has timed out, as client_request() would. Returns its status. */
+enum ctl_status client_report_timeout(const struct client *client);
 /* Adds the node of the last client_get_from() to --bootstrap, and continues there. */
 void client_add_last_node(struct client *client);
 /* The URL of that node, or NULL. */

@@ -54,15 +54,16 @@ static bool prepare_bucket(const char *url)
     return error == NULL;
 }
 
-static int64_t bucket_timeout_ms(void)
+static int64_t bucket_timeout_ms(int64_t allowed_ms)
 {
-    return time_limit_is_set() ? max(time_limit_left_ms(), 1) : S3_NO_TIMEOUT;
+    return time_limit_is_set() ? max(allowed_ms, 1) : S3_NO_TIMEOUT;
 }
 
 static enum ctl_status download(const char *url, struct buf *bytes, struct backup_file *file)
 {
     char error[S3_ERROR_BYTES];
-    if (!s3_get(url, bytes, BACKUP_FILE_BYTES_MAX, bucket_timeout_ms(), error)) {
+    int64_t timeout_ms = bucket_timeout_ms(time_limit_left_ms());
+    if (!s3_get(url, bytes, BACKUP_FILE_BYTES_MAX, timeout_ms, error)) {
         ctl_error("cannot read %s: %s", url, error);
         return CTL_UNREACHABLE;
     }
@@ -72,7 +73,21 @@ static enum ctl_status download(const char *url, struct buf *bytes, struct backu
 static enum ctl_status upload(const char *url, struct span bytes)
 {
     char error[S3_ERROR_BYTES];
-    if (!s3_put(url, bytes, true, bucket_timeout_ms(), error)) {
+    int64_t allowed_ms = time_limit_write_ms();
+    if (allowed_ms == 0) {
+        ctl_error("timed out before writing %s; use a longer --timeout", url);
+        return CTL_UNREACHABLE;
+    }
+    time_limit_note_change();
+    enum s3_result result = s3_put(url, bytes, true, bucket_timeout_ms(allowed_ms), error);
+    if (result == S3_UNKNOWN) {
+        ctl_error(
+            "cannot write %s (%zu bytes): %s\n"
+            "Outcome unknown: check with rosterctl backup verify before retrying.",
+            url, bytes.len, error);
+        return CTL_UNKNOWN;
+    }
+    if (result == S3_FAILED) {
         ctl_error("cannot write %s (%zu bytes): %s", url, bytes.len, error);
         return CTL_UNREACHABLE;
     }

@@ -6,6 +6,7 @@
 
 #include "rpc/base/minmax.h"
 #include "server/ctl/cli/table.h"
+#include "server/ctl/cli/time_limit.h"
 #include "server/ctl/client/client.h"
 #include "server/ctl/ctl.h"
 #include "server/system/clock.h"
@@ -207,6 +208,11 @@ static enum ctl_status fetch(struct client *client, bool needs_fresh, json_t **v
         json_decref(*view);
         *view = client_probe(client, "/v1/cluster");
         has_leader = *view != NULL;
+        /* The grace period is for a node that can tell why there is no leader. */
+        bool is_silent = !client_has_reached_node(client) && !client_was_rejected(client);
+        if (is_silent && time_limit_has_passed()) {
+            return client_report_timeout(client);
+        }
         bool was_rejected = client_was_rejected(client);
         client_reset_probes(client);
         if (!has_leader) { /* a rejected request is repeated to report its error */

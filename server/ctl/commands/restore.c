@@ -57,8 +57,13 @@ static enum ctl_status upload(struct restore *r, size_t node, const struct clust
         return CTL_REJECTED;
     }
     enum ctl_status status = client_transfer(r->ctl->client, node, "/node/backup", &bytes);
-    fprintf(stderr, "%s has %s the backup\n", client_node(r->ctl->client, node),
-            status == CTL_OK ? "accepted" : "not accepted");
+    const char *result = "has not accepted";
+    if (status == CTL_OK) {
+        result = "has accepted";
+    } else if (status == CTL_UNKNOWN) {
+        result = "may have accepted";
+    }
+    fprintf(stderr, "%s %s the backup\n", client_node(r->ctl->client, node), result);
     r->sent++;
     return status;
 }

@@ -47,6 +47,16 @@ READERS_OF_INPUT = (
     "user add crawler",
     "user passwd crawler",
 )
+# These send their change at once, without looking for the leader, since it is safe to repeat.
+IDEMPOTENT_CHANGES = (
+    "group pause",
+    "group resume",
+    "gateway move",
+    "cluster add",
+    "cluster remove",
+    "cluster replace",
+    "cluster transfer",
+)
 # The files that the examples name.
 FILES = {
     "offsets.csv": "orders,0,5\n",
@@ -75,6 +85,12 @@ class Server(http.server.BaseHTTPRequestHandler):
         self.respond()
 
     do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = serve
+
+    def send(self, status, body):
+        self.send_response(status)
+        self.send_header("Content-Length", len(body))
+        self.end_headers()
+        self.wfile.write(body)
 
     def log_message(self, *_):
         pass
@@ -105,13 +121,17 @@ class Pending(Server):
     def respond(self):
         body = json.dumps({"next": "1", "id": "a", "status": "waiting"}).encode()
         time.sleep(0.1)
-        self.send_response(200 if self.command == "GET" else 202)
-        self.send_header("Content-Length", len(body))
-        self.end_headers()
-        self.wfile.write(body)
+        self.send(200 if self.command == "GET" else 202, body)
 
 
-class EveryCommand(http_api.SingleNodeTest):
+class Prompt(Server):
+    def respond(self):
+        self.send(200, b"{}")
+
+
+class ServersTest(http_api.SingleNodeTest):
+    """Runs commands against the servers above. The real node only supplies their files."""
+
     def setUp(self):
         super().setUp()
         self.begin()
@@ -163,6 +183,8 @@ class EveryCommand(http_api.SingleNodeTest):
         self.assertEqual(hanging, [])
         return {line: run.result() for line, run in zip(lines, runs)}
 
+
+class EveryCommand(ServersTest):
     def run_all(self, handler):
         """Returns the ended processes by their command lines."""
         examples = [example_of(command) for command in COMMANDS if command not in RUN_FOR_EVER]
@@ -177,7 +199,12 @@ class EveryCommand(http_api.SingleNodeTest):
     def test_with_silent_nodes(self):
         for line, done in self.run_all(Silent).items():
             is_local = line.startswith(tuple(NEED_NO_NODE)) and "s3://" not in line
-            self.assertEqual(done.returncode, OK if is_local else UNREACHABLE, done)
+            if is_local:
+                self.assertEqual(done.returncode, OK, done)
+            elif line.startswith(IDEMPOTENT_CHANGES):
+                self.assertEqual(done.returncode, UNKNOWN, done)
+            else:
+                self.assertEqual(done.returncode, UNREACHABLE, done)
 
     def test_with_endless_responses(self):
         done = self.run_all(Trickling)["backup verify s3://bucket/key"]
@@ -199,6 +226,114 @@ class EveryCommand(http_api.SingleNodeTest):
             self.assertEqual(done.returncode, UNREACHABLE, done)
             self.assertIn(BLOCKED, done.stderr)
         self.assertEqual(json.loads(results[lines[-1]][0].stderr)["error"], "UNREACHABLE")
+
+
+class Outcomes(ServersTest):
+    """Status 3 promises that nothing was changed."""
+
+    def run_one(self, line, handler):
+        return self.run_lines([line], handler)[line][0]
+
+    def awaiting_node(self):
+        """Returns the /node/log of a node that waits for monday.backup."""
+        line = "backup verify monday.backup -o json"
+        cluster_id = json.loads(self.run_one(line, Prompt).stdout)["restore_as"]
+        return json.dumps({"cluster_id": cluster_id, "awaits_backup": True}).encode()
+
+    def test_a_change_that_was_turned_away_or_a_dry_run_has_changed_nothing(self):
+        class Leaderless(Server):
+            def respond(self):
+                self.send(503, b'{"message": "no leader"}')
+
+        done = self.run_one("group pause billing orders", Leaderless)
+        self.assertEqual(done.returncode, UNREACHABLE, done)
+        done = self.run_one("gateway move billing --to roster", Silent)
+        self.assertEqual(done.returncode, UNREACHABLE, done)
+
+    def test_a_lost_change_stays_unknown_if_its_repetitions_are_turned_away(self):
+        requests = []
+
+        class Crashing(Server):
+            def respond(self):
+                requests.append(self.path)
+                if len(requests) == 1:
+                    self.send(502, b"from a proxy")
+                else:
+                    self.send(503, b'{"message": "no leader"}')
+
+        done = self.run_one("group pause billing orders", Crashing)
+        self.assertEqual(done.returncode, UNKNOWN, done)
+
+    def test_an_idempotent_change_gets_the_grace_period(self):
+        line = "group pause billing orders"
+        _, seconds = self.run_lines([line], Silent)[line]
+        self.assertGreater(seconds, GRACE_S - 0.1)
+
+    def test_an_idempotent_change_whose_report_cannot_be_written(self):
+        with open("/dev/full", "w") as full:
+            done = rosterctl("-b", self.serve(Prompt), "cluster", "transfer", "2", stdout=full)
+        self.assertEqual(done.returncode, UNKNOWN, done)
+
+    def test_an_upload_to_a_bucket_without_a_response(self):
+        backup = self.files["monday.backup"]
+
+        class Bucket(Silent):
+            def respond(self):
+                if self.command == "PUT":
+                    super().respond()
+                else:
+                    self.send(200, backup if self.path == "/v1/backup" else b"{}")
+
+        done = self.run_one("backup create s3://bucket/key", Bucket)
+        self.assertEqual(done.returncode, UNKNOWN, done)
+        self.assertIn("Outcome unknown", done.stderr)
+
+    def test_a_restore_without_a_response(self):
+        log = self.awaiting_node()
+
+        class Node(Silent):
+            def respond(self):
+                if self.command == "PUT":
+                    super().respond()
+                else:
+                    self.send(200, log)
+
+        done = self.run_one("backup restore monday.backup", Node)
+        self.assertEqual(done.returncode, UNKNOWN, done)
+        self.assertIn("may have accepted", done.stderr)
+
+    def test_a_restore_that_only_some_nodes_have_accepted(self):
+        logs = [self.awaiting_node()]
+
+        class Nodes(Server):
+            def respond(self):
+                self.send(200, logs.pop() if logs else b"{}")
+
+        done = self.run_one("backup restore monday.backup", Nodes)
+        self.assertIn("has accepted", done.stderr)
+        self.assertEqual(done.returncode, UNKNOWN, done)
+
+    def test_a_diagnosis_takes_the_grace_period_only_if_a_node_has_responded(self):
+        paths = []
+
+        class Recording(Silent):
+            def respond(self):
+                paths.append(self.path)
+                super().respond()
+
+        class Follower(Recording):
+            def respond(self):
+                if paths:
+                    super().respond()
+                else:
+                    paths.append(self.path)
+                    self.send(503, b'{"message": "no leader"}')
+
+        self.run_lines(["doctor", "cluster health", "cluster status"], Recording)
+        self.assertNotIn("/node", paths)
+        paths.clear()
+        self.run_one("cluster status", Follower)
+        self.assertIn("/node", paths)
 
 
 class WithoutTheOption(unittest.TestCase):
