@@ -269,10 +269,33 @@ static void prepare(struct placement_run *run)
     placement_mark_suspects(run);
 }
 
+/* Whether job_assign() would cut some member's assignment, and leave the excess unowned. */
+static bool exceeds_member_partitions(const struct placement_run *run)
+{
+    int32_t limit = run->job->member_partitions_max;
+    int32_t *counts = placement_ints(run, run->members_count, 0);
+    for (int32_t i = 0; i < run->shards_count && limit > 0; i++) {
+        int32_t member = run->shards[i].planned;
+        if (member == NO_MEMBER) {
+            continue;
+        }
+        counts[member]++;
+        if (counts[member] > limit) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Plans an owner for every shard that some member has room for. */
-static struct assignor_result choose_owners(const struct placement_run *run)
+static struct assignor_result choose_owners(struct placement_run *run)
 {
     struct assignor_result result = assign_active(run);
+    /* An owner that may crash is better than none. */
+    if (run->passes_over_young && exceeds_member_partitions(run)) {
+        run->passes_over_young = false;
+        result = assign_active(run);
+    }
     int32_t unowned = placement_limit(run);
     /* Spares wait only to avoid moves, which does not justify leaving shards without an owner. */
     if (unowned > 0 && activate_spares(run)) {

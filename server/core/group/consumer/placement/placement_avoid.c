@@ -8,6 +8,9 @@
  * young by the time in which it had shards. Such a member is only the second choice for a suspect,
  * and its crash counts as that of a young one.
  *
+ * A suspect's next owner is young or untried only in comparison with the members that could take it
+ * instead. Those that are full or ejected do not count.
+ *
  * The rules redirect a shard after the assignor has run. None leaves it without an owner: if no
  * other member can take it, the assignor's choice stands. */
 #include "rpc/base/minmax.h"
@@ -60,9 +63,14 @@ static struct placement_ages *highest_ages(const struct placement_run *run)
 
 /* The margin keeps members that have started together, as after an outage, from being told apart.
  * The first one would otherwise get all shards. */
+static bool is_much_younger(int32_t age_ms, int32_t other_ms)
+{
+    return 2 * age_ms + LIMIT_CRASH_YOUNG_MARGIN_MS < other_ms;
+}
+
 static bool is_young(const struct placement_run *run, int32_t age_ms, int32_t topic)
 {
-    return 2 * age_ms + LIMIT_CRASH_YOUNG_MARGIN_MS < run->highest_ages[topic].uptime_ms;
+    return is_much_younger(age_ms, run->highest_ages[topic].uptime_ms);
 }
 
 /* Whether another subscriber of the topic is a better owner for a suspect. */
@@ -93,14 +101,20 @@ void placement_mark_suspects(struct placement_run *run)
         shard->is_suspect = true;
         if (is_young(run, suspect.owner_worked_ms, suspect.topic)) {
             shard->avoids_young = true;
-            run->avoids_young = true;
+            run->passes_over_young = run->job->assignor == ASSIGNOR_RANGE;
+            run->crashed_worked_ms = max(run->crashed_worked_ms, suspect.owner_worked_ms);
         }
     }
 }
 
 bool placement_is_passed_over(const struct placement_run *run, int32_t member)
 {
-    if (!run->avoids_young || run->job->assignor != ASSIGNOR_RANGE) {
+    if (!run->passes_over_young) {
+        return false;
+    }
+    /* A member loses all its shards by this, so being young is not enough. One that has outlasted
+     * the crashed owners is probably healthy. */
+    if (run->members[member].worked_ms > run->crashed_worked_ms + LIMIT_CRASH_YOUNG_MARGIN_MS) {
         return false;
     }
     /* The best subscriber of each topic remains, so every shard still gets an owner. */
@@ -122,6 +136,7 @@ struct takers {
     const struct placement_run *run;
     enum avoided avoided;
     int32_t topic;           /* -1: none yet */
+    int32_t highest_age_ms;  /* the highest age_of() among the candidates for [topic] */
     int32_t *room;           /* per member: how many more shards it may have */
     int32_t *shards;         /* per member: how many are planned for it */
     int32_t *suspects;       /* per member: how many of those are suspects */
@@ -154,14 +169,19 @@ static struct takers takers_new(const struct placement_run *run, enum avoided av
     return takers;
 }
 
-static bool is_avoided(const struct takers *takers, int32_t member, int32_t topic)
+static int32_t age_of(const struct takers *takers, int32_t member)
+{
+    const struct plan_member *planned = &takers->run->members[member];
+    return takers->avoided == AVOID_UNTRIED ? planned->worked_ms : planned->uptime_ms;
+}
+
+static bool is_avoided(const struct takers *takers, int32_t member)
 {
     const struct placement_run *run = takers->run;
     switch (takers->avoided) {
         case AVOID_YOUNG:
-            return is_young(run, run->members[member].uptime_ms, topic);
         case AVOID_UNTRIED:
-            return is_young(run, run->members[member].worked_ms, topic);
+            return is_much_younger(age_of(takers, member), takers->highest_age_ms);
         case AVOID_SUSPECTS:
             return takers->suspects[member] > 0;
         case AVOID_EJECTED:
@@ -176,41 +196,61 @@ static bool has_room(const struct takers *takers, int32_t member)
            takers->room[member] > 0;
 }
 
-static bool can_take(const struct takers *takers, int32_t member)
+static bool is_candidate(const struct takers *takers, int32_t member)
 {
     const struct placement_run *run = takers->run;
     if (!has_room(takers, member) || run->members[member].is_ejected) {
         return false;
     }
-    return !is_avoided(takers, member, takers->topic) &&
-           placement_subscribes(run, member, takers->topic);
+    return placement_subscribes(run, member, takers->topic);
 }
 
 /* A member's load is the number of its shards, with one more, divided by its capacity. */
 static void update_load(struct takers *takers, int32_t member)
 {
     int64_t load = TOURNAMENT_OUT;
-    if (can_take(takers, member)) {
+    if (is_candidate(takers, member) && !is_avoided(takers, member)) {
         int64_t shards = takers->shards[member] + 1;
         load = shards * ASSIGNOR_CAPACITY / takers->run->job->input.members[member].capacity;
     }
     tournament_set(&takers->loads, member, load);
 }
 
+/* Finds the takers among the topic's candidates. O(members). */
+static void find_takers(struct takers *takers, int32_t topic)
+{
+    takers->topic = topic;
+    takers->highest_age_ms = 0;
+    for (int32_t i = 0; i < takers->run->members_count; i++) {
+        if (is_candidate(takers, i)) {
+            takers->highest_age_ms = max(takers->highest_age_ms, age_of(takers, i));
+        }
+    }
+    for (int32_t i = 0; i < takers->run->members_count; i++) {
+        update_load(takers, i);
+    }
+}
+
+static void select_topic(struct takers *takers, int32_t topic)
+{
+    if (takers->topic != topic) {
+        find_takers(takers, topic);
+    }
+}
+
+static int32_t least_loaded(struct takers *takers)
+{
+    return tournament_winner(&takers->loads, 0, takers->run->members_count, NO_MEMBER);
+}
+
 /* Plans the shard for [owner], so that it does not move, or else for the least loaded taker.
  * [owner] may be NO_MEMBER. Returns false if nobody can take it. */
 static bool redirect(struct takers *takers, struct placed_shard *shard, int32_t owner)
 {
-    int32_t members_count = takers->run->members_count;
-    if (takers->topic != shard->topic) {
-        takers->topic = shard->topic;
-        for (int32_t i = 0; i < members_count; i++) {
-            update_load(takers, i);
-        }
-    }
+    select_topic(takers, shard->topic);
     int32_t to = owner;
     if (!has_room(takers, owner)) {
-        to = tournament_winner(&takers->loads, 0, members_count, NO_MEMBER);
+        to = least_loaded(takers);
     }
     if (to == NO_MEMBER) {
         return false;
@@ -274,8 +314,16 @@ static void avoid_young(const struct placement_run *run, enum avoided avoided)
     struct takers takers = takers_new(run, avoided);
     for (int32_t i = 0; i < run->shards_count; i++) {
         struct placed_shard *shard = &run->shards[i];
-        if (!gets_new_owner(shard) || !shard->avoids_young ||
-            !is_avoided(&takers, shard->planned, shard->topic)) {
+        if (!gets_new_owner(shard) || !shard->avoids_young) {
+            continue;
+        }
+        select_topic(&takers, shard->topic);
+        /* When the oldest members are full, the next oldest take their place. The highest age more
+         * than halves each time, so this is rare. It is 0 when no candidate is left. */
+        if (takers.highest_age_ms > 0 && least_loaded(&takers) == NO_MEMBER) {
+            find_takers(&takers, shard->topic);
+        }
+        if (!is_avoided(&takers, shard->planned)) {
             continue;
         }
         if (redirect(&takers, shard, shard->target)) {
@@ -301,8 +349,7 @@ void placement_place_suspects(const struct placement_run *run)
     }
     /* The later passes may undo this one, because a young member is the greater risk. */
     separate_suspects(run);
-    /* Every young member is untried, so the last pass gets the shards for which no tried member had
-     * room. */
-    avoid_young(run, AVOID_UNTRIED);
     avoid_young(run, AVOID_YOUNG);
+    /* Work is better evidence than uptime, so this pass decides if the two disagree. */
+    avoid_young(run, AVOID_UNTRIED);
 }

@@ -68,7 +68,8 @@ struct placement_run {
     int32_t shards_count;
     int32_t *first;                      /* per topic: the index of its partition 0 */
     struct placement_ages *highest_ages; /* per topic, of its subscribers; NULL without suspects */
-    bool avoids_young;                   /* some shard does */
+    bool passes_over_young;              /* see placement_is_passed_over() */
+    int32_t crashed_worked_ms; /* the highest owner_worked_ms of the shards that avoid young members */
     struct arena *scratch;
 };
 
@@ -102,10 +103,11 @@ void placement_keep_unowned(const struct placement_run *run);
 void placement_retain(const struct placement_run *run);
 /* How many more shards each member could have, given [planned]. In the scratch arena. */
 int32_t *placement_rooms(const struct placement_run *run);
-/* Sets [is_suspect], [avoids_young] and [highest_ages]. Needs the roles and the pins. */
+/* Sets [is_suspect] and [avoids_young] of the shards, and the run's fields about ages. Needs the
+ * roles and the pins. */
 void placement_mark_suspects(struct placement_run *run);
-/* Whether the assignor must leave out an active member, because it is young and single shards
- * cannot be redirected. */
+/* Whether the assignor must leave out an active member, because it may be the one that keeps
+ * crashing and single shards cannot be redirected. */
 bool placement_is_passed_over(const struct placement_run *run, int32_t member);
 /* Both change [planned], but only for shards that would get a new owner. */
 void placement_avoid_ejected(const struct placement_run *run);

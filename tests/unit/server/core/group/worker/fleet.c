@@ -7,8 +7,9 @@
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/hash.h"
+#include "server/core/group/runtime/runtime.h"
 
-enum { NOT_RUNNING = -1, RECOVERY_MAX_MS = 10 * MINUTE_MS };
+enum { NOT_RUNNING = -1, RECOVERY_MAX_MS = 10 * MINUTE_MS, HEAD_START_MS = 10 * MINUTE_MS };
 
 struct process {
     struct span member_id;
@@ -274,6 +275,7 @@ struct fleet_result fleet_run(enum fleet_fault fault, int64_t ms)
                 result.crashes++;
             }
             exchange_heartbeats(&fleet.processes[i]);
+            result.most_shards = max(result.most_shards, fleet_shards_of(i));
         }
         excuse_unnoticed_crashes();
         for (int32_t shard = first_healthy; shard < fleet.options.shards; shard++) {
@@ -325,8 +327,19 @@ void fleet_start(struct fleet_options options)
     fixture_create(0, options.shards, 0);
     fixture_set(GROUP_SETTING_MAX_SHARDS, options.max_shards);
     fixture_set(GROUP_SETTING_CRASH_BACKOFF, true);
+    if (options.prefers_range) {
+        fixture.harness.core->limits.consumer_assignors[0] = "range";
+        fixture.harness.core->limits.consumer_assignors[1] = "uniform";
+    }
     for (int32_t i = 0; i < options.processes; i++) {
         restart(&fleet.processes[i]);
+    }
+    if (options.old > 0) {
+        for (int32_t i = 0; i < options.processes - options.old; i++) {
+            fleet.processes[i].start_ms += HEAD_START_MS;
+            fleet.processes[i].heartbeat_ms += HEAD_START_MS;
+        }
+        fleet_run(FLEET_HEALTHY, HEAD_START_MS);
     }
     fleet_run(FLEET_HEALTHY, options.healthy_ms);
 }

@@ -30,9 +30,11 @@ struct fleet_options {
     enum fleet_client client;
     int32_t processes, shards;
     int32_t faulty;     /* the number of faulty processes */
+    int32_t old;        /* the last [old] processes start ten minutes before the others */
     int32_t max_shards; /* the group's setting; 0: no limit */
+    bool prefers_range; /* group.consumer.assignors lists `range` first, so that workers use it */
     int64_t crash_ms;
-    int64_t healthy_ms; /* how long fleet_start() runs the fleet */
+    int64_t healthy_ms; /* how long fleet_start() runs the whole fleet */
 };
 
 struct fleet_result {
@@ -41,6 +43,7 @@ struct fleet_result {
      * a process whose crash the coordinator has not noticed. A poison shard is left out. */
     int64_t longest_wait_ms;
     double running; /* the average share of those shards that ran */
+    int32_t most_shards; /* that one process ran at a time */
 };
 
 /* Replaces the fixture's coordinator, and starts the processes. */

@@ -21,7 +21,7 @@ static const char *const CLIENT_NAMES[FLEET_CLIENTS] = {
 };
 
 /* Each incident happens to these groups: with processes to spare, with a limit that one process
- * could just meet, soon after a deploy and long after it. */
+ * could just meet, soon after a deploy and long after it, and after scaling out from one process. */
 static const struct fleet_options GROUPS[] = {
     {.processes = 3, .shards = 3, .crash_ms = 58000, .healthy_ms = 20000},
     {.processes = 3, .shards = 6, .crash_ms = 1000, .healthy_ms = 20000},
@@ -30,6 +30,8 @@ static const struct fleet_options GROUPS[] = {
     {.processes = 4, .shards = 16, .crash_ms = 5000, .healthy_ms = 300000},
     {.processes = 8, .shards = 6, .crash_ms = 5000, .healthy_ms = 20000},
     {.processes = 8, .shards = 32, .crash_ms = 20000, .healthy_ms = 20000},
+    {.processes = 6, .old = 1, .shards = 12, .crash_ms = 5000, .healthy_ms = 20000},
+    {.processes = 6, .old = 1, .shards = 12, .crash_ms = 20000, .healthy_ms = 60000, .max_shards = 4},
 };
 
 /* Returns the worst result of all groups. [faulty] 0: half of the processes, rounded up. */
@@ -84,8 +86,11 @@ Test(crash_loops, a_poison_shard_is_contained_and_its_neighbors_run)
     for (enum fleet_client client = 0; client < FLEET_CLIENTS; client++) {
         struct fleet_result worst = run_incident(client, FLEET_POISON, 0);
         cr_expect_leq(worst.crashes, 12, "%s", CLIENT_NAMES[client]);
-        /* `range` assigns a block of partitions together, so they share their strikes. */
-        if (client != FLEET_RANGE_CONSUMER) {
+        cr_expect_gt(worst.running, 0.75, "%s", CLIENT_NAMES[client]);
+        if (client == FLEET_RANGE_CONSUMER) {
+            /* `range` assigns a block of partitions together, so they share their strikes. */
+            cr_expect_leq(worst.longest_wait_ms, 3 * MINUTE_MS);
+        } else {
             cr_expect_leq(worst.longest_wait_ms, 12000, "%s", CLIENT_NAMES[client]);
         }
     }
@@ -98,6 +103,45 @@ Test(crash_loops, a_poison_shard_is_separated_from_its_only_neighbor)
         fleet_start((struct fleet_options){
             .processes = 2, .shards = 3, .crash_ms = crash_ms, .healthy_ms = MINUTE_MS});
         cr_expect_gt(fleet_run(FLEET_POISON, INCIDENT_MS).running, 0.9);
+    }
+}
+
+/* ---- One old process, and five new ones of which one keeps crashing ---- */
+
+static const struct fleet_options SCALED_OUT = {
+    .processes = 6, .old = 1, .faulty = 1, .shards = 12, .prefers_range = true, .healthy_ms = 20000};
+
+Test(crash_loops, range_keeps_using_healthy_young_members)
+{
+    for (enum fleet_client client = 0; client < FLEET_CLIENTS; client++) {
+        for (int64_t crash_ms = 5000; crash_ms < MINUTE_MS; crash_ms += 15000) {
+            struct fleet_options options = SCALED_OUT;
+            options.client = client;
+            options.crash_ms = crash_ms;
+            fleet_start(options);
+            struct fleet_result result = fleet_run(FLEET_BAD_WORKERS, INCIDENT_MS);
+            /* The five healthy processes share twelve shards. */
+            cr_expect_leq(result.most_shards, 3, "%s: one has run %d shards", CLIENT_NAMES[client],
+                          result.most_shards);
+            cr_expect_leq(result.longest_wait_ms, WAIT_MAX_MS, "%s", CLIENT_NAMES[client]);
+        }
+    }
+}
+
+/* The old process is at its limit. The healthy new ones are young beside it, but have room. */
+Test(crash_loops, no_shard_waits_while_the_oldest_member_is_full)
+{
+    for (int32_t shards = 4; shards <= 10; shards++) {
+        fleet_start((struct fleet_options){.processes = 6,
+                                           .old = 1,
+                                           .faulty = 1,
+                                           .shards = shards,
+                                           .max_shards = (shards + 4) / 5,
+                                           .crash_ms = 5000,
+                                           .healthy_ms = 20000});
+        int64_t wait_ms = fleet_run(FLEET_BAD_WORKERS, INCIDENT_MS).longest_wait_ms;
+        cr_expect_leq(wait_ms, WAIT_MAX_MS, "%d shards: one has waited for %lld ms", shards,
+                      (long long)wait_ms);
     }
 }
 

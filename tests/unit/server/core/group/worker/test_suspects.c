@@ -107,6 +107,20 @@ Test(suspects, a_young_member_gets_a_suspect_that_no_other_has_room_for)
     cr_assert(shards_of(A) == 1 && shards_of(D) == 1);
 }
 
+Test(suspects, range_leaves_out_a_young_member_only_if_the_others_have_room)
+{
+    for (int32_t limit = 1; limit <= 2; limit++) {
+        make_suspect(MINUTE_MS);
+        fixture.harness.core->limits.consumer_assignors[0] = "range";
+        fixture.harness.core->limits.consumer_assignors[1] = "uniform";
+        fixture.harness.core->limits.member_partitions_max = limit;
+        start(D);
+        run(BACKOFF_MS);
+        cr_expect_eq(shards_of(A), limit);
+        cr_expect_eq(shards_of(D), 2 - limit);
+    }
+}
+
 /* D has an uptime of 0 in the rebalance of its join. */
 Test(suspects, a_member_is_young_only_beyond_the_margin)
 {
