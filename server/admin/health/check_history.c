@@ -142,6 +142,7 @@ static struct span worker_of(const struct group *group, const struct rebalance *
 static void attribute_crashes(struct check *check)
 {
     struct finding *finding = &check->findings[FINDING_BACKING_OFF];
+    finding->members_count = 0; /* the present owners have not crashed */
     struct rebalance entry;
     struct span worker = SPAN_NULL;
     int32_t run = 0;      /* the latest crashes, all of [worker] */
@@ -169,7 +170,6 @@ static void attribute_crashes(struct check *check)
     bool others_work = check->most_strikes[1] == 0 || check->any_saved_ms > other_ms;
     if (has_peers && worker.len > 0 && run >= min(check->strikes, WORKER_CRASHES)) {
         finding->remedy = REMEDY_CRASHING_WORKER;
-        finding->members_count = 0; /* the present owners are not at fault */
         finding_set_detail(finding, "the last %d crashes or timeouts were all on %.*s", run,
                            (int)worker.len, (const char *)worker.data);
     } else if (check->strikes > check->most_strikes[1] + run && check->saved_ms < other_ms &&

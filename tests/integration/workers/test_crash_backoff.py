@@ -84,6 +84,19 @@ class CrashBackoff(worker_api.Case):
         self.assertEqual(len(healthy.shards), 2)
         self.wait(names_the_worker, 30, "the doctor does not name the worker")
 
+    def test_the_owner_that_took_over_is_not_named(self):
+        def findings():
+            survivor.send_heartbeat()
+            found = self.admin("GET", "health").json["findings"]
+            return [finding for finding in found if finding["code"] == "backing_off"]
+
+        self.begin(shards=1, settings={"health.threshold.ms": 60_000})
+        self.crash(2)
+        survivor = worker_api.Member(self.cluster, name="survivor")
+        self.settle([survivor], [1])
+        self.wait(findings, 30, "no finding")
+        self.assertEqual(findings()[0]["members"], [])
+
     def test_a_group_can_switch_it_off(self):
         self.begin(shards=1)
         self.admin("PUT", "settings", {"crash_backoff": False})
