@@ -69,7 +69,8 @@ struct placement_run {
     int32_t *first;                      /* per topic: the index of its partition 0 */
     struct placement_ages *highest_ages; /* per topic, of its subscribers; NULL without suspects */
     bool passes_over_young;              /* see placement_is_passed_over() */
-    int32_t crashed_worked_ms; /* the highest owner_worked_ms of the shards that avoid young members */
+    int32_t
+        crashed_worked_ms; /* the highest owner_worked_ms of the shards that avoid young members */
     struct arena *scratch;
 };
 

@@ -42,7 +42,7 @@ struct fleet_result {
     /* The longest time for which a shard did not run. It starts anew while the shard is assigned to
      * a process whose crash the coordinator has not noticed. A poison shard is left out. */
     int64_t longest_wait_ms;
-    double running; /* the average share of those shards that ran */
+    double running;      /* the average share of those shards that ran */
     int32_t most_shards; /* that one process ran at a time */
 };
 

@@ -21,7 +21,8 @@ static const char *const CLIENT_NAMES[FLEET_CLIENTS] = {
 };
 
 /* Each incident happens to these groups: with processes to spare, with a limit that one process
- * could just meet, soon after a deploy and long after it, and after scaling out from one process. */
+ * could just meet, soon after a deploy and long after it, and after scaling out from one process.
+ */
 static const struct fleet_options GROUPS[] = {
     {.processes = 3, .shards = 3, .crash_ms = 58000, .healthy_ms = 20000},
     {.processes = 3, .shards = 6, .crash_ms = 1000, .healthy_ms = 20000},
@@ -31,7 +32,12 @@ static const struct fleet_options GROUPS[] = {
     {.processes = 8, .shards = 6, .crash_ms = 5000, .healthy_ms = 20000},
     {.processes = 8, .shards = 32, .crash_ms = 20000, .healthy_ms = 20000},
     {.processes = 6, .old = 1, .shards = 12, .crash_ms = 5000, .healthy_ms = 20000},
-    {.processes = 6, .old = 1, .shards = 12, .crash_ms = 20000, .healthy_ms = 60000, .max_shards = 4},
+    {.processes = 6,
+     .old = 1,
+     .shards = 12,
+     .crash_ms = 20000,
+     .healthy_ms = 60000,
+     .max_shards = 4},
 };
 
 /* Returns the worst result of all groups. [faulty] 0: half of the processes, rounded up. */
@@ -108,8 +114,12 @@ Test(crash_loops, a_poison_shard_is_separated_from_its_only_neighbor)
 
 /* ---- One old process, and five new ones of which one keeps crashing ---- */
 
-static const struct fleet_options SCALED_OUT = {
-    .processes = 6, .old = 1, .faulty = 1, .shards = 12, .prefers_range = true, .healthy_ms = 20000};
+static const struct fleet_options SCALED_OUT = {.processes = 6,
+                                                .old = 1,
+                                                .faulty = 1,
+                                                .shards = 12,
+                                                .prefers_range = true,
+                                                .healthy_ms = 20000};
 
 Test(crash_loops, range_keeps_using_healthy_young_members)
 {
