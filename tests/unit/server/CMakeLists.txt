@@ -26,7 +26,8 @@ add_executable(test_server
     driver/test_scheduler.c
     net/test_loop_budget.c)
 target_link_libraries(test_server PRIVATE server PkgConfig::JANSSON PkgConfig::CRITERION)
-target_link_options(test_server PRIVATE LINKER:--wrap=raftlog_propose,--wrap=raftlog_close,--wrap=raftlog_open)
+target_link_options(test_server PRIVATE
+    LINKER:--wrap=raftlog_propose,--wrap=raftlog_close,--wrap=raftlog_open,--wrap=raftlog_cluster_identity)
 add_test(NAME server.unit COMMAND test_server)
 
 add_executable(test_dispatch net/fixture.c kafka/test_dispatch.c)

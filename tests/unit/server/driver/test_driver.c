@@ -80,6 +80,7 @@ Test(driver, proposes_nothing_to_a_closed_log)
 static const struct raftlog_events *log_events;
 
 __typeof__(raftlog_open) __wrap_raftlog_open;
+__typeof__(raftlog_cluster_identity) __wrap_raftlog_cluster_identity;
 
 enum raftlog_error __wrap_raftlog_open(struct raftlog **log,
                                        const struct raftlog_options *options,
@@ -91,6 +92,12 @@ enum raftlog_error __wrap_raftlog_open(struct raftlog **log,
     (void)log, (void)options, (void)ctx, (void)message, (void)message_len;
     log_events = events;
     return RAFTLOG_OK;
+}
+
+uint64_t __wrap_raftlog_cluster_identity(const struct raftlog *log)
+{
+    (void)log;
+    return 1;
 }
 
 /* Opens a driver, and returns a record that raises the level beyond this build. */
