@@ -76,7 +76,7 @@ class Names(Case):
         self.settle([member], [1])
         self.assertIn("bots/alice", member.send_heartbeat(offsets=last)["refused"])
         self.assertEqual(member.shards["bots/alice"]["offset"], 0)
-        self.assertEqual(self.ctl("group", "export", "g"), "")
+        self.assertEqual(json.loads(self.ctl("group", "export", "g", "-o", "json"))["offsets"], [])
 
     def test_many_at_once(self):
         self.begin(
