@@ -320,7 +320,7 @@ RULES = {
     ),
     2341: part("R34", "a worker's join starts no topic", "scenario.worker.latest"),
     2342: part("R34", "a start replaces an offset", "core.apply"),
-    2343: part("R34", "an interrupted start is not completed", "scenario.worker.latest_large"),
+    2343: part("R34", "an interrupted start is not completed", "scenario.worker.latest_resumed"),
     2344: part("R34", "a group that has started at the latest expires", "scenario.worker.latest"),
     2351: part(
         "R35", "a pause for lost offsets is applied after an import", "scenario.worker.lost_offsets"
