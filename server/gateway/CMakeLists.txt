@@ -61,6 +61,7 @@ add_library(gateway STATIC
     offsets/mirror.c
     offsets/move.c
     offsets/move_check.c
+    offsets/move_result.c
     offsets/offset_batch.c
     offsets/offset_sync.c
     offsets/start_offsets.c

@@ -1,34 +1,17 @@
-/* Whether a group's members can follow a move while they run. These checks change nothing. */
+#include "server/gateway/offsets/move_check.h"
+
 #include <stdio.h>
 
-#include "rpc/kafka/client_host.h"
 #include "server/core/gateway/group_move.h"
 #include "server/core/state/consumer/consumer_assignment.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/gateway/offsets/kafka_group.h"
 
-bool move_reject(struct sync_task *task, const char *why, const char *what_to_do)
-{
-    return group_sync_warn(task, "move_rejected", why, what_to_do);
-}
-
-bool move_reject_member(struct sync_task *task,
-                        const char *why,
-                        struct span client_id,
-                        struct span client_host,
-                        const char *what_to_do)
-{
-    struct log_text id, host;
-    char text[2 * sizeof host.bytes + 64];
-    snprintf(text, sizeof text, "%s client_id=\"%s\" host=\"%s\"", why, log_text(&id, client_id),
-             log_text(&host, client_host_address(client_host)));
-    return move_reject(task, text, what_to_do);
-}
-
 static bool reject_running(struct sync_task *task, const char *why)
 {
-    return move_reject(task, why, "stop the group's members, move it, and start them again");
+    move_reject(task, why, "stop the group's members, move it, and start them again");
+    return false;
 }
 
 /* Its next owner would start at auto.offset.reset, which may skip records. */
@@ -37,9 +20,10 @@ static bool reject_no_offset(struct sync_task *task, struct span topic, int32_t 
     struct log_text name;
     char why[sizeof name.bytes + 64];
     snprintf(why, sizeof why, "no-offset topic=%s partition=%d", log_text(&name, topic), partition);
-    return move_reject(task, why,
-                       "wait for a commit there, which may need a new record; or stop the members, "
-                       "move the group, and start them again");
+    move_reject(task, why,
+                "wait for a commit there, which may need a new record; or stop the members, "
+                "move the group, and start them again");
+    return false;
 }
 
 /* Only a stable group shows its assignments. Those of other assignors may contain more than
@@ -53,7 +37,8 @@ static bool check_classic(struct sync_task *task,
         return reject_running(task, "connect-or-custom-protocol");
     }
     if (!is_stable) {
-        return move_reject(task, "rebalancing", "repeat the move when the group is stable");
+        move_reject(task, "rebalancing", "repeat the move when the group is stable");
+        return false;
     }
     return consumer_protocol_is_builtin(assignor) ||
            reject_running(task, "streams-or-custom-assignor");
@@ -67,7 +52,8 @@ static bool has_offsets(struct sync_task *task, const struct group *group, struc
     for (int32_t p = range.first; topic != NULL && p < range.first + range.count; p++) {
         const struct offset_row *row = offsets_find(&group->offsets, topic->id, p);
         if (!topic->is_upstream) {
-            return move_reject(task, "own-topics", "stop the members that read Roster's topics");
+            move_reject(task, "own-topics", "stop the members that read Roster's topics");
+            return false;
         }
         if (row == NULL || row->offset < 0) {
             return reject_no_offset(task, topic->name, p);
@@ -76,29 +62,36 @@ static bool has_offsets(struct sync_task *task, const struct group *group, struc
     return true;
 }
 
-bool move_check_features(struct sync_task *task)
+static bool check_features(struct sync_task *task)
 {
     const struct group *group = sync_task_group(task);
     if (group == NULL) {
         return true;
     }
     if (group->consumer != NULL && group->consumer->workers_count > 0) {
-        return move_reject(task, "workers", "stop the workers, which Kafka cannot coordinate");
+        move_reject(task, "workers", "stop the workers, which Kafka cannot coordinate");
+        return false;
     }
     struct policy_rules pauses = group_policy_rules(group, POLICY_PAUSE);
     for (int32_t i = 0; i < pauses.count; i++) {
         if (group_policy_is_live(offset_sync_state(task->sync), group, &pauses.at[i])) {
-            return move_reject(task, "paused",
-                               "Kafka has no pauses; resume the group, or stop its members");
+            move_reject(task, "paused",
+                        "Kafka has no pauses; resume the group, or stop its members");
+            return false;
         }
     }
     return !group_cutover_of(group)->transacts || reject_running(task, "transactions");
 }
 
-bool move_check_in_roster(struct sync_task *task)
+enum move_result move_check_features(struct sync_task *task)
+{
+    return check_features(task) ? MOVE_OK : MOVE_REJECTED;
+}
+
+enum move_result move_check_in_roster(struct sync_task *task)
 {
     const struct group *group;
-    bool ok = move_check_features(task);
+    bool ok = check_features(task);
     for (int32_t i = 0; ok && (group = sync_task_group(task)) != NULL && i < group->members_count;
          i++) {
         struct range_set owned =
@@ -117,7 +110,7 @@ bool move_check_in_roster(struct sync_task *task)
         }
         ok = ok && sync_task_sleep(task, 0);
     }
-    return ok;
+    return ok ? MOVE_OK : move_failure(task);
 }
 
 /* ---- In Kafka ---- */
@@ -160,8 +153,9 @@ static bool add_assigned(struct members *m, struct span name, const int32_t *at,
     for (int32_t i = 0; i < count; i++) {
         const struct topic *topic = state_topic(offset_sync_state(m->task->sync), name);
         if (topic == NULL || !topic->is_upstream || at[i] >= topic->partitions_count) {
-            return move_reject(m->task, "unknown-topic",
-                               "check that the gateway can describe the group's topics");
+            move_reject(m->task, "unknown-topic",
+                        "check that the gateway can describe the group's topics");
+            return false;
         }
         offset_batch_add(&m->assigned,
                          (struct offset_batch_item){topic->id, {.partition = (uint64_t)at[i]}});
@@ -216,16 +210,17 @@ static bool check_activity(struct members *m)
     const uint8_t *results = activity_query(m->task, buf_span(&m->keys));
     for (size_t i = 0; results != NULL && i < count; i++) {
         if (results[i] == ACTIVITY_NONE) {
-            return move_reject_member(m->task, "bypasses-gateway", clients[i].id, clients[i].host,
-                                      "no node has seen a recent heartbeat of this member; point "
-                                      "its bootstrap.servers at Roster, or stop it");
+            move_reject_member(m->task, "bypasses-gateway", clients[i].id, clients[i].host,
+                               "no node has seen a recent heartbeat of this member; point "
+                               "its bootstrap.servers at Roster, or stop it");
+            return false;
         }
     }
     return results != NULL &&
            (results[count] != ACTIVITY_SEEN || reject_running(m->task, "transactions"));
 }
 
-bool move_check_in_kafka(struct sync_task *task)
+enum move_result move_check_in_kafka(struct sync_task *task)
 {
     struct members m = {.task = task};
     offset_batch_init(&m.assigned);
@@ -235,5 +230,5 @@ bool move_check_in_kafka(struct sync_task *task)
     offset_batch_close(&m.assigned);
     buf_close(&m.keys);
     buf_close(&m.clients);
-    return ok;
+    return ok ? MOVE_OK : move_failure(task);
 }

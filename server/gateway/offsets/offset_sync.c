@@ -5,6 +5,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/coordinator.h"
 #include "server/gateway/offsets/ledger.h"
+#include "server/gateway/offsets/move.h"
 #include "server/gateway/offsets/offset_sync_state.h"
 
 enum { TICK_MS = 50 };
@@ -51,15 +52,15 @@ static bool execute(struct sync_task *task, enum import_kind kind)
         case IMPORT_DELETE:
             return import_for_deletion(task);
         case IMPORT_GROUP:
-            return move_import(task);
+            return move_import(task) == MOVE_OK;
         case IMPORT_MARK:
-            return move_out(task, GROUP_ROUTE_MARKED, false);
+            return move_mark(task) == MOVE_OK;
         case IMPORT_MOVE_IN:
         case IMPORT_CHECK_MOVE_IN:
-            return move_in(task, kind == IMPORT_CHECK_MOVE_IN);
+            return move_in(task, kind == IMPORT_CHECK_MOVE_IN) == MOVE_OK;
         case IMPORT_MOVE_OUT:
         case IMPORT_CHECK_MOVE_OUT:
-            return move_out(task, GROUP_ROUTE_KAFKA, kind == IMPORT_CHECK_MOVE_OUT);
+            return move_out(task, kind == IMPORT_CHECK_MOVE_OUT) == MOVE_OK;
         default:
             return import_group(task, false);
     }
@@ -78,7 +79,7 @@ static void run_import(struct sync_task *task)
          * client's retry there. */
         if (task->is_share_or_streams && import_job->kind < IMPORT_MARK &&
             !sync_task_is_upstream(task)) {
-            move_out(task, GROUP_ROUTE_MARKED, false);
+            move_mark(task);
         }
         task->group_sync->is_locked = false;
     }

@@ -92,26 +92,6 @@ bool import_is_stable(struct sync_task *task, const struct sorted_array *topics)
 /* Commits the log start or end in those of import_spec.topics that the group has yet to start. */
 bool start_offsets_store(struct sync_task *task, struct span topics, enum group_start start);
 
-/* Imports the group. If it is moving in, a failure returns it to Kafka. */
-bool move_import(struct sync_task *task);
-bool move_in(struct sync_task *task, bool is_dry_run);
-/* [kind] is GROUP_ROUTE_KAFKA or GROUP_ROUTE_MARKED. */
-bool move_out(struct sync_task *task, enum group_route_kind kind, bool is_dry_run);
-/* Whether the running members can follow a move. */
-bool move_check_in_kafka(struct sync_task *task);
-bool move_check_in_roster(struct sync_task *task);
-/* The part of the latter that needs no assignments. Never yields. */
-bool move_check_features(struct sync_task *task);
-/* Log why a move fails, and keep that for its response. */
-bool move_reject(struct sync_task *task, const char *why, const char *what_to_do);
-bool move_reject_member(struct sync_task *task,
-                        const char *why,
-                        struct span client_id,
-                        struct span client_host,
-                        const char *what_to_do);
-/* Drops the group's mark if Kafka no longer has the group. */
-void move_unmark(struct sync_task *task);
-
 enum mirror_scope {
     MIRROR_DIRTY,
     MIRROR_ALL,   /* also rewrites unchanged offsets */
@@ -133,9 +113,6 @@ bool txn_outcome_resolve(struct sync_task *task, enum txn_outcome_scope scope);
 
 /* Implements offset_sync_commit(). sync->term must be current. */
 void txn_commit_begin(struct offset_sync *sync, struct request *req, offset_sync_done *done);
-
-/* Starts a task for each group that an earlier leader's move has left leaving. */
-void move_resume_all(struct offset_sync *sync);
 
 /* Tasks that run for the whole term. The first resumes an earlier leader's work, then schedules
  * periodic audits. The second finds groups with members in Kafka. The third updates

@@ -1,0 +1,30 @@
+/* Moves a group between Kafka and Roster: R32 (moves). Each step leaves the group with one
+ * coordinator that has all its offsets. Only an empty group changes sides, so a running one is
+ * emptied first (core/gateway/leaving_group.h). Its route is in turn:
+ *
+ *   KAFKA  -> LEAVING_KAFKA  -> MOVING_IN -> ROSTER
+ *   ROSTER -> LEAVING_ROSTER -> KAFKA
+ *
+ * A move that fails restores the first route. The functions that take a task require the lock of
+ * its group, and may yield. */
+#ifndef SERVER_GATEWAY_OFFSETS_MOVE_H
+#define SERVER_GATEWAY_OFFSETS_MOVE_H
+
+#include "server/gateway/offsets/move_result.h"
+
+/* Moves the group to Roster, or cancels its move to Kafka. */
+enum move_result move_in(struct sync_task *task, bool is_dry_run);
+/* Moves the group to Kafka, or cancels its move to Roster. */
+enum move_result move_out(struct sync_task *task, bool is_dry_run);
+/* Imports the group. If it is moving in, a failure returns it to Kafka. */
+enum move_result move_import(struct sync_task *task);
+
+/* Routes the name of a share or streams group to Kafka. */
+enum move_result move_mark(struct sync_task *task);
+/* Drops that mark if Kafka no longer has the group. */
+void move_unmark(struct sync_task *task);
+
+/* Starts a task for each move that an earlier leader has left unfinished. */
+void move_resume_all(struct offset_sync *sync);
+
+#endif
