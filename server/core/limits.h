@@ -224,6 +224,10 @@ enum {
     LIMIT_OUTAGE_MS = 30000,       /* none: this long without a leader is an outage */
     LIMIT_ADOPTION_MS = 5000,      /* none: after an outage, then Roster's offsets are served */
 
+    /* Moves that rosterctl requests at a time, and that the leader works on. Further ones queue.
+     * Each takes an admin request, so this is below one user's share of admin.max.requests. */
+    LIMIT_CONCURRENT_MOVES = 32,
+
     /* Client quotas. */
     LIMIT_QUOTAS = 10000,         /* entities that have quotas: POLICY_VIOLATION */
     LIMIT_QUOTA_NAME_BYTES = 256, /* of a user or client id in an entity: INVALID_REQUEST */

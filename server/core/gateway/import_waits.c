@@ -213,6 +213,9 @@ static enum import_queue queue_of(const struct coordinator *c,
     if (kind == IMPORT_GROUP) {
         return IMPORT_QUEUE_NEW;
     }
+    if (kind >= IMPORT_MOVE_IN) {
+        return IMPORT_QUEUE_MOVES;
+    }
     return state_group(c->state, group) == NULL ? IMPORT_QUEUE_IDLE : IMPORT_QUEUE_KNOWN;
 }
 

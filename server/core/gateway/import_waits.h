@@ -39,8 +39,15 @@ enum import_kind {
 };
 
 /* Any client can make up group names. Imports and lookups of unknown groups (IDLE) therefore have
- * separate queues and limits, so that they cannot starve known groups. */
-enum import_queue { IMPORT_QUEUE_KNOWN, IMPORT_QUEUE_NEW, IMPORT_QUEUE_IDLE, IMPORT_QUEUES };
+ * separate queues and limits, so that they cannot starve known groups. So do an operator's moves,
+ * each of which takes more than a second. */
+enum import_queue {
+    IMPORT_QUEUE_KNOWN,
+    IMPORT_QUEUE_NEW,
+    IMPORT_QUEUE_IDLE,
+    IMPORT_QUEUE_MOVES,
+    IMPORT_QUEUES
+};
 
 /* An import to run. The spans and the principal are borrowed. */
 struct import_spec {

@@ -29,6 +29,7 @@ static const struct {
     [IMPORT_QUEUE_KNOWN] = {OFFSET_SYNC_IMPORTS, 0},
     [IMPORT_QUEUE_NEW] = {OFFSET_SYNC_NEW_IMPORTS, OFFSET_SYNC_NEW_IMPORT_GAP_MS},
     [IMPORT_QUEUE_IDLE] = {OFFSET_SYNC_IDLE_IMPORTS, OFFSET_SYNC_IDLE_GAP_MS},
+    [IMPORT_QUEUE_MOVES] = {LIMIT_CONCURRENT_MOVES, 0},
 };
 
 static bool execute(struct sync_task *task, enum import_kind kind)
