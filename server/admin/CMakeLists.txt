@@ -5,6 +5,7 @@ add_library(admin STATIC
     gateway_check.c
     gateway_status.c
     group_topics.c
+    kafka_groups.c
     kafka_offsets.c
     lag.c
     probes.c

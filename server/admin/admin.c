@@ -19,6 +19,7 @@ static void report(void *ctx)
 static void stopping(void *ctx)
 {
     gateway_check_stop(ctx);
+    kafka_groups_stop(ctx);
     kafka_offsets_stop(ctx);
 }
 

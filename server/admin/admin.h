@@ -4,6 +4,7 @@
 #define SERVER_ADMIN_ADMIN_H
 
 #include "server/admin/health/health.h"
+#include "server/admin/kafka_groups.h"
 #include "server/admin/kafka_offsets.h"
 #include "server/admin/limits.h"
 #include "server/http/port.h"
@@ -14,6 +15,7 @@ struct admin {
     int64_t started_ms; /* by the wall clock */
     int scrapes;        /* up to ADMIN_SCRAPES */
     struct kafka_offsets_lookup offset_lookups[ADMIN_OFFSET_LOOKUPS];
+    struct kafka_groups_listing group_listings[ADMIN_GROUP_LISTINGS];
     struct exchange *gateway_checks[ADMIN_GATEWAY_CHECKS]; /* NULL: unused */
     struct port port;
     struct health health;

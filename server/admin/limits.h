@@ -19,6 +19,8 @@ enum {
     ADMIN_OFFSET_LOOKUPS = 16,
     /* Concurrent gateway checks, each with a connection to every broker. Likewise. */
     ADMIN_GATEWAY_CHECKS = 2,
+    /* Requests that wait for the names of Kafka's groups. Likewise. */
+    ADMIN_GROUP_LISTINGS = 2,
     /* Shards that one request seals, or whose ends it reports. */
     ADMIN_CHANGED_SHARDS = 5000,
     /* Groups, and topics, in one ACL request. */

@@ -33,6 +33,7 @@ add_executable(rosterctl
     commands/doctor.c
     commands/gateway.c
     commands/gateway_check.c
+    commands/gateway_move.c
     commands/group_describe.c
     commands/group_export.c
     commands/group_history.c
@@ -66,7 +67,7 @@ add_executable(rosterctl
     manifest/manifest.c
     manifest/manifest_read.c)
 target_link_libraries(rosterctl PRIVATE blocking_io ctlwork rpc roster_options PkgConfig::CURL PkgConfig::JANSSON
-    PkgConfig::CRYPTO PkgConfig::YAML)
+    PkgConfig::CRYPTO PkgConfig::YAML Threads::Threads)
 set_target_properties(rosterctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/server)
 install(TARGETS rosterctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/rosterctl.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)

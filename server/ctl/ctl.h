@@ -156,9 +156,11 @@ char *ctl_split_shard(const char *text, const char **name);
 void ctl_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* From now on ctl_error() collects its lines, and ctl_errors_flush() prints them as one line of
- * JSON: an error, or with CTL_OK a warning. */
+ * JSON: an error, or with CTL_OK a warning. This applies to the calling thread. */
 void ctl_errors_as_json(void);
 void ctl_errors_flush(enum ctl_status status);
+/* Removes the collected lines, and returns them as a new string. NULL: there are none. */
+json_t *ctl_errors_take(void);
 /* Copies the admin API's code for the error that is being reported. */
 void ctl_errors_set_code(const char *code);
 

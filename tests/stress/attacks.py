@@ -1760,6 +1760,7 @@ ROUTES = (
         ("GET", "/v1/gateway" + path, "", "?limit=500", None)
         for path in ("", "/hidden", "/groups", "/mirror")
     ),
+    ("GET", "/v1/gateway/kafka-groups", "", "", None),
     ("POST", "/v1/gateway/groups/{group}/move", "rich", "", lambda e, i: {"to": "kafka"}),
     ("DELETE", "/v1/gateway/clusters/{cluster}", "", "", None),
     ("GET", "/v1/acls", "", "", None),

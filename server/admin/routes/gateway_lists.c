@@ -1,5 +1,6 @@
-/* The lists under /v1/gateway: hidden topics, imported or moved groups, and groups with mirror
- * lag. */
+/* The lists under /v1/gateway: hidden topics, imported or moved groups, Kafka's groups, and
+ * groups with mirror lag. */
+#include "rpc/base/reader.h"
 #include "server/admin/gateway_status.h"
 #include "server/admin/handlers.h"
 #include "server/admin/limits.h"
@@ -98,6 +99,21 @@ void gateway_lists_groups(struct exchange *exchange, const void *response)
         }
     }
     page_respond(exchange, any, at, 0);
+}
+
+/* The names are from kafka_groups_begin(). ListGroups has no pages, so neither has this list. */
+void gateway_lists_kafka_groups(struct exchange *exchange, const void *response)
+{
+    struct reader names = reader_of(buf_span(&exchange->scratch));
+    (void)response;
+    struct buf *out = respond_begin_json(exchange);
+    json_writer_set_array(out, "groups");
+    while (reader_left(&names) > 0) {
+        write_group(out, exchange_state(exchange), reader_span(&names));
+        page_yield(exchange);
+    }
+    json_writer_end_array(out);
+    respond_end_json(exchange, 200);
 }
 
 static void write_behind(struct buf *out, const struct offset_sync_group *group)

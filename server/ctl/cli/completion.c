@@ -110,6 +110,9 @@ void completion_print(int argc, char **argv)
     } else {
         const char *form = command->operands;
         for (int i = commands_count_words(command); i < line.argc; i++) {
+            if (strcmp(form, "[GROUP...]") == 0) {
+                break; /* every further operand is a group too */
+            }
             form += strcspn(form, " ");
             if (form[0] == ' ') {
                 form++;

@@ -9,7 +9,7 @@
 
 enum { TEXTS = 16, TEXT_BYTES = 32 };
 
-static struct {
+static _Thread_local struct {
     bool is_json;
     struct buf lines;
     char code[64];
@@ -57,14 +57,24 @@ static json_t *lossy_string(uint8_t *text, size_t len)
     return json != NULL ? json : json_stringn((char *)text, len);
 }
 
+json_t *ctl_errors_take(void)
+{
+    if (errors.lines.len == 0) {
+        return NULL;
+    }
+    json_t *message = lossy_string(errors.lines.data, errors.lines.len - 1);
+    buf_close(&errors.lines);
+    return message;
+}
+
 void ctl_errors_flush(enum ctl_status status)
 {
     static const char *const codes[] = {
         "", "REJECTED", "USAGE", "UNREACHABLE", "UNKNOWN_OUTCOME", "UNKNOWN_HEALTH"};
-    if (errors.lines.len == 0) {
+    json_t *message = ctl_errors_take();
+    if (message == NULL) {
         return;
     }
-    json_t *message = lossy_string(errors.lines.data, errors.lines.len - 1);
     const char *code =
         status == CTL_REJECTED && errors.code[0] != '\0' ? errors.code : codes[status];
     json_t *json = status == CTL_OK ? json_pack("{so}", "warning", message)
@@ -72,7 +82,6 @@ void ctl_errors_flush(enum ctl_status status)
     json_dumpf(json, stderr, 0);
     fputc('\n', stderr);
     json_decref(json);
-    errors.lines.len = 0;
     errors.code[0] = '\0';
 }
 
@@ -98,8 +107,8 @@ void ctl_print_done(const struct ctl *ctl, const char *what, const char *name, c
 
 const char *ctl_text(const json_t *object, const char *name)
 {
-    static char texts[TEXTS][TEXT_BYTES];
-    static unsigned at;
+    static _Thread_local char texts[TEXTS][TEXT_BYTES];
+    static _Thread_local unsigned at;
     const json_t *value = json_object_get(object, name);
     if (json_is_string(value)) {
         return json_string_value(value);

@@ -2,6 +2,7 @@
 
 #include <poll.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -19,7 +20,7 @@ static struct {
     int64_t deadline_ms; /* monotonic */
     int64_t suspended_ms;
     volatile sig_atomic_t is_json;
-    volatile sig_atomic_t has_sent_change;
+    atomic_bool has_sent_change; /* any thread may set it */
 } limit;
 
 /* A signal handler cannot use ctl_error(), so these are the lines that it would print. */

@@ -9,11 +9,11 @@
 enum { FAILED_MAX = 64, IP_BYTES = 64 };
 
 /* A ring buffer. An address is listed from the attempt to connect until its first good response. */
-static struct {
+static _Thread_local struct {
     char ip[IP_BYTES];
     long port; /* 0: the entry is free */
 } failed[FAILED_MAX];
-static size_t failed_next;
+static _Thread_local size_t failed_next;
 
 static int find(const char *ip, long port)
 {

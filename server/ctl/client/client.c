@@ -106,6 +106,22 @@ void client_free(struct client *client)
     free(client);
 }
 
+struct client *client_fork(const struct client *client)
+{
+    struct client *copy = memory_new(sizeof *copy);
+    *copy = (struct client){.nodes = client->nodes, .timeout_ms = client->timeout_ms};
+    ensure(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
+    copy->curl = curl_easy_init();
+    ensure(copy->curl != NULL);
+    return copy;
+}
+
+void client_join(struct client *client, struct client *copy)
+{
+    client->has_changed |= copy->has_changed;
+    client_free(copy);
+}
+
 /* ---- One attempt ---- */
 
 struct request {

@@ -28,6 +28,11 @@ struct client *client_new(const char *nodes, int64_t timeout_ms, const char **pr
 void client_set_timeout(struct client *client, int64_t timeout_ms);
 void client_free(struct client *client);
 
+/* Returns a client of the same nodes, for use in another thread. client_join() frees it, and counts
+ * its changes as those of [client]. Call both in the main thread. */
+struct client *client_fork(const struct client *client);
+void client_join(struct client *client, struct client *copy);
+
 /* Sends one request; [body] may be NULL. With CTL_OK, [*response] is the JSON body or NULL, and the
  * caller frees it. Errors are printed to stderr. A dry run or a plan is retried like a read. */
 enum ctl_status client_request(struct client *client,

@@ -1,6 +1,7 @@
 #include "server/ctl/client/credentials.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -129,6 +130,9 @@ void credentials_apply(CURL *curl)
     curl_easy_setopt(curl, CURLOPT_SSLCERT, value_of(CERT_FILE));
     curl_easy_setopt(curl, CURLOPT_SSLKEY, value_of(KEY_FILE));
     curl_easy_setopt(curl, CURLOPT_KEYPASSWD, ""); /* OpenSSL would prompt for a passphrase */
+    /* Threads share the buffer of read_secret(), until libcurl has copied it. */
+    static pthread_mutex_t secret_mutex = PTHREAD_MUTEX_INITIALIZER;
+    pthread_mutex_lock(&secret_mutex);
     if (value_of(TOKEN_FILE) != NULL) {
         curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
         curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, read_secret(value_of(TOKEN_FILE)));
@@ -138,6 +142,7 @@ void credentials_apply(CURL *curl)
         curl_easy_setopt(curl, CURLOPT_PASSWORD,
                          file != NULL ? read_secret(file) : value_of(PASSWORD));
     }
+    pthread_mutex_unlock(&secret_mutex);
 }
 
 const char *credentials_hint_on_failure(CURLcode code, const char *error)

@@ -1,9 +1,7 @@
-/* rosterctl gateway status, groups, move and forget */
+/* rosterctl gateway status, groups and forget */
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "server/core/limits.h"
 #include "server/ctl/cli/list.h"
 #include "server/ctl/cli/preview.h"
 #include "server/ctl/cli/table.h"
@@ -142,40 +140,6 @@ enum ctl_status gateway_groups(struct ctl *ctl, int argc, char **argv)
     return list_run(ctl, "/v1/gateway/groups", "groups",
                     "GROUP COORDINATOR ROUTE STAGE TRANSACTS MIRRORED +MIRRORED-AT",
                     "group coordinator route stage transacts is_mirrored mirrored_at");
-}
-
-enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
-{
-    (void)argc;
-    if (ctl->to == NULL || (strcmp(ctl->to, "roster") != 0 && strcmp(ctl->to, "kafka") != 0)) {
-        ctl_error("gateway move requires --to roster or --to kafka");
-        return CTL_USAGE;
-    }
-    enum { MOVE_TIMEOUT_MS = 120000 }; /* above the default of gateway.move.timeout.ms */
-    client_set_timeout(ctl->client, ctl->timeout_ms > 0 ? ctl->timeout_ms : MOVE_TIMEOUT_MS);
-    if (ctl->executes && isatty(STDERR_FILENO)) {
-        fputs("Waiting for the move. Ctrl-C does not cancel it; the opposite move does.\n", stderr);
-    }
-    json_t *response;
-    json_t *body = json_pack("{s:s,s:b}", "to", ctl->to, "dry_run", !ctl->executes);
-    char *path = client_path("/v1/gateway/groups/", argv[0], "/move");
-    enum ctl_status status =
-        client_post_until_done(ctl->client, path, body, LIMIT_IMPORT_MS, &response);
-    if (status == CTL_OK && ctl->is_json) {
-        ctl_print_json(response);
-    } else if (status == CTL_OK) {
-        printf(ctl->executes ? "Group %s is now coordinated by %s.\n"
-                             : "Group %s can move to %s. Nothing was changed; add --execute.\n",
-               argv[0], strcmp(ctl->to, "kafka") == 0 ? "Kafka" : "Roster");
-        const char *warning = json_string_value(json_object_get(response, "message"));
-        if (warning != NULL) {
-            ctl_error("%s", warning);
-        }
-    }
-    free(path);
-    json_decref(body);
-    json_decref(response);
-    return status;
 }
 
 static enum ctl_status preview_forget(struct ctl *ctl, const char *cluster_id)
