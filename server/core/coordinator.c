@@ -6,6 +6,7 @@
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/gateway/import_waits.h"
+#include "server/core/gateway/leaving_group.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/member/long_poll.h"
 #include "server/core/group/consumer/target/consumer_compute.h"
@@ -112,6 +113,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     nodes_init(c);
     long_poll_init(c);
     import_waits_init(c);
+    leaving_group_init(c);
     return c;
 }
 

@@ -3,6 +3,7 @@
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/access/change_users.h"
+#include "server/core/gateway/group_move.h"
 #include "server/core/gateway/kafka_requests.h"
 #include "server/core/gateway/offset_sync_requests.h"
 #include "server/core/group/admin/linearizable_read.h"
@@ -40,7 +41,6 @@ const struct request_handler *handlers_find(int16_t api_key)
         };                                                                             \
         return &handler;                                                               \
     }
-#include "server/core/gateway/group_move.h"
 #include "server/core/handlers.def"
 #undef REQUEST
         default:

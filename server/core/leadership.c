@@ -5,6 +5,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/coordinator.h"
 #include "server/core/gateway/import_waits.h"
+#include "server/core/gateway/leaving_group.h"
 #include "server/core/group/consumer/subscription/topic_names.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/group_loading.h"
@@ -216,6 +217,7 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     c->group_loading_pending = false;
     expiry_stop(c);
     import_waits_fail_all(c);
+    leaving_group_stop(c);
     retirement_stop(c);
     reclaim_stop(c);
     ready_cancel_undecided(c);
@@ -260,6 +262,7 @@ void coordinator_stopping(struct coordinator *c, int64_t now_ms)
     read_barrier_end_linger(c);
     c->is_stopping = true;
     import_waits_fail_all(c);
+    leaving_group_stop(c);
     reclaim_stop(c);
     ready_cancel_undecided(c);
     ready_redirect_all(c, &c->loading);

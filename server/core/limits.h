@@ -228,6 +228,10 @@ enum {
      * Each takes an admin request, so this is below one user's share of admin.max.requests. */
     LIMIT_CONCURRENT_MOVES = 32,
 
+    /* Members that wait for their group to move between Kafka and Roster. */
+    LIMIT_MOVE_JOIN_MS = 20000,     /* NOT_COORDINATOR; below sarama's read timeout of 30 s */
+    LIMIT_MOVE_HEARTBEAT_MS = 1000, /* none: the interval of a KIP-848 member without partitions */
+
     /* Client quotas. */
     LIMIT_QUOTAS = 10000,         /* entities that have quotas: POLICY_VIOLATION */
     LIMIT_QUOTA_NAME_BYTES = 256, /* of a user or client id in an entity: INVALID_REQUEST */

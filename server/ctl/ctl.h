@@ -34,7 +34,7 @@ struct ctl {
     const char *children;
     const char *weight;
     const char *without;
-    const char *to;
+    const char *to, *start;
     const char *to_datetime;
     const char *reason;
     bool is_all;

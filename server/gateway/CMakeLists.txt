@@ -12,6 +12,7 @@ add_library(rewrite STATIC
     rewrite/rewrite_coordinator.c
     rewrite/rewrite_decline.c
     rewrite/rewrite_groups.c
+    rewrite/rewrite_heartbeat.c
     rewrite/rewrite_message.c
     rewrite/rewrite_metadata.c
     rewrite/rewrite_redirect.c
@@ -62,6 +63,7 @@ add_library(gateway STATIC
     offsets/move.c
     offsets/move_check.c
     offsets/move_result.c
+    offsets/move_starts.c
     offsets/offset_batch.c
     offsets/offset_sync.c
     offsets/start_offsets.c

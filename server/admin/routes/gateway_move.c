@@ -1,5 +1,5 @@
-/* POST /v1/gateway/groups/{group}/move {"to": "roster" or "kafka", "dry_run": true}. The client
- * repeats the request while the status is 202. */
+/* POST /v1/gateway/groups/{group}/move {"to": "roster" or "kafka", "dry_run": true, "start":
+ * "earliest" or "latest"}. The client repeats the request while the status is 202. */
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
 #include "server/core/gateway/group_move.h"
@@ -11,11 +11,32 @@
 #include "server/http/reject.h"
 #include "server/http/respond.h"
 
+/* Returns false after responding with an error. */
+static bool read_start(struct exchange *exchange, enum group_start *start)
+{
+    *start = GROUP_START_UNSET;
+    if (json_object_get(exchange->json, "start") == NULL) {
+        return true;
+    }
+    struct span name;
+    if (!body_text(exchange, exchange->json, "start", &name)) {
+        return false;
+    }
+    for (*start = GROUP_START_EARLIEST; *start < GROUP_STARTS; ++*start) {
+        if (span_equal(name, span_from_cstr(group_start_name(*start)))) {
+            return true;
+        }
+    }
+    respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                  "The field \"start\" must be earliest or latest.");
+    return false;
+}
+
 void gateway_move_begin(struct exchange *exchange)
 {
     const json_t *dry_run = json_object_get(exchange->json, "dry_run");
     struct span to;
-    if (!body_has_only(exchange, exchange->json, "to dry_run") ||
+    if (!body_has_only(exchange, exchange->json, "to dry_run start") ||
         !body_text(exchange, exchange->json, "to", &to)) {
         return;
     }
@@ -26,8 +47,13 @@ void gateway_move_begin(struct exchange *exchange)
                       "The field \"to\" must be roster or kafka, and \"dry_run\" true or false.");
         return;
     }
+    enum group_start start;
+    if (!read_start(exchange, &start)) {
+        return;
+    }
     struct group_move_request *request = arena_alloc(&exchange->arena, sizeof *request);
-    *request = (struct group_move_request){exchange->parts[0], to_kafka, json_is_true(dry_run)};
+    *request =
+        (struct group_move_request){exchange->parts[0], to_kafka, json_is_true(dry_run), start};
     exchange_call(exchange, REQUEST_GROUP_MOVE, 0, request);
 }
 

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 
 #include "rpc/base/span.h"
+#include "server/core/state/group/group_start.h"
 
 enum {
     REQUEST_GROUP_MOVE = 20410,
@@ -18,15 +19,12 @@ enum {
 
 #define GROUP_MOVE_NO_OFFSETS \
     SPAN_LITERAL("The group has no offsets. Unless it is new, check its name.")
-#define GROUP_MOVE_FENCES                                                                         \
-    SPAN_LITERAL(                                                                                 \
-        "Members with group.protocol=consumer lose their partitions in a move, and a commit may " \
-        "fail. A Java application that calls commitSync() must catch CommitFailedException.")
 
 struct group_move_request {
     struct span group_id;
     bool to_kafka;
     bool is_dry_run;
+    enum group_start start; /* in assigned partitions that have records and no offset */
 };
 
 #endif

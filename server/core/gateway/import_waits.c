@@ -8,6 +8,7 @@
 #include "server/core/containers/key_hash.h"
 #include "server/core/containers/sorted_array.h"
 #include "server/core/containers/table.h"
+#include "server/core/gateway/group_move.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/import_result.h"
 #include "server/core/request/response.h"
@@ -48,15 +49,12 @@ static bool is_same_import(const void *item, const void *key)
 {
     const struct import_spec *a = item;
     const struct import_spec *b = key;
-    return a->kind == b->kind && span_equal(a->group, b->group) && span_equal(a->topics, b->topics);
+    bool is_same_work = a->kind == b->kind && a->start == b->start;
+    return is_same_work && span_equal(a->group, b->group) && span_equal(a->topics, b->topics);
 }
 
-static struct import_wait *find_open(const struct import_waits *w,
-                                     enum import_kind kind,
-                                     struct span group,
-                                     struct span topics)
+static struct import_wait *find_open(const struct import_waits *w, struct import_spec key)
 {
-    struct import_spec key = {.kind = kind, .group = group, .topics = topics};
     return table_find(&w->open, hash_of(&key), is_same_import, &key);
 }
 
@@ -182,7 +180,9 @@ static void skip_adoption(struct coordinator *c, struct import_wait *wait)
 
 bool import_waits_is_adoption_overdue(const struct coordinator *c, struct span group)
 {
-    const struct import_wait *wait = find_open(c->import_waits, IMPORT_ADOPT, group, SPAN_EMPTY);
+    const struct import_wait *wait =
+        find_open(c->import_waits,
+                  (struct import_spec){.kind = IMPORT_ADOPT, .group = group, .topics = SPAN_EMPTY});
     return wait != NULL && wait->is_overdue;
 }
 
@@ -262,7 +262,16 @@ void import_waits_add(struct coordinator *c,
                       struct span topics)
 {
     struct import_waits *w = c->import_waits;
-    struct import_wait *wait = find_open(w, kind, group, topics);
+    struct import_spec spec = {.kind = kind,
+                               .group = group,
+                               .principal = req->principal,
+                               .client_host = req->client_host,
+                               .topics = topics};
+    if (req->api_key == REQUEST_GROUP_MOVE) {
+        const struct group_move_request *move = req->body;
+        spec.start = move->start;
+    }
+    struct import_wait *wait = find_open(w, spec);
     enum import_queue queue = wait != NULL ? wait->queue : queue_of(c, kind, group);
     if (!import_waits_has_observer(c)) {
         effects_log(&c->effects, EFFECT_WARN,
@@ -274,7 +283,6 @@ void import_waits_add(struct coordinator *c,
                c->now_ms - req->arrived_ms >= LIMIT_IMPORT_TOTAL_MS) {
         resume_request(c, req, kind, true);
     } else {
-        struct import_spec spec = {0, kind, group, req->principal, req->client_host, topics};
         wait = wait != NULL ? wait : wait_new(c, spec, queue);
         if (wait->requests.count == 0) {
             enqueue(c, wait);
@@ -369,7 +377,9 @@ void import_waits_finish(struct coordinator *c,
 
 void import_waits_imported(struct coordinator *c, const struct group *group)
 {
-    struct import_wait *wait = find_open(c->import_waits, IMPORT_GROUP, group->name, SPAN_EMPTY);
+    struct import_wait *wait = find_open(
+        c->import_waits,
+        (struct import_spec){.kind = IMPORT_GROUP, .group = group->name, .topics = SPAN_EMPTY});
     if (wait != NULL) {
         end(c, wait, false);
     }

@@ -9,6 +9,7 @@
 #define SERVER_CORE_GATEWAY_IMPORT_WAITS_H
 
 #include "server/core/request/request.h"
+#include "server/core/state/group/group_start.h"
 
 struct group;
 
@@ -60,6 +61,7 @@ struct import_spec {
      * fail if Kafka hides one of them from the gateway, or has that offset in an open transaction.
      */
     struct span topics;
+    enum group_start start; /* of a group_move_request */
 };
 
 /* Callbacks of the offset sync. They must not reenter the coordinator. */

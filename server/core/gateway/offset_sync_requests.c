@@ -154,7 +154,7 @@ static void route(struct coordinator *c, struct request *req, const struct group
 {
     const struct offset_sync_request *request = req->body;
     struct record_group_routed record = {request->group_id, (uint64_t)request->route,
-                                         (uint64_t)request->index};
+                                         (uint64_t)request->index, request->starts};
     if (slot != NULL && group_routes_leads_to_kafka((enum group_route_kind)request->route) &&
         !begin_release(c, req, slot)) {
         return;

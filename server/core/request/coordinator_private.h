@@ -116,7 +116,9 @@ struct coordinator {
     struct retirement *retirement;     /* topics/retirement.c */
     struct reclaim *reclaim;           /* topics/reclaim.c */
     struct import_waits *import_waits; /* gateway/import_waits.c */
-    struct registrations *announced;   /* nodes.c */
+    struct request_list leaving_joins; /* gateway/leaving_group.c */
+    struct deadline leaving_poll;
+    struct registrations *announced; /* nodes.c */
 };
 
 #endif

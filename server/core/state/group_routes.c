@@ -33,6 +33,18 @@ bool group_routes_is_leaving(const struct state *state, struct span name)
     return kind == GROUP_ROUTE_LEAVING_KAFKA || kind == GROUP_ROUTE_LEAVING_ROSTER;
 }
 
+bool group_routes_is_moving(const struct state *state, struct span name)
+{
+    return group_routes_is_leaving(state, name) ||
+           group_routes_kind(state, name) == GROUP_ROUTE_MOVING_IN;
+}
+
+struct span group_routes_starts(const struct state *state, struct span name)
+{
+    const struct group_route *route = find(state, name);
+    return route == NULL ? SPAN_EMPTY : route->starts;
+}
+
 const char *group_routes_kind_name(enum group_route_kind kind)
 {
     static const char *const names[GROUP_ROUTE_KINDS] = {
@@ -97,20 +109,30 @@ bool group_routes_has_room(const struct state *state, struct span name, enum gro
 static uint64_t hash_of(const struct group_route *route)
 {
     uint64_t hash = hash_word(hash_word(hash_begin(130), route->id), route->kind);
-    return hash_end(hash_span(hash, route->name));
+    hash = hash_span(hash, route->name);
+    return hash_end(hash_span(hash, route->starts));
 }
 
 static void account(struct state *state, const struct group_route *route, int sign)
 {
     state->rows_hash += (uint64_t)sign * hash_of(route);
-    state->totals.stored_size += sign * state_size_of_text(route->name.len);
+    state->totals.stored_size += sign * state_size_of_text(route->name.len + route->starts.len);
     state->routes.marked += route->kind == GROUP_ROUTE_MARKED ? (size_t)sign : 0;
+}
+
+static struct span copy_to(uint8_t *to, struct span from)
+{
+    if (from.len > 0) {
+        memcpy(to, from.data, from.len);
+    }
+    return span_of(to, from.len);
 }
 
 void group_routes_put(struct state *state,
                       uint64_t id,
                       struct span name,
-                      enum group_route_kind kind)
+                      enum group_route_kind kind,
+                      struct span starts)
 {
     struct group_routes *routes = &state->routes;
     struct group_route *route = find(state, name);
@@ -121,11 +143,13 @@ void group_routes_put(struct state *state,
         cow_drop(&state->cow, route, route->cow_epoch);
     }
     if (kind != GROUP_ROUTE_NONE) {
-        route = memory_new(sizeof *route + name.len);
-        *route = (struct group_route){id, span_of(route + 1, name.len), kind, state->cow.current};
-        if (name.len > 0) {
-            memcpy(route + 1, name.data, name.len);
-        }
+        route = memory_new(sizeof *route + name.len + starts.len);
+        uint8_t *bytes = (uint8_t *)(route + 1);
+        *route = (struct group_route){.id = id,
+                                      .name = copy_to(bytes, name),
+                                      .kind = kind,
+                                      .cow_epoch = state->cow.current,
+                                      .starts = copy_to(bytes + name.len, starts)};
         account(state, route, 1);
         sorted_array_put(&routes->rows, id, route);
         table_put(&routes->by_name, key_hash(name), route);
@@ -147,7 +171,7 @@ void group_routes_check(const struct state *state, int64_t *size, uint64_t *hash
     uint64_t at = 0;
     for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
         ensure(route->id < state->next_id && find(state, route->name) == route);
-        *size += state_size_of_text(route->name.len);
+        *size += state_size_of_text(route->name.len + route->starts.len);
         *hash += hash_of(route);
     }
 }

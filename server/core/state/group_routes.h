@@ -43,6 +43,9 @@ struct group_route {
     struct span name;
     enum group_route_kind kind;
     uint32_t cow_epoch;
+    /* During a move, the offsets for its handover. Only gateway/offsets/move_starts.h reads them.
+     */
+    struct span starts;
 };
 
 struct group_routes {
@@ -54,6 +57,10 @@ struct group_routes {
 /* False without a known Kafka cluster. Allocates nothing. */
 bool group_routes_is_upstream(const struct state *state, struct span name);
 bool group_routes_is_leaving(const struct state *state, struct span name);
+/* Whether the group is leaving either side, or moving in. */
+bool group_routes_is_moving(const struct state *state, struct span name);
+/* Empty without a route. Valid until the next apply. */
+struct span group_routes_starts(const struct state *state, struct span name);
 /* Whether the group has members or offsets, and has used only Roster's own topics. */
 bool group_routes_is_native(const struct group *group);
 /* Whether gateway.groups matches the name. */
@@ -71,7 +78,8 @@ bool group_routes_has_room(const struct state *state, struct span name, enum gro
 void group_routes_put(struct state *state,
                       uint64_t id,
                       struct span name,
-                      enum group_route_kind kind);
+                      enum group_route_kind kind,
+                      struct span starts);
 void group_routes_drop(struct cow *cow, struct group_routes *routes);
 /* Adds the rows' accounted size and hash. Aborts if an index is wrong. */
 void group_routes_check(const struct state *state, int64_t *size, uint64_t *hash);

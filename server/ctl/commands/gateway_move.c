@@ -28,7 +28,8 @@ static enum ctl_status request_move(const struct ctl *ctl,
                                     const char *group,
                                     json_t **response)
 {
-    json_t *body = json_pack("{s:s,s:b}", "to", ctl->to, "dry_run", !ctl->executes);
+    json_t *body =
+        json_pack("{ss sb ss*}", "to", ctl->to, "dry_run", !ctl->executes, "start", ctl->start);
     char *path = client_path("/v1/gateway/groups/", group, "/move");
     client_set_timeout(client, ctl->timeout_ms > 0 ? ctl->timeout_ms : MOVE_TIMEOUT_MS);
     enum ctl_status status = client_post_until_done(client, path, body, LIMIT_IMPORT_MS, response);
@@ -339,11 +340,20 @@ static enum ctl_status move_selected(const struct ctl *ctl, json_t *selection)
 
 /* ---- The command ---- */
 
+static bool is_start(const char *text)
+{
+    return strcmp(text, "earliest") == 0 || strcmp(text, "latest") == 0;
+}
+
 static bool check_usage(const struct ctl *ctl, int names_count)
 {
     bool has_side = ctl->to != NULL && (is_to_kafka(ctl) || strcmp(ctl->to, "roster") == 0);
     if (!has_side) {
         ctl_error("gateway move requires --to roster or --to kafka");
+        return false;
+    }
+    if (ctl->start != NULL && !is_start(ctl->start)) {
+        ctl_error("--start must be earliest or latest");
         return false;
     }
     int selectors = (names_count > 0) + (ctl->prefix != NULL) + ctl->is_all;

@@ -103,6 +103,7 @@ void frontend_init(struct frontend *frontend,
         .server = server, .kafka = kafka, .offset_sync = offset_sync, .hooks = hooks};
     frontend->opened_ms = driver_now_ms(&server->driver);
     TAILQ_INIT(&frontend->awaiting_metadata);
+    TAILQ_INIT(&frontend->awaiting_move);
     for (int i = 0; i < FRONTEND_QUEUES; i++) {
         TAILQ_INIT(&frontend->queues[i].waiting);
     }

@@ -55,6 +55,7 @@ struct frontend {
 
     /* Waiting requests. */
     struct intercept_list awaiting_metadata;
+    struct intercept_list awaiting_move;
     struct frontend_queue queues[FRONTEND_QUEUES];
     int64_t expire_ms; /* next check of the queues for timeouts */
 };

@@ -3,6 +3,7 @@
 #include "rpc/base/memory.h"
 #include "rpc/kafka/limits.h"
 #include "server/core/state/consumer/consumer_protocol.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/topics/shard_requests.h"
 #include "server/driver/leader_call.h"
 #include "server/gateway/listener/frontend.h"
@@ -12,7 +13,15 @@
 #include "server/net/conn_response.h"
 #include "server/system/tasks/lazy_free.h"
 
-enum stage { AWAITING_METADATA, BEGINNING, AWAITING_MEMORY, FORWARDED, CALLING, ENDING };
+enum stage {
+    AWAITING_METADATA,
+    BEGINNING,
+    AWAITING_MEMORY,
+    FORWARDED,
+    CALLING,
+    ENDING,
+    AWAITING_MOVE
+};
 
 /* Responses that are expected to be smaller need no reservation. */
 enum { SMALL_BYTES = 65536 };
@@ -160,6 +169,9 @@ static void end(struct intercept *c)
             warn_of_own_topics(c);
         }
     }
+    if (c->client.heartbeat != NULL) {
+        *c->client.heartbeat = a->heartbeat;
+    }
     charge_for(c, 0);
     c->client.conn = NULL; /* end() may close it */
     if (c->step == REWRITE_PASS) {
@@ -240,6 +252,13 @@ static void wait_for_memory(struct intercept *c)
     TAILQ_INSERT_TAIL(&queue_of(c)->waiting, c, link);
 }
 
+static void wait_for_move(struct intercept *c)
+{
+    c->stage = AWAITING_MOVE;
+    c->due_ms = driver_now_ms(&c->frontend->server->driver) + c->rewrite.delay_ms;
+    TAILQ_INSERT_TAIL(&c->frontend->awaiting_move, c, link);
+}
+
 /* The node frees memory by closing listener connections, but cannot close proxy connections that
  * way. Their pending requests are therefore limited to half of the budget. */
 static bool exceeds_budget(const struct intercept *c)
@@ -299,8 +318,11 @@ static void on_rewritten(void *data, bool is_complete)
     if (!is_complete || (c->step == REWRITE_FORWARD && is_over_budget)) {
         c->step = REWRITE_CLOSE;
     }
+    bool is_delayed = c->step == REWRITE_RESPOND && c->rewrite.delay_ms > 0;
     if (c->step == REWRITE_CALL) {
         call(c);
+    } else if (is_delayed && !is_over_budget) {
+        wait_for_move(c);
     } else if (c->step != REWRITE_FORWARD) {
         end(c);
     } else if (memory_needed(c) == 0 || (TAILQ_EMPTY(&queue_of(c)->waiting) && has_memory(c))) {
@@ -350,6 +372,9 @@ struct intercept *intercept_begin(struct frontend *frontend,
     if (client->principal != NULL) {
         principal_hold(client->principal);
     }
+    if (client->heartbeat != NULL) {
+        c->rewrite.heartbeat = *client->heartbeat;
+    }
     arena_init(&c->arena, RPC_REQUEST_ARENA_BYTES);
     if (needs_metadata(frame) && frontend_expects_metadata(frontend)) {
         c->stage = AWAITING_METADATA;
@@ -385,6 +410,8 @@ void intercept_cancel(struct intercept *c)
         TAILQ_REMOVE(&c->frontend->awaiting_metadata, c, link);
     } else if (c->stage == AWAITING_MEMORY) {
         TAILQ_REMOVE(&queue_of(c)->waiting, c, link);
+    } else if (c->stage == AWAITING_MOVE) {
+        TAILQ_REMOVE(&c->frontend->awaiting_move, c, link);
     }
     if (c->task != NULL) {
         scheduler_cancel(&c->frontend->server->dispatch.scheduler, c->task);
@@ -403,6 +430,29 @@ static void expire(struct frontend_queue *queue, int64_t now_ms)
             TAILQ_REMOVE(&queue->waiting, c, link);
             lazy_free_buf(&c->frontend->server->loop, &c->rewrite.out);
             begin_task(c, ENDING);
+        }
+    }
+}
+
+/* A node that has no leader, or is stopping, would not see the end of the move. */
+static bool awaits_move(const struct intercept *c, int64_t now_ms)
+{
+    const struct server *server = c->frontend->server;
+    bool is_serving = server->driver.leader_id != 0 && server->stop_phase == STOP_RUNNING;
+    if (!is_serving || now_ms >= c->due_ms) {
+        return false;
+    }
+    return group_routes_is_moving(driver_state(&server->driver), c->rewrite.moving_group);
+}
+
+/* Only proxy clients wait here. Their callback posts a message, and cancels no other request. */
+static void end_waits_for_moves(struct frontend *frontend, int64_t now_ms)
+{
+    for (struct intercept *c = TAILQ_FIRST(&frontend->awaiting_move), *next; c != NULL; c = next) {
+        next = TAILQ_NEXT(c, link);
+        if (!awaits_move(c, now_ms)) {
+            TAILQ_REMOVE(&frontend->awaiting_move, c, link);
+            end(c);
         }
     }
 }
@@ -429,5 +479,8 @@ void intercept_resume_all(struct frontend *frontend)
         if (expires) {
             expire(queue, now_ms);
         }
+    }
+    if (expires) {
+        end_waits_for_moves(frontend, now_ms);
     }
 }

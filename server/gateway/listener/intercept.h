@@ -16,12 +16,14 @@
 struct conn;
 struct intercept;
 struct frontend;
+struct heartbeat_state;
 
 struct intercept_client {
     const struct config_listener *listener; /* its listener */
     /* The interception takes a reference. NULL: not authenticated; only ApiVersions is served. */
     struct principal *principal;
-    struct conn *conn; /* NULL for a proxy client */
+    struct conn *conn;                 /* NULL for a proxy client */
+    struct heartbeat_state *heartbeat; /* of a proxy client; updated before end() or pass() */
 };
 
 /* Frames include the length prefix. To keep one, replace it with BUF_EMPTY. */
@@ -46,7 +48,7 @@ void intercept_responded(struct intercept *intercept, struct buf *frame);
 /* Frees the interception. No further callback runs. */
 void intercept_cancel(struct intercept *intercept);
 
-/* Resumes the requests whose wait for metadata or memory is over. May run callbacks. */
+/* Resumes the requests whose wait for metadata, memory or a move is over. May run callbacks. */
 void intercept_resume_all(struct frontend *frontend);
 
 #endif

@@ -163,10 +163,10 @@ bool group_sync_warn(struct sync_task *task,
     struct log_hints *hints = &task->sync->hints;
     struct log_text name;
     char subject[128];
-    size_t size = strlen(why) + strlen(what_to_do) + sizeof ": ";
-    char *warning = arena_alloc(&task->arena, size);
-    snprintf(warning, size, "%s: %s", why, what_to_do);
-    task->warning = span_from_cstr(warning);
+    if (task->note != NULL) {
+        what_to_do = sync_task_format(task, "%s. %s", what_to_do, task->note);
+    }
+    task->warning = span_from_cstr(sync_task_format(task, "%s: %s", why, what_to_do));
     snprintf(subject, sizeof subject, "%s %.*s", event, (int)strcspn(why, " "), why);
     if (!task->is_cancelled &&
         log_hint_is_due(hints, sync_tasks_now_ms(task->sync), subject, task->group_sync->name)) {

@@ -403,3 +403,21 @@ bool kafka_group_delete_group(struct sync_task *task)
                       ? KAFKA_UNKNOWN_SERVER_ERROR
                       : unless_missing(response->results->error_code));
 }
+
+bool kafka_group_remove_members(struct sync_task *task,
+                                const struct consumer_group_describe_response_group *group)
+{
+    struct kafka_request *req = kafka_request_new(task->sync->kafka, API_LeaveGroup);
+    struct leave_group_request *request = req->request;
+    req->min_version = 3; /* the first with several members */
+    request->group_id = task->group_sync->name;
+    request->members_count = group->members_count;
+    request->members =
+        codec_new(&req->arena, leave_group_request_member_schema(), group->members_count);
+    for (int32_t i = 0; i < group->members_count; i++) {
+        request->members[i].member_id = group->members[i].member_id;
+        request->members[i].reason = SPAN_LITERAL("the group moves to Roster");
+    }
+    const struct leave_group_response *response = send_write(task, req);
+    return finish(task, req, response, response == NULL ? KAFKA_NONE : response->error_code);
+}

@@ -62,5 +62,8 @@ void kafka_group_offsets_close(struct kafka_group_offsets *offsets);
 bool kafka_group_commit(struct sync_task *task, const struct offset_batch *batch);
 bool kafka_group_delete_offsets(struct sync_task *task, const struct offset_batch *batch);
 bool kafka_group_delete_group(struct sync_task *task);
+/* Removes the described members in one request. Some may have left already. */
+bool kafka_group_remove_members(struct sync_task *task,
+                                const struct consumer_group_describe_response_group *group);
 
 #endif

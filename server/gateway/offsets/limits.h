@@ -38,6 +38,10 @@ enum {
     OFFSET_SYNC_NODES_MS = 2500, /* for all nodes to report an entry as applied */
     OFFSET_SYNC_DRAIN_MS = 1000, /* for Kafka to handle the requests that they passed on before */
 
+    /* The assigned partitions without an offset, in a move of a running group. */
+    OFFSET_SYNC_MOVE_STARTS = 10000, /* more reject the move */
+    OFFSET_SYNC_LIST_BYTES = 400, /* a message lists them up to this length, and counts the rest */
+
     /* These make delayed writes to Kafka rare. R30 (transactions) does not depend on them. */
     OFFSET_SYNC_FRESH_MS = 1000, /* maximum age of the leadership check before a write */
     OFFSET_SYNC_WRITE_MS = 3000, /* mirror write timeout; transactions wait for it */

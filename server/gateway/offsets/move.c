@@ -8,6 +8,8 @@
 #include "server/core/gateway/group_move.h"
 #include "server/gateway/offsets/kafka_group.h"
 #include "server/gateway/offsets/move_check.h"
+#include "server/gateway/offsets/move_starts.h"
+#include "server/gateway/rewrite/rewrite_heartbeat.h"
 
 enum { NODES_POLL_MS = 20, MEMBERS_POLL_MS = 200 };
 
@@ -18,13 +20,10 @@ static enum group_route_kind route_of(const struct sync_task *task)
     return group_routes_kind(offset_sync_state(task->sync), task->group_sync->name);
 }
 
-/* [index] is as in record group_routed. After MOVE_RETRY the route may or may not be set. */
-static enum move_result set_route(struct sync_task *task,
-                                  enum group_route_kind kind,
-                                  uint64_t index)
+/* After MOVE_RETRY the route may or may not be set. */
+static enum move_result propose_route(struct sync_task *task, struct offset_sync_request request)
 {
-    struct offset_sync_request request = {
-        .group_id = task->group_sync->name, .index = (int64_t)index, .route = (int8_t)kind};
+    request.group_id = task->group_sync->name;
     int16_t error = sync_task_call(task, REQUEST_OFFSET_SYNC_ROUTE, &request).error_code;
     if (error == KAFKA_POLICY_VIOLATION) {
         return move_reject(
@@ -33,6 +32,11 @@ static enum move_result set_route(struct sync_task *task,
             "some, and repeat their moves");
     }
     return error == KAFKA_NONE ? MOVE_OK : MOVE_RETRY;
+}
+
+static enum move_result set_route(struct sync_task *task, enum group_route_kind kind)
+{
+    return propose_route(task, (struct offset_sync_request){.route = (int8_t)kind});
 }
 
 /* Returns another node that has not reported [index] as applied, or 0. */
@@ -102,6 +106,10 @@ static enum move_result import_final_offsets(struct sync_task *task)
     if (!import_is_stable(task, NULL)) {
         return move_failure(task);
     }
+    enum move_result starts = move_starts_commit(task);
+    if (starts != MOVE_OK) {
+        return starts;
+    }
     return import_offsets(task);
 }
 
@@ -110,17 +118,20 @@ enum move_result move_import(struct sync_task *task)
     if (route_of(task) != GROUP_ROUTE_MOVING_IN) {
         return import_offsets(task);
     }
+    move_starts_note_route(task);
     enum move_result result = import_final_offsets(task);
     if (result != MOVE_OK) {
         /* Roster has accepted nothing for the group, so Kafka's offsets are still complete. */
-        set_route(task, GROUP_ROUTE_KAFKA, 0);
+        set_route(task, GROUP_ROUTE_KAFKA);
     }
     return result;
 }
 
 static enum move_result hand_over_to_roster(struct sync_task *task)
 {
-    enum move_result result = set_route(task, GROUP_ROUTE_MOVING_IN, 0);
+    struct offset_sync_request route = {.route = GROUP_ROUTE_MOVING_IN,
+                                        .starts = move_starts_of_route(task)};
+    enum move_result result = propose_route(task, route);
     if (result != MOVE_OK) {
         return result;
     }
@@ -217,7 +228,7 @@ static enum move_result hand_over_to_kafka(struct sync_task *task, enum group_ro
         return result;
     }
     if (sync_task_owned_group(task) == NULL) {
-        return set_route(task, kind, 0);
+        return set_route(task, kind);
     }
     if (has_outstanding_write(task)) {
         return MOVE_RETRY;
@@ -232,51 +243,121 @@ static enum move_result hand_over_to_kafka(struct sync_task *task, enum group_ro
     }
     /* Apply rejects the route if a commit follows this index, since Kafka would not have it. */
     uint64_t index = mirrored_index(sync_task_owned_group(task));
+    /* Only now does Kafka show where the members have committed. */
+    result = move_starts_commit(task);
+    if (result != MOVE_OK) {
+        return result;
+    }
     /* The mirror has skipped the offsets of a transaction that began meanwhile. */
     result = check_mirror_covers(task);
     if (result != MOVE_OK) {
         return result;
     }
-    return set_route(task, kind, index);
+    return propose_route(
+        task, (struct offset_sync_request){.route = (int8_t)kind, .index = (int64_t)index});
 }
 
 /* ---- Waiting for a running group to become empty ---- */
 
-static const struct member *first_member(const struct sync_task *task)
+static bool has_members_in_roster(const struct sync_task *task)
 {
     const struct group *group = sync_task_group(task);
-    if (group == NULL || group->members_count == 0) {
-        return NULL;
-    }
-    return group->members[0];
+    return group != NULL && group->members_count > 0;
 }
 
-static enum move_result reject_late(struct sync_task *task,
-                                    struct span client_id,
-                                    struct span client_host)
+/* The other side would assign this member's partitions while it still reads them. */
+static enum move_result await_member(struct sync_task *task,
+                                     bool is_late,
+                                     struct span client_id,
+                                     struct span client_host)
 {
+    if (!is_late) {
+        return MOVE_RETRY;
+    }
     return move_reject_member(task, "member-timeout", client_id, client_host,
                               "this member has not released its partitions; restart it, or raise "
                               "gateway.move.timeout.ms");
 }
 
-static enum move_result try_leave_kafka(struct sync_task *task, bool is_late)
+/* One look at the members that a leaving group still has in Kafka. */
+struct kafka_members {
+    struct sync_task *task;
+    bool is_late;
+    enum move_result result; /* MOVE_OK: there are none */
+};
+
+/* The endpoints remove classic members, each when it rejoins. */
+static bool await_classic(void *ctx, const struct describe_groups_response_group *group)
 {
-    struct group_sync *group_sync = task->group_sync;
-    if (!kafka_group_describe(task)) {
+    struct kafka_members *members = ctx;
+    members->result = await_member(members->task, members->is_late, group->members->client_id,
+                                   group->members->client_host);
+    return true;
+}
+
+static bool has_released(const struct consumer_group_describe_response_member *member)
+{
+    enum { STATIC_MEMBER_LEFT_EPOCH = -2 };
+    return member->member_epoch == STATIC_MEMBER_LEFT_EPOCH ||
+           span_equal(member->client_id, HEARTBEAT_RELEASED_CLIENT_ID);
+}
+
+/* Returns MOVE_RETRY also after a success: the next description shows whether they are gone. */
+static enum move_result remove_consumers(struct sync_task *task,
+                                         const struct consumer_group_describe_response_group *group)
+{
+    /* A successor may have cancelled the move, and given the members their partitions back. */
+    if (sync_task_read_barrier(task) < 0) {
         return MOVE_RETRY;
     }
-    if (group_sync->direct_members == 0) {
-        return hand_over_to_roster(task);
+    if (!kafka_group_remove_members(task, group)) {
+        return move_reject(task, task->group_sync->error,
+                           "check that the gateway can reach Kafka, and has Read on the group");
     }
-    enum move_result result = MOVE_RETRY;
-    if (is_late) {
-        result = reject_late(task, group_sync_text(&group_sync->client_id),
-                             group_sync_text(&group_sync->client_host));
+    return MOVE_RETRY;
+}
+
+/* KIP-848 members are removed together, when the last has released its partitions. */
+static bool await_consumers(void *ctx, const struct consumer_group_describe_response_group *group)
+{
+    struct kafka_members *members = ctx;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct consumer_group_describe_response_member *member = &group->members[i];
+        if (!has_released(member)) {
+            members->result = await_member(members->task, members->is_late, member->client_id,
+                                           member->client_host);
+            return true;
+        }
+    }
+    members->result = remove_consumers(members->task, group);
+    return true;
+}
+
+static enum move_result try_leave_kafka(struct sync_task *task, bool is_late)
+{
+    struct kafka_members members = {.task = task, .is_late = is_late, .result = MOVE_OK};
+    struct kafka_group_visitor visitor = {await_classic, await_consumers, &members};
+    if (!kafka_group_visit(task, &visitor)) {
+        return MOVE_RETRY;
     }
     /* Monitoring would report them as bypassing the gateway. */
-    group_sync_set_direct_members(task->sync, group_sync, 0, SPAN_EMPTY, SPAN_EMPTY);
-    return result;
+    group_sync_set_direct_members(task->sync, task->group_sync, 0, SPAN_EMPTY, SPAN_EMPTY);
+    if (members.result != MOVE_OK) {
+        return members.result;
+    }
+    return hand_over_to_roster(task);
+}
+
+/* A member that the move is waiting for. The group has members. */
+static const struct member *find_unreleased(const struct group *group)
+{
+    for (int32_t i = 0; group->consumer != NULL && i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        if (consumer_owned(member).count > 0 || consumer_revoking(member).count > 0) {
+            return member;
+        }
+    }
+    return group->members[0];
 }
 
 static enum move_result try_leave_roster(struct sync_task *task, bool is_late)
@@ -286,15 +367,11 @@ static enum move_result try_leave_roster(struct sync_task *task, bool is_late)
     if (result != MOVE_OK) {
         return result;
     }
-    const struct member *member = first_member(task);
-    if (member == NULL) {
-        return hand_over_to_kafka(task, GROUP_ROUTE_KAFKA);
+    if (has_members_in_roster(task)) {
+        const struct member *member = find_unreleased(sync_task_group(task));
+        return await_member(task, is_late, member->client_id, member->client_host);
     }
-    if (is_late) {
-        return reject_late(task, member->client_id, member->client_host);
-    }
-    /* Kafka would assign this member's partitions while it still reads them. */
-    return MOVE_RETRY;
+    return hand_over_to_kafka(task, GROUP_ROUTE_KAFKA);
 }
 
 /* Hands the group over if it is empty by now. From [until_ms] on, anything else is a rejection. */
@@ -348,7 +425,7 @@ static void restore_route(struct sync_task *task, enum group_route_kind leaving)
     }
     bool is_inbound = leaving == GROUP_ROUTE_LEAVING_KAFKA;
     while (pause_leaving(task, leaving)) {
-        set_route(task, is_inbound ? GROUP_ROUTE_KAFKA : GROUP_ROUTE_ROSTER, 0);
+        set_route(task, is_inbound ? GROUP_ROUTE_KAFKA : GROUP_ROUTE_ROSTER);
     }
 }
 
@@ -380,6 +457,7 @@ static enum move_result finish_leaving(struct sync_task *task)
     enum group_route_kind leaving = route_of(task);
     int64_t until_ms = sync_tasks_now_ms(task->sync) + task->sync->server->config->gateway_move_ms;
     sync_task_mark_stalled(task);
+    move_starts_note_route(task);
     enum move_result result = try_leave(task, until_ms);
     while (result == MOVE_RETRY) {
         if (!pause_leaving(task, leaving)) {
@@ -396,10 +474,13 @@ static enum move_result finish_leaving(struct sync_task *task)
     return find_outcome(task, leaving);
 }
 
-static enum move_result begin_leaving(struct sync_task *task, enum group_route_kind leaving)
+static enum move_result begin_leaving(struct sync_task *task,
+                                      enum group_route_kind leaving,
+                                      struct span starts)
 {
     buf_close(&task->group_sync->move_rejection);
-    if (set_route(task, leaving, 0) == MOVE_REJECTED) {
+    struct offset_sync_request route = {.route = (int8_t)leaving, .starts = starts};
+    if (propose_route(task, route) == MOVE_REJECTED) {
         return MOVE_REJECTED;
     }
     /* A proposal that has timed out may still be applied, and the group must not stay stopped
@@ -422,19 +503,43 @@ static void resume(struct sync_task *task)
     }
     if (group_routes_is_leaving(offset_sync_state(task->sync), task->group_sync->name)) {
         finish_leaving(task);
+    } else if (route_of(task) == GROUP_ROUTE_MOVING_IN) {
+        move_import(task);
     }
     task->group_sync->is_locked = false;
 }
 
-/* R1 (state implies action). A group that is moving in needs no task: its next join imports it. */
+/* R1 (state implies action). */
 void move_resume_all(struct offset_sync *sync)
 {
     const struct state *state = offset_sync_state(sync);
     uint64_t at = 0;
     for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
-        if (group_routes_is_leaving(state, route->name)) {
+        if (group_routes_is_moving(state, route->name)) {
             sync_task_new(sync, group_sync_hold(sync, route->name), resume);
         }
+    }
+}
+
+/* ---- Warnings for the operator ---- */
+
+/* For a move that cancels the opposite one. Members that have released their partitions get them
+ * back without the starts. */
+static void warn_of_dropped_starts(struct sync_task *task)
+{
+    move_starts_note_route(task);
+    if (task->note != NULL) {
+        task->caveat = span_from_cstr(
+            sync_task_format(task, "This cancels the opposite move. %s.", task->note));
+    }
+}
+
+static void warn_if_start_is_unused(struct sync_task *task, struct move_options options)
+{
+    if (options.start != GROUP_START_UNSET) {
+        task->caveat = SPAN_LITERAL(
+            "The group has no members, so --start has no effect: it applies to assigned "
+            "partitions.");
     }
 }
 
@@ -483,33 +588,40 @@ static enum move_result move_in_routed(struct sync_task *task)
     return move_import(task);
 }
 
-static enum move_result move_in_running(struct sync_task *task, bool is_dry_run)
+static enum move_result move_in_running(struct sync_task *task, struct move_options options)
 {
-    enum move_result result = move_check_in_kafka(task);
-    if (result != MOVE_OK || is_dry_run) {
+    struct range_set missing;
+    enum move_result result = move_check_in_kafka(task, &missing);
+    if (result != MOVE_OK) {
         return result;
     }
-    return begin_leaving(task, GROUP_ROUTE_LEAVING_KAFKA);
+    struct span starts;
+    result = move_starts_choose(task, &missing, options.start, &starts);
+    if (result != MOVE_OK || options.is_dry_run) {
+        return result;
+    }
+    return begin_leaving(task, GROUP_ROUTE_LEAVING_KAFKA, starts);
 }
 
-enum move_result move_in(struct sync_task *task, bool is_dry_run)
+enum move_result move_in(struct sync_task *task, struct move_options options)
 {
     if (sync_task_owned_group(task) != NULL) {
-        if (is_dry_run) {
+        warn_of_dropped_starts(task);
+        if (options.is_dry_run) {
             return MOVE_OK;
         }
-        return set_route(task, GROUP_ROUTE_ROSTER, 0);
+        return set_route(task, GROUP_ROUTE_ROSTER);
     }
     if (!task->sync->server->config->gateway.imports) {
         return move_reject(task, "import-off", "set gateway.offsets.import to true");
     }
     if (route_of(task) == GROUP_ROUTE_LEAVING_KAFKA) {
-        if (is_dry_run) {
+        if (options.is_dry_run) {
             return MOVE_OK;
         }
         return finish_leaving(task);
     }
-    if (!is_dry_run && !sync_task_is_upstream(task)) {
+    if (!options.is_dry_run && !sync_task_is_upstream(task)) {
         return move_in_routed(task);
     }
     /* Checked first, so that a rejected move does not disturb the group's clients. */
@@ -518,9 +630,10 @@ enum move_result move_in(struct sync_task *task, bool is_dry_run)
         return result;
     }
     if (task->group_sync->direct_members > 0) {
-        return move_in_running(task, is_dry_run);
+        return move_in_running(task, options);
     }
-    if (is_dry_run) {
+    warn_if_start_is_unused(task, options);
+    if (options.is_dry_run) {
         return warn_if_unknown(task);
     }
     return hand_over_to_roster(task);
@@ -528,9 +641,10 @@ enum move_result move_in(struct sync_task *task, bool is_dry_run)
 
 /* ---- An operator's move to Kafka ---- */
 
-static enum move_result move_out_running(struct sync_task *task, bool is_dry_run)
+static enum move_result move_out_running(struct sync_task *task, struct move_options options)
 {
-    enum move_result result = move_check_in_roster(task);
+    struct range_set missing;
+    enum move_result result = move_check_in_roster(task, &missing);
     if (result != MOVE_OK) {
         return result;
     }
@@ -543,8 +657,10 @@ static enum move_result move_out_running(struct sync_task *task, bool is_dry_run
                                           "stop the members that bypass the gateway");
         return MOVE_REJECTED;
     }
-    if (is_dry_run) {
-        return MOVE_OK;
+    struct span starts;
+    result = move_starts_choose(task, &missing, options.start, &starts);
+    if (result != MOVE_OK || options.is_dry_run) {
+        return result;
     }
     /* The handover would have to wait for it, with the members stopped. */
     if (has_outstanding_write(task)) {
@@ -554,21 +670,26 @@ static enum move_result move_out_running(struct sync_task *task, bool is_dry_run
     if (!mirror_write(task, MIRROR_ALL)) {
         return move_failure(task);
     }
-    return begin_leaving(task, GROUP_ROUTE_LEAVING_ROSTER);
+    return begin_leaving(task, GROUP_ROUTE_LEAVING_ROSTER, starts);
 }
 
-enum move_result move_out(struct sync_task *task, bool is_dry_run)
+enum move_result move_out(struct sync_task *task, struct move_options options)
 {
     if (route_of(task) == GROUP_ROUTE_LEAVING_ROSTER) {
-        if (is_dry_run) {
+        if (options.is_dry_run) {
             return MOVE_OK;
         }
         return finish_leaving(task);
     }
-    if (first_member(task) != NULL) {
-        return move_out_running(task, is_dry_run);
+    if (has_members_in_roster(task)) {
+        return move_out_running(task, options);
     }
-    if (is_dry_run) {
+    if (sync_task_owned_group(task) != NULL) {
+        warn_if_start_is_unused(task, options);
+    } else {
+        warn_of_dropped_starts(task);
+    }
+    if (options.is_dry_run) {
         return check_move_out(task);
     }
     return hand_over_to_kafka(task, GROUP_ROUTE_KAFKA);
@@ -610,6 +731,6 @@ void move_unmark(struct sync_task *task)
     }
     /* Without the mark, gateway.groups may send the name to Roster. */
     if (is_unused_in_kafka(task)) {
-        set_route(task, GROUP_ROUTE_NONE, 0);
+        set_route(task, GROUP_ROUTE_NONE);
     }
 }

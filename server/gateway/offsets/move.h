@@ -10,12 +10,18 @@
 #ifndef SERVER_GATEWAY_OFFSETS_MOVE_H
 #define SERVER_GATEWAY_OFFSETS_MOVE_H
 
+#include "server/core/state/group/group_start.h"
 #include "server/gateway/offsets/move_result.h"
 
+struct move_options {
+    bool is_dry_run;
+    enum group_start start; /* for partitions with records and no offset (move_starts.h) */
+};
+
 /* Moves the group to Roster, or cancels its move to Kafka. */
-enum move_result move_in(struct sync_task *task, bool is_dry_run);
+enum move_result move_in(struct sync_task *task, struct move_options options);
 /* Moves the group to Kafka, or cancels its move to Roster. */
-enum move_result move_out(struct sync_task *task, bool is_dry_run);
+enum move_result move_out(struct sync_task *task, struct move_options options);
 /* Imports the group. If it is moving in, a failure returns it to Kafka. */
 enum move_result move_import(struct sync_task *task);
 

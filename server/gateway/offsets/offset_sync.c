@@ -21,6 +21,7 @@ struct import_job {
     uint64_t number;
     enum import_kind kind;
     struct span topics;
+    enum group_start start;
 };
 
 static const struct {
@@ -32,6 +33,15 @@ static const struct {
     [IMPORT_QUEUE_IDLE] = {OFFSET_SYNC_IDLE_IMPORTS, OFFSET_SYNC_IDLE_GAP_MS},
     [IMPORT_QUEUE_MOVES] = {LIMIT_CONCURRENT_MOVES, 0},
 };
+
+static struct move_options move_options_of(const struct sync_task *task)
+{
+    const struct import_job *job = task->data;
+    return (struct move_options){
+        .is_dry_run = job->kind == IMPORT_CHECK_MOVE_IN || job->kind == IMPORT_CHECK_MOVE_OUT,
+        .start = job->start,
+    };
+}
 
 static bool execute(struct sync_task *task, enum import_kind kind)
 {
@@ -58,10 +68,10 @@ static bool execute(struct sync_task *task, enum import_kind kind)
             return move_mark(task) == MOVE_OK;
         case IMPORT_MOVE_IN:
         case IMPORT_CHECK_MOVE_IN:
-            return move_in(task, kind == IMPORT_CHECK_MOVE_IN) == MOVE_OK;
+            return move_in(task, move_options_of(task)) == MOVE_OK;
         case IMPORT_MOVE_OUT:
         case IMPORT_CHECK_MOVE_OUT:
-            return move_out(task, kind == IMPORT_CHECK_MOVE_OUT) == MOVE_OK;
+            return move_out(task, move_options_of(task)) == MOVE_OK;
         default:
             return import_group(task, false);
     }
@@ -122,8 +132,8 @@ static bool begin_import(struct offset_sync *sync, enum import_queue queue)
     struct sync_task *task = sync_task_new(sync, group_sync_hold(sync, spec.group),
                                            spec.kind == IMPORT_ADOPT ? run_adoption : run_import);
     struct import_job *import_job = task->data = arena_alloc(&task->arena, sizeof *import_job);
-    *import_job =
-        (struct import_job){spec.number, spec.kind, arena_copy(&task->arena, spec.topics)};
+    *import_job = (struct import_job){spec.number, spec.kind, arena_copy(&task->arena, spec.topics),
+                                      spec.start};
     task->slot_count = &sync->imports[queue];
     ++*task->slot_count;
     task->req.principal = spec.principal == NULL ? NULL : principal_hold(spec.principal);

@@ -11,6 +11,8 @@
 #include "server/gateway/offsets/offset_sync.h"
 #include "server/gateway/offsets/sync_task.h"
 
+struct offset_query;
+
 struct offset_sync {
     struct server *server;
     struct kafka_client *kafka;
@@ -91,6 +93,9 @@ bool import_is_stable(struct sync_task *task, const struct sorted_array *topics)
 
 /* Commits the log start or end in those of import_spec.topics that the group has yet to start. */
 bool start_offsets_store(struct sync_task *task, struct span topics, enum group_start start);
+/* Runs a query whose partitions, times and timeout are set. It fails only if the task is cancelled;
+ * free the query then before yielding. */
+bool start_offsets_query(struct sync_task *task, struct offset_query *query);
 
 enum mirror_scope {
     MIRROR_DIRTY,

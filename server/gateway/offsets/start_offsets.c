@@ -119,6 +119,19 @@ static void on_offsets(void *is_done)
     *(bool *)is_done = true;
 }
 
+bool start_offsets_query(struct sync_task *task, struct offset_query *query)
+{
+    bool is_done = false;
+    query->is_read_committed = true; /* or the group could start inside a transaction */
+    offset_query_begin(query, on_offsets, &is_done);
+    while (!is_done) {
+        if (!sync_task_sleep(task, QUERY_POLL_MS)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Returns NULL if none of [topics] needs a start. */
 static struct offset_query *query_of(struct sync_task *task, struct span topics)
 {
@@ -150,15 +163,10 @@ bool start_offsets_store(struct sync_task *task, struct span topics, enum group_
     if (query == NULL) {
         return true;
     }
-    bool ok = true, is_done = false;
     query->times[query->times_count++] =
         start == GROUP_START_LATEST ? TIMESTAMP_LATEST : TIMESTAMP_EARLIEST;
-    query->is_read_committed = true; /* or the group could start inside a transaction */
     query->timeout_ms = task->sync->server->config->gateway_metadata_ms;
-    offset_query_begin(query, on_offsets, &is_done);
-    while (ok && !is_done) {
-        ok = sync_task_sleep(task, QUERY_POLL_MS);
-    }
+    bool ok = start_offsets_query(task, query);
     struct record_offset *offsets =
         arena_alloc(&task->arena, OFFSET_SYNC_BATCH_OFFSETS * sizeof *offsets);
     for (int32_t i = 0; ok && i < query->ranges_count; i++) {

@@ -1,5 +1,8 @@
 #include "server/gateway/offsets/sync_task.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "rpc/kafka/errors.h"
@@ -106,6 +109,19 @@ struct sync_task *sync_task_new(struct offset_sync *sync,
     LIST_INSERT_HEAD(&sync->tasks.all, task, link);
     sync_tasks_schedule(sync, &task->wake, 0);
     return task;
+}
+
+const char *sync_task_format(struct sync_task *task, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    size_t size = (size_t)vsnprintf(NULL, 0, format, arguments) + 1;
+    va_end(arguments);
+    char *text = arena_alloc_raw(&task->arena, size);
+    va_start(arguments, format);
+    vsnprintf(text, size, format, arguments);
+    va_end(arguments);
+    return text;
 }
 
 /* ---- Waits ---- */

@@ -26,6 +26,7 @@ struct sync_task {
     bool is_share_or_streams; /* set by kafka_group_find_type() */
     struct span caveat;       /* for the operator, if its move succeeds */
     struct span warning;      /* the reason and remedy of its last group_sync_warn() */
+    const char *note;         /* sentences that group_sync_warn() appends, or NULL */
     int32_t *slot_count;      /* decremented on exit; may be NULL */
     int64_t called_ms;        /* start of its last coordinator request (monotonic) */
 
@@ -60,6 +61,10 @@ int64_t sync_tasks_now_ms(const struct offset_sync *sync);
 struct sync_task *sync_task_new(struct offset_sync *sync,
                                 struct group_sync *group_sync,
                                 void (*run)(struct sync_task *task));
+
+/* Like sprintf(). The string lives as long as the task. */
+const char *sync_task_format(struct sync_task *task, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 /* ---- Waits ---- */
 

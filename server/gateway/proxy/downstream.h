@@ -9,6 +9,7 @@
 
 #include "server/gateway/listener/sasl_observer.h"
 #include "server/gateway/proxy/broker_listener.h"
+#include "server/gateway/rewrite/rewrite_heartbeat.h"
 
 struct downstream {
     struct broker_listener *endpoint;
@@ -29,6 +30,7 @@ struct downstream {
     struct principal *principal; /* NULL: not authenticated yet */
     struct principal *counted;   /* for the per-user connection limit; may be NULL */
     struct sasl_observer observer;
+    struct heartbeat_state heartbeat;
     struct buf request;
     struct intercept *intercept;
 };

@@ -8,6 +8,7 @@
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/frame.h"
 #include "server/gateway/rewrite/broker_map.h"
+#include "server/gateway/rewrite/rewrite_heartbeat.h"
 #include "server/kafka/local.h"
 
 enum rewrite_step {
@@ -39,6 +40,7 @@ struct rewrite {
     struct rewrite_hooks hooks;
     struct span frame; /* the request, with its prefix */
     struct arena *arena;
+    struct heartbeat_state heartbeat; /* at an endpoint; keep it for the next request */
 
     /* Results. */
     struct buf out;        /* a frame with its prefix; the caller empties and frees it */
@@ -48,14 +50,18 @@ struct rewrite {
     const char *fault;     /* CLOSE: why the request is invalid, or NULL */
     struct request call;   /* CALL: key, body and principal; must not point into [frame] */
     const void *call_response;
+    /* RESPOND: delay the response for at most this long, while that group is moving. */
+    int32_t delay_ms;
+    struct span moving_group;
 
     /* Private. */
     struct request_header header;
     const struct api *api; /* NULL: no schema in rpc/ */
     struct request req;
-    void *request;  /* decoded */
-    void *own;      /* the part of the request that Roster serves, or NULL */
-    uint64_t index; /* of the state, when a DeleteTopics arrived */
+    void *request;   /* decoded */
+    void *own;       /* the part of the request that Roster serves, or NULL */
+    uint64_t index;  /* of the state, when a DeleteTopics arrived */
+    bool is_leaving; /* the group was leaving Kafka when the request arrived */
 };
 
 enum rewrite_step rewrite_begin(struct rewrite *rewrite, struct yield *yield);

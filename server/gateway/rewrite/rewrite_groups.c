@@ -75,24 +75,70 @@ static enum rewrite_step forward_leave(struct rewrite *a, struct span member_id)
     return REWRITE_FORWARD;
 }
 
-static enum rewrite_step begin_leaving(struct rewrite *a)
+/* Without a leader the move cannot end, so the members return to Kafka meanwhile. */
+static bool is_leaving_kafka(const struct rewrite *a)
 {
-    if (a->api->key == API_Heartbeat) {
-        return rewrite_message_pass_request(a);
+    bool names_one_group =
+        a->req.handler != NULL && !a->req.handler->permission.is_checked_by_handler;
+    if (!names_one_group || a->local.leader_id == 0) {
+        return false;
     }
-    struct leaving_step step = leaving_group_step(&a->req);
+    return group_routes_is_leaving(a->local.state, *group_id_of(a));
+}
+
+static enum rewrite_step take_step(struct rewrite *a, struct leaving_step step)
+{
     a->own = step.response;
+    a->delay_ms = step.delay_ms;
+    a->moving_group = *group_id_of(a);
     if (step.member_id.len > 0) {
         return forward_leave(a, step.member_id);
     }
-    return step.response == NULL ? REWRITE_PASS : rewrite_message_respond(a, step.response);
+    return rewrite_message_respond(a, step.response);
 }
 
-/* A leave that has failed is repeated with the member's next join. */
+static enum rewrite_step begin_for_kafka(struct rewrite *a)
+{
+    a->is_leaving = is_leaving_kafka(a);
+    if (a->is_leaving) {
+        struct leaving_step step = leaving_group_step(&a->req);
+        if (step.response != NULL) {
+            return take_step(a, step);
+        }
+    }
+    if (a->api->key == API_ConsumerGroupHeartbeat) {
+        return rewrite_heartbeat_begin(a);
+    }
+    if (a->api->key == API_Heartbeat && a->is_leaving) {
+        return rewrite_message_pass_request(a);
+    }
+    return REWRITE_PASS;
+}
+
+/* [encoded] is Kafka's response to a LeaveGroup of version 0, or null. */
+static bool has_left(struct span encoded)
+{
+    if (span_is_null(encoded)) {
+        return false;
+    }
+    struct reader reader = reader_of(encoded);
+    reader_take(&reader, FRAME_PREFIX_BYTES + sizeof(int32_t)); /* with the correlation id */
+    int16_t error = (int16_t)reader_be16(&reader);
+    return error == KAFKA_NONE || error == KAFKA_UNKNOWN_MEMBER_ID;
+}
+
 enum rewrite_step rewrite_groups_end(struct rewrite *a, struct span encoded)
 {
-    if (a->api->key != API_Heartbeat) {
+    /* A leave that has failed is repeated with the member's next join, and the move waits for it.
+     */
+    if (a->api->key == API_JoinGroup && !has_left(encoded)) {
+        a->delay_ms = 0;
+    }
+    if (a->own != NULL) {
         return rewrite_message_respond(a, a->own);
+    }
+    if (a->api->key == API_ConsumerGroupHeartbeat) {
+        return rewrite_heartbeat_end(a, encoded);
     }
     struct heartbeat_response *response = rewrite_message_decode(a, encoded);
     if (response != NULL && response->error_code == KAFKA_NONE) {
@@ -105,11 +151,7 @@ enum rewrite_step rewrite_groups_begin(struct rewrite *a)
 {
     a->req.handler = handlers_find(a->api->key);
     if (is_for_kafka(a)) {
-        /* Without a leader the move cannot end, so the members return to Kafka meanwhile. */
-        bool is_leaving = a->local.leader_id != 0 && a->req.handler != NULL &&
-                          !a->req.handler->permission.is_checked_by_handler &&
-                          group_routes_is_leaving(a->local.state, *group_id_of(a));
-        return is_leaving ? begin_leaving(a) : REWRITE_PASS;
+        return begin_for_kafka(a);
     }
     if (a->api->key == API_TxnOffsetCommit) {
         return rewrite_message_respond(a, txn_offset_commit_error(&a->req, KAFKA_NOT_COORDINATOR));

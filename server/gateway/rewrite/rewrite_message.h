@@ -29,8 +29,9 @@ rewrite_response_fn rewrite_alter_end, rewrite_cluster_end, rewrite_configs_end,
     rewrite_versions_end;
 
 /* ROUTE_GROUP, and ListGroups. */
-rewrite_request_fn rewrite_groups_begin, rewrite_redirect_begin;
-rewrite_response_fn rewrite_groups_end, rewrite_groups_list_end, rewrite_redirect_end;
+rewrite_request_fn rewrite_groups_begin, rewrite_heartbeat_begin, rewrite_redirect_begin;
+rewrite_response_fn rewrite_groups_end, rewrite_groups_list_end, rewrite_heartbeat_end,
+    rewrite_redirect_end;
 
 /* ROUTE_DECLINE. */
 rewrite_request_fn rewrite_decline;

@@ -49,6 +49,11 @@ def emit(event, **fields):
 
 def report_record(topic, partition, offset, value):
     emit("read", partition=f"{topic}:{partition}", offset=offset, value=value.decode())
+    busy_file = arguments().get("busy_file", "")
+    if os.path.exists(busy_file):
+        emit("busy", partition=f"{topic}:{partition}")
+    while os.path.exists(busy_file):
+        time.sleep(POLL_S)
 
 
 def report_records(batches):

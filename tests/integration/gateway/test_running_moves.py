@@ -1,14 +1,20 @@
 """Moves of groups whose members run: R32 (moves). scenarios/moves.py has real clients."""
 
+import concurrent.futures
 import signal
 import struct
+import time
 
-from tests.harness import wire, worker_api
+from tests.harness import timing, wire, worker_api
 from tests.harness.fake_kafka import GROUP_DENIED, wait
 from tests.integration.gateway.test_moves import NOT_COORDINATOR, Moves
 from tests.integration.gateway.test_offsets import DIRECT_MEMBER, LOADING, Client
 
 UNKNOWN_MEMBER, REBALANCING, FENCED = 25, 27, 110
+GROUP_NOT_FOUND = 69
+JOIN_DELAY_S = 20  # LIMIT_MOVE_JOIN_MS
+STARTS_MAX = 10000  # OFFSET_SYNC_MOVE_STARTS
+OPPOSITE = {"roster": "kafka", "kafka": "roster"}
 
 
 def partitions(*numbers):
@@ -36,7 +42,7 @@ class Member(Client):
 
     id, generation = "m", 3
 
-    def rejoin(self, *owned, assignor="range", topic=b"t"):
+    def rejoin(self, *owned, assignor="range", topic=b"t", timeout_ms=600000):
         metadata = struct.pack(">hihci", 2, 1, 1, topic, 0) + partitions(*owned)
         return self.call(
             "JoinGroup",
@@ -45,7 +51,7 @@ class Member(Client):
             member_id=self.id,
             protocol_type="consumer",
             session_timeout_ms=600000,
-            rebalance_timeout_ms=600000,
+            rebalance_timeout_ms=timeout_ms,
             protocols=[{"name": assignor, "metadata": metadata + wire.int32(self.generation)}],
         )
 
@@ -62,9 +68,87 @@ class Member(Client):
         return self._write("OffsetCommit", 9, {0: offset}, **member)
 
 
+class Consumer(Client):
+    """A KIP-848 member. Like real clients, it sends only what has changed, except after an error.
+    While it is busy, it does not act on a new assignment."""
+
+    def __init__(self, connection, group, name, topic):
+        super().__init__(connection, group)
+        self.id, self.topic, self.epoch = name, topic, 0
+        self.owned, self.target, self.reported = [], [], []
+        self.sends_all, self.is_busy = True, False
+
+    def heartbeat(self):
+        if not self.is_busy:
+            self.owned = self.target
+        fields = {"group_id": self.group, "member_id": self.id, "member_epoch": self.epoch}
+        if self.sends_all:
+            fields.update(rebalance_timeout_ms=600000, subscribed_topic_names=[self.topic.name])
+        if self.sends_all or self.owned != self.reported:
+            owned = {"topic_id": self.topic.id, "partitions": self.owned}
+            fields["topic_partitions"] = [owned] if self.owned else []
+        response = self.call("ConsumerGroupHeartbeat", 1, **fields)
+        error = response["error_code"]
+        self.reported, self.sends_all = self.owned, error != 0
+        if error in (UNKNOWN_MEMBER, FENCED):
+            assert not self.owned, f"{self.id} is fenced while it owns {self.owned}"
+            self.epoch = 0
+        elif error == 0:
+            self.epoch = response["member_epoch"]
+            self.interval_ms = response["heartbeat_interval_ms"]
+            if response["assignment"] is not None:
+                topics = response["assignment"]["topic_partitions"]
+                self.target = [number for topic in topics for number in topic["partitions"]]
+        return error
+
+
+class KafkaConsumerGroup:
+    """Kafka's side of a KIP-848 group, with a fixed assignment for each member id."""
+
+    def __init__(self, kafka, name, topic, assignments):
+        self.kafka, self.name, self.topic, self.assignments = kafka, name, topic, assignments
+        self.members = {}
+        kafka.hooks.update(ConsumerGroupHeartbeat=self.heartbeat, LeaveGroup=self.leave)
+
+    def heartbeat(self, call):
+        name, epoch = call.request["member_id"], call.request["member_epoch"]
+        if epoch != 0 and name not in self.members:
+            return {"error_code": UNKNOWN_MEMBER}
+        owned = {"topic_id": self.topic.id, "partitions": self.assignments[name]}
+        self.members[name] = {
+            "member_id": name,
+            "client_id": call.client_id,
+            "client_host": f"/{name}",
+            "target_assignment": {"topic_partitions": [{**owned, "topic_name": self.topic.name}]},
+        }
+        self.kafka.consumers[self.name] = list(self.members.values())
+        response = {"member_id": name, "member_epoch": 3, "heartbeat_interval_ms": 5000}
+        if call.request["subscribed_topic_names"] is not None:
+            response["assignment"] = {"topic_partitions": [owned]}
+        return response
+
+    def leave(self, call):
+        for member in call.request["members"]:
+            self.members.pop(member["member_id"], None)
+        self.kafka.consumers[self.name] = list(self.members.values())
+        return {}
+
+
 class Running(Moves):
-    KAFKA, NODE_PORT = {"port": 30700}, 30710
-    MORE = {**Moves.MORE, "gateway.move.timeout.ms": 3600000}
+    KAFKA, NODE_PORT = {"port": 30700, "wide": 1}, 30710
+    MORE = {
+        **Moves.MORE,
+        "gateway.move.timeout.ms": 3600000,
+        "group.consumer.session.timeout.ms": 600000,
+        "group.consumer.max.session.timeout.ms": 600000,
+    }
+
+    def setUp(self):
+        super().setUp()
+        self.kafka.topics["t"].logs = {2: [b"record"] * 4}
+
+    def connect(self, side):
+        return self.at_endpoint().connection if side == "kafka" else self.client().connection
 
     def at_endpoint(self):
         """On a follower, if there is one."""
@@ -110,9 +194,11 @@ class Running(Moves):
         )
         return member
 
-    def begin(self, to, member):
+    def begin(self, to, member, **more):
         """No request waits for the move afterwards, as if rosterctl had been killed."""
-        wait(lambda: self.step(to) and member.heartbeat() == REBALANCING, self.cluster.tails)
+        wait(
+            lambda: self.step(to, **more) and member.heartbeat() == REBALANCING, self.cluster.tails
+        )
 
     def release(self, member, offset):
         """As a cooperative member, which commits when its partition is revoked."""
@@ -121,7 +207,91 @@ class Running(Moves):
         self.assertEqual((joined["error_code"], joined["generation_id"]), (0, member.generation))
         self.assertEqual(member.send("SyncGroup")["assignment"], bytes(10))
         wait(lambda: member.try_commit(offset) == 0, self.cluster.tails)
-        self.assertEqual(member.rejoin()["error_code"], NOT_COORDINATOR)
+        self.assertEqual(member.rejoin(timeout_ms=1000)["error_code"], NOT_COORDINATOR)
+
+    def run_classic(self, side, *owned):
+        return self.run_in_kafka(*owned) if side == "kafka" else self.run_in_roster(*owned)
+
+    def run_consumers(self, side):
+        """Three with a partition each, and the last without. The first is busy."""
+        topic = self.kafka.topics["t"]
+        self.kafka.offsets[self.group] = {("t", p): (5, -1, "") for p in range(3)}
+        KafkaConsumerGroup(self.kafka, self.group, topic, {"a": [0], "b": [1], "c": [2], "d": []})
+        self.consumers = [Consumer(self.connect(side), self.group, name, topic) for name in "abcd"]
+        self.await_shared()
+        self.consumers.sort(key=lambda consumer: not consumer.owned)
+        self.consumers[0].is_busy = True
+        return self.consumers[0]
+
+    def heartbeat_until(self, probe):
+        def poll():
+            for consumer in self.consumers:
+                consumer.heartbeat()
+            owned = [partition for consumer in self.consumers for partition in consumer.owned]
+            self.assertEqual(len(owned), len(set(owned)))
+            return probe()
+
+        wait(poll, self.cluster.tails)
+
+    def await_shared(self):
+        def is_shared():
+            is_settled = all(c.epoch > 0 and c.owned == c.target for c in self.consumers)
+            return is_settled and sorted(c.owned for c in self.consumers) == [[], [0], [1], [2]]
+
+        self.heartbeat_until(is_shared)
+
+    def begin_consumers(self, to):
+        """Returns without any heartbeat."""
+
+        def has_begun():
+            self.assertNotEqual(self.step(to).status, 200)
+            listed = self.ctl("gateway", "groups").splitlines()
+            return any(self.group in line and "leaving" in line for line in listed)
+
+        wait(has_begun, self.cluster.tails)
+
+    def await_revoking(self):
+        self.heartbeat_until(lambda: not any(consumer.target for consumer in self.consumers))
+
+    def await_others_released(self):
+        self.await_revoking()
+        self.heartbeat_until(lambda: not any(consumer.owned for consumer in self.consumers[1:]))
+
+    def await_resumed(self):
+        """The others must not have to wait for the busy member, except for one partition that it
+        holds and one that it may be assigned."""
+        self.heartbeat_until(lambda: any(consumer.owned for consumer in self.consumers[1:]))
+        self.consumers[0].is_busy = False
+        self.await_shared()
+
+    def finish_consumers(self, to):
+        """The busy member ends its batch, commits, and revokes."""
+        busy = self.consumers[0]
+        (partition,) = busy.owned
+        member = {"member_id": busy.id, "generation_id_or_member_epoch": busy.epoch}
+        wait(lambda: busy._write("OffsetCommit", 9, {partition: 9}, **member) == 0, "no commit")
+        busy.is_busy = False
+        self.heartbeat_until(lambda: busy.heartbeat() == NOT_COORDINATOR)
+        self.move(to)
+        self.assertEqual(self.offset_in(to, partition), 9)
+
+    def offset_in(self, side, partition):
+        if side == "kafka":
+            return self.kafka.offset(self.group, partition)
+        return self.client().fetched(partition)
+
+
+def both_directions(check):
+    """Makes a test that calls check(self, side, to) for a new group on each side."""
+
+    def test(self):
+        for side, group in ("kafka", self.group), ("roster", f"listed_{self.group}"):
+            self.group = group
+            self.kafka.hooks.clear()
+            self.kafka.offsets[group] = {("t", 0): (5, -1, "")}
+            check(self, side, OPPOSITE[side])
+
+    return test
 
 
 class OneNode(Running):
@@ -149,36 +319,28 @@ class OneNode(Running):
         self.move("roster")
         self.assertEqual(self.cluster.logged(1, f"group={self.group} why=cancelled"), [])
 
-    def test_a_fenced_member_leaves_when_it_rejoins(self):
-        def heartbeat(epoch):
-            fields = {"group_id": self.group, "member_id": "m", "member_epoch": epoch}
-            return member.call("ConsumerGroupHeartbeat", 1, instance_id="i", **fields)["error_code"]
+    @both_directions
+    def test_a_join_waits_for_the_end_of_the_move(self, side, to):
+        def delay_s(timeout_ms):
+            began = time.monotonic()
+            self.assertEqual(other.rejoin(timeout_ms=timeout_ms)["error_code"], NOT_COORDINATOR)
+            return time.monotonic() - began
 
-        def in_kafka(call):
-            if call.request["member_epoch"] == -1:
-                self.kafka.consumers[self.group] = []
-            return {}
+        member = self.run_classic(side, 0)
+        self.begin(to, member)
+        other = Member(self.connect(side), self.group)
+        other.id = "other"
+        self.assertGreater(delay_s(timeout_ms=2000), 1)
+        self.assertGreater(delay_s(timeout_ms=600000), JOIN_DELAY_S - 1)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            delayed = pool.submit(delay_s, timeout_ms=600000)
+            self.assertEqual(self.step(to).status, 202)
+            self.release(member, 7)
+        timing.at_most(self, "a join that the move ends", delayed.result(), JOIN_DELAY_S / 2)
 
-        member = self.at_endpoint()
-        owned = {"topic_partitions": [{"topic_name": "t", "partitions": [1]}]}
-        self.kafka.consumers[self.group] = [{**DIRECT_MEMBER[0], "assignment": owned}]
-        self.kafka.hooks["ConsumerGroupHeartbeat"] = in_kafka
+    def test_a_member_that_bypasses_the_gateway_rejects_the_move(self):
+        self.kafka.consumers[self.group] = DIRECT_MEMBER
         self.assert_rejected("roster", 'bypasses-gateway client_id="old-billing"', dry_run=True)
-        self.assertEqual(heartbeat(3), 0)
-        self.assert_rejected("roster", "no-offset topic=t partition=1")
-        self.kafka.offsets[self.group]["t", 1] = (8, -1, "")
-        self.assertIn("commit may fail", self.ctl("gateway", "move", self.group, "--to", "roster"))
-        wait(lambda: self.step("roster") and heartbeat(3) == FENCED, self.cluster.tails)
-        self.assert_upstream()
-        self.assertEqual(heartbeat(0), LOADING)
-        self.move("roster")
-        self.assertEqual(self.client().fetched(1), 8)
-
-    def test_listed_consumers_get_a_warning(self):
-        client = self.client()
-        self.kafka.offsets[self.group] = {("t", p): (5, -1, "") for p in range(3)}
-        wait(lambda: subscribe(client, "t") == 0, self.cluster.tails)
-        self.assertIn("commit may fail", self.ctl("gateway", "move", self.group, "--to", "kafka"))
 
     def test_own_topics_in_kafka_are_logged(self):
         self.kafka.hooks.update(JoinGroup=lambda _: {}, ConsumerGroupHeartbeat=lambda _: {})
@@ -197,7 +359,7 @@ class OneNode(Running):
             ("connect", 0, {"protocol_type": "connect"}),
             ("streams", 0, {"protocol_data": "stream"}),
             ("rebalancing", 0, {"group_state": "PreparingRebalance"}),
-            ("no-offset topic=t partition=2", 2, {}),
+            ("no-offset", 2, {}),
         ):
             self.run_in_kafka(owned, **described)
             self.assert_rejected("roster", why)
@@ -242,8 +404,171 @@ class OneNode(Running):
         self.assertEqual(self.run_in_roster(0).fetched(), 7)
 
 
+class Consumers(Running):
+    @both_directions
+    def test_members_revoke_and_commit_first(self, side, to):
+        self.run_consumers(side)
+        self.begin_consumers(to)
+        self.await_others_released()
+        self.assertEqual(self.step(to).status, 202)
+        self.assertEqual([consumer.heartbeat() for consumer in self.consumers], [0] * 4)
+        self.assertEqual([c.interval_ms for c in self.consumers], [5000, 1000, 1000, 1000])
+        self.finish_consumers(to)
+
+    @both_directions
+    def test_a_cancellation_at_each_step(self, side, to):
+        self.run_consumers(side)
+        for await_step in (lambda: None), self.await_revoking, self.await_others_released:
+            self.consumers.sort(key=lambda consumer: not consumer.owned)
+            self.consumers[0].is_busy = True
+            self.begin_consumers(to)
+            await_step()
+            self.move(side)
+            self.await_resumed()
+
+    def reconnect(self):
+        """The clients have seen no error, so their next heartbeats are not full ones."""
+        for consumer in self.consumers:
+            consumer.connection = self.connect("kafka")
+
+    def test_a_cancellation_reaches_new_connections(self):
+        self.run_consumers("kafka")
+        self.begin_consumers("roster")
+        self.await_others_released()
+        self.move("kafka")
+        self.reconnect()
+        self.await_resumed()
+
+    def test_a_release_is_noticed_on_new_connections(self):
+        self.run_consumers("kafka")
+        self.begin_consumers("roster")
+        self.reconnect()
+        self.await_others_released()
+        self.finish_consumers("roster")
+
+    def test_members_resume_if_kafka_does_not_remove_them(self):
+        self.run_consumers("kafka").is_busy = False
+        self.kafka.hooks["LeaveGroup"] = lambda _: {"error_code": GROUP_DENIED}
+        self.begin_consumers("roster")
+        self.heartbeat_until(lambda: self.cluster.logged(1, self.group, "has Read on the group"))
+        self.await_shared()
+
+    @both_directions
+    def test_members_resume_if_the_handover_fails(self, side, to):
+        busy = self.run_consumers(side)
+        self.begin_consumers(to)
+        self.await_others_released()
+        if to == "roster":
+            self.kafka.pending[self.group] = {("t", 0): (9, -1, "")}
+        with self.mirror_rejected():
+            busy.is_busy = False
+            self.heartbeat_until(lambda: busy.epoch == 0)
+            self.await_shared()
+
+    def test_a_member_that_has_missed_a_move_rejoins(self):
+        self.kafka.hooks["ConsumerGroupHeartbeat"] = lambda _: {"error_code": GROUP_NOT_FOUND}
+        late = Consumer(self.connect("kafka"), self.group, "m", self.kafka.topics["t"])
+        late.epoch = 7
+        self.assertEqual(late.heartbeat(), UNKNOWN_MEMBER)
+
+
+class Starts(Running):
+    """t/0 has an offset, t/1 is empty, and t/2 has four records."""
+
+    def finish(self, to, member):
+        self.release(member, 7)
+        self.move(to)
+        return [self.offset_in(to, partition) for partition in range(3)]
+
+    @both_directions
+    def test_records_need_a_choice(self, side, to):
+        member = self.run_classic(side, 0, 1, 2)
+        self.assert_rejected(to, "no-offset: the group has never committed in t/2, where")
+        output = self.ctl("gateway", "move", self.group, "--to", to, "--start", "latest")
+        self.assertIn("In t/2, the group begins at the present end, which may skip", output)
+        self.begin(to, member, start="earliest")
+        self.assertEqual(self.finish(to, member), [7, 0, 0])
+
+    @both_directions
+    def test_latest_is_the_end_at_the_check(self, side, to):
+        self.kafka.topics["t"].logs = {2: [b"record"] * 4}
+        member = self.run_classic(side, 0, 1, 2)
+        self.begin(to, member, start="latest")
+        self.kafka.topics["t"].logs = {1: [b"record"], 2: [b"record"] * 6}
+        self.assertEqual(self.finish(to, member), [7, 0, 4])
+
+    @both_directions
+    def test_a_commit_wins(self, side, to):
+        member = self.run_classic(side, 0, 1, 2)
+        self.begin(to, member, start="latest")
+        for partition in 1, 2:
+            member.commit(
+                3, partition, member_id=member.id, generation_id_or_member_epoch=member.generation
+            )
+        self.assertEqual(self.finish(to, member), [7, 3, 3])
+
+    @both_directions
+    def test_a_cancellation_names_the_partitions(self, side, to):
+        self.begin(to, self.run_classic(side, 0, 1))
+        output = self.ctl("gateway", "move", self.group, "--to", side, "--execute")
+        self.assertIn("no offset in t/1.", output)
+        self.assertIsNone(self.kafka.offset(self.group, 1))
+
+    @both_directions
+    def test_advice_to_stop_names_the_partitions(self, side, to):
+        if side == "kafka":
+            self.run_in_kafka(0, 1, 2, protocol_data="stream")
+        else:
+            self.run_in_roster(0, 1, 2, assignor="stream")
+        self.assert_rejected(to, "start them again. The group had no offset in t/1-2.")
+
+    def test_an_unknown_log_start_rejects_the_move(self):
+        self.run_in_kafka(0, 1)
+        self.kafka.hooks["ListOffsets"] = lambda _: {}
+        self.assert_rejected("roster", "no-log-start: check that Kafka has a leader for t/1")
+
+    def test_the_option_is_checked(self):
+        command = "gateway", "move", self.group, "--to", "roster", "--start"
+        self.assertIn("--start must be earliest or latest", self.ctl(*command, "first"))
+        self.assertEqual(self.step("roster", start="first").status, 400)
+        self.assertIn("--start has no effect", self.ctl(*command, "earliest"))
+
+
+class ManyStarts(Running):
+    def test_the_limit(self):
+        topic = self.kafka.create_topic("many", STARTS_MAX + 100)
+        owned = [*range(0, 198, 2), *range(198, STARTS_MAX + 100)]
+        self.assertEqual(len(owned), STARTS_MAX + 1)
+        KafkaConsumerGroup(self.kafka, self.group, topic, {"a": owned})
+        consumer = Consumer(self.connect("kafka"), self.group, "a", topic)
+        consumer.heartbeat()
+        self.assert_rejected("roster", "too-many-starts", dry_run=True)
+        self.cluster.wait_logged(1, "too-many-starts", "many/0, many/2", "many/88 and 9956 more")
+        owned.pop()
+        self.consumers = [consumer]
+        consumer.heartbeat()
+        self.begin_consumers("roster")
+        self.heartbeat_until(lambda: consumer.heartbeat() == NOT_COORDINATOR)
+        self.move("roster")
+        self.assertEqual(len(self.kafka.offsets[self.group]), STARTS_MAX + 1)  # with t/0
+
+
 class HungMember(Running):
-    MORE = {**Moves.MORE, "gateway.move.timeout.ms": 1000}
+    MORE = {**Running.MORE, "gateway.move.timeout.ms": 1000}
+
+    @both_directions
+    def test_the_other_consumers_resume(self, side, to):
+        self.run_consumers(side)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            rejected = pool.submit(self.assert_rejected, to, "member-timeout")
+            self.heartbeat_until(rejected.done)
+        rejected.result()
+        self.await_resumed()
+
+    @both_directions
+    def test_a_timeout_names_the_partitions(self, side, to):
+        self.run_classic(side, 0, 1)
+        self.assert_rejected(to, "gateway.move.timeout.ms. The group had no offset in t/1.")
 
     def test_the_group_stays_in_kafka(self):
         member = self.run_in_kafka(0)
@@ -264,13 +589,50 @@ class ThreeNodes(Running):
         self.assertIn(self.cluster.kill(leader, how), (0, -signal.SIGKILL))
         self.cluster.restart(leader)
 
+    def fail_over_consumers(self, side):
+        self.fail_over(signal.SIGKILL)
+        for consumer in self.consumers:
+            consumer.connection = self.connect(side)
+
+    @both_directions
+    def test_the_next_leader_cancels_or_moves_consumers(self, side, to):
+        self.run_consumers(side)
+        self.begin_consumers(to)
+        self.await_others_released()
+        self.fail_over_consumers(side)
+        self.move(side)
+        self.await_resumed()
+
+        self.consumers.sort(key=lambda consumer: not consumer.owned)
+        self.consumers[0].is_busy = True
+        self.begin_consumers(to)
+        for await_step in self.await_revoking, self.await_others_released:
+            self.fail_over_consumers(side)
+            await_step()
+        self.finish_consumers(to)
+
+    @both_directions
+    def test_the_next_leader_has_the_start_of_an_empty_partition(self, side, to):
+        self.kafka.topics["t"].logs = {}
+        member = self.run_classic(side, 0, 1)
+        self.begin(to, member)
+        self.kafka.topics["t"].log(1).append(b"record")
+        self.fail_over(signal.SIGKILL)
+        member.connection = self.connect(side)
+        self.release(member, 7)
+        self.move(to)
+        self.assertEqual(self.offset_in(to, 1), 0)
+
     def test_listed_group_is_moved_by_the_next_leader(self):
         member = self.run_in_roster(0)
         self.begin("kafka", member)
         self.fail_over(signal.SIGKILL)
         member.connection = self.client().connection
         self.release(member, 7)
-        wait(lambda: member.rejoin() and member.fetch() == -NOT_COORDINATOR, self.cluster.tails)
+        wait(
+            lambda: member.rejoin(timeout_ms=1000) and member.fetch() == -NOT_COORDINATOR,
+            self.cluster.tails,
+        )
         self.assertEqual(self.kafka.offset(self.group), 7)
 
         self.begin("roster", self.run_in_kafka(0))

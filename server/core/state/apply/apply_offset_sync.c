@@ -29,6 +29,20 @@ static void set_changed(struct state *state, struct group_slot *slot, struct gro
     }
 }
 
+/* A consumer group has no assignable partitions while it is leaving Roster. When that begins or
+ * ends, any leader must compare its target with the topics again: R1 (state implies action). */
+static void recheck_target(struct state *state, struct span name)
+{
+    struct group_slot *slot = state_group(state, name);
+    if (slot == NULL || slot->committed->consumer == NULL) {
+        return;
+    }
+    state_touch_topics(state);
+    if (state->events.shards_changed != NULL) {
+        state->events.shards_changed(state->events_ctx, slot);
+    }
+}
+
 void apply_offset_sync_forgotten(struct state *state)
 {
     uint64_t at = 0;
@@ -39,7 +53,10 @@ void apply_offset_sync_forgotten(struct state *state)
     }
     at = 0;
     for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
-        group_routes_put(state, 0, route->name, GROUP_ROUTE_NONE);
+        if (route->kind == GROUP_ROUTE_LEAVING_ROSTER) {
+            recheck_target(state, route->name);
+        }
+        group_routes_put(state, 0, route->name, GROUP_ROUTE_NONE, SPAN_EMPTY);
     }
 }
 
@@ -168,8 +185,13 @@ void apply_group_routed(struct apply *apply, const void *body)
     } else if (slot != NULL && group_routes_leads_to_kafka((enum group_route_kind)record->kind)) {
         release_to_kafka(apply, slot->committed, record->index);
     }
-    if (apply->result.error == KAFKA_NONE) {
-        group_routes_put(state, state->next_id++, record->name, kind);
+    if (apply->result.error != KAFKA_NONE) {
+        return;
+    }
+    bool was_leaving = group_routes_kind(state, record->name) == GROUP_ROUTE_LEAVING_ROSTER;
+    group_routes_put(state, state->next_id++, record->name, kind, record->starts);
+    if (was_leaving || kind == GROUP_ROUTE_LEAVING_ROSTER) {
+        recheck_target(state, record->name);
     }
 }
 
@@ -185,7 +207,7 @@ static int16_t route_import(struct state *state, struct span name, bool takes)
         return KAFKA_POLICY_VIOLATION;
     }
     if (kind != old && (takes || old == GROUP_ROUTE_NONE)) {
-        group_routes_put(state, state->next_id++, name, kind);
+        group_routes_put(state, state->next_id++, name, kind, SPAN_EMPTY);
     }
     return KAFKA_NONE;
 }

@@ -332,7 +332,7 @@ void state_encode(void *frozen, struct buf *out)
     for (size_t i = 0; i < view->routes_count; i++) {
         const struct group_route *route = view->routes[i];
         put(&e, SNAPSHOT_GROUP_ROUTE,
-            &(struct snapshot_group_route){route->id, route->name, route->kind});
+            &(struct snapshot_group_route){route->id, route->name, route->kind, route->starts});
     }
     struct snapshot_end end = {
         .rows = e.rows,

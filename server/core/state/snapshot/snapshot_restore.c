@@ -216,7 +216,7 @@ static bool restore_group_route(struct snapshot_reader *r, const void *body)
         group_routes_kind(r->state, row->name) != GROUP_ROUTE_NONE) {
         return false;
     }
-    group_routes_put(r->state, row->id, row->name, (enum group_route_kind)row->kind);
+    group_routes_put(r->state, row->id, row->name, (enum group_route_kind)row->kind, row->starts);
     return true;
 }
 

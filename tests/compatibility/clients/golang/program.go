@@ -86,6 +86,17 @@ func Report(event string, partitions map[string][]int32, identity Fields) {
 func ReportRecord(topic string, partition int32, offset int64, value []byte) {
 	records.Add(1)
 	Emit("read", Fields{"partition": Name(topic, partition), "offset": offset, "value": string(value)})
+	if isBusy() {
+		Emit("busy", Fields{"partition": Name(topic, partition)})
+	}
+	for isBusy() {
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+func isBusy() bool {
+	_, err := os.Stat(Arguments()["busy_file"])
+	return err == nil
 }
 
 // ReportError emits an error that reached the application outside of a command.

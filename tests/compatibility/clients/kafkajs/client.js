@@ -4,6 +4,8 @@
 // all partitions of the member ("full": true). REBALANCING says that the member gives them up to
 // join again. CRASH says that it stops; after an error that may pass it starts again.
 'use strict'
+const { existsSync } = require('node:fs')
+const { setTimeout: sleep } = require('node:timers/promises')
 const { Kafka, logLevel } = require('kafkajs')
 const { version } = require('kafkajs/package.json')
 const { args, properties, tls, sasl, emit, name, reportRecord, failure, run } = require('../program.js')
@@ -79,6 +81,9 @@ async function main() {
     async eachMessage({ topic, partition, message }) {
       records += 1
       reportRecord({ topic, partition, ...message })
+      const isBusy = () => existsSync(args.busy_file ?? '')
+      if (isBusy()) emit('busy', { partition: name({ topic, partition }) })
+      while (isBusy()) await sleep(100)
     },
   })
 }

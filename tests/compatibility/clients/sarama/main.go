@@ -208,7 +208,7 @@ func (m *member) consume(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := m.group.Consume(ctx, strings.Split(m.args["topics"], ","), m); err != nil {
 			log.Print(err)
-			if errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
+			if m.args["strict"] != "" || errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
 				program.ReportError(err)
 			}
 			time.Sleep(joinPause)

@@ -1,5 +1,6 @@
 #include "server/core/group/consumer/member/consumer_response.h"
 
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
 #include "rpc/kafka/uuid.h"
@@ -11,6 +12,7 @@
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group_routes.h"
 
 /* ---- Partitions ---- */
 
@@ -102,6 +104,20 @@ static struct consumer_group_heartbeat_response *new_response(struct request *re
     return response_new(req, consumer_group_heartbeat_response_schema());
 }
 
+static int32_t heartbeat_interval_ms(const struct coordinator *c,
+                                     const struct group *group,
+                                     const struct member *member)
+{
+    int32_t interval_ms = group_policy_setting(group, GROUP_SETTING_HEARTBEAT_INTERVAL_MS,
+                                               c->limits.consumer_heartbeat_interval_ms);
+    /* A member that has revoked for a move reads nothing until a heartbeat sends it on. */
+    if (member->consumer->state != CONSUMER_UNREVOKED &&
+        group_routes_is_leaving(c->state, group->name)) {
+        return min(interval_ms, LIMIT_MOVE_HEARTBEAT_MS);
+    }
+    return interval_ms;
+}
+
 void consumer_response(struct coordinator *c,
                        struct request *req,
                        const struct group *group,
@@ -117,8 +133,7 @@ void consumer_response(struct coordinator *c,
     struct consumer_group_heartbeat_response *response = new_response(req);
     response->member_id = member->member_id;
     response->member_epoch = member->consumer->epoch;
-    response->heartbeat_interval_ms = group_policy_setting(
-        group, GROUP_SETTING_HEARTBEAT_INTERVAL_MS, c->limits.consumer_heartbeat_interval_ms);
+    response->heartbeat_interval_ms = heartbeat_interval_ms(c, group, member);
     bool is_acl_filtered = regex_acl_on_heartbeat(c, req, member);
     c->counters.heartbeats++;
     if (has_assignment) {

@@ -7,6 +7,7 @@
 #include "server/core/group/consumer/subscription/job_subscriptions.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/lost_offsets.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
@@ -132,6 +133,18 @@ static void withhold_paused(struct pass *pass,
     out->withheld = bits;
 }
 
+/* The members of a group that is moving to Kafka must revoke everything: R32 (moves). */
+static void withhold_all(struct pass *pass, struct assignor_topic *out)
+{
+    size_t size = ((size_t)out->partition_count + 63) / 64 * sizeof(uint64_t);
+    uint64_t *bits = arena_alloc(pass->arena, size);
+    for (int32_t partition = 0; partition < out->partition_count; partition++) {
+        lineage_mark(bits, partition);
+    }
+    pass->cost += out->partition_count;
+    out->withheld = bits;
+}
+
 /* Returns how many of a topic's partitions fit into the group's limit. */
 static int32_t admit(struct assignable_shards *assignable, int32_t partitions)
 {
@@ -200,6 +213,7 @@ int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
     struct assignable_shards *assignable = &subscriptions->assignable;
     struct pass pass = {assignable, &subscriptions->arena, state, group, 0, max * WORK_UNIT};
     bool has_pauses = group_policy_rules(group, POLICY_PAUSE).count > 0;
+    bool is_leaving = group_routes_is_leaving(state, group->name);
     size_t place = 0;
     if (assignable->topics == NULL) {
         size_t size = (size_t)subscriptions->topics_count * sizeof *assignable->topics;
@@ -228,7 +242,9 @@ int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
             if (assignable->resumed != NULL) {
                 assignable->resumed[assignable->topics_count] = *out;
             }
-            if (has_pauses && out->partition_count > 0) {
+            if (is_leaving && out->partition_count > 0) {
+                withhold_all(&pass, out);
+            } else if (has_pauses && out->partition_count > 0) {
                 withhold_paused(&pass, state_topic_in_order(state, id, &place), out);
             }
             assignable->topics_count++;

@@ -178,7 +178,7 @@ Test(committed, a_registration_reports_ports_and_unserved_brokers)
 static int16_t route(const char *name, enum group_route_kind kind, uint64_t index)
 {
     return state_fixture_put(&t, RECORD_GROUP_ROUTED,
-                             &(struct record_group_routed){text(name), kind, index})
+                             &(struct record_group_routed){text(name), kind, index, SPAN_EMPTY})
         .error;
 }
 
@@ -209,6 +209,27 @@ Test(committed, group_list)
     cr_assert_not(group_routes_is_upstream(t.state, text("a")));
 }
 
+static void restore_from_snapshot(void)
+{
+    void *frozen = state_freeze(t.state);
+    struct buf snapshot = BUF_EMPTY;
+    state_encode(frozen, &snapshot);
+    state_release(t.state, frozen);
+    cr_assert_eq(state_restore(t.state, buf_span(&snapshot)), 0);
+    buf_close(&snapshot);
+}
+
+Test(committed, the_starts_of_a_move_last_as_long_as_its_route)
+{
+    cr_assert_eq(put_cluster(), KAFKA_NONE);
+    struct record_group_routed leaving = {text("g"), GROUP_ROUTE_LEAVING_KAFKA, 0, text("starts")};
+    cr_assert_eq(state_fixture_put(&t, RECORD_GROUP_ROUTED, &leaving).error, KAFKA_NONE);
+    restore_from_snapshot();
+    cr_assert(span_equal(group_routes_starts(t.state, text("g")), leaving.starts));
+    cr_assert_eq(route("g", GROUP_ROUTE_KAFKA, 0), KAFKA_NONE);
+    cr_assert_eq(group_routes_starts(t.state, text("g")).len, 0);
+}
+
 Test(committed, routes_and_marks_have_separate_limits)
 {
     cr_assert_eq(put_cluster(), KAFKA_NONE);
@@ -216,9 +237,10 @@ Test(committed, routes_and_marks_have_separate_limits)
     for (int i = 2; i < 2 * LIMIT_GROUP_ROUTES; i++) {
         char name[16];
         snprintf(name, sizeof name, "%d", i);
-        record_append(&records, RECORD_GROUP_ROUTED,
-                      &(struct record_group_routed){
-                          text(name), i % 2 == 0 ? GROUP_ROUTE_KAFKA : GROUP_ROUTE_MARKED, 0});
+        record_append(
+            &records, RECORD_GROUP_ROUTED,
+            &(struct record_group_routed){
+                text(name), i % 2 == 0 ? GROUP_ROUTE_KAFKA : GROUP_ROUTE_MARKED, 0, SPAN_EMPTY});
     }
     const struct state_totals *totals = state_totals(t.state);
     state_apply(t.state, totals->index, totals->term, totals->stamp_ms, buf_span(&records), NULL,
@@ -227,12 +249,7 @@ Test(committed, routes_and_marks_have_separate_limits)
     cr_assert_eq(route("a", GROUP_ROUTE_MARKED, 0), KAFKA_NONE);
     cr_assert_eq(route("b", GROUP_ROUTE_MARKED, 0), KAFKA_POLICY_VIOLATION);
     cr_assert_eq(route("b", GROUP_ROUTE_KAFKA, 0), KAFKA_NONE);
-    void *frozen = state_freeze(t.state);
-    struct buf snapshot = BUF_EMPTY;
-    state_encode(frozen, &snapshot);
-    state_release(t.state, frozen);
-    cr_assert_eq(state_restore(t.state, buf_span(&snapshot)), 0);
-    buf_close(&snapshot);
+    restore_from_snapshot();
     cr_assert_eq(route("c", GROUP_ROUTE_KAFKA, 0), KAFKA_POLICY_VIOLATION);
     cr_assert_eq(route("b", GROUP_ROUTE_MOVING_IN, 0), KAFKA_NONE);
     cr_assert_eq(forget("one"), KAFKA_NONE);

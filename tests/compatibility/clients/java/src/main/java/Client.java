@@ -1,4 +1,5 @@
 import java.io.BufferedReader;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
@@ -10,6 +11,7 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
@@ -69,6 +71,8 @@ public class Client implements ConsumerRebalanceListener {
         consumer = new KafkaConsumer<>(config);
         if (args.containsKey("pattern")) {
             subscribe(args.get("pattern"), isNew);
+        } else if ("false".equals(args.get("listener"))) {
+            consumer.subscribe(List.of(args.get("topics").split(",")));
         } else {
             consumer.subscribe(List.of(args.get("topics").split(",")), this);
         }
@@ -139,6 +143,13 @@ public class Client implements ConsumerRebalanceListener {
         records++;
         emit("read", "\"partition\":" + quote(record.topic() + ":" + record.partition())
             + ",\"offset\":" + record.offset() + ",\"value\":" + quote(new String(record.value())));
+        File busyFile = new File(args.getOrDefault("busy_file", ""));
+        if (busyFile.isFile()) {
+            emit("busy", "\"partition\":" + quote(record.topic() + ":" + record.partition()));
+        }
+        while (busyFile.isFile()) {
+            LockSupport.parkNanos(POLL.toNanos());
+        }
     }
 
     private void execute(List<String> words) {

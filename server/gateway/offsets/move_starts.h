@@ -1,0 +1,34 @@
+/* Start offsets for the assigned partitions in which a moving group has no offset: R32 (moves).
+ * Their next owners would begin at auto.offset.reset, which may skip records.
+ *
+ * The check of a move chooses the starts, and the group's route carries them through a failover.
+ * The handover commits them in Kafka, in either direction, except where a member has committed by
+ * then.
+ *
+ * A list of starts is a sequence of big-endian entries, in ascending order: the topic's id (8
+ * bytes), the partition (4 bytes) and the offset (8 bytes). */
+#ifndef SERVER_GATEWAY_OFFSETS_MOVE_STARTS_H
+#define SERVER_GATEWAY_OFFSETS_MOVE_STARTS_H
+
+#include "server/core/state/group/group_start.h"
+#include "server/core/state/ranges/range_set.h"
+#include "server/gateway/offsets/move_result.h"
+
+/* Looks up a start for each partition of [missing], and stores the list in the task's arena. An
+ * empty partition gets its log start. One with records gets what [choice] names, and rejects the
+ * move if that is GROUP_START_UNSET. */
+enum move_result move_starts_choose(struct sync_task *task,
+                                    const struct range_set *missing,
+                                    enum group_start choice,
+                                    struct span *starts);
+/* Returns the starts of the group's route, copied into the task's arena. */
+struct span move_starts_of_route(struct sync_task *task);
+/* Commits those starts in Kafka, where the group must be empty. It can be repeated. */
+enum move_result move_starts_commit(struct sync_task *task);
+
+/* Make the task's later warnings name the partitions without an offset (sync_task.note): those of
+ * [missing], or of the starts in the group's route. */
+void move_starts_note(struct sync_task *task, const struct range_set *missing);
+void move_starts_note_route(struct sync_task *task);
+
+#endif

@@ -1,0 +1,122 @@
+#include "server/gateway/rewrite/rewrite_heartbeat.h"
+
+#include "rpc/base/minmax.h"
+#include "server/core/containers/hash.h"
+#include "server/core/limits.h"
+#include "server/gateway/rewrite/rewrite_message.h"
+
+static enum heartbeat_report report_of(const struct consumer_group_heartbeat_request *request)
+{
+    for (int32_t i = 0; i < request->topic_partitions_count; i++) {
+        if (request->topic_partitions[i].partitions_count > 0) {
+            return HEARTBEAT_REPORT_SOME;
+        }
+    }
+    return HEARTBEAT_REPORT_NONE;
+}
+
+static void track_member(struct heartbeat_state *state,
+                         const struct consumer_group_heartbeat_request *request)
+{
+    uint64_t group_hash = hash_span(hash_begin(0), request->group_id);
+    uint64_t key = hash_end(hash_span(group_hash, request->member_id));
+    if (key != state->member_key) {
+        *state = (struct heartbeat_state){.member_key = key};
+    }
+    if (request->topic_partitions_count >= 0) {
+        state->report = report_of(request);
+    }
+}
+
+/* Kafka stores the client id of each heartbeat, without a rebalance. So the mark is gone with the
+ * first ordinary heartbeat, before the member can get a partition back. */
+static enum rewrite_step forward_as_released(struct rewrite *a)
+{
+    struct span client_id = a->header.client_id;
+    a->header.client_id = HEARTBEAT_RELEASED_CLIENT_ID;
+    enum rewrite_step step = rewrite_message_forward(a);
+    a->header.client_id = client_id;
+    return step;
+}
+
+enum rewrite_step rewrite_heartbeat_begin(struct rewrite *a)
+{
+    const struct consumer_group_heartbeat_request *request = a->request;
+    struct heartbeat_state *state = &a->heartbeat;
+    track_member(state, request);
+    bool joins_or_leaves = request->member_epoch <= 0;
+    if (joins_or_leaves) {
+        state->follows_kafka = true;
+        return REWRITE_PASS;
+    }
+    if (a->is_leaving) {
+        state->follows_kafka = false;
+    }
+    if (state->follows_kafka) {
+        return REWRITE_PASS;
+    }
+    if (a->is_leaving && state->report == HEARTBEAT_REPORT_NONE) {
+        return forward_as_released(a);
+    }
+    return rewrite_message_pass_request(a);
+}
+
+/* A response with a new epoch must reach the client, or its commits would fail. */
+static bool may_replace(const struct rewrite *a,
+                        const struct consumer_group_heartbeat_response *response)
+{
+    const struct consumer_group_heartbeat_request *request = a->request;
+    return response->member_epoch == request->member_epoch;
+}
+
+/* After COORDINATOR_LOAD_IN_PROGRESS, librdkafka would only repeat the same request. */
+static enum rewrite_step ask_for_full_heartbeat(struct rewrite *a)
+{
+    const void *error = a->req.handler->error(&a->req, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    return rewrite_message_respond(a, error);
+}
+
+static enum rewrite_step revoke_all(struct rewrite *a,
+                                    struct consumer_group_heartbeat_response *response)
+{
+    struct heartbeat_state *state = &a->heartbeat;
+    /* A member without partitions has nothing to acknowledge, and would never report. */
+    if (state->report == HEARTBEAT_REPORT_UNKNOWN && may_replace(a, response)) {
+        state->report = HEARTBEAT_REPORT_SOME;
+        return ask_for_full_heartbeat(a);
+    }
+    if (state->report == HEARTBEAT_REPORT_NONE) {
+        response->heartbeat_interval_ms =
+            min(response->heartbeat_interval_ms, LIMIT_MOVE_HEARTBEAT_MS);
+    }
+    response->assignment =
+        codec_new(a->arena, consumer_group_heartbeat_response_assignment_schema(), 1);
+    return rewrite_message_respond(a, response);
+}
+
+enum rewrite_step rewrite_heartbeat_end(struct rewrite *a, struct span encoded)
+{
+    struct consumer_group_heartbeat_response *response = rewrite_message_decode(a, encoded);
+    if (response == NULL) {
+        return REWRITE_CLOSE;
+    }
+    /* A member that has missed a move to Kafka still has its epoch from Roster. Until another has
+     * joined, Kafka has no consumer group of that name, and its error would end the client. */
+    if (response->error_code == KAFKA_GROUP_ID_NOT_FOUND) {
+        response->error_code = KAFKA_UNKNOWN_MEMBER_ID;
+        return rewrite_message_respond(a, response);
+    }
+    if (response->error_code != KAFKA_NONE) {
+        return rewrite_message_pass_response(a, encoded);
+    }
+    if (a->is_leaving) {
+        return revoke_all(a, response);
+    }
+    if (response->assignment != NULL) {
+        a->heartbeat.follows_kafka = true;
+    } else if (may_replace(a, response)) {
+        a->heartbeat.follows_kafka = true;
+        return ask_for_full_heartbeat(a);
+    }
+    return rewrite_message_pass_response(a, encoded);
+}
