@@ -625,6 +625,21 @@ static bool is_superseded(const struct sim *sim,
            dict_number(sim->oracle->dict, key, -1) > message->started_ms;
 }
 
+/* A move fences the members only after all have revoked: R32 (moves). [group] may be NULL. */
+static bool is_released_for_move(const struct machine *machine, const struct group *group)
+{
+    if (group == NULL || group->consumer == NULL) {
+        return false;
+    }
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        if (consumer_owned(member).count > 0 || consumer_revoking(member).count > 0) {
+            return false;
+        }
+    }
+    return group_routes_is_leaving(coordinator_state(machine->core), group->name);
+}
+
 /* The member has not died. It may have asked to leave. */
 void owners_received(struct sim *sim, const struct machine *machine, struct message *message)
 {
@@ -643,7 +658,7 @@ void owners_received(struct sim *sim, const struct machine *machine, struct mess
         left_key(key, group, member);
         dict_set_number(sim->oracle->dict, key, 1);
     } else if (request->member_epoch == member->consumer->epoch &&
-               !group_routes_is_leaving(coordinator_state(machine->core), group->name) &&
+               !is_released_for_move(machine, group) &&
                !oracle_has_reason(sim, machine, group, member)) { /* a removal ends the renewals */
         oracle_renew_session(sim, machine, group, member, 0);
         received_key(key, machine, member);
@@ -689,7 +704,7 @@ void owners_on_response(struct sim *sim,
         bool is_mistaken = member != NULL && member->consumer->is_classic; /* it uses other APIs */
         is_wrong = !is_mistaken && (member != NULL || (request->member_epoch == 0 && !has_gone));
     } else if (response->error_code == KAFKA_FENCED_MEMBER_EPOCH &&
-               group_routes_is_leaving(coordinator_state(machine->core), request->group_id)) {
+               is_released_for_move(machine, group)) {
         is_wrong = request->member_epoch <= 0;
         owners_reordered(sim, id); /* likewise explains one such error to the client */
     } else if (response->error_code == KAFKA_FENCED_MEMBER_EPOCH) {
