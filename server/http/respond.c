@@ -8,7 +8,7 @@
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
 
-enum { MESSAGE_BYTES = 1200 };
+enum { MESSAGE_BYTES = 1000 };
 
 void respond_written(struct exchange *exchange, unsigned status, const char *type)
 {

@@ -214,7 +214,7 @@ static uint64_t mirrored_index(const struct group *group)
     return max(cutover->since, cutover->mirrored);
 }
 
-/* Whether a mirror write without a response may still reach Kafka, and lower an offset there. */
+/* Whether a write without a response may still reach Kafka. It could lower an offset there. */
 static bool has_outstanding_write(const struct sync_task *task)
 {
     return sync_tasks_now_ms(task->sync) < task->sync->writes_settle_ms;
@@ -295,11 +295,19 @@ static bool await_classic(void *ctx, const struct describe_groups_response_group
     return true;
 }
 
-static bool has_released(const struct consumer_group_describe_response_member *member)
+static bool has_released(const struct consumer_group_describe_response_group *group,
+                         const struct consumer_group_describe_response_member *member)
 {
     enum { STATIC_MEMBER_LEFT_EPOCH = -2 };
-    return member->member_epoch == STATIC_MEMBER_LEFT_EPOCH ||
-           span_equal(member->client_id, HEARTBEAT_RELEASED_CLIENT_ID);
+    if (member->member_epoch == STATIC_MEMBER_LEFT_EPOCH) {
+        return true;
+    }
+    if (span_equal(member->client_id, HEARTBEAT_RELEASED_CLIENT_ID)) {
+        return true;
+    }
+    /* At an older epoch it may still be revoking partitions, which Kafka does not list. */
+    bool is_reconciled = member->member_epoch == group->assignment_epoch;
+    return is_reconciled && member->assignment.topic_partitions_count == 0;
 }
 
 /* Returns MOVE_RETRY also after a success: the next description shows whether they are gone. */
@@ -310,11 +318,17 @@ static enum move_result remove_consumers(struct sync_task *task,
     if (sync_task_read_barrier(task) < 0) {
         return MOVE_RETRY;
     }
-    if (!kafka_group_remove_members(task, group)) {
-        return move_reject(task, task->group_sync->error,
-                           "check that the gateway can reach Kafka, and has Read on the group");
+    if (kafka_group_remove_members(task, group)) {
+        return MOVE_RETRY;
     }
-    return MOVE_RETRY;
+    /* A request without a response may still remove them. Keep the lock until it no longer can, so
+     * that no cancellation returns their partitions first. */
+    if (has_outstanding_write(task)) {
+        sync_task_sleep(task, task->sync->writes_settle_ms - sync_tasks_now_ms(task->sync));
+        return MOVE_RETRY;
+    }
+    return move_reject(task, task->group_sync->error,
+                       "check that the gateway has Read on the group");
 }
 
 /* KIP-848 members are removed together, when the last has released its partitions. */
@@ -323,7 +337,7 @@ static bool await_consumers(void *ctx, const struct consumer_group_describe_resp
     struct kafka_members *members = ctx;
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct consumer_group_describe_response_member *member = &group->members[i];
-        if (!has_released(member)) {
+        if (!has_released(group, member)) {
             members->result = await_member(members->task, members->is_late, member->client_id,
                                            member->client_host);
             return true;
@@ -496,6 +510,16 @@ static enum move_result begin_leaving(struct sync_task *task,
     return finish_leaving(task);
 }
 
+/* For an operator who repeats a move that is in progress. */
+static enum move_result await_leaving(struct sync_task *task, struct move_options options)
+{
+    enum move_result result = move_starts_check_choice(task, options.start);
+    if (result != MOVE_OK || options.is_dry_run) {
+        return result;
+    }
+    return finish_leaving(task);
+}
+
 static void resume(struct sync_task *task)
 {
     if (!sleep_and_lock(task)) {
@@ -616,10 +640,7 @@ enum move_result move_in(struct sync_task *task, struct move_options options)
         return move_reject(task, "import-off", "set gateway.offsets.import to true");
     }
     if (route_of(task) == GROUP_ROUTE_LEAVING_KAFKA) {
-        if (options.is_dry_run) {
-            return MOVE_OK;
-        }
-        return finish_leaving(task);
+        return await_leaving(task, options);
     }
     if (!options.is_dry_run && !sync_task_is_upstream(task)) {
         return move_in_routed(task);
@@ -676,10 +697,7 @@ static enum move_result move_out_running(struct sync_task *task, struct move_opt
 enum move_result move_out(struct sync_task *task, struct move_options options)
 {
     if (route_of(task) == GROUP_ROUTE_LEAVING_ROSTER) {
-        if (options.is_dry_run) {
-            return MOVE_OK;
-        }
-        return finish_leaving(task);
+        return await_leaving(task, options);
     }
     if (has_members_in_roster(task)) {
         return move_out_running(task, options);

@@ -34,6 +34,15 @@ struct span move_starts_of_route(struct sync_task *task)
     return arena_copy(&task->arena, starts);
 }
 
+static struct reader entries_of_route(struct sync_task *task)
+{
+    struct reader starts = reader_of(move_starts_of_route(task));
+    if (reader_left(&starts) > 0) {
+        reader_take(&starts, 1); /* the choice */
+    }
+    return starts;
+}
+
 /* ---- Messages ---- */
 
 static const char *range_text(struct sync_task *task, struct range range)
@@ -77,7 +86,7 @@ void move_starts_note(struct sync_task *task, const struct range_set *missing)
 
 void move_starts_note_route(struct sync_task *task)
 {
-    struct reader starts = reader_of(move_starts_of_route(task));
+    struct reader starts = entries_of_route(task);
     struct range_set missing = {0};
     while (reader_left(&starts) > 0) {
         struct offset_batch_item start = read_start(&starts);
@@ -170,6 +179,7 @@ static enum move_result choose_by_query(struct sync_task *task,
         return MOVE_RETRY;
     }
     struct findings found = {.starts = BUF_EMPTY};
+    buf_put_u8(&found.starts, (uint8_t)choice);
     for (int32_t i = 0; i < query->ranges_count; i++) {
         add_topic(task, &found, &query->ranges[i], choice);
     }
@@ -202,6 +212,24 @@ enum move_result move_starts_choose(struct sync_task *task,
     return result;
 }
 
+enum move_result move_starts_check_choice(struct sync_task *task, enum group_start choice)
+{
+    struct span starts = move_starts_of_route(task);
+    if (starts.len == 0 || choice == GROUP_START_UNSET) {
+        return MOVE_OK;
+    }
+    enum group_start opposite =
+        choice == GROUP_START_LATEST ? GROUP_START_EARLIEST : GROUP_START_LATEST;
+    if (starts.data[0] != opposite) {
+        return MOVE_OK;
+    }
+    return move_reject(task, "other-start",
+                       sync_task_format(task,
+                                        "a move with --start %s is in progress, and continues; "
+                                        "cancel it with the opposite move first",
+                                        group_start_name(opposite)));
+}
+
 /* ---- Committing ---- */
 
 /* Removes the starts of the partitions in which Kafka has an offset. */
@@ -211,7 +239,8 @@ static enum move_result drop_committed(struct sync_task *task, struct offset_bat
     enum move_result result = MOVE_OK;
     offset_batch_sort(batch);
     if (!kafka_group_fetch(task, batch, true, &offsets)) {
-        result = MOVE_RETRY;
+        result =
+            move_reject(task, task->group_sync->error, "check that the gateway can reach Kafka");
     }
     for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
         bool is_deleted = offset.item.topic == 0;
@@ -221,9 +250,7 @@ static enum move_result drop_committed(struct sync_task *task, struct offset_bat
             break;
         }
         if (offset.item.value.offset >= 0) {
-            /* A commit wins even over a higher start. */
-            offset.item.value.offset = INT64_MAX;
-            offset_batch_drop_below(batch, &offset.item);
+            offset_batch_drop(batch, &offset.item);
         }
     }
     kafka_group_offsets_close(&offsets);
@@ -250,7 +277,7 @@ static enum move_result commit_batch(struct sync_task *task, struct offset_batch
 
 enum move_result move_starts_commit(struct sync_task *task)
 {
-    struct reader starts = reader_of(move_starts_of_route(task));
+    struct reader starts = entries_of_route(task);
     enum move_result result = MOVE_OK;
     struct offset_batch batch;
     offset_batch_init(&batch);

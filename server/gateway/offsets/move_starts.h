@@ -5,8 +5,9 @@
  * The handover commits them in Kafka, in either direction, except where a member has committed by
  * then.
  *
- * A list of starts is a sequence of big-endian entries, in ascending order: the topic's id (8
- * bytes), the partition (4 bytes) and the offset (8 bytes). */
+ * A list of starts is empty, or begins with the operator's choice (1 byte, enum group_start).
+ * Big-endian entries follow, in ascending order: the topic's id (8 bytes), the partition (4 bytes)
+ * and the offset (8 bytes). */
 #ifndef SERVER_GATEWAY_OFFSETS_MOVE_STARTS_H
 #define SERVER_GATEWAY_OFFSETS_MOVE_STARTS_H
 
@@ -21,6 +22,8 @@ enum move_result move_starts_choose(struct sync_task *task,
                                     const struct range_set *missing,
                                     enum group_start choice,
                                     struct span *starts);
+/* Rejects a [choice] that contradicts that of the move in progress. */
+enum move_result move_starts_check_choice(struct sync_task *task, enum group_start choice);
 /* Returns the starts of the group's route, copied into the task's arena. */
 struct span move_starts_of_route(struct sync_task *task);
 /* Commits those starts in Kafka, where the group must be empty. It can be repeated. */

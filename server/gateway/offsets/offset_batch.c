@@ -49,6 +49,15 @@ static int compare(const void *left, const void *right)
                                       (a->value.partition < b->value.partition);
 }
 
+void offset_batch_drop(struct offset_batch *batch, const struct offset_batch_item *other)
+{
+    for (int32_t i = batch->count - 1; i >= 0; i--) {
+        if (compare(&batch->items[i], other) == 0) {
+            batch->items[i] = batch->items[--batch->count];
+        }
+    }
+}
+
 bool offset_batch_drop_below(struct offset_batch *batch, const struct offset_batch_item *other)
 {
     int32_t count = batch->count;

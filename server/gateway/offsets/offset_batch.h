@@ -25,6 +25,8 @@ void offset_batch_clear(struct offset_batch *batch);
 
 /* Copies the item. The capacity is OFFSET_SYNC_BATCH_OFFSETS. */
 void offset_batch_add(struct offset_batch *batch, struct offset_batch_item item);
+/* Removes the item for [other]'s partition, if there is one. */
+void offset_batch_drop(struct offset_batch *batch, const struct offset_batch_item *other);
 /* Removes the item for [other]'s partition if its offset is lower. Returns whether it did. */
 bool offset_batch_drop_below(struct offset_batch *batch, const struct offset_batch_item *other);
 bool offset_batch_is_full(const struct offset_batch *batch);

@@ -5,18 +5,20 @@
 #include "server/core/limits.h"
 #include "server/gateway/rewrite/rewrite_message.h"
 
-static enum heartbeat_report report_of(const struct consumer_group_heartbeat_request *request)
+static enum heartbeat_report report_of(const struct consumer_group_heartbeat_request *request,
+                                       bool is_leaving)
 {
     for (int32_t i = 0; i < request->topic_partitions_count; i++) {
         if (request->topic_partitions[i].partitions_count > 0) {
             return HEARTBEAT_REPORT_SOME;
         }
     }
-    return HEARTBEAT_REPORT_NONE;
+    return is_leaving ? HEARTBEAT_REPORT_RELEASED : HEARTBEAT_REPORT_NONE;
 }
 
 static void track_member(struct heartbeat_state *state,
-                         const struct consumer_group_heartbeat_request *request)
+                         const struct consumer_group_heartbeat_request *request,
+                         bool is_leaving)
 {
     uint64_t group_hash = hash_span(hash_begin(0), request->group_id);
     uint64_t key = hash_end(hash_span(group_hash, request->member_id));
@@ -24,7 +26,9 @@ static void track_member(struct heartbeat_state *state,
         *state = (struct heartbeat_state){.member_key = key};
     }
     if (request->topic_partitions_count >= 0) {
-        state->report = report_of(request);
+        state->report = report_of(request, is_leaving);
+    } else if (state->follows_kafka && state->report == HEARTBEAT_REPORT_RELEASED) {
+        state->report = HEARTBEAT_REPORT_NONE; /* that move was cancelled */
     }
 }
 
@@ -43,7 +47,7 @@ enum rewrite_step rewrite_heartbeat_begin(struct rewrite *a)
 {
     const struct consumer_group_heartbeat_request *request = a->request;
     struct heartbeat_state *state = &a->heartbeat;
-    track_member(state, request);
+    track_member(state, request, a->is_leaving);
     bool joins_or_leaves = request->member_epoch <= 0;
     if (joins_or_leaves) {
         state->follows_kafka = true;
@@ -55,7 +59,7 @@ enum rewrite_step rewrite_heartbeat_begin(struct rewrite *a)
     if (state->follows_kafka) {
         return REWRITE_PASS;
     }
-    if (a->is_leaving && state->report == HEARTBEAT_REPORT_NONE) {
+    if (a->is_leaving && state->report == HEARTBEAT_REPORT_RELEASED) {
         return forward_as_released(a);
     }
     return rewrite_message_pass_request(a);
@@ -80,12 +84,17 @@ static enum rewrite_step revoke_all(struct rewrite *a,
                                     struct consumer_group_heartbeat_response *response)
 {
     struct heartbeat_state *state = &a->heartbeat;
+    /* If Kafka assigns partitions to an idle member now, only the mark can show that it has none.
+     */
+    if (state->report == HEARTBEAT_REPORT_NONE && response->assignment != NULL) {
+        state->report = HEARTBEAT_REPORT_UNKNOWN;
+    }
     /* A member without partitions has nothing to acknowledge, and would never report. */
     if (state->report == HEARTBEAT_REPORT_UNKNOWN && may_replace(a, response)) {
-        state->report = HEARTBEAT_REPORT_SOME;
+        state->report = HEARTBEAT_REPORT_REQUESTED;
         return ask_for_full_heartbeat(a);
     }
-    if (state->report == HEARTBEAT_REPORT_NONE) {
+    if (state->report == HEARTBEAT_REPORT_NONE || state->report == HEARTBEAT_REPORT_RELEASED) {
         response->heartbeat_interval_ms =
             min(response->heartbeat_interval_ms, LIMIT_MOVE_HEARTBEAT_MS);
     }

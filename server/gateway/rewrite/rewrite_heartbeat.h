@@ -4,7 +4,7 @@
  * gets an empty assignment. The client revokes its partitions, commits, and reports that it owns
  * none. From then on its heartbeats reach Kafka with the client id HEARTBEAT_RELEASED_CLIENT_ID.
  * Whichever node leads can see that in Kafka's description of the group, and removes the members
- * once all have this id.
+ * once all have this id, except those to which Kafka has assigned nothing.
  *
  * Kafka knows nothing of the revocation, so after a cancelled move it does not resend the
  * assignment by itself. It does so in response to a full heartbeat, one with all fields, which a
@@ -22,7 +22,14 @@
 #define HEARTBEAT_RELEASED_CLIENT_ID SPAN_LITERAL("released-for-roster-move")
 
 /* What the client last reported to own. It omits the list while that is unchanged. */
-enum heartbeat_report { HEARTBEAT_REPORT_UNKNOWN, HEARTBEAT_REPORT_SOME, HEARTBEAT_REPORT_NONE };
+enum heartbeat_report {
+    HEARTBEAT_REPORT_UNKNOWN,
+    HEARTBEAT_REPORT_REQUESTED, /* unknown, and the endpoint has asked for a full heartbeat */
+    HEARTBEAT_REPORT_SOME,
+    /* Nothing, before the move. It may be taking partitions that Kafka has assigned since. */
+    HEARTBEAT_REPORT_NONE,
+    HEARTBEAT_REPORT_RELEASED, /* nothing, during the move */
+};
 
 /* What an endpoint remembers of the member on one client connection. Zero it for a new one. */
 struct heartbeat_state {

@@ -3,10 +3,11 @@
 import concurrent.futures
 import signal
 import struct
+import threading
 import time
 
 from tests.harness import timing, wire, worker_api
-from tests.harness.fake_kafka import GROUP_DENIED, wait
+from tests.harness.fake_kafka import GROUP_DENIED, HANG_UP, wait
 from tests.integration.gateway.test_moves import NOT_COORDINATOR, Moves
 from tests.integration.gateway.test_offsets import DIRECT_MEMBER, LOADING, Client
 
@@ -115,11 +116,13 @@ class KafkaConsumerGroup:
         if epoch != 0 and name not in self.members:
             return {"error_code": UNKNOWN_MEMBER}
         owned = {"topic_id": self.topic.id, "partitions": self.assignments[name]}
+        topics = [{**owned, "topic_name": self.topic.name}] if owned["partitions"] else []
         self.members[name] = {
             "member_id": name,
             "client_id": call.client_id,
             "client_host": f"/{name}",
-            "target_assignment": {"topic_partitions": [{**owned, "topic_name": self.topic.name}]},
+            "assignment": {"topic_partitions": topics},
+            "target_assignment": {"topic_partitions": topics},
         }
         self.kafka.consumers[self.name] = list(self.members.values())
         response = {"member_id": name, "member_epoch": 3, "heartbeat_interval_ms": 5000}
@@ -219,6 +222,16 @@ class Running(Moves):
         KafkaConsumerGroup(self.kafka, self.group, topic, {"a": [0], "b": [1], "c": [2], "d": []})
         self.consumers = [Consumer(self.connect(side), self.group, name, topic) for name in "abcd"]
         self.await_shared()
+        if side == "roster":
+            # The idle member takes over, so that an assignment from scratch would differ.
+            first = self.consumers[0]
+            first.epoch, first.target = -1, []
+            first.heartbeat()
+            first.epoch, first.sends_all = 0, True
+            self.consumers.remove(first)
+            self.heartbeat_until(lambda: all(consumer.owned for consumer in self.consumers))
+            self.consumers.append(first)
+            self.await_shared()
         self.consumers.sort(key=lambda consumer: not consumer.owned)
         self.consumers[0].is_busy = True
         return self.consumers[0]
@@ -239,6 +252,7 @@ class Running(Moves):
             return is_settled and sorted(c.owned for c in self.consumers) == [[], [0], [1], [2]]
 
         self.heartbeat_until(is_shared)
+        self.shares = {consumer.id: consumer.owned for consumer in self.consumers}
 
     def begin_consumers(self, to):
         """Returns without any heartbeat."""
@@ -258,9 +272,8 @@ class Running(Moves):
         self.heartbeat_until(lambda: not any(consumer.owned for consumer in self.consumers[1:]))
 
     def await_resumed(self):
-        """The others must not have to wait for the busy member, except for one partition that it
-        holds and one that it may be assigned."""
-        self.heartbeat_until(lambda: any(consumer.owned for consumer in self.consumers[1:]))
+        """Each member gets its own partitions back, without waiting for the busy one."""
+        self.heartbeat_until(lambda: all(c.owned == self.shares[c.id] for c in self.consumers))
         self.consumers[0].is_busy = False
         self.await_shared()
 
@@ -337,6 +350,7 @@ class OneNode(Running):
             self.assertEqual(self.step(to).status, 202)
             self.release(member, 7)
         timing.at_most(self, "a join that the move ends", delayed.result(), JOIN_DELAY_S / 2)
+        self.move(to)
 
     def test_a_member_that_bypasses_the_gateway_rejects_the_move(self):
         self.kafka.consumers[self.group] = DIRECT_MEMBER
@@ -426,6 +440,17 @@ class Consumers(Running):
             self.move(side)
             self.await_resumed()
 
+    def test_a_member_that_is_still_taking_its_partitions_is_awaited(self):
+        topic = self.kafka.topics["t"]
+        KafkaConsumerGroup(self.kafka, self.group, topic, {"a": [0]})
+        consumer = Consumer(self.connect("kafka"), self.group, "a", topic)
+        consumer.is_busy = True
+        consumer.heartbeat()
+        self.begin_consumers("roster")
+        for _ in range(2):
+            self.assertEqual(consumer.heartbeat(), 0)
+            self.assertEqual(self.step("roster").status, 202)
+
     def reconnect(self):
         """The clients have seen no error, so their next heartbeats are not full ones."""
         for consumer in self.consumers:
@@ -501,6 +526,7 @@ class Starts(Running):
     def test_a_commit_wins(self, side, to):
         member = self.run_classic(side, 0, 1, 2)
         self.begin(to, member, start="latest")
+        self.assert_rejected(to, "other-start: a move with --start latest", start="earliest")
         for partition in 1, 2:
             member.commit(
                 3, partition, member_id=member.id, generation_id_or_member_epoch=member.generation
@@ -521,6 +547,20 @@ class Starts(Running):
         else:
             self.run_in_roster(0, 1, 2, assignor="stream")
         self.assert_rejected(to, "start them again. The group had no offset in t/1-2.")
+
+    def test_a_restart_after_the_last_member_has_left(self):
+        def crash(_):
+            self.cluster.kill(1)
+            has_crashed.set()
+            return HANG_UP
+
+        has_crashed = threading.Event()
+        self.begin("roster", self.run_in_kafka(0, 1))
+        self.on_call("OffsetCommit", crash)
+        self.kafka.members[self.group] = []
+        wait(has_crashed.is_set, self.cluster.tails)
+        self.cluster.restart(1)
+        self.cluster.wait_logged(1, f"group_imported group={self.group} offsets=2")
 
     def test_an_unknown_log_start_rejects_the_move(self):
         self.run_in_kafka(0, 1)
@@ -559,10 +599,21 @@ class HungMember(Running):
     @both_directions
     def test_the_other_consumers_resume(self, side, to):
         self.run_consumers(side)
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            rejected = pool.submit(self.assert_rejected, to, "member-timeout")
-            self.heartbeat_until(rejected.done)
-        rejected.result()
+        revoked = set()
+
+        def has_ended(move):
+            revoked.update(consumer.id for consumer in self.consumers if not consumer.owned)
+            return move.done()
+
+        def times_out_after_revocations():
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                move = pool.submit(self.assert_rejected, to, "member-timeout")
+                self.heartbeat_until(lambda: has_ended(move))
+            move.result()
+            return len(revoked) == 3
+
+        # On a busy machine, a move can time out before a heartbeat has seen it.
+        wait(times_out_after_revocations, self.cluster.tails)
         self.await_resumed()
 
     @both_directions

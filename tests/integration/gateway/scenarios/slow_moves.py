@@ -107,6 +107,14 @@ class Group(readers.Group):
         self.testbed.rosterctl("gateway", "move", self.name, "--to", to, "--execute")
 
 
+def check_no_errors(group, since):
+    """The idle member may be told that its topic does not exist."""
+    errors = [e for e in group.reported("error", since) if e["member"] != "idle"]
+    expect(not errors, f"{group}: an application got {errors}")
+    lost = [event for event in group.reported("lost", since) if event["partitions"]]
+    expect(not lost, f"{group} has lost partitions instead of revoking them: {lost}")
+
+
 def move_slowly(group, to):
     since = time.time()
     with group.busy():
@@ -117,13 +125,11 @@ def move_slowly(group, to):
     group.await_all()
     seconds = time.monotonic() - released
     group.testbed.log_progress(f"{group} reads in {to} {seconds:.1f} s after the slow record")
-    errors = [e for e in group.reported("error", since) if e["member"] != "idle"]
-    expect(not errors, f"{group}: an application got {errors}")
-    lost = [event for event in group.reported("lost", since) if event["partitions"]]
-    expect(not lost, f"{group} has lost partitions instead of revoking them: {lost}")
+    check_no_errors(group, since)
 
 
 def cancel(group, to):
+    since = time.time()
     with group.busy():
         group.begin_move(to)
         time.sleep(BUSY_S / 2)
@@ -132,6 +138,7 @@ def cancel(group, to):
         if not group.is_classic:
             group.await_readers(group.readers - {"busy"})
     group.await_all()
+    check_no_errors(group, since)
     group.testbed.log_progress(f"{group} has resumed after a cancelled move to {to}")
 
 

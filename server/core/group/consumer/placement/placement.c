@@ -9,6 +9,7 @@
 #include "server/core/group/consumer/target/target.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/group_seek.h"
+#include "server/core/state/group_routes.h"
 
 static int32_t delay_of(const struct group *group)
 {
@@ -192,8 +193,12 @@ void placement_init(struct coordinator *c, struct group_runtime *runtime)
 /* ---- Jobs ---- */
 
 /* Without any control, a static Kafka consumer that is away is assigned to as in Kafka. */
-static bool is_needed(const struct group *group)
+static bool is_needed(const struct state *state, const struct group *group)
 {
+    /* As after a pause, the shards return to their former owners if a move is cancelled. */
+    if (group_routes_is_leaving(state, group->name)) {
+        return true;
+    }
     bool has_any = delay_of(group) > 0 || placement_max_shards(group) != INT32_MAX ||
                    group_policy_rules(group, POLICY_PAUSE).count > 0 ||
                    group_policy_rules(group, POLICY_PIN).count > 0 ||
@@ -262,7 +267,7 @@ void placement_prepare(struct coordinator *c, struct group_runtime *runtime, str
     bool keeps_blocks = job->assignor == ASSIGNOR_RANGE && job->pending_cause == CAUSE_BACKOFF;
     bool may_avoid_members = runtime->consumer->failures.shards.count > 0 ||
                              strikes_has_assignable_suspects(&runtime->consumer->strikes);
-    if (without == NULL && !keeps_blocks && !may_avoid_members && !is_needed(group)) {
+    if (without == NULL && !keeps_blocks && !may_avoid_members && !is_needed(c->state, group)) {
         return;
     }
     job->previous_plan = runtime->consumer->placement.plan;

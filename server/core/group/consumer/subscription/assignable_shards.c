@@ -219,7 +219,8 @@ int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
         size_t size = (size_t)subscriptions->topics_count * sizeof *assignable->topics;
         bool has_drains = group_policy_rules(group, POLICY_DRAIN).count > 0;
         assignable->topics = arena_alloc_raw(pass.arena, size);
-        assignable->resumed = has_drains || has_pauses ? arena_alloc_raw(pass.arena, size) : NULL;
+        bool may_suspend = has_pauses || is_leaving;
+        assignable->resumed = has_drains || may_suspend ? arena_alloc_raw(pass.arena, size) : NULL;
         assignable->awaited.steps = group->consumer->steps_hash;
     }
     while (assignable->topics_count < subscriptions->topics_count && pass.cost < pass.max) {

@@ -26,7 +26,7 @@ struct awaited_parents {
 /* Zero it and set partitions_left. [topics] and the bitmaps are in the subscriptions' arena. */
 struct assignable_shards {
     struct assignor_topic *topics;  /* one for each topic of the subscriptions */
-    struct assignor_topic *resumed; /* without pauses and back-offs; NULL: not needed */
+    struct assignor_topic *resumed; /* without pauses, back-offs and moves; or NULL */
     int32_t topics_count;           /* that are complete */
     int64_t shards_count;           /* of the topics that may withhold some */
     bool has_weights;               /* an operator has set a shard weight */
