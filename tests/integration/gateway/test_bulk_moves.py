@@ -9,7 +9,7 @@ import subprocess
 from tests.harness import http_api
 from tests.harness.fake_kafka import SILENCE, wait
 from tests.harness.programs import OK, REJECTED, ROSTERCTL, UNKNOWN, UNREACHABLE, USAGE, rosterctl
-from tests.integration.gateway.test_offsets import DIRECT_MEMBER, LEDGER, LOADING, Case, Kafka
+from tests.integration.gateway.test_offsets import DIRECT_MEMBER, LEDGER, LOADING, Case
 
 CONCURRENT_MOVES = 32  # LIMIT_CONCURRENT_MOVES
 LISTINGS = 2  # ADMIN_GROUP_LISTINGS
@@ -17,14 +17,8 @@ PATH = "/v1/gateway/kafka-groups"
 
 
 class Bulk(Case):
-    KAFKA, NODE_PORT = {"brokers": 2, "port": 30900}, 30910
+    KAFKA, NODE_PORT = {"brokers": 2, "port": 30900, "wide_partitions": 1}, 30910
     MORE = {"gateway.groups": "listed*"}
-
-    @classmethod
-    def enterClassContext(cls, context):
-        if isinstance(context, Kafka):
-            del context.topics["wide"]  # each move would fetch all its partitions
-        return super().enterClassContext(context)
 
     def setUp(self):
         super().setUp()

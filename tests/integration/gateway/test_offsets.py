@@ -36,13 +36,13 @@ IMPORT_TIMEOUT_S = 3  # LIMIT_IMPORT_MS
 class Kafka(FakeKafka):
     """Also has transactions, and deletes. A plain commit replaces a pending offset."""
 
-    def __init__(self, brokers=1, port=KAFKA_PORT, **more):
+    def __init__(self, brokers=1, port=KAFKA_PORT, wide_partitions=5001, **more):
         super().__init__(brokers, port, **more)
         self.pending = {}
         self.denied = set()  # topics that the gateway may not describe
         self.create_topic("t", 3)
         self.create_topic("u", 1)
-        self.create_topic("wide", 5001)  # on a busy machine, its import can time out
+        self.create_topic("wide", wide_partitions)  # on a busy machine, its import can time out
 
     def end(self, group, commits):
         for name in [name for name in (group, LEDGER + group) if name in self.pending]:
