@@ -12,6 +12,7 @@ add_library(admin STATIC
     web.c
     health/backlog.c
     health/check_ejected.c
+    health/check_foreign_changes.c
     health/check_group.c
     health/check_history.c
     health/check_members.c

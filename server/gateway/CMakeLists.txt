@@ -53,6 +53,8 @@ add_library(gateway STATIC
     # Offset import and mirroring
     offsets/activity.c
     offsets/conflict_check.c
+    offsets/expected_offsets.c
+    offsets/foreign_changes.c
     offsets/group_scan.c
     offsets/group_sync.c
     offsets/import.c

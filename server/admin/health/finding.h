@@ -23,7 +23,13 @@ enum remedy_id {
 struct remedy {
     const char *advice;
     const char *verb, *options; /* NULL: none */
-    enum { OPERAND_NONE, OPERAND_SHARDS, OPERAND_TOPIC, OPERAND_MEMBER } operand;
+    enum {
+        OPERAND_NONE,
+        OPERAND_SHARDS,
+        OPERAND_TOPIC,
+        OPERAND_MEMBER,
+        OPERAND_OFFSETS, /* the group's foreign changes, on standard input */
+    } operand;
 };
 extern const struct remedy finding_remedies[];
 

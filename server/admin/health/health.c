@@ -110,7 +110,7 @@ int64_t health_lag_ms(const struct health *health,
 }
 
 /* A group that has moved to Kafka may leave a stale copy of its offsets. */
-static bool is_monitored(const struct state *state, const struct group *group)
+static bool has_work(const struct state *state, const struct group *group)
 {
     if (group_protocol_type(group).len == 0) {
         return group->offsets.count == 0 && group_policy_all(group).count > 0 &&
@@ -118,6 +118,13 @@ static bool is_monitored(const struct state *state, const struct group *group)
     }
     return !(group_cutover_of(group)->stage == CUTOVER_COPIED &&
              group_routes_is_upstream(state, group->name));
+}
+
+/* A group that was moved while stopped has only offsets, and these can be changed in Kafka. */
+static bool is_monitored(const struct health *health, const struct group *group)
+{
+    return has_work(driver_state(&health->server->driver), group) ||
+           health_foreign_changes(health, group) != NULL;
 }
 
 const struct group_health *health_of_group(const struct health *health, const struct group *group)
@@ -131,7 +138,7 @@ const struct group_health *health_of_group(const struct health *health, const st
                                                   .lag = -1,
                                                   .lag_ms = -1};
     const struct group_track *track = track_of(health, group->id);
-    if (!is_monitored(driver_state(&health->server->driver), group)) {
+    if (!is_monitored(health, group)) {
         return NULL;
     }
     return track != NULL && track->has_result ? &track->result : &unchecked;
@@ -222,11 +229,14 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
     /* The cap keeps a pause of this process from counting against the group. */
     check.track->now_ms += min(now_ms - check.track->checked_ms, check.threshold_ms / 4);
     check.track->checked_ms = now_ms;
-    check_members(&check);
-    check_shards(&check);
-    check_group(&check);
-    check_ejected(&check);
-    check_history(&check);
+    if (has_work(check.state, slot->committed)) {
+        check_members(&check);
+        check_shards(&check);
+        check_group(&check);
+        check_ejected(&check);
+        check_history(&check);
+    }
+    check_foreign_changes(&check);
     publish(&check);
     arena_reset(&health->arena, ARENA_KEEP_BYTES);
     yield->steps += GROUP_STEPS;
@@ -246,7 +256,7 @@ static bool advance(struct health *health, struct yield *yield)
     uint64_t after_track = health->cursor;
     const struct group_slot *slot =
         driver_is_leading(driver) ? state_next_group(driver_state(driver), &after_group) : NULL;
-    bool is_checked = slot != NULL && is_monitored(driver_state(driver), slot->committed);
+    bool is_checked = slot != NULL && is_monitored(health, slot->committed);
     if (sorted_array_next(&health->groups, &after_track) != NULL &&
         (slot == NULL || after_track < after_group || (after_track == after_group && !is_checked) ||
          track_of(health, after_track - 1) == NULL)) {

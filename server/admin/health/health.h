@@ -61,4 +61,8 @@ int64_t health_lag_ms(const struct health *health,
 /* Whether the latest check found that the group subscribes to the topic or has offsets in it. */
 bool health_monitors_topic(const struct health *health, uint64_t group, uint64_t topic);
 
+/* As foreign_changes_find(), but NULL unless Roster has imported the group from Kafka. */
+const struct foreign_changes *health_foreign_changes(const struct health *health,
+                                                     const struct group *group);
+
 #endif

@@ -8,6 +8,7 @@
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/gateway/offsets/foreign_changes.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
@@ -77,6 +78,38 @@ static int32_t find_operands(struct exchange *exchange,
     return count;
 }
 
+/* Appends the operand - and a here-string with the offsets that were set in Kafka. Returns false if
+ * none is left, or if one is hidden from the user. */
+static bool put_offsets(struct buf *line, struct exchange *exchange, const struct group *group)
+{
+    const struct foreign_changes *changes = health_foreign_changes(health_of(exchange), group);
+    if (changes == NULL || changes->has_more) {
+        return false;
+    }
+    int32_t count = 0;
+    shell_put(line, " - <<<$'");
+    for (int32_t i = 0; i < changes->count; i++) {
+        const struct foreign_change *change = &changes->items[i];
+        if (change->kafka_offset < 0) {
+            continue;
+        }
+        struct range shard = {change->topic, change->partition, 1};
+        const struct topic *topic = health_report_shard(exchange, shard).topic;
+        if (topic == NULL) {
+            return false;
+        }
+        char numbers[48];
+        snprintf(numbers, sizeof numbers, ",%d,%lld\\n", change->partition,
+                 (long long)change->kafka_offset);
+        /* A valid topic name needs no quoting. */
+        buf_append(line, topic->name.data, topic->name.len);
+        shell_put(line, numbers);
+        count++;
+    }
+    shell_put(line, "'");
+    return count > 0;
+}
+
 /* Returns the command, which is in [line], or null. */
 static struct span format_command(struct buf *line,
                                   struct exchange *exchange,
@@ -110,6 +143,9 @@ static struct span format_command(struct buf *line,
         shell_put_word(line, words[i]);
     }
     shell_put(line, has_dash ? "" : options);
+    if (remedy->operand == OPERAND_OFFSETS && !put_offsets(line, exchange, group)) {
+        return SPAN_NULL;
+    }
     return buf_span(line);
 }
 

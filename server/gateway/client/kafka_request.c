@@ -115,6 +115,7 @@ static void retry(struct pending_request *r, enum upstream_error error)
         coordinator_of(r, &hash)->hash = 0;
     }
     r->req.error = error;
+    r->req.was_retried = true;
     r->req.backoff_budget_ms -= r->backoff_ms;
     bool has_time = clock_ms(r) + r->backoff_ms < r->due_ms && r->req.backoff_budget_ms >= 0;
     call_after(r, has_time ? r->backoff_ms : 0, has_time ? begin_attempt : complete);

@@ -75,17 +75,45 @@ static bool hand_back(struct sync_task *task, int64_t index, const char *why)
 
 /* A lower offset in Kafka may be a delayed write of an earlier leader, and a higher one for a
  * pending row may come from its transaction. Neither shows direct use. */
-static bool check_ahead(struct sync_task *task, bool *is_ahead)
+static bool has_higher_offset(struct sync_task *task, struct kafka_group_offsets offsets)
+{
+    for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
+        const struct offset_row *row = offset.row;
+        if (row == NULL || offset_row_authority(row) == AUTHORITY_PENDING) {
+            continue;
+        }
+        if (row->offset >= 0 && offset.item.value.offset > row->offset) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* After a reset that is not mirrored yet, Kafka is expected to be ahead. Releasing the group then
+ * would undo the reset. */
+static bool may_have_moved_back(const struct sync_task *task)
+{
+    return is_empty(task) &&
+           !group_cutover_must_overwrite(group_cutover_of(sync_task_owned_group(task)));
+}
+
+enum kafka_comparison conflict_check_compare(struct sync_task *task)
 {
     struct kafka_group_offsets offsets;
-    bool ok = kafka_group_fetch(task, NULL, false, &offsets);
-    for (struct kafka_group_offset offset;
-         ok && kafka_group_next_offset(task, &offsets, &offset);) {
-        *is_ahead |= offset.row != NULL && offset_row_authority(offset.row) != AUTHORITY_PENDING &&
-                     offset.row->offset >= 0 && offset.item.value.offset > offset.row->offset;
+    enum kafka_comparison result;
+    bool may_release = may_have_moved_back(task);
+    if (!kafka_group_fetch(task, NULL, false, &offsets)) {
+        result = COMPARISON_FAILED;
+    } else if (may_release && has_higher_offset(task, offsets)) {
+        result = COMPARISON_AHEAD;
+    } else {
+        /* In this order, because the comparison corrects what is expected. */
+        uint32_t mirrored_count = foreign_changes_expect_mirrored(task);
+        uint32_t found_count = foreign_changes_compare(task, &offsets);
+        result = found_count < mirrored_count ? COMPARISON_INCOMPLETE : COMPARISON_COMPLETE;
     }
     kafka_group_offsets_close(&offsets);
-    return ok;
+    return result;
 }
 
 static bool is_dirty(const void *ctx, const struct group *group, const struct offset_row *row)
@@ -144,7 +172,7 @@ bool conflict_check_run(struct sync_task *task, bool repairs)
     }
     /* Any later change makes the release fail. */
     int64_t index = (int64_t)group_cutover_of(group)->mirrored;
-    bool is_ahead = false;
+    uint64_t id = group->id;
     /* Transactions advance Kafka's offsets before Roster's. Their outcomes are read first, or the
      * gateway's own commits would look like direct use. */
     if ((group_cutover_of(group)->transacts && !txn_outcome_resolve(task, TXN_OUTCOME_ALL)) ||
@@ -152,6 +180,7 @@ bool conflict_check_run(struct sync_task *task, bool repairs)
         return false;
     }
     if (task->group_sync->direct_members > 0) {
+        foreign_changes_forget(task->sync, id); /* they were the commits of these members */
         bool is_released = is_idle(task) ? hand_back(task, index, "members")
                                          : is_empty(task) && hand_back_dirty(task, "members");
         if (!is_released) {
@@ -163,15 +192,20 @@ bool conflict_check_run(struct sync_task *task, bool repairs)
         }
         return true;
     }
-    /* After a reset that is not mirrored yet, Kafka is expected to be ahead. Releasing the group
-     * then would undo the reset. */
-    if (is_empty(task) &&
-        !group_cutover_must_overwrite(group_cutover_of(sync_task_owned_group(task))) &&
-        !check_ahead(task, &is_ahead)) {
+    enum kafka_comparison comparison = COMPARISON_COMPLETE;
+    if (may_have_moved_back(task)) {
+        comparison = conflict_check_compare(task);
+    }
+    if (comparison == COMPARISON_FAILED) {
         return false;
     }
-    if (is_ahead) {
+    if (comparison == COMPARISON_AHEAD) {
         return is_idle(task) ? hand_back(task, index, "offsets") : hand_back_dirty(task, "offsets");
+    }
+    /* Only a fetch that names the partitions tells a deleted offset from a denied topic. An audit
+     * does that in the background, so that a join waits for no further request. */
+    if (comparison == COMPARISON_INCOMPLETE && !repairs) {
+        group_sync_queue(task->sync, task->group_sync, GROUP_SYNC_AUDIT);
     }
     return !repairs || !task->sync->server->config->gateway.mirrors ||
            mirror_write(task, MIRROR_ALL);

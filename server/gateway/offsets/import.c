@@ -57,6 +57,9 @@ static bool write_batch(struct copy *copy, bool takes)
                                           .topics_count = copy->batch.topics_count};
     struct offset_sync_response response =
         sync_task_call(copy->task, REQUEST_OFFSET_SYNC_COPY, &request);
+    if (copy->merges) {
+        foreign_changes_expect(copy->task, &copy->batch);
+    }
     offset_batch_clear(&copy->batch);
     copy->group = response.group;
     if (response.error_code == KAFKA_POLICY_VIOLATION) {
@@ -274,6 +277,9 @@ bool import_group(struct sync_task *task, bool takes)
         task->sync->counters.imports++;
         log_event(LOG_LEVEL_INFO, "group_imported group=%s offsets=%d",
                   log_text(&name, task->group_sync->name), copy.offsets);
+        /* A group with settings keeps its id during a stay in Kafka. */
+        foreign_changes_forget(task->sync, (uint64_t)copy.group);
+        foreign_changes_expect_mirrored(task);
     }
     kafka_group_offsets_close(&offsets);
     offset_batch_close(&copy.batch);

@@ -358,6 +358,13 @@ bool kafka_group_commit(struct sync_task *task, const struct offset_batch *batch
             error = code == KAFKA_GROUP_ID_NOT_FOUND ? code : unless_missing(code);
         }
     }
+    bool is_acknowledged = response != NULL && error == KAFKA_NONE;
+    if (is_acknowledged) {
+        foreign_changes_expect(task, batch);
+    }
+    if (!is_acknowledged || req->was_retried) {
+        foreign_changes_expect_delayed(task, batch);
+    }
     return finish(task, req, response, error);
 }
 
@@ -380,6 +387,7 @@ bool kafka_group_delete_offsets(struct sync_task *task, const struct offset_batc
             topic->partitions[k].partition_index = (int32_t)from->offsets[k].partition;
         }
     }
+    foreign_changes_expect_deletion(task);
     const struct offset_delete_response *response = send_write(task, req);
     int16_t error = response == NULL ? KAFKA_NONE : unless_missing(response->error_code);
     for (int32_t i = 0; response != NULL && i < response->topics_count; i++) {
@@ -397,6 +405,7 @@ bool kafka_group_delete_group(struct sync_task *task)
     struct delete_groups_request *request = req->request;
     request->groups_names = &task->group_sync->name;
     request->groups_names_count = 1;
+    foreign_changes_expect_deletion(task);
     const struct delete_groups_response *response = send_write(task, req);
     return finish(task, req, response,
                   response == NULL || response->results_count != 1

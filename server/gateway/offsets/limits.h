@@ -2,6 +2,8 @@
 #ifndef SERVER_GATEWAY_OFFSETS_LIMITS_H
 #define SERVER_GATEWAY_OFFSETS_LIMITS_H
 
+#include "server/core/limits.h"
+
 enum {
     /* Concurrent tasks by kind. Further ones queue. */
     OFFSET_SYNC_IMPORTS = 32,
@@ -29,6 +31,13 @@ enum {
     OFFSET_SYNC_LIST_INTERVALS = 6,    /* between ListGroups scans */
     OFFSET_SYNC_QUIET_INTERVALS = 6,   /* without commits, before releasing a dirty group */
     OFFSET_SYNC_AUDIT_INTERVALS = 120, /* to audit every group once */
+    /* For which the leader remembers what it has written to Kafka. Each audit renews that. */
+    OFFSET_SYNC_EXPECTED_INTERVALS = 3 * OFFSET_SYNC_AUDIT_INTERVALS,
+    /* For which a foreign change is reported, counted from the group's next commit. */
+    OFFSET_SYNC_FOREIGN_INTERVALS = 720,
+
+    /* Foreign changes that are kept per group: as many as one seek applies. */
+    OFFSET_SYNC_FOREIGN_CHANGES = LIMIT_SEEK_SHARDS,
 
     /* An adoption that Kafka does not respond to is retried with this delay, for this long. */
     OFFSET_SYNC_ADOPT_RETRY_MS = 500,

@@ -10,7 +10,7 @@ static const char *const AHEAD = "kafka-is-ahead";
 /* One pass over a group's offsets. */
 struct pass {
     bool refreshes;    /* also write clean offsets */
-    bool checks_first; /* read first, to find offsets that are higher in Kafka */
+    bool checks_first; /* look for offsets that are higher in Kafka */
     bool overwrites;   /* log and replace these, instead of skipping them */
     bool has_skipped;
 };
@@ -68,6 +68,9 @@ static bool skip_overtaken(struct sync_task *task, struct offset_batch *batch, s
     struct kafka_group_offsets offsets;
     offset_batch_sort(batch);
     bool ok = kafka_group_fetch(task, batch, false, &offsets);
+    if (ok) {
+        foreign_changes_compare(task, &offsets);
+    }
     for (struct kafka_group_offset offset;
          ok && kafka_group_next_offset(task, &offsets, &offset);) {
         if (!pass->overwrites) {
@@ -82,9 +85,34 @@ static bool skip_overtaken(struct sync_task *task, struct offset_batch *batch, s
     return ok && sync_task_read_barrier(task) >= 0;
 }
 
+/* Reports the foreign changes that writing the batch would erase. */
+static bool compare_batch(struct sync_task *task, struct offset_batch *batch)
+{
+    /* Transactions also write these offsets, and wait while the mirror works. */
+    const struct group *group = sync_task_owned_group(task);
+    if (group == NULL || group_cutover_of(group)->transacts) {
+        return true;
+    }
+    struct kafka_group_offsets offsets;
+    offset_batch_sort(batch);
+    bool ok = kafka_group_fetch(task, batch, false, &offsets);
+    if (ok) {
+        foreign_changes_compare(task, &offsets);
+    }
+    kafka_group_offsets_close(&offsets);
+    /* A read barrier costs a log entry, so it is repeated only after a slow fetch. */
+    if (ok && !sync_task_is_fresh(task)) {
+        return sync_task_read_barrier(task) >= 0;
+    }
+    return ok;
+}
+
 static bool write_batch(struct sync_task *task, struct offset_batch *batch, struct pass *pass)
 {
     if (pass->checks_first && !skip_overtaken(task, batch, pass)) {
+        return false;
+    }
+    if (!pass->checks_first && !compare_batch(task, batch)) {
         return false;
     }
     offset_batch_sort(batch);

@@ -32,6 +32,42 @@ static const struct {
     [IMPORT_QUEUE_MOVES] = {LIMIT_CONCURRENT_MOVES, 0},
 };
 
+static void add_caveat(struct sync_task *task, struct span text)
+{
+    struct buf joined = BUF_EMPTY;
+    if (task->caveat.len > 0) {
+        buf_append(&joined, task->caveat.data, task->caveat.len);
+        buf_put_u8(&joined, ' ');
+    }
+    buf_append(&joined, text.data, text.len);
+    task->caveat = arena_copy(&task->arena, buf_span(&joined));
+    buf_close(&joined);
+}
+
+/* The doctor does not check a group that has moved to Kafka, so the move itself warns of the
+ * foreign changes that it overwrites. */
+static bool move_to_kafka(struct sync_task *task, bool is_dry_run)
+{
+    const struct group *group = sync_task_owned_group(task);
+    uint64_t id = group == NULL ? 0 : group->id;
+    if (!move_out(task, GROUP_ROUTE_KAFKA, is_dry_run)) {
+        return false;
+    }
+    if (id == 0) {
+        return true;
+    }
+    /* A real move has compared the offsets before it wrote them. */
+    if (is_dry_run) {
+        conflict_check_compare(task);
+    }
+    if (foreign_changes_find(task->sync, id) != NULL) {
+        add_caveat(task, SPAN_LITERAL("Offsets were changed directly in Kafka, and a move replaces "
+                                      "them with Roster's. If that change was intended, repeat it "
+                                      "after the move; see changed_in_kafka in the leader's log."));
+    }
+    return true;
+}
+
 static bool execute(struct sync_task *task, enum import_kind kind)
 {
     struct endpoint any;
@@ -60,7 +96,7 @@ static bool execute(struct sync_task *task, enum import_kind kind)
             return move_in(task, kind == IMPORT_CHECK_MOVE_IN);
         case IMPORT_MOVE_OUT:
         case IMPORT_CHECK_MOVE_OUT:
-            return move_out(task, GROUP_ROUTE_KAFKA, kind == IMPORT_CHECK_MOVE_OUT);
+            return move_to_kafka(task, kind == IMPORT_CHECK_MOVE_OUT);
         default:
             return import_group(task, false);
     }
@@ -202,6 +238,7 @@ static void end_term(struct offset_sync *sync)
     sync->is_loaded = false;
     sync->counters.lag_ms = 0;
     sync_tasks_cancel(sync);
+    foreign_changes_forget_all(sync);
     for (struct group_sync *group_sync;
          (group_sync = group_sync_next_due(sync, INT64_MAX)) != NULL;) {
         group_sync_release(sync, group_sync);
@@ -226,6 +263,7 @@ static void follow_leadership(struct offset_sync *sync)
         sync_task_new(sync, NULL, group_scan_local);
         sync_task_new(sync, NULL, group_scan_kafka);
         sync_task_new(sync, NULL, group_scan_lag);
+        sync_task_new(sync, NULL, foreign_changes_expire);
     }
 }
 
@@ -252,6 +290,7 @@ static void on_import_queued(void *ctx)
 
 static void on_group_changed(void *ctx, const struct group *group)
 {
+    foreign_changes_review(ctx, group);
     group_sync_queue_group(ctx, group);
 }
 
@@ -283,6 +322,7 @@ void offset_sync_free(struct offset_sync *sync)
     sync_tasks_close(sync);
     table_close(&sync->groups.by_name);
     sorted_array_close(&sync->groups.by_number);
+    sorted_array_close(&sync->kafka_copies);
     uv_close((uv_handle_t *)&sync->tasks.alarm.timer, free_sync);
 }
 

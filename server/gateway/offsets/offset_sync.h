@@ -4,6 +4,7 @@
  *   mirror.c           writes changed offsets to Kafka                        R29 (mirror)
  *   move.c             changes who coordinates a group                        R32 (moves)
  *   conflict_check.c   detects clients that use Kafka directly
+ *   foreign_changes.c  reports offsets that a tool has changed in Kafka
  *   txn_commit.c       forwards transactional commits to Kafka                R30 (transactions)
  *   txn_outcome.c      reads their outcome from the group's ledger (ledger.h)
  *

@@ -6,6 +6,7 @@
 #include "server/core/state/group_routes.h"
 #include "server/core/state/state.h"
 #include "server/gateway/offsets/activity.h"
+#include "server/gateway/offsets/foreign_changes.h"
 #include "server/gateway/offsets/group_sync.h"
 #include "server/gateway/offsets/limits.h"
 #include "server/gateway/offsets/offset_sync.h"
@@ -16,6 +17,7 @@ struct offset_sync {
     struct kafka_client *kafka;
     struct sync_tasks tasks;
     struct group_syncs groups;
+    struct sorted_array kafka_copies; /* of foreign_changes.c, by group.id */
     struct offset_sync_counters counters;
     struct activity activity;
     struct log_hints hints;
@@ -122,6 +124,14 @@ bool mirror_write(struct sync_task *task, enum mirror_scope scope);
 /* Releases the group if its clients have moved back to Kafka. Otherwise, with [repairs], rewrites
  * all its offsets in Kafka. */
 bool conflict_check_run(struct sync_task *task, bool repairs);
+enum kafka_comparison {
+    COMPARISON_FAILED,
+    COMPARISON_AHEAD,      /* the group is empty, and Kafka has a higher offset */
+    COMPARISON_INCOMPLETE, /* Kafka has omitted an offset that was mirrored */
+    COMPARISON_COMPLETE,
+};
+/* Reads Kafka's offsets. Unless they are ahead, reports their foreign changes. */
+enum kafka_comparison conflict_check_compare(struct sync_task *task);
 /* Releases the group to Kafka, unless it is in use or has changed after [index]. */
 bool conflict_check_release(struct sync_task *task, int64_t index, bool deletes);
 
