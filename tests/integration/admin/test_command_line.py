@@ -123,6 +123,7 @@ class WithCluster(http_api.AdminTest):
             ("work --sto", "--stop-timeout"),
             ("group list -o j", "json"),
             ("group start g l", "latest"),
+            ("gateway move a b --to k", "kafka"),
             (f"-b {self.node} topic describe or", "orders"),
             (f"backup verify {ROOT}/LIC", f"{ROOT}/LICENSE"),
         )
