@@ -226,10 +226,12 @@ class Audits(Changes):
             self.assertEqual(client.transact({0: offset}), 0)
             self.kafka.end(self.group, commits)
             client.fetched()
+        # The plain commit wins, so Roster never learns the offset of this transaction.
+        self.assertEqual(client.transact({0: 85}), 0)
         with self.mirror_rejected():
-            client.commit_as_member(90)
-            client.leave()
-            self.assertEqual(client.fetched(), 90)
+            client.commit(90)
+            self.kafka.end(self.group, commits=True)
+            self.cluster.wait_logged(1, "mirror_failed", self.group)
         self.wait_audited()
         self.assertEqual(self.logged(), [])
 
