@@ -138,7 +138,7 @@ class KafkaConsumerGroup:
 
 
 class Running(Moves):
-    KAFKA, NODE_PORT = {"port": 30700, "wide": 1}, 30710
+    KAFKA, NODE_PORT = {"port": 30700, "wide_partitions": 1}, 30710
     MORE = {
         **Moves.MORE,
         "gateway.move.timeout.ms": 3600000,
