@@ -50,8 +50,9 @@ def emit(event, **fields):
 def report_record(topic, partition, offset, value):
     emit("read", partition=f"{topic}:{partition}", offset=offset, value=value.decode())
     busy_file = arguments().get("busy_file", "")
-    if os.path.exists(busy_file):
-        emit("busy", partition=f"{topic}:{partition}")
+    if not os.path.exists(busy_file):
+        return
+    emit("busy", partition=f"{topic}:{partition}")
     while os.path.exists(busy_file):
         time.sleep(POLL_S)
 

@@ -86,9 +86,10 @@ func Report(event string, partitions map[string][]int32, identity Fields) {
 func ReportRecord(topic string, partition int32, offset int64, value []byte) {
 	records.Add(1)
 	Emit("read", Fields{"partition": Name(topic, partition), "offset": offset, "value": string(value)})
-	if isBusy() {
-		Emit("busy", Fields{"partition": Name(topic, partition)})
+	if !isBusy() {
+		return
 	}
+	Emit("busy", Fields{"partition": Name(topic, partition)})
 	for isBusy() {
 		time.Sleep(100 * time.Millisecond)
 	}

@@ -82,7 +82,8 @@ async function main() {
       records += 1
       reportRecord({ topic, partition, ...message })
       const isBusy = () => existsSync(args.busy_file ?? '')
-      if (isBusy()) emit('busy', { partition: name({ topic, partition }) })
+      if (!isBusy()) return
+      emit('busy', { partition: name({ topic, partition }) })
       while (isBusy()) await sleep(100)
     },
   })

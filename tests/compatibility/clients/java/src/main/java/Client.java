@@ -144,9 +144,10 @@ public class Client implements ConsumerRebalanceListener {
         emit("read", "\"partition\":" + quote(record.topic() + ":" + record.partition())
             + ",\"offset\":" + record.offset() + ",\"value\":" + quote(new String(record.value())));
         File busyFile = new File(args.getOrDefault("busy_file", ""));
-        if (busyFile.isFile()) {
-            emit("busy", "\"partition\":" + quote(record.topic() + ":" + record.partition()));
+        if (!busyFile.isFile()) {
+            return;
         }
+        emit("busy", "\"partition\":" + quote(record.topic() + ":" + record.partition()));
         while (busyFile.isFile()) {
             LockSupport.parkNanos(POLL.toNanos());
         }
