@@ -286,6 +286,9 @@ static void begin_move(struct sim *sim)
     struct record_kafka_cluster kafka = {.cluster_id = SPAN_LITERAL("kafka")};
     struct offset_sync_request route = {.group_id = GROUP, .route = GROUP_ROUTE_LEAVING_ROSTER};
     call_as_gateway(sim, REQUEST_KAFKA_UPDATE, &(struct kafka_update_request){.cluster = &kafka});
+    /* Only an imported group moves out. The heartbeats of another would wait for its import. */
+    struct offset_sync_request import = {.group_id = GROUP, .takes = true};
+    call_as_gateway(sim, REQUEST_OFFSET_SYNC_COPY, &import);
     call_as_gateway(sim, REQUEST_OFFSET_SYNC_ROUTE, &route);
     run_for(sim, rng_below(&sim->rng, sim->options.session_ms / 2));
     maybe_fail_over(sim);
