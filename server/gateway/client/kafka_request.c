@@ -115,7 +115,6 @@ static void retry(struct pending_request *r, enum upstream_error error)
         coordinator_of(r, &hash)->hash = 0;
     }
     r->req.error = error;
-    r->req.was_retried = true;
     r->req.backoff_budget_ms -= r->backoff_ms;
     bool has_time = clock_ms(r) + r->backoff_ms < r->due_ms && r->req.backoff_budget_ms >= 0;
     call_after(r, has_time ? r->backoff_ms : 0, has_time ? begin_attempt : complete);
@@ -180,6 +179,7 @@ static void on_encoded(void *data, bool is_complete)
     struct pending_request *r = data;
     if (end_task(r, is_complete)) {
         int64_t ms = r->session->conns->config->gateway_request_ms;
+        r->req.unanswered++;
         broker_session_send(r->session, &r->frame, max(r->req.timeout_ms, ms));
     }
 }
@@ -230,6 +230,7 @@ static void on_ended(struct pool_waiter *waiter, enum upstream_error error, stru
     static const struct task_kind decoding = {decode, on_yield, on_decoded};
     struct pending_request *r = from_waiter(waiter);
     if (error == UPSTREAM_ERROR_NONE) {
+        r->req.unanswered--;
         r->frame = *frame;
         *frame = BUF_EMPTY;
         r->task = scheduler_add(r->kafka->scheduler, &decoding, r);

@@ -30,8 +30,8 @@ struct kafka_request {
     enum upstream_error error;
     const void *response; /* NULL on error */
     int16_t version;
-    int32_t broker_id; /* the responder; -1: a bootstrap server */
-    bool was_retried;  /* so an earlier attempt may still take effect */
+    int32_t broker_id;  /* the responder; -1: a bootstrap server */
+    int32_t unanswered; /* attempts that were sent without a response, and may still take effect */
 };
 
 typedef void kafka_request_done(void *ctx, struct kafka_request *req);

@@ -315,8 +315,9 @@ static const void *send_write(struct sync_task *task, struct kafka_request *req)
 {
     req->timeout_ms = OFFSET_SYNC_WRITE_MS;
     const void *response = sync_task_is_fresh(task) ? sync_task_send(task, req) : NULL;
-    /* A write without a response may still take effect, which move_out() has to wait for. */
-    if (response == NULL) {
+    /* An attempt without a response may still take effect, even after a successful retry. A move
+     * has to wait for that. */
+    if (response == NULL || req->unanswered > 0) {
         task->sync->writes_settle_ms =
             sync_tasks_now_ms(task->sync) + OFFSET_SYNC_FRESH_MS + OFFSET_SYNC_WRITE_MS;
     }
@@ -362,7 +363,7 @@ bool kafka_group_commit(struct sync_task *task, const struct offset_batch *batch
     if (is_acknowledged) {
         foreign_changes_expect(task, batch);
     }
-    if (!is_acknowledged || req->was_retried) {
+    if (!is_acknowledged || req->unanswered > 0) {
         foreign_changes_expect_delayed(task, batch);
     }
     return finish(task, req, response, error);

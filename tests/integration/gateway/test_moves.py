@@ -187,8 +187,14 @@ class OneNode(Moves):
         self.assert_upstream()
 
     def test_listed_group_waits_for_a_pending_write(self):
+        self.check_move_waits_for_write(SILENCE)
+
+    def test_listed_group_waits_for_the_first_attempt_of_a_retried_write(self):
+        self.check_move_waits_for_write(HANG_UP)
+
+    def check_move_waits_for_write(self, fault):
         client, sent = self.client(), []
-        self.on_call("OffsetCommit", lambda _: sent.append(time.monotonic()) or SILENCE)
+        self.on_call("OffsetCommit", lambda _: sent.append(time.monotonic()) or fault)
         client.commit(6)
         self.wait_mirrored(6)
         self.kafka.offsets[self.group] = {("t", 0): (2, -1, "")}  # an older write arrives
