@@ -89,6 +89,27 @@ static bool has_higher_offset(struct sync_task *task, struct kafka_group_offsets
     return false;
 }
 
+/* A group that has advanced in Kafka is imported again as a whole, since half of a reset would be
+ * a position that nobody has chosen. The operator must learn if that rewinds a partition. */
+static void warn_of_lower_offset(struct sync_task *task, struct kafka_group_offsets offsets)
+{
+    for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
+        if (offset.row == NULL || offset.item.value.offset >= offset.row->offset) {
+            continue;
+        }
+        const struct topic *topic =
+            state_topic_by_id(offset_sync_state(task->sync), offset.item.topic);
+        struct log_text group, name;
+        log_event(LOG_LEVEL_WARN,
+                  "release_rewinds group=%s topic=%s partition=%d from=%lld to=%lld hint=\"other "
+                  "offsets were raised in Kafka, so the group takes all of Kafka's\"",
+                  log_text(&group, task->group_sync->name), log_text(&name, topic->name),
+                  offset.row->partition, (long long)offset.row->offset,
+                  (long long)offset.item.value.offset);
+        return;
+    }
+}
+
 /* After a reset that is not mirrored yet, Kafka is expected to be ahead. Releasing the group then
  * would undo the reset. */
 static bool may_have_moved_back(const struct sync_task *task)
@@ -106,6 +127,9 @@ enum kafka_comparison conflict_check_compare(struct sync_task *task)
         result = COMPARISON_FAILED;
     } else if (may_release && has_higher_offset(task, offsets)) {
         result = COMPARISON_AHEAD;
+        if (is_idle(task)) {
+            warn_of_lower_offset(task, offsets);
+        }
     } else {
         /* In this order, because the comparison corrects what is expected. */
         uint32_t mirrored_count = foreign_changes_expect_mirrored(task);

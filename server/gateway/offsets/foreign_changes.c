@@ -128,10 +128,11 @@ void foreign_changes_expect_deletion(struct sync_task *task)
 
 /* ---- The list of changes ---- */
 
-static void add_change(struct offset_sync *sync,
+static void add_change(struct sync_task *task,
                        struct kafka_copy *copy,
                        struct foreign_change change)
 {
+    struct offset_sync *sync = task->sync;
     struct foreign_changes *changes = &copy->changes;
     copy->found_index = state_totals(offset_sync_state(sync))->index;
     copy->idle_ms = sync_tasks_now_ms(sync);
@@ -144,6 +145,11 @@ static void add_change(struct offset_sync *sync,
         }
     }
     if (changes->count == OFFSET_SYNC_FOREIGN_CHANGES) {
+        if (!changes->has_more) {
+            struct log_text name;
+            log_event(LOG_LEVEL_WARN, "changed_in_kafka group=%s incomplete=true",
+                      log_text(&name, task->group_sync->name));
+        }
         changes->has_more = true;
         return;
     }
@@ -166,8 +172,7 @@ static bool is_outstanding(const struct foreign_change *change, const struct off
         return false;
     }
     /* A skip would turn into a rewind once the group has passed its target. */
-    bool is_skip = change->kafka_offset > change->roster_offset;
-    return !is_skip || row->offset < change->kafka_offset;
+    return !change->is_skip || row->offset < change->kafka_offset;
 }
 
 void foreign_changes_review(struct offset_sync *sync, const struct group *group)
@@ -240,7 +245,7 @@ static bool has_unlogged(const struct foreign_changes *changes)
     return false;
 }
 
-/* The log has every offset, since nothing else remains of them after a failover. */
+/* The log has every change that is kept, since nothing else remains of them after a failover. */
 static void log_changes(struct offset_sync *sync, struct kafka_copy *copy, struct span group)
 {
     if (!has_unlogged(&copy->changes)) {
@@ -305,14 +310,23 @@ static void compare_offset(struct sync_task *task, const struct kafka_group_offs
     if (copy == NULL || !is_foreign(task, copy, offset)) {
         return;
     }
-    add_change(task->sync, copy,
+    /* A running group is ahead of its copy in Kafka, and may have passed a skip's target already.
+     */
+    struct expected_offset *expected = expected_of(copy, &offset->item);
+    int64_t replaced = offset->row->offset;
+    bool is_ahead = group_cutover_needs_mirror(sync_task_owned_group(task), offset->row);
+    if (is_ahead) {
+        replaced = min(replaced, expected->offset);
+    }
+    add_change(task, copy,
                (struct foreign_change){.topic = offset->item.topic,
                                        .partition = (int32_t)offset->item.value.partition,
+                                       .is_skip = offset->item.value.offset > replaced,
                                        .kafka_offset = offset->item.value.offset,
                                        .roster_offset = offset->row->offset});
     /* The mirror's next write must not report it again, since the operator may have applied it by
      * then. */
-    expected_of(copy, &offset->item)->offset = offset->item.value.offset;
+    expected->offset = offset->item.value.offset;
 }
 
 uint32_t foreign_changes_compare(struct sync_task *task, const struct kafka_group_offsets *offsets)

@@ -20,6 +20,7 @@ struct foreign_change {
     uint64_t topic; /* topic.id */
     int32_t partition;
     bool is_logged;
+    bool is_skip;          /* it has raised the offset in Kafka */
     int64_t kafka_offset;  /* -1: deleted */
     int64_t roster_offset; /* when the change was found */
 };

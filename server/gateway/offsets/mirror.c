@@ -109,10 +109,11 @@ static bool compare_batch(struct sync_task *task, struct offset_batch *batch)
 
 static bool write_batch(struct sync_task *task, struct offset_batch *batch, struct pass *pass)
 {
-    if (pass->checks_first && !skip_overtaken(task, batch, pass)) {
-        return false;
-    }
-    if (!pass->checks_first && !compare_batch(task, batch)) {
+    if (pass->checks_first) {
+        if (!skip_overtaken(task, batch, pass)) {
+            return false;
+        }
+    } else if (!compare_batch(task, batch)) {
         return false;
     }
     offset_batch_sort(batch);

@@ -115,6 +115,13 @@ class WithoutAudits(Changes):
         self.assertEqual(client.fetched(), 70)
         self.assertEqual(self.logged(), [])
 
+    def test_a_reset_in_both_directions_takes_effect_with_a_warning(self):
+        client = self.move_in()
+        self.change({0: 70, 1: 3})
+        client.commit_as_member()
+        self.assertEqual([client.fetched(0), client.fetched(1)], [70, 3])
+        self.cluster.wait_logged(1, "release_rewinds", self.group, "partition=1 from=50 to=3")
+
     def test_a_move_back_warns(self):
         self.move_in()
         move = "gateway", "move", self.group, "--to", "kafka"
@@ -139,6 +146,16 @@ class RareAudits(Changes):
         self.wait_mirrored(51)
         client.commit(71, 1, **client.member)
         self.assertEqual(self.wait_found(1)["shards"], ["t/0"])
+
+    def test_a_skip_that_the_group_has_passed_is_not_offered(self):
+        client = self.move_in()
+        client.commit_as_member()
+        self.change({0: 55, 1: 3})
+        for partition in 0, 1:
+            client.commit(60, partition, **client.member)
+        for partition in 0, 1:
+            self.wait_mirrored(60, partition)
+        self.assertEqual(self.wait_found(1)["shards"], ["t/1"])
 
     def test_a_reset_before_the_last_commit_is_mirrored(self):
         client = self.move_in()
@@ -176,6 +193,7 @@ class RareAudits(Changes):
                 self.wait_resolved()
             else:
                 self.assertIsNone(finding["command"])
+                self.cluster.wait_logged(1, CODE, self.group, "incomplete=true")
 
 
 class Audits(Changes):
