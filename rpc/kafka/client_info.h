@@ -5,7 +5,13 @@
 #include <stdint.h>
 
 /* From client_software_name in ApiVersions (KIP-511). */
-enum client_library { LIBRARY_UNNAMED, LIBRARY_JAVA, LIBRARY_SARAMA, LIBRARY_OTHER };
+enum client_library {
+    LIBRARY_UNNAMED,
+    LIBRARY_JAVA,
+    LIBRARY_SARAMA,
+    LIBRARY_LIBRDKAFKA,
+    LIBRARY_OTHER
+};
 
 struct client_info {
     enum client_library library;

@@ -29,8 +29,9 @@ enum {
     CONFIG_LISTENER_PEERS,
     CONFIG_LISTENER_KAFKA, /* the gateway's upstream connections */
     CONFIG_LISTENER_SLOTS,
-    CONFIG_GATEWAY_SERVERS_MAX = 32, /* in gateway.bootstrap.servers */
-    CONFIG_GATEWAY_PORTS_MAX = 1000, /* in gateway.ports, and so brokers of Kafka */
+    CONFIG_GATEWAY_SERVERS_MAX = 32,          /* in gateway.bootstrap.servers */
+    CONFIG_GATEWAY_PORTS_MAX = 1000,          /* in gateway.ports, and so brokers of Kafka */
+    CONFIG_GATEWAY_ALIAS_ID_MIN = 2100000000, /* broker ids from here on are endpoints' aliases */
     CONFIG_VALUE_BYTES = 4096,
     CONFIG_SSL_VALUE_BYTES = 65536, /* the values of ssl.* may be certificates */
 };

@@ -136,11 +136,11 @@ static void check_ids(const struct config *config, struct buf *errors)
     for (size_t i = 0; i < config->peers_count; i++) {
         highest = max(highest, (int64_t)config->peers[i].id);
     }
-    if (config->gateway_node_id_base + highest > INT32_MAX) {
+    if (config->gateway_node_id_base + highest >= CONFIG_GATEWAY_ALIAS_ID_MIN) {
         config_error(errors,
                      "gateway.node.id.base: with the node %lld it gives a broker id above "
-                     "2147483647; choose a lower one",
-                     (long long)highest);
+                     "%d; choose a lower one",
+                     (long long)highest, CONFIG_GATEWAY_ALIAS_ID_MIN - 1);
     }
 }
 

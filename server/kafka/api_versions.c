@@ -72,17 +72,6 @@ static int16_t check_peer(const struct local_context *ctx,
     return is_other ? KAFKA_REBOOTSTRAP_REQUIRED : KAFKA_NONE;
 }
 
-static enum client_library library_named(struct span name)
-{
-    if (span_equal(name, SPAN_LITERAL("apache-kafka-java"))) {
-        return LIBRARY_JAVA;
-    }
-    if (span_equal(name, SPAN_LITERAL("sarama"))) {
-        return LIBRARY_SARAMA;
-    }
-    return span_is_empty(name) ? LIBRARY_UNNAMED : LIBRARY_OTHER;
-}
-
 static bool contains(struct span text, struct span part)
 {
     for (size_t i = 0; i + part.len <= text.len; i++) {
@@ -99,6 +88,21 @@ static bool is_librdkafka(const struct api_versions_request *request)
     return contains(request->client_software_name, SPAN_LITERAL("rdkafka")) ||
            contains(request->client_software_name, SPAN_LITERAL("confluent-kafka")) ||
            contains(request->client_software_version, SPAN_LITERAL("rdkafka"));
+}
+
+enum client_library api_versions_library(const struct api_versions_request *request)
+{
+    struct span name = request->client_software_name;
+    if (span_equal(name, SPAN_LITERAL("apache-kafka-java"))) {
+        return LIBRARY_JAVA;
+    }
+    if (span_equal(name, SPAN_LITERAL("sarama"))) {
+        return LIBRARY_SARAMA;
+    }
+    if (is_librdkafka(request)) {
+        return LIBRARY_LIBRDKAFKA;
+    }
+    return span_is_empty(name) ? LIBRARY_UNNAMED : LIBRARY_OTHER;
 }
 
 void api_versions_handle(const struct local_context *ctx,
@@ -119,7 +123,7 @@ void api_versions_handle(const struct local_context *ctx,
         response->error_code = error;
         out->response = response;
     } else {
-        ctx->memo->library = library_named(request->client_software_name);
+        ctx->memo->library = api_versions_library(request);
         out->response = all_versions(req);
         /* R20 (follower responses). After this response, librdkafka may choose this node for the
          * Metadata that precedes a join. It retries only there, and then waits five minutes. Other

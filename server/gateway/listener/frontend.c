@@ -6,8 +6,9 @@
 #include "server/gateway/listener/kafka_authz.h"
 #include "server/gateway/listener/listener_session.h"
 
-/* The registry may hold leaving and joining nodes at the same time. */
-enum { NODES_MAX = 2 * CONFIG_PEERS_MAX };
+/* A removed node serves its clients until the operator stops it, and no peer learns when that is.
+ * Endpoints have aliases for this long after the removal. */
+enum { REMOVED_NODE_MS = 60 * 60 * 1000 };
 
 /* A killed node refuses connections at once, but driver_is_peer_active() stays true for seconds.
  * Traffic on its endpoints would stall for that long. */
@@ -27,14 +28,15 @@ static struct broker_map_node node_of(const struct server *server, const struct 
 }
 
 /* Includes this node even if its registration is not committed yet. */
-static size_t list_nodes(const struct server *server, struct broker_map_node nodes[NODES_MAX])
+static size_t list_nodes(const struct server *server,
+                         struct broker_map_node nodes[FRONTEND_NODES_MAX])
 {
     const struct state *state = driver_state(&server->driver);
     const struct node *self = state_node(state, server->self->id) == NULL ? server->self : NULL;
     size_t count = 0;
     uint64_t at = 0;
     for (const struct node *node;
-         count < NODES_MAX - 2 && (node = state_next_node(state, &at)) != NULL;) {
+         count < FRONTEND_NODES_MAX - 2 && (node = state_next_node(state, &at)) != NULL;) {
         if (self != NULL && self->id < node->id) {
             nodes[count++] = node_of(server, self);
             self = NULL;
@@ -60,13 +62,36 @@ static void warn_of_high_ids(const struct frontend *frontend)
     }
 }
 
+/* Compares the nodes with those of the last tick. Returns whether one was removed recently. */
+static bool track_removals(struct frontend *frontend,
+                           const struct broker_map_node *nodes,
+                           size_t count)
+{
+    const struct server *server = frontend->server;
+    int64_t now_ms = driver_now_ms(&server->driver);
+    for (size_t i = 0; i < frontend->nodes_count; i++) {
+        uint64_t id = frontend->node_ids[i];
+        bool is_registered = state_node(driver_state(&server->driver), id) != NULL;
+        if (!is_registered && id != server->self->id) {
+            frontend->removed_node_until_ms = now_ms + REMOVED_NODE_MS;
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        frontend->node_ids[i] = nodes[i].registration->id;
+    }
+    frontend->nodes_count = count;
+    return now_ms < frontend->removed_node_until_ms;
+}
+
 static void update_broker_map(struct frontend *frontend)
 {
     const struct server *server = frontend->server;
     const struct kafka_cluster *cluster = kafka_cluster_of(driver_state(&server->driver));
-    struct broker_map_node nodes[NODES_MAX];
+    struct broker_map_node nodes[FRONTEND_NODES_MAX];
     size_t count = list_nodes(server, nodes);
+    bool has_removed_node = track_removals(frontend, nodes, count);
     uint64_t inputs_hash = cluster == NULL ? 0 : cluster->hash;
+    inputs_hash += has_removed_node;
     for (size_t i = 0; i < count; i++) {
         inputs_hash = inputs_hash * UINT64_C(0x9e3779b97f4a7c15) + nodes[i].registration->hash * 2 +
                       nodes[i].is_alive;
@@ -76,7 +101,7 @@ static void update_broker_map(struct frontend *frontend)
     }
     frontend->inputs_hash = inputs_hash;
     broker_map_release(frontend->broker_map);
-    frontend->broker_map = broker_map_new(server->config, cluster, nodes, count);
+    frontend->broker_map = broker_map_new(server->config, cluster, nodes, count, has_removed_node);
     warn_of_high_ids(frontend);
     if (frontend->changed != NULL) {
         frontend->changed(frontend->changed_ctx, frontend->broker_map);

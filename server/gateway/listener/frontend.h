@@ -19,6 +19,8 @@
 enum { FRONTEND_TICK_MS = 50 };
 /* How long after startup requests may wait for Kafka's first metadata. */
 enum { FRONTEND_START_MS = 10000 };
+/* The registry may hold leaving and joining nodes at the same time. */
+enum { FRONTEND_NODES_MAX = 2 * CONFIG_PEERS_MAX };
 
 struct frontend_counters {
     uint64_t forwarded;    /* client requests sent to Kafka by the main loop */
@@ -48,7 +50,10 @@ struct frontend {
     int64_t opened_ms;
 
     struct broker_map *broker_map;
-    uint64_t inputs_hash; /* of the inputs of [broker_map] */
+    uint64_t inputs_hash;                  /* of the inputs of [broker_map] */
+    uint64_t node_ids[FRONTEND_NODES_MAX]; /* the nodes at the last tick */
+    size_t nodes_count;
+    int64_t removed_node_until_ms;
     void (*changed)(void *ctx, struct broker_map *broker_map);
     void *changed_ctx;
     struct alarm alarm;

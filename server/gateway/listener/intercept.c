@@ -31,7 +31,6 @@ struct intercept {
     enum rewrite_step step;
     struct broker_map *broker_map;
     struct arena arena;
-    struct client_info memo; /* at an endpoint */
     struct buf response;
     size_t charged, reserved;
 };
@@ -188,12 +187,11 @@ static void run_rewrite(void *data, struct yield *yield)
 {
     struct intercept *c = data;
     struct rewrite *a = &c->rewrite;
-    struct conn *conn = c->client.conn;
     struct broker_map *before = c->broker_map;
     a->broker_map = c->broker_map = broker_map_hold(c->frontend->broker_map);
     broker_map_release(before);
-    a->local = dispatch_local_context(&c->frontend->server->dispatch, c->client.listener,
-                                      conn != NULL ? &conn->memo : &c->memo);
+    a->local =
+        dispatch_local_context(&c->frontend->server->dispatch, c->client.listener, c->client.memo);
     a->local.cluster_id =
         span_is_null(a->broker_map->cluster_id) ? "" : (const char *)a->broker_map->cluster_id.data;
     c->step =

@@ -10,6 +10,7 @@
 #define SERVER_GATEWAY_LISTENER_INTERCEPT_H
 
 #include "rpc/base/buf.h"
+#include "rpc/kafka/client_info.h"
 #include "server/config/config_listener.h"
 #include "server/core/request/principal.h"
 
@@ -21,7 +22,8 @@ struct intercept_client {
     const struct config_listener *listener; /* its listener */
     /* The interception takes a reference. NULL: not authenticated; only ApiVersions is served. */
     struct principal *principal;
-    struct conn *conn; /* NULL for a proxy client */
+    struct conn *conn;        /* NULL for a proxy client */
+    struct client_info *memo; /* of its connection; borrowed until end() or cancellation */
 };
 
 /* Frames include the length prefix. To keep one, replace it with BUF_EMPTY. */

@@ -137,7 +137,7 @@ bool listener_session_intercept(void *ctx, struct conn_request *request)
         reject(session); /* the client reconnects and gets the real versions */
         return true;
     }
-    struct intercept_client client = {conn->listener, conn->principal, conn};
+    struct intercept_client client = {conn->listener, conn->principal, conn, &conn->memo};
     session->intercept =
         intercept_begin(frontend, &client, buf_span(&request->frame), &events, session);
     return true;

@@ -7,6 +7,7 @@
 #ifndef SERVER_GATEWAY_PROXY_DOWNSTREAM_H
 #define SERVER_GATEWAY_PROXY_DOWNSTREAM_H
 
+#include "rpc/kafka/client_info.h"
 #include "server/gateway/listener/sasl_observer.h"
 #include "server/gateway/proxy/broker_listener.h"
 
@@ -29,6 +30,7 @@ struct downstream {
     struct principal *principal; /* NULL: not authenticated yet */
     struct principal *counted;   /* for the per-user connection limit; may be NULL */
     struct sasl_observer observer;
+    struct client_info memo;
     struct buf request;
     struct intercept *intercept;
 };

@@ -45,7 +45,8 @@ static void intercept(struct downstream *downstream, struct buf *request)
     static const struct intercept_events events = {
         .forward = on_forward, .end = on_end, .pass = on_pass};
     struct intercept_client client = {.listener = downstream->listener,
-                                      .principal = downstream->principal};
+                                      .principal = downstream->principal,
+                                      .memo = &downstream->memo};
     downstream->request = *request;
     *request = BUF_EMPTY;
     downstream->intercept = intercept_begin(downstream->endpoint->proxy->owner.frontend, &client,

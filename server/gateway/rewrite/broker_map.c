@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/base/memory.h"
+#include "server/core/containers/hash.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/node.h"
 
@@ -11,6 +12,7 @@
 struct choice {
     const struct broker_map_node *nodes;
     size_t nodes_count;
+    bool has_removed_node;
     struct span listener;
     const struct record_kafka_broker *broker;
 };
@@ -76,6 +78,29 @@ static const struct broker_map_node *choose(const struct choice *choice)
     return best;
 }
 
+/* Whether a client may have an address for the broker that no longer leads to it. */
+static bool has_lost_address(const struct choice *choice)
+{
+    for (size_t i = 0; i < choice->nodes_count; i++) {
+        const struct broker_map_node *node = &choice->nodes[i];
+        if (has_port(choice, node->registration) && !serves(choice, node)) {
+            return true;
+        }
+    }
+    return choice->has_removed_node;
+}
+
+/* The node's address selects a block of ids, and the slot an id within it, so no two brokers share
+ * an alias. All nodes must compute the same one. */
+static int32_t alias_of(const struct node_listener *listener, int32_t slot)
+{
+    enum { BLOCKS = (INT32_MAX - CONFIG_GATEWAY_ALIAS_ID_MIN) / CONFIG_GATEWAY_PORTS_MAX };
+    uint64_t hash = hash_span(hash_begin(0), listener->host);
+    hash = hash_end(hash_word(hash, (uint64_t)listener->gateway_port));
+    int32_t block = (int32_t)(hash % BLOCKS);
+    return CONFIG_GATEWAY_ALIAS_ID_MIN + block * CONFIG_GATEWAY_PORTS_MAX + slot;
+}
+
 static struct broker_map_endpoint endpoint_of(const struct choice *choice, struct arena *arena)
 {
     const struct broker_map_node *node = choose(choice);
@@ -83,10 +108,14 @@ static struct broker_map_endpoint endpoint_of(const struct choice *choice, struc
         return (struct broker_map_endpoint){0};
     }
     const struct node_listener *listener = node_listener(node->registration, choice->listener);
-    return (struct broker_map_endpoint){.host = arena_copy(arena, listener->host),
-                                        .port = listener->gateway_port + choice->broker->slot,
-                                        .node_id = node->registration->id,
-                                        .is_served = serves(choice, node)};
+    struct broker_map_endpoint endpoint = {.host = arena_copy(arena, listener->host),
+                                           .port = listener->gateway_port + choice->broker->slot,
+                                           .node_id = node->registration->id,
+                                           .is_served = serves(choice, node)};
+    if (endpoint.is_served && has_lost_address(choice)) {
+        endpoint.alias_id = alias_of(listener, choice->broker->slot);
+    }
+    return endpoint;
 }
 
 static void add_broker(struct broker_map *broker_map,
@@ -117,7 +146,8 @@ static void add_broker(struct broker_map *broker_map,
 struct broker_map *broker_map_new(const struct config *config,
                                   const struct kafka_cluster *cluster,
                                   const struct broker_map_node *nodes,
-                                  size_t nodes_count)
+                                  size_t nodes_count,
+                                  bool has_removed_node)
 {
     struct broker_map *broker_map = memory_new(sizeof *broker_map);
     struct arena *arena = &broker_map->arena;
@@ -134,8 +164,9 @@ struct broker_map *broker_map_new(const struct config *config,
     broker_map->brokers =
         arena_alloc(arena, (size_t)is->brokers_count * sizeof *broker_map->brokers);
     for (int32_t i = 0; i < is->brokers_count; i++) {
-        add_broker(broker_map, config,
-                   (struct choice){nodes, nodes_count, SPAN_EMPTY, &is->brokers[i]});
+        add_broker(
+            broker_map, config,
+            (struct choice){nodes, nodes_count, has_removed_node, SPAN_EMPTY, &is->brokers[i]});
     }
     return broker_map;
 }

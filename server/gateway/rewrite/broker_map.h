@@ -1,6 +1,12 @@
 /* Maps each Kafka broker to its real address and to the proxy endpoint advertised to clients. A map
  * is immutable and reference-counted, so any thread may use it. The frontend builds a new one when
- * the metadata or node liveness changes. */
+ * the metadata or node liveness changes.
+ *
+ * An *alias* is a second broker id for an endpoint, derived from its address. librdkafka copies a
+ * coordinator's address only when the coordinator's id changes, so it would dial a lost node for
+ * ever. While any node cannot serve a broker, librdkafka is therefore told that the alias
+ * coordinates. That holds even if the endpoint has not moved: a client stays on the node that was
+ * advertised when it connected, which may be any. */
 #ifndef SERVER_GATEWAY_REWRITE_BROKER_MAP_H
 #define SERVER_GATEWAY_REWRITE_BROKER_MAP_H
 
@@ -18,6 +24,7 @@ struct broker_map_endpoint {
     int32_t port;
     uint64_t node_id; /* 0: no endpoint */
     bool is_served;   /* false: no node reaches the broker, so it is probably dead */
+    int32_t alias_id; /* 0: none is needed */
 };
 
 struct broker_map_broker {
@@ -45,7 +52,7 @@ struct broker_map_node {
 };
 
 /* Builds a map with one reference, copying its inputs. [cluster] may be NULL. [nodes] is sorted by
- * id.
+ * id. [has_removed_node] says that clients may still use a node that [nodes] lacks.
  *
  * Slots are assigned to nodes round-robin, within the broker's rack if that has nodes. If the
  * chosen node is down or cannot serve the broker, rendezvous hashing picks another. Nodes with the
@@ -53,7 +60,8 @@ struct broker_map_node {
 struct broker_map *broker_map_new(const struct config *config,
                                   const struct kafka_cluster *cluster,
                                   const struct broker_map_node *nodes,
-                                  size_t nodes_count);
+                                  size_t nodes_count,
+                                  bool has_removed_node);
 /* Takes a reference, and returns its argument. */
 struct broker_map *broker_map_hold(struct broker_map *broker_map);
 /* Drops a reference. Accepts NULL. */

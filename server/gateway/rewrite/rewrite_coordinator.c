@@ -46,9 +46,17 @@ static void redirect(struct rewrite *a, struct find_coordinator_response_coordin
         named->error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
         named->error_message = SPAN_LITERAL("The gateway has no port for the coordinator yet.");
     }
-    named->node_id = endpoint != NULL ? named->node_id : -1;
-    named->host = endpoint != NULL ? endpoint->host : SPAN_EMPTY;
-    named->port = endpoint != NULL ? endpoint->port : -1;
+    if (endpoint == NULL) {
+        named->node_id = -1;
+        named->host = SPAN_EMPTY;
+        named->port = -1;
+        return;
+    }
+    named->host = endpoint->host;
+    named->port = endpoint->port;
+    if (rewrite_message_shows_alias(a, endpoint)) {
+        named->node_id = endpoint->alias_id;
+    }
 }
 
 static struct find_coordinator_response *without_kafka(struct rewrite *a)

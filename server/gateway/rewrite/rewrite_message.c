@@ -213,6 +213,13 @@ void *rewrite_message_join(struct rewrite *a,
     return all;
 }
 
+/* Other libraries follow a new address. With aliases, their tools would count each broker twice. */
+bool rewrite_message_shows_alias(const struct rewrite *a,
+                                 const struct broker_map_endpoint *endpoint)
+{
+    return endpoint->alias_id != 0 && a->local.memo->library == LIBRARY_LIBRDKAFKA;
+}
+
 void rewrite_message_report_broker(const struct rewrite *a, int32_t id)
 {
     if (a->hooks.broker != NULL) {

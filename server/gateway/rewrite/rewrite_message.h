@@ -97,6 +97,10 @@ void *rewrite_message_join(struct rewrite *a,
                            struct rewrite_items first,
                            struct rewrite_items second);
 
+/* Whether this client is shown an alias of [endpoint] (broker_map.h). */
+bool rewrite_message_shows_alias(const struct rewrite *a,
+                                 const struct broker_map_endpoint *endpoint);
+
 void rewrite_message_report_broker(const struct rewrite *a, int32_t id);
 
 /* Returns [text], or null if it contains a broker's real address. */

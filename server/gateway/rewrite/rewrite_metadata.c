@@ -27,6 +27,27 @@ static struct metadata_response_broker at_endpoint(int32_t id,
         .node_id = id, .host = endpoint->host, .port = endpoint->port, .rack = rack};
 }
 
+/* Appends the aliases of the listed brokers. librdkafka's producers accept only a coordinator that
+ * Metadata lists, and its consumers drop any other at the next refresh. */
+static void add_aliases(struct rewrite *a, struct metadata_response *response)
+{
+    struct metadata_response_broker *aliases =
+        arena_alloc(a->arena, (size_t)response->brokers_count * sizeof *aliases);
+    int32_t aliases_count = 0;
+    for (int32_t i = 0; i < response->brokers_count; i++) {
+        const struct metadata_response_broker *broker = &response->brokers[i];
+        const struct broker_map_endpoint *endpoint =
+            broker_map_endpoint(a->broker_map, a->listener, broker->node_id);
+        if (endpoint != NULL && rewrite_message_shows_alias(a, endpoint)) {
+            aliases[aliases_count++] = at_endpoint(endpoint->alias_id, broker->rack, endpoint);
+        }
+        yield_steps(a->req.yield, LOOKUP_STEPS);
+    }
+    response->brokers =
+        rewrite_message_join(a, REWRITE_ITEMS(response->brokers), REWRITE_ITEMS(aliases));
+    response->brokers_count += aliases_count;
+}
+
 /* ---- Without Kafka ---- */
 
 /* Undoes the split made by rewrite_metadata_begin(). */
@@ -69,6 +90,7 @@ static enum rewrite_step respond_from_state(struct rewrite *a)
     response->brokers =
         rewrite_message_join(a, REWRITE_ITEMS(served), REWRITE_ITEMS(response->brokers));
     response->brokers_count += served_count;
+    add_aliases(a, response);
     response->cluster_id = broker_map->cluster_id;
     return rewrite_message_respond(a, response);
 }
@@ -248,6 +270,7 @@ enum rewrite_step rewrite_metadata_end(struct rewrite *a, struct span encoded)
     head.brokers =
         rewrite_message_join(a, REWRITE_ITEMS(head.brokers), REWRITE_ITEMS(own->brokers));
     head.brokers_count += own->brokers_count;
+    add_aliases(a, &head);
     head.topics_count += own->topics_count - upstream.hidden_count;
 
     buf_reserve(&a->out, encoded.len + reader_left(&ours.reader));

@@ -6,6 +6,7 @@
 #include "server/core/state/kafka_cluster.h"
 #include "server/gateway/rewrite/rewrite_message.h"
 #include "server/gateway/rewrite/routes.h"
+#include "server/kafka/api_versions.h"
 
 /* Sets [*out] to Kafka's version range. Returns false if Kafka lacks the API. Without a list,
  * assumes that Kafka supports everything. */
@@ -111,10 +112,23 @@ static void fill_from_state(struct rewrite *a, struct api_versions_response *res
     }
 }
 
+static enum rewrite_step begin_at_endpoint(struct rewrite *a)
+{
+    struct api_versions_request *request = a->request;
+    a->local.memo->library = api_versions_library(request);
+    if (request->node_id < CONFIG_GATEWAY_ALIAS_ID_MIN) {
+        return rewrite_message_pass_request(a);
+    }
+    /* The broker does not know its alias, and would respond with REBOOTSTRAP_REQUIRED. */
+    request->node_id = -1;
+    request->cluster_id = SPAN_NULL;
+    return rewrite_message_forward(a);
+}
+
 enum rewrite_step rewrite_versions_begin(struct rewrite *a)
 {
     if (a->is_at_endpoint) {
-        return rewrite_message_pass_request(a);
+        return begin_at_endpoint(a);
     }
     /* A restarted node learns Kafka's cluster id as it catches up. Until then any id matches,
      * because REBOOTSTRAP_REQUIRED makes a Java consumer drop its metadata and rebalance. */

@@ -407,13 +407,20 @@ Test(config_check, gateway)
     assert_rejected(GATEWAY "gateway.ports=\n", "no listener has a port range");
     assert_rejected(GATEWAY "gateway.advertised.port=65437\n", "would be above 65535");
     assert_rejected(GATEWAY "listener.name.admin.gateway.ports=1-2\n", "cannot be a gateway");
-    assert_rejected(GATEWAY "node.id=2147000000\n", "gateway.node.id.base: with the node");
+    assert_rejected(GATEWAY "node.id=2099000000\n", "gateway.node.id.base: with the node");
     assert_rejected(GATEWAY "gateway.security.protocol=SASL_SSL\n", "needs its own credentials");
     assert_rejected(GATEWAY "gateway.sasl.username=a\n",
                     "gateway.sasl.*: these keys apply only if");
     assert_rejected(GATEWAY "gateway.ssl.truststore.location=a\n",
                     "gateway.ssl.*: these keys apply only if");
     assert_rejected(GATEWAY "gateway.offsets.mirror=yes\n", "must be true or false");
+}
+
+Test(config_check, a_node_may_have_the_last_broker_id_below_the_aliases)
+{
+    config_stage_load(GATEWAY "node.id=2098999999\n");
+    config_check(&config, &errors);
+    assert_silent();
 }
 
 Test(config_check, only_the_first_listener_takes_the_plain_ports_of_a_gateway)

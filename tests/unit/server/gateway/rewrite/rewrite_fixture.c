@@ -61,7 +61,7 @@ void rewrite_fixture_init(struct rewrite_fixture *fixture)
     struct broker_map_node nodes[] = {{state_node(committed->state, 1), true},
                                       {state_node(committed->state, 2), true}};
     fixture->broker_map =
-        broker_map_new(&fixture->config, kafka_cluster_of(committed->state), nodes, 2);
+        broker_map_new(&fixture->config, kafka_cluster_of(committed->state), nodes, 2, false);
 }
 
 static void forget_request(struct rewrite_fixture *fixture)

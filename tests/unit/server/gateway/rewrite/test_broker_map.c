@@ -37,7 +37,7 @@ static struct broker_map_endpoint endpoint_of(int32_t id)
 {
     struct kafka_cluster cluster = {
         .record = {.cluster_id = SPAN_LITERAL("c"), .brokers = brokers, .brokers_count = BROKERS}};
-    struct broker_map *broker_map = broker_map_new(&config, &cluster, nodes, NODES);
+    struct broker_map *broker_map = broker_map_new(&config, &cluster, nodes, NODES, false);
     const struct broker_map_endpoint *found = broker_map_endpoint(broker_map, 0, id);
     struct broker_map_endpoint endpoint = found != NULL ? *found : (struct broker_map_endpoint){0};
     broker_map_release(broker_map);
@@ -68,6 +68,27 @@ Test(broker_map, a_node_that_cannot_reach_a_broker_is_the_last_choice)
     cr_assert(endpoint_of(0).node_id == 3 && endpoint_of(0).is_served);
     registrations[2].unserved_count = 1;
     cr_assert(endpoint_of(0).node_id == 1 && !endpoint_of(0).is_served);
+}
+
+Test(broker_map, a_broker_has_an_alias_while_only_some_nodes_reach_it)
+{
+    listeners[1].host = SPAN_LITERAL("other");
+    for (int i = 0; i < NODES; i++) {
+        registrations[i].unserved = &brokers[0].id;
+    }
+    cr_assert_eq(endpoint_of(0).alias_id, 0);
+
+    registrations[2].unserved_count = 1;
+    int32_t on_first_node = endpoint_of(0).alias_id;
+    cr_assert_geq(on_first_node, CONFIG_GATEWAY_ALIAS_ID_MIN);
+    cr_assert_eq(endpoint_of(1).alias_id, 0);
+
+    registrations[0].unserved_count = 1;
+    cr_assert_geq(endpoint_of(0).alias_id, CONFIG_GATEWAY_ALIAS_ID_MIN);
+    cr_assert_neq(endpoint_of(0).alias_id, on_first_node);
+
+    registrations[1].unserved_count = 1;
+    cr_assert_eq(endpoint_of(0).alias_id, 0);
 }
 
 Test(broker_map, records_stay_in_their_rack)

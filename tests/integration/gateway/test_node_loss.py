@@ -1,0 +1,151 @@
+"""librdkafka finds Kafka's coordinators after the loss of a node, by their aliases (broker_map.h).
+scenarios/node_loss.py has the real clients."""
+
+import signal
+import unittest
+
+from tests.harness import apis, wire
+from tests.harness.fake_kafka import FakeKafka, GatewayCluster, wait
+from tests.harness.programs import ROSTERD, rosterctl
+
+KAFKA_PORT, NODE_PORT = 30200, 30210
+GROUP, TRANSACTION = 0, 1
+BROKERS = [1, 2, 3]
+NODE_ID_BASE = 1_000_000
+
+
+def connect(port, library):
+    connection = wire.Connection("127.0.0.1", port)
+    apis.call(
+        connection, "ApiVersions", 3, client_software_name=library, client_software_version="2"
+    )
+    return connection
+
+
+class Librdkafka:
+    """Keeps a coordinator as librdkafka does. It accepts only an id that Metadata lists, and copies
+    the address only when the id changes."""
+
+    def __init__(self, key_type, broker):
+        self.key_type, self.broker = key_type, broker
+        self.id = self.port = None
+
+    def look_up(self, port):
+        with connect(port, "librdkafka") as connection:
+            found = apis.call(
+                connection, "FindCoordinator", 2, key=f"at-{self.broker}", key_type=self.key_type
+            )
+            listed = connection.metadata([])["brokers"]
+        if found["node_id"] in listed and found["node_id"] != self.id:
+            self.id = found["node_id"]
+            _, self.port = listed[self.id]
+
+
+class NodeLoss(unittest.TestCase):
+    def setUp(self):
+        self.kafka = self.enterContext(FakeKafka(len(BROKERS), KAFKA_PORT))
+        self.kafka.coordinators.update({f"at-{broker}": broker for broker in BROKERS})
+        self.nodes = self.enterContext(
+            GatewayCluster(self.kafka, 3, ROSTERD, NODE_PORT, {"gateway.groups": None})
+        )
+        self.wait_without_aliases()
+        self.clients = [
+            Librdkafka(key_type, broker) for key_type in (GROUP, TRANSACTION) for broker in BROKERS
+        ]
+        self.wait_connected(self.nodes.ids, self.nodes.ports[1])
+
+    def listed(self, port, library):
+        """The broker ids in Metadata, without those of the nodes."""
+        with connect(port, library) as connection:
+            ids = connection.metadata([])["brokers"]
+        return sorted(i for i in ids if i - NODE_ID_BASE not in self.nodes.ids)
+
+    def wait(self, probe, problem):
+        def tolerant():
+            try:
+                return probe()
+            except OSError:  # a node that has not caught up closes librdkafka's connections
+                return False
+
+        wait(tolerant, problem)
+
+    def wait_without_aliases(self):
+        ports = [*self.nodes.ports.values(), *self.nodes.first_ports.values()]
+        self.wait(
+            lambda: all(self.listed(port, "librdkafka") == BROKERS for port in ports),
+            "Metadata does not list exactly Kafka's brokers",
+        )
+
+    def wait_connected(self, nodes, lookup_port):
+        """Each client looks up its coordinator until it has its port on one of [nodes]."""
+
+        def is_connected(client):
+            slot = BROKERS.index(client.broker)
+            return client.port in [self.nodes.first_ports[i] + slot for i in nodes]
+
+        def reconnect():
+            for client in self.clients:
+                if not is_connected(client):
+                    client.look_up(lookup_port)
+            return all(map(is_connected, self.clients))
+
+        self.wait(reconnect, lambda: f"not all are on {nodes}: {list(map(vars, self.clients))}")
+
+    def test_a_rolling_restart_with_lookups_at_endpoints(self):
+        for lost in self.nodes.ids:
+            self.nodes.kill(lost, signal.SIGTERM)
+            others = self.nodes.alive()
+            self.wait_connected(others, self.nodes.first_ports[others[0]])
+            self.nodes.restart(lost)
+            self.wait_without_aliases()
+
+    def test_a_killed_node_that_is_not_the_advertised_one(self):
+        """A producer gets there by Metadata that it cached during an earlier failure."""
+        for client in self.clients:
+            client.port = self.nodes.first_ports[3] + BROKERS.index(client.broker)
+        self.nodes.kill(3)
+        self.wait_connected([1, 2], self.nodes.ports[1])
+
+    def test_a_frozen_node(self):
+        self.nodes.kill(3, signal.SIGSTOP)
+        self.addCleanup(self.nodes.kill, 3)
+        self.wait_connected([1, 2], self.nodes.ports[1])
+
+    def test_a_node_that_is_removed_before_it_stops(self):
+        admin = f"127.0.0.1:{self.nodes.admin_ports[1]}"
+        removal = rosterctl("-b", admin, "cluster", "remove", 3, "--force")
+        self.assertEqual(removal.returncode, 0, removal.stderr)
+        with self.nodes.connect(1) as connection:
+            wait(
+                lambda: NODE_ID_BASE + 3 not in connection.metadata([])["brokers"],
+                "the node is still listed",
+            )
+        self.nodes.kill(3)
+        self.wait_connected([1, 2], self.nodes.ports[1])
+
+    def test_other_libraries_see_no_alias(self):
+        self.nodes.kill(3)
+        self.wait_connected([1, 2], self.nodes.ports[1])
+        for port in (self.nodes.ports[1], self.nodes.first_ports[1]):
+            self.assertEqual(self.listed(port, "sarama"), BROKERS)
+            with connect(port, "sarama") as connection:
+                found = apis.call(connection, "FindCoordinator", 2, key="at-3")
+            self.assertEqual(found["node_id"], 3)
+
+    def test_a_broker_is_not_asked_to_confirm_its_alias(self):
+        self.nodes.kill(3)
+        self.wait_connected([1, 2], self.nodes.ports[1])
+        moved = self.clients[-1]
+        with wire.Connection("127.0.0.1", moved.port) as connection:
+            apis.call(
+                connection,
+                "ApiVersions",
+                5,
+                client_software_name="librdkafka",
+                client_software_version="2",
+                cluster_id=self.kafka.cluster_id,
+                node_id=moved.id,
+            )
+        requests = [call.request for call in self.kafka.calls("ApiVersions") if call.version == 5]
+        (request,) = [it for it in requests if it["client_software_name"] == "librdkafka"]
+        self.assertEqual((request["cluster_id"], request["node_id"]), (None, -1))
