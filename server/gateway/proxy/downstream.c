@@ -1,5 +1,6 @@
 #include "server/gateway/proxy/downstream.h"
 
+#include <netinet/tcp.h>
 #include <openssl/ssl.h>
 #include <unistd.h>
 
@@ -213,6 +214,8 @@ static void report_end(struct downstream *downstream,
         report_broker_error(downstream, errors[end], reason);
     } else if (end == SESSION_END_FILES) {
         log_rejected(downstream->endpoint, downstream->listener, &downstream->address, FILES);
+    } else if (end == SESSION_END_PAUSE) {
+        log_closed(downstream, LOG_LEVEL_WARN, reason);
     } else if (end == SESSION_END_NORMAL || end == SESSION_END_IDLE) {
         log_closed(downstream, LOG_LEVEL_DEBUG, reason);
     } else {
@@ -328,6 +331,15 @@ static const char *exceeded_limit(const struct proxy *proxy, int fd, const struc
     return fd >= last ? FILES : NULL;
 }
 
+/* How long a connection has waited to be accepted. Until its first write, Linux counts the time
+ * since the last one from the TCP handshake. */
+static int64_t backlog_ms(int fd)
+{
+    struct tcp_info info = {0};
+    getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info});
+    return info.tcpi_last_data_sent;
+}
+
 void downstream_accept(struct broker_listener *endpoint,
                        size_t index,
                        int fd,
@@ -337,6 +349,13 @@ void downstream_accept(struct broker_listener *endpoint,
     const struct config *config = proxy->server->config;
     const struct config_listener *listener = &config->listener[index];
     struct address address = address_of(from);
+    /* The kernel takes connections and requests for a frozen node: proxy_thread_check_pause(). */
+    if (backlog_ms(fd) > config->gateway_pause_ms) {
+        log_rejected(endpoint, listener, &address, "gateway.max.pause.ms");
+        proxy_socket_reset_at_close(fd);
+        close(fd);
+        return;
+    }
     const char *limit = exceeded_limit(proxy, fd, &address);
     if (limit != NULL) {
         log_rejected(endpoint, listener, &address, limit);

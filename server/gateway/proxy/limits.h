@@ -47,6 +47,7 @@ enum {
     /* File descriptors that the proxy leaves for the node's own listeners. */
     PROXY_DESCRIPTORS_RESERVED = 64,
     PROXY_MESSAGES_PER_ITERATION = 16,
+    PROXY_TICK_MS = 250, /* an idle thread wakes this often, to tell idleness from a pause */
     PROXY_BIND_RETRY_MS = 1000,
     PROXY_EVICTION_CANDIDATES = 32 /* oldest unauthenticated connections considered */
 };

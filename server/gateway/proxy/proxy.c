@@ -147,6 +147,7 @@ struct proxy *proxy_new(struct server *server,
     addresses_init(&proxy->networks);
     TAILQ_INIT(&proxy->unauthenticated);
     alarm_init(&proxy->alarm, &server->loop, listen_all, proxy);
+    proxy->pool.pause_max_ms = server->config->gateway_pause_ms;
     mailbox_init(&proxy->pool.main, &server->loop, on_message, server);
     proxy->threads = memory_new_array(proxy->pool.count, sizeof(struct proxy_thread *));
     for (size_t i = 0; i < proxy->pool.count; i++) {

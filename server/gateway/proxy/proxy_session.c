@@ -55,12 +55,15 @@ void proxy_session_end(struct proxy_session *session,
     session->end = end;
     session->phase = SESSION_ENDED;
     proxy_socket_flush(&session->client);
-    if (lacks_broker) {
+    if (lacks_broker || end == SESSION_END_PAUSE) {
         proxy_socket_reset(&session->client);
     } else {
         proxy_socket_close(&session->client);
     }
-    if (session->broker.fd >= 0) {
+    if (session->broker.fd >= 0 && end == SESSION_END_PAUSE) {
+        /* Buffered requests are as old as the unread ones. */
+        proxy_socket_reset(&session->broker);
+    } else if (session->broker.fd >= 0) {
         proxy_socket_flush(&session->broker);
         proxy_socket_close(&session->broker);
     }
@@ -275,6 +278,7 @@ static void coalesce(struct proxy_session *session)
 static void process(void *ctx)
 {
     struct proxy_session *session = ctx;
+    proxy_thread_check_pause(session->thread);
     if (session->phase == SESSION_HANDSHAKING) {
         accept_tls(session);
     } else if (session->phase == SESSION_CONNECTING) {

@@ -30,6 +30,7 @@ enum proxy_session_end {
     SESSION_END_CLIENT_TLS,
     SESSION_END_REQUEST, /* too large, malformed or not allowed */
     SESSION_END_MEMORY,
+    SESSION_END_PAUSE,   /* the node was frozen */
     SESSION_END_FILES,   /* no file descriptor for the broker connection */
     SESSION_END_CONNECT, /* this and the rest are broker errors */
     SESSION_END_BROKER_TLS,

@@ -3,9 +3,38 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 
+/* Not uv_now(), which would miss a pause in the middle of a loop iteration. */
+static int64_t precise_clock_ms(void)
+{
+    return (int64_t)(uv_hrtime() / 1000000);
+}
+
+void proxy_thread_check_pause(struct proxy_thread *thread)
+{
+    int64_t now_ms = precise_clock_ms();
+    int64_t pause_ms = now_ms - thread->ran_ms;
+    thread->ran_ms = now_ms;
+    if (pause_ms <= thread->all->pause_max_ms) {
+        return;
+    }
+    while (!LIST_EMPTY(&thread->sessions)) {
+        proxy_session_end(LIST_FIRST(&thread->sessions), SESSION_END_PAUSE,
+                          "the node has not run for %lld ms, which exceeds gateway.max.pause.ms",
+                          (long long)pause_ms);
+    }
+}
+
+static void on_tick(void *ctx)
+{
+    struct proxy_thread *thread = ctx;
+    proxy_thread_check_pause(thread);
+    alarm_schedule(&thread->tick, (int64_t)uv_now(&thread->context.loop) + PROXY_TICK_MS);
+}
+
 static void on_message(void *ctx, struct message *message)
 {
     struct proxy_thread *thread = ctx;
+    proxy_thread_check_pause(thread);
     if (message->kind == MESSAGE_BROKER_MAP) {
         broker_map_release(thread->broker_map);
         thread->broker_map = message->target;
@@ -14,6 +43,7 @@ static void on_message(void *ctx, struct message *message)
             proxy_session_end(LIST_FIRST(&thread->sessions), SESSION_END_NORMAL,
                               "the node is shutting down");
         }
+        alarm_close(&thread->tick);
         thread_pool_close(&thread->context.handshakes);
         uv_unref((uv_handle_t *)&thread->mailbox.wakeup.poll);
     } else {
@@ -25,6 +55,7 @@ static void *thread_main(void *ctx)
 {
     struct proxy_thread *thread = ctx;
     thread_deprioritize();
+    on_tick(thread);
     uv_run(&thread->context.loop, UV_RUN_DEFAULT);
     return NULL;
 }
@@ -34,6 +65,8 @@ struct proxy_thread *proxy_thread_new(struct proxy_threads *all)
     struct proxy_thread *thread = memory_new(sizeof *thread);
     ensure(uv_loop_init(&thread->context.loop) == 0);
     thread->all = all;
+    thread->ran_ms = precise_clock_ms();
+    alarm_init(&thread->tick, &thread->context.loop, on_tick, thread);
     mailbox_init(&thread->mailbox, &thread->context.loop, on_message, thread);
     thread_pool_init(&thread->context.handshakes, &thread->context.loop, 1);
     thread->handle = thread_spawn(thread_main, thread, "records");

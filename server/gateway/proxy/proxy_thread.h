@@ -10,6 +10,7 @@
 struct proxy_threads {
     struct mailbox main;
     size_t count;
+    int64_t pause_max_ms;
     _Atomic size_t held; /* bytes buffered by all sessions */
 };
 
@@ -26,6 +27,8 @@ struct proxy_thread {
     struct broker_map *broker_map;
     LIST_HEAD(, proxy_session) sessions;
     size_t held; /* bytes buffered by its sessions */
+    struct alarm tick;
+    int64_t ran_ms; /* time of the last proxy_thread_check_pause() */
 };
 
 /* Starts the thread. */
@@ -39,5 +42,13 @@ void proxy_thread_free(struct proxy_thread *thread);
  * small. Above the limit, a thread that exceeds its fair share ends its largest session, which may
  * be this one. */
 void proxy_thread_charge(struct proxy_session *session, size_t held);
+
+/* Ends all sessions if the thread has not run for gateway.max.pause.ms. Call it before forwarding.
+ *
+ * A frozen broker loses its partitions, and so rejects the requests that have waited for it. A
+ * frozen node's broker still leads, and clients have gone on through other nodes. An old Produce
+ * would then break its producer's sequence, an old commit rewind its group, and an old EndTxn end a
+ * later transaction. */
+void proxy_thread_check_pause(struct proxy_thread *thread);
 
 #endif

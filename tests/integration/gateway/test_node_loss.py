@@ -1,7 +1,9 @@
 """librdkafka finds Kafka's coordinators after the loss of a node, by their aliases (broker_map.h).
-scenarios/node_loss.py has the real clients."""
+A frozen node forwards no old request. scenarios/node_loss.py has the real clients."""
 
+import os
 import signal
+import time
 import unittest
 
 from tests.harness import apis, wire
@@ -149,3 +151,49 @@ class NodeLoss(unittest.TestCase):
         requests = [call.request for call in self.kafka.calls("ApiVersions") if call.version == 5]
         (request,) = [it for it in requests if it["client_software_name"] == "librdkafka"]
         self.assertEqual((request["cluster_id"], request["node_id"]), (None, -1))
+
+
+class Pause(unittest.TestCase):
+    def setUp(self):
+        self.kafka = self.enterContext(FakeKafka(1, KAFKA_PORT))
+        self.node = self.enterContext(
+            GatewayCluster(self.kafka, 1, ROSTERD, NODE_PORT, {"gateway.max.pause.ms": 1000})
+        )
+        self.node.wait_logged(1, "endpoint_opened")
+
+    def connect(self):
+        return self.enterContext(wire.Connection("127.0.0.1", self.node.first_ports[1]))
+
+    def working_connection(self):
+        def attempt():
+            try:
+                connection = self.connect()
+                apis.call(connection, "ApiVersions", 2)
+            except OSError:  # a busy machine pauses the node too
+                return None
+            return connection
+
+        return wait(attempt, self.node.tails)
+
+    def freeze(self):
+        self.node.kill(1, signal.SIGSTOP)
+        os.waitid(os.P_PID, self.node.pid(1), os.WSTOPPED)  # all threads have stopped
+
+    def assert_request_is_dropped(self, connection):
+        apis.send(connection, "Produce", 7, acks=1)
+        time.sleep(1.5)
+        self.node.kill(1, signal.SIGCONT)
+        with self.assertRaises(ConnectionError):
+            apis.receive(connection, "Produce", 7)
+        self.node.wait_logged(1, "endpoint_connection_", "gateway.max.pause.ms")
+        self.working_connection()
+        self.assertEqual(self.kafka.calls("Produce"), [])
+
+    def test_on_an_open_connection(self):
+        connection = self.working_connection()
+        self.freeze()
+        self.assert_request_is_dropped(connection)
+
+    def test_on_a_connection_that_waits_to_be_accepted(self):
+        self.freeze()
+        self.assert_request_is_dropped(self.connect())
