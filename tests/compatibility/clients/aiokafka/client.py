@@ -49,6 +49,7 @@ class Client:
             auto_offset_reset="earliest",
             group_instance_id=args.get("instance"),
             metadata_max_age_ms=int(args.get("metadata_ms", 300_000)),
+            request_timeout_ms=int(args.get("request_ms", 40_000)),
             **security(args),
         )
         if "pattern" in args:

@@ -132,6 +132,9 @@ func options(args map[string]string) []kgo.Opt {
 	if instance, given := args["instance"]; given {
 		options = append(options, kgo.InstanceID(instance))
 	}
+	if timeout, given := args["request_ms"]; given {
+		options = append(options, kgo.RequestTimeoutOverhead(program.Milliseconds(timeout)))
+	}
 	if age, given := args["metadata_ms"]; given {
 		maximum := program.Milliseconds(age)
 		options = append(options, kgo.MetadataMaxAge(maximum), kgo.MetadataMinAge(maximum/2))
@@ -156,6 +159,9 @@ func poll(client *kgo.Client) {
 
 func main() {
 	args := program.Arguments()
+	if args["transactional_id"] != "" {
+		transact(args)
+	}
 	client, err := kgo.NewClient(options(args)...)
 	if err != nil {
 		program.ReportError(err)

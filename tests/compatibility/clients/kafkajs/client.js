@@ -20,6 +20,7 @@ const kafka = new Kafka({
   sasl,
   // By default it gives up a connection after a second, which its side of TLS may take on a busy machine.
   ...(tls && { connectionTimeout: 10000 }),
+  requestTimeout: Number(args.request_ms ?? 30000),
   logLevel: logLevel.INFO,
   logCreator: log,
 })
@@ -29,6 +30,8 @@ const consumer = kafka.consumer({
   heartbeatInterval: Number(args.heartbeat_ms),
   ...(args.rebalance_ms && { rebalanceTimeout: Number(args.rebalance_ms) }),
   ...(args.metadata_ms && { metadataMaxAge: Number(args.metadata_ms) }),
+  ...(args.fetch_wait_ms && { maxWaitTimeInMs: Number(args.fetch_wait_ms) }),
+  ...(args.max_retry_ms && { retry: { maxRetryTime: Number(args.max_retry_ms) } }),
 })
 const admin = kafka.admin() // the consumer itself has no call that reads committed offsets
 let owned = []

@@ -190,6 +190,9 @@ func configuration(args map[string]string) *sarama.Config {
 	config.Consumer.Group.Session.Timeout = program.Milliseconds(args["session_ms"])
 	config.Consumer.Group.Heartbeat.Interval = program.Milliseconds(args["heartbeat_ms"])
 	config.Consumer.Group.InstanceId = args["instance"]
+	if timeout, given := args["request_ms"]; given {
+		config.Net.ReadTimeout = program.Milliseconds(timeout)
+	}
 	config.Net.TLS.Config = program.TLS(args)
 	config.Net.TLS.Enable = config.Net.TLS.Config != nil
 	hashes := map[string]scram.HashGeneratorFcn{"SCRAM-SHA-256": scram.SHA256, "SCRAM-SHA-512": scram.SHA512}
@@ -226,6 +229,9 @@ func isOfGroup(err error) bool {
 func main() {
 	args := program.Arguments()
 	sarama.Logger = log.New(os.Stderr, "", log.LstdFlags|log.Lmicroseconds)
+	if args["transactional_id"] != "" {
+		transact(args)
+	}
 	client, err := sarama.NewClient(strings.Split(args["bootstrap"], ","), configuration(args))
 	if err != nil {
 		program.ReportError(err)

@@ -195,7 +195,7 @@ public class Client implements ConsumerRebalanceListener {
         return ",\"member_id\":" + quote(group.memberId()) + ",\"generation\":" + group.generationId();
     }
 
-    private static String failure(Exception error) {
+    static String failure(Exception error) {
         boolean isKafkas = error instanceof ApiException;
         return "\"code\":" + (isKafkas ? String.valueOf(Errors.forException(error).code()) : "null")
             + ",\"text\":" + quote(error + (error.getCause() == null ? "" : "; " + error.getCause()));
@@ -238,7 +238,7 @@ public class Client implements ConsumerRebalanceListener {
         return out.append('"').toString();
     }
 
-    private static synchronized void emit(String event, String fields) {
+    static synchronized void emit(String event, String fields) {
         System.out.println("{\"event\":\"" + event + "\",\"wall_ms\":" + System.currentTimeMillis()
             + (fields.isEmpty() ? "" : ",") + fields + "}");
         System.out.flush();
