@@ -17,6 +17,8 @@ struct client_info {
     enum client_library library;
     /* A hash of the partitions whose earliest offsets the last ListOffsets has asked for. */
     uint32_t earliest;
+    /* The period in which a gateway last made it forget a group's coordinator. */
+    int64_t reset_period;
 };
 
 #endif

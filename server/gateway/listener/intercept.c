@@ -10,6 +10,7 @@
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_response.h"
+#include "server/system/clock.h"
 #include "server/system/tasks/lazy_free.h"
 
 enum stage { AWAITING_METADATA, BEGINNING, AWAITING_MEMORY, FORWARDED, CALLING, ENDING };
@@ -190,6 +191,7 @@ static void run_rewrite(void *data, struct yield *yield)
     struct broker_map *before = c->broker_map;
     a->broker_map = c->broker_map = broker_map_hold(c->frontend->broker_map);
     broker_map_release(before);
+    a->wall_ms = clock_wall_ms();
     a->local =
         dispatch_local_context(&c->frontend->server->dispatch, c->client.listener, c->client.memo);
     a->local.cluster_id =

@@ -5,8 +5,9 @@
  * An *alias* is a second broker id for an endpoint, derived from its address. librdkafka copies a
  * coordinator's address only when the coordinator's id changes, so it would dial a lost node for
  * ever. While any node cannot serve a broker, librdkafka is therefore told that the alias
- * coordinates. That holds even if the endpoint has not moved: a client stays on the node that was
- * advertised when it connected, which may be any. */
+ * coordinates its transactions; rewrite_coordinator.c has the remedy for groups. That holds even if
+ * the endpoint has not moved: a client stays on the node that was advertised when it connected,
+ * which may be any. */
 #ifndef SERVER_GATEWAY_REWRITE_BROKER_MAP_H
 #define SERVER_GATEWAY_REWRITE_BROKER_MAP_H
 

@@ -29,9 +29,10 @@ struct rewrite_hooks {
 };
 
 struct rewrite {
-    /* Set by the caller, which may update the first two before rewrite_end(). */
+    /* Set by the caller, which may update the first three before rewrite_end(). */
     struct local_context local;
     const struct broker_map *broker_map;
+    int64_t wall_ms;
     const struct config *config;
     size_t listener; /* index into config->listener */
     bool is_at_endpoint;

@@ -3,6 +3,7 @@
 #include "server/gateway/rewrite/rewrite_message.h"
 
 enum { KEY_GROUP = 0, KEY_TRANSACTION = 1 };
+enum { RESET_PERIOD_MS = 3000 };
 
 static bool is_own_group(const struct rewrite *a, const void *key)
 {
@@ -34,28 +35,64 @@ enum rewrite_step rewrite_coordinator_begin(struct rewrite *a)
                        : rewrite_message_respond(a, rewrite_message_local(a, request));
 }
 
+/* Decides whether this lookup of a group fails, which makes librdkafka's consumer forget its
+ * coordinator's address. A consumer that cannot connect asks every second or two, on any connection
+ * to any node. So all nodes reject in the first half of each period, and let it connect in the
+ * second. */
+static bool take_reset(struct rewrite *a)
+{
+    int64_t period = a->wall_ms / RESET_PERIOD_MS;
+    bool is_first_half = a->wall_ms % RESET_PERIOD_MS < RESET_PERIOD_MS / 2;
+    /* Producers and admin clients retry on the same connection, and only twice. */
+    bool is_retry = a->local.memo->reset_period == period;
+    if (!is_first_half || is_retry) {
+        return false;
+    }
+    a->local.memo->reset_period = period;
+    return true;
+}
+
+static void clear_address(struct find_coordinator_response_coordinator *named)
+{
+    named->node_id = -1;
+    named->host = SPAN_EMPTY;
+    named->port = -1;
+}
+
+static void reject(struct find_coordinator_response_coordinator *named, const char *message)
+{
+    named->error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
+    named->error_message = span_from_cstr(message);
+    clear_address(named);
+}
+
 static void redirect(struct rewrite *a, struct find_coordinator_response_coordinator *named)
 {
-    const struct broker_map_endpoint *endpoint = NULL;
     named->error_message = rewrite_message_redact(a, named->error_message);
-    if (named->error_code == KAFKA_NONE) {
-        endpoint = broker_map_endpoint(a->broker_map, a->listener, named->node_id);
+    if (named->error_code != KAFKA_NONE) {
+        clear_address(named);
+        return;
     }
-    if (named->error_code == KAFKA_NONE && endpoint == NULL) {
-        rewrite_message_report_broker(a, named->node_id);
-        named->error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
-        named->error_message = SPAN_LITERAL("The gateway has no port for the coordinator yet.");
-    }
+    const struct broker_map_endpoint *endpoint =
+        broker_map_endpoint(a->broker_map, a->listener, named->node_id);
     if (endpoint == NULL) {
-        named->node_id = -1;
-        named->host = SPAN_EMPTY;
-        named->port = -1;
+        rewrite_message_report_broker(a, named->node_id);
+        reject(named, "The gateway has no port for the coordinator yet.");
         return;
     }
     named->host = endpoint->host;
     named->port = endpoint->port;
-    if (rewrite_message_shows_alias(a, endpoint)) {
+    if (!rewrite_message_shows_alias(a, endpoint)) {
+        return;
+    }
+
+    /* The client may be dialling a lost node. A group gets no alias, because producers look up
+     * groups too. They cache the broker, and wait for it for ever once Metadata drops it. */
+    const struct find_coordinator_request *request = a->request;
+    if (request->key_type == KEY_TRANSACTION) {
         named->node_id = endpoint->alias_id;
+    } else if (take_reset(a)) {
+        reject(named, "The coordinator's address may have changed. Ask again.");
     }
 }
 

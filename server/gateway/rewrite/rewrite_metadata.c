@@ -28,7 +28,7 @@ static struct metadata_response_broker at_endpoint(int32_t id,
 }
 
 /* Appends the aliases of the listed brokers. librdkafka's producers accept only a coordinator that
- * Metadata lists, and its consumers drop any other at the next refresh. */
+ * Metadata lists. */
 static void add_aliases(struct rewrite *a, struct metadata_response *response)
 {
     struct metadata_response_broker *aliases =

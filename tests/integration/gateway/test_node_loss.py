@@ -1,4 +1,4 @@
-"""librdkafka finds Kafka's coordinators after the loss of a node, by their aliases (broker_map.h).
+"""librdkafka finds Kafka's coordinators after the loss of a node (rewrite_coordinator.c).
 A frozen node forwards no old request. scenarios/node_loss.py has the real clients."""
 
 import os
@@ -14,6 +14,7 @@ KAFKA_PORT, NODE_PORT = 30200, 30210
 GROUP, TRANSACTION = 0, 1
 BROKERS = [1, 2, 3]
 NODE_ID_BASE = 1_000_000
+RESET_PERIOD_S = 3
 
 
 def connect(port, library):
@@ -26,7 +27,7 @@ def connect(port, library):
 
 class Librdkafka:
     """Keeps a coordinator as librdkafka does. It accepts only an id that Metadata lists, and copies
-    the address only when the id changes."""
+    the address only when the id changes. An error makes a consumer forget the id."""
 
     def __init__(self, key_type, broker):
         self.key_type, self.broker = key_type, broker
@@ -38,7 +39,9 @@ class Librdkafka:
                 connection, "FindCoordinator", 2, key=f"at-{self.broker}", key_type=self.key_type
             )
             listed = connection.metadata([])["brokers"]
-        if found["node_id"] in listed and found["node_id"] != self.id:
+        if found["error_code"] and self.key_type == GROUP:
+            self.id = self.port = None
+        elif found["node_id"] in listed and found["node_id"] != self.id:
             self.id = found["node_id"]
             _, self.port = listed[self.id]
 
@@ -124,6 +127,23 @@ class NodeLoss(unittest.TestCase):
             )
         self.nodes.kill(3)
         self.wait_connected([1, 2], self.nodes.ports[1])
+
+    def test_a_lookup_of_a_group_succeeds_on_retry_with_kafkas_id(self):
+        """A producer that commits offsets would wait for ever for an alias that has ended."""
+        self.nodes.kill(3)
+        self.wait_connected([1, 2], self.nodes.ports[1])
+        first_period = time.time() // RESET_PERIOD_S
+        found = []
+        with connect(self.nodes.first_ports[1], "librdkafka") as connection:
+
+            def has_retried():
+                found.append(apis.call(connection, "FindCoordinator", 2, key="at-3")["node_id"])
+                return -1 in found and found[-1] != -1
+
+            wait(has_retried, lambda: f"the lookups have found {set(found)}")
+        periods = time.time() // RESET_PERIOD_S - first_period + 1
+        self.assertEqual(set(found), {-1, 3})
+        self.assertLessEqual(found.count(-1), periods)
 
     def test_other_libraries_see_no_alias(self):
         self.nodes.kill(3)
