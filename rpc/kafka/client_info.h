@@ -5,12 +5,20 @@
 #include <stdint.h>
 
 /* From client_software_name in ApiVersions (KIP-511). */
-enum client_library { LIBRARY_UNNAMED, LIBRARY_JAVA, LIBRARY_SARAMA, LIBRARY_OTHER };
+enum client_library {
+    LIBRARY_UNNAMED,
+    LIBRARY_JAVA,
+    LIBRARY_SARAMA,
+    LIBRARY_LIBRDKAFKA,
+    LIBRARY_OTHER
+};
 
 struct client_info {
     enum client_library library;
     /* A hash of the partitions whose earliest offsets the last ListOffsets has asked for. */
     uint32_t earliest;
+    /* The period in which a gateway last made it forget a group's coordinator. */
+    int64_t reset_period;
 };
 
 #endif

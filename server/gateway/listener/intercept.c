@@ -11,6 +11,7 @@
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_response.h"
+#include "server/system/clock.h"
 #include "server/system/tasks/lazy_free.h"
 
 enum stage {
@@ -40,7 +41,6 @@ struct intercept {
     enum rewrite_step step;
     struct broker_map *broker_map;
     struct arena arena;
-    struct client_info memo; /* at an endpoint */
     struct buf response;
     size_t charged, reserved;
 };
@@ -200,12 +200,12 @@ static void run_rewrite(void *data, struct yield *yield)
 {
     struct intercept *c = data;
     struct rewrite *a = &c->rewrite;
-    struct conn *conn = c->client.conn;
     struct broker_map *before = c->broker_map;
     a->broker_map = c->broker_map = broker_map_hold(c->frontend->broker_map);
     broker_map_release(before);
-    a->local = dispatch_local_context(&c->frontend->server->dispatch, c->client.listener,
-                                      conn != NULL ? &conn->memo : &c->memo);
+    a->wall_ms = clock_wall_ms();
+    a->local =
+        dispatch_local_context(&c->frontend->server->dispatch, c->client.listener, c->client.memo);
     a->local.cluster_id =
         span_is_null(a->broker_map->cluster_id) ? "" : (const char *)a->broker_map->cluster_id.data;
     c->step =

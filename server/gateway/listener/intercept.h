@@ -10,6 +10,7 @@
 #define SERVER_GATEWAY_LISTENER_INTERCEPT_H
 
 #include "rpc/base/buf.h"
+#include "rpc/kafka/client_info.h"
 #include "server/config/config_listener.h"
 #include "server/core/request/principal.h"
 
@@ -24,6 +25,7 @@ struct intercept_client {
     struct principal *principal;
     struct conn *conn;                 /* NULL for a proxy client */
     struct heartbeat_state *heartbeat; /* of a proxy client; updated before end() or pass() */
+    struct client_info *memo;          /* of its connection; borrowed until end() or cancellation */
 };
 
 /* Frames include the length prefix. To keep one, replace it with BUF_EMPTY. */

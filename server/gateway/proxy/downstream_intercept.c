@@ -46,7 +46,8 @@ static void intercept(struct downstream *downstream, struct buf *request)
         .forward = on_forward, .end = on_end, .pass = on_pass};
     struct intercept_client client = {.listener = downstream->listener,
                                       .principal = downstream->principal,
-                                      .heartbeat = &downstream->heartbeat};
+                                      .heartbeat = &downstream->heartbeat,
+                                      .memo = &downstream->memo};
     downstream->request = *request;
     *request = BUF_EMPTY;
     downstream->intercept = intercept_begin(downstream->endpoint->proxy->owner.frontend, &client,
