@@ -77,8 +77,8 @@ static struct leaving_step on_sync(struct request *req, const struct sync_group_
     return (struct leaving_step){.response = request->assignments_count > 0 ? NULL : response};
 }
 
-/* A fenced member rejoins with the same id (KIP-848). That join is not delayed: clients retry it
- * without a limit, and librdkafka waits only one heartbeat interval for a response. */
+/* A fenced member rejoins with the same id (KIP-848). Clients retry a join without a limit, and
+ * Java's without a pause, so it is delayed too. But librdkafka waits for only one interval. */
 static struct leaving_step on_heartbeat(struct request *req,
                                         const struct consumer_group_heartbeat_request *request)
 {
@@ -88,6 +88,7 @@ static struct leaving_step on_heartbeat(struct request *req,
     return (struct leaving_step){
         .response = req->handler->error(req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS),
         .member_id = request->member_id,
+        .delay_ms = LIMIT_MOVE_HEARTBEAT_MS / 2,
     };
 }
 
@@ -114,26 +115,33 @@ static void schedule_poll(struct coordinator *c)
     }
 }
 
+static struct span group_id_of(const struct request *req)
+{
+    const struct join_group_request *classic = req->body;
+    const struct consumer_group_heartbeat_request *consumer = req->body;
+    return req->api_key == API_JoinGroup ? classic->group_id : consumer->group_id;
+}
+
 /* After a cancelled move, the client's lookup finds this node again. */
 static void poll_joins(void *ctx, struct deadline *deadline)
 {
     (void)deadline;
     struct coordinator *c = ctx;
     for (struct request *req = c->leaving_joins.first, *next; req != NULL; req = next) {
-        const struct join_group_request *request = req->body;
         next = req->next;
         bool may_wait = !req->gone && c->now_ms < req->deadline_ms;
-        if (!may_wait || !group_routes_is_moving(c->state, request->group_id)) {
+        if (!may_wait || !group_routes_is_moving(c->state, group_id_of(req))) {
             request_list_remove(&c->leaving_joins, req);
-            ready_error(c, req, KAFKA_NOT_COORDINATOR);
+            ready_response(c, req, req->response);
         }
     }
     schedule_poll(c);
 }
 
-static void delay_join(struct coordinator *c, struct request *req, int32_t delay_ms)
+static void delay_join(struct coordinator *c, struct request *req, struct leaving_step step)
 {
-    req->deadline_ms = req->arrived_ms + delay_ms;
+    req->response = step.response;
+    req->deadline_ms = req->arrived_ms + step.delay_ms;
     request_list_push(&c->leaving_joins, req);
     schedule_poll(c);
 }
@@ -241,7 +249,7 @@ bool leaving_group_intercept(struct coordinator *c, struct request *req, struct 
     enum removal removal = remove_member(c, req, slot, step.member_id);
     bool may_wait = step.delay_ms > 0 && !c->is_stopping;
     if (may_wait && removal == REMOVAL_DONE) {
-        delay_join(c, req, step.delay_ms);
+        delay_join(c, req, step);
     } else if (may_wait && removal == REMOVAL_BLOCKED) {
         pending_write_wait(c, slot->runtime, req);
     } else {

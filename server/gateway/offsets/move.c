@@ -461,8 +461,7 @@ static enum move_result find_outcome(struct sync_task *task, enum group_route_ki
     if (task->is_cancelled || route_of(task) == GROUP_ROUTE_MOVING_IN) {
         return MOVE_RETRY;
     }
-    return move_reject(task, "cancelled",
-                       "another move of the group has ended this one; see the leader's log");
+    return move_reject(task, "cancelled", "another move of the group has ended this one");
 }
 
 /* Runs until the leaving group has moved or is restored, whether or not a request still waits. */
@@ -547,14 +546,26 @@ void move_resume_all(struct offset_sync *sync)
 
 /* ---- Warnings for the operator ---- */
 
-/* For a move that cancels the opposite one. Members that have released their partitions get them
- * back without the starts. */
-static void warn_of_dropped_starts(struct sync_task *task)
+/* Members that have released their partitions get them back without the starts. */
+static void warn_if_cancelling(struct sync_task *task)
 {
+    if (!group_routes_is_moving(offset_sync_state(task->sync), task->group_sync->name)) {
+        return;
+    }
+    sync_task_add_caveat(task, "This cancels the opposite move.");
     move_starts_note_route(task);
     if (task->note != NULL) {
-        task->caveat = span_from_cstr(
-            sync_task_format(task, "This cancels the opposite move. %s.", task->note));
+        sync_task_add_caveat(task, sync_task_format(task, "%s.", task->note));
+    }
+}
+
+/* The same risk, while the operator can still avoid it. */
+static void warn_of_cancellation(struct sync_task *task)
+{
+    if (task->note != NULL) {
+        sync_task_add_caveat(
+            task, "A move stores the missing offsets, but not if it is cancelled or times out.");
+        sync_task_add_caveat(task, sync_task_format(task, "%s.", task->note));
     }
 }
 
@@ -621,8 +632,12 @@ static enum move_result move_in_running(struct sync_task *task, struct move_opti
     }
     struct span starts;
     result = move_starts_choose(task, &missing, options.start, &starts);
-    if (result != MOVE_OK || options.is_dry_run) {
+    if (result != MOVE_OK) {
         return result;
+    }
+    if (options.is_dry_run) {
+        warn_of_cancellation(task);
+        return MOVE_OK;
     }
     return begin_leaving(task, GROUP_ROUTE_LEAVING_KAFKA, starts);
 }
@@ -630,7 +645,7 @@ static enum move_result move_in_running(struct sync_task *task, struct move_opti
 enum move_result move_in(struct sync_task *task, struct move_options options)
 {
     if (sync_task_owned_group(task) != NULL) {
-        warn_of_dropped_starts(task);
+        warn_if_cancelling(task);
         if (options.is_dry_run) {
             return MOVE_OK;
         }
@@ -680,8 +695,12 @@ static enum move_result move_out_running(struct sync_task *task, struct move_opt
     }
     struct span starts;
     result = move_starts_choose(task, &missing, options.start, &starts);
-    if (result != MOVE_OK || options.is_dry_run) {
+    if (result != MOVE_OK) {
         return result;
+    }
+    if (options.is_dry_run) {
+        warn_of_cancellation(task);
+        return MOVE_OK;
     }
     /* The handover would have to wait for it, with the members stopped. */
     if (has_outstanding_write(task)) {
@@ -705,7 +724,7 @@ enum move_result move_out(struct sync_task *task, struct move_options options)
     if (sync_task_owned_group(task) != NULL) {
         warn_if_start_is_unused(task, options);
     } else {
-        warn_of_dropped_starts(task);
+        warn_if_cancelling(task);
     }
     if (options.is_dry_run) {
         return check_move_out(task);

@@ -80,7 +80,8 @@ void move_starts_note(struct sync_task *task, const struct range_set *missing)
     }
     task->note = sync_task_format(task,
                                   "The group had no offset in %s. Unless it commits there, the "
-                                  "next owner begins at auto.offset.reset, which may skip records",
+                                  "next owner begins at auto.offset.reset, which may skip records; "
+                                  "a reset to the earliest offset recovers them",
                                   partitions_text(task, missing));
 }
 
@@ -151,9 +152,10 @@ static enum move_result judge(struct sync_task *task,
     }
     const char *where = choice == GROUP_START_LATEST ? "the present end, which may skip records"
                                                      : "the first record";
-    task->caveat = span_from_cstr(sync_task_format(
-        task, "In %s, the group begins at %s, unless a member commits there first.", partitions,
-        where));
+    sync_task_add_caveat(
+        task, sync_task_format(
+                  task, "In %s, the group begins at %s, unless a member commits there first.",
+                  partitions, where));
     return MOVE_OK;
 }
 

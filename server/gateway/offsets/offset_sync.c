@@ -43,18 +43,6 @@ static struct move_options move_options_of(const struct sync_task *task)
     };
 }
 
-static void add_caveat(struct sync_task *task, struct span text)
-{
-    struct buf joined = BUF_EMPTY;
-    if (task->caveat.len > 0) {
-        buf_append(&joined, task->caveat.data, task->caveat.len);
-        buf_put_u8(&joined, ' ');
-    }
-    buf_append(&joined, text.data, text.len);
-    task->caveat = arena_copy(&task->arena, buf_span(&joined));
-    buf_close(&joined);
-}
-
 /* The doctor does not check a group that has moved to Kafka, so the move itself warns of the
  * foreign changes that it overwrites. */
 static bool move_to_kafka(struct sync_task *task, struct move_options options)
@@ -72,9 +60,10 @@ static bool move_to_kafka(struct sync_task *task, struct move_options options)
         conflict_check_compare(task);
     }
     if (foreign_changes_find(task->sync, id) != NULL) {
-        add_caveat(task, SPAN_LITERAL("Offsets were changed directly in Kafka, and a move replaces "
-                                      "them with Roster's. If that change was intended, repeat it "
-                                      "after the move; see changed_in_kafka in the leader's log."));
+        sync_task_add_caveat(task,
+                             "Offsets were changed directly in Kafka, and a move replaces "
+                             "them with Roster's. If that change was intended, repeat it "
+                             "after the move; see changed_in_kafka in the leader's log.");
     }
     return true;
 }

@@ -124,6 +124,15 @@ const char *sync_task_format(struct sync_task *task, const char *format, ...)
     return text;
 }
 
+void sync_task_add_caveat(struct sync_task *task, const char *text)
+{
+    struct span before = task->caveat;
+    if (before.len > 0) {
+        text = sync_task_format(task, "%.*s %s", (int)before.len, (const char *)before.data, text);
+    }
+    task->caveat = arena_copy(&task->arena, span_from_cstr(text));
+}
+
 /* ---- Waits ---- */
 
 bool sync_task_sleep(struct sync_task *task, int64_t ms)

@@ -65,6 +65,8 @@ struct sync_task *sync_task_new(struct offset_sync *sync,
 /* Like sprintf(). The string lives as long as the task. */
 const char *sync_task_format(struct sync_task *task, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Appends sentences to task->caveat. */
+void sync_task_add_caveat(struct sync_task *task, const char *text);
 
 /* ---- Waits ---- */
 

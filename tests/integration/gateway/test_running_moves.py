@@ -352,6 +352,16 @@ class OneNode(Running):
         timing.at_most(self, "a join that the move ends", delayed.result(), JOIN_DELAY_S / 2)
         self.move(to)
 
+    @both_directions
+    def test_a_new_consumer_cannot_retry_in_a_tight_loop(self, side, to):
+        self.begin(to, self.run_classic(side, 0))
+        self.kafka.hooks["ConsumerGroupHeartbeat"] = lambda _: {"error_code": UNKNOWN_MEMBER}
+        consumer = Consumer(self.connect(side), self.group, "new", self.kafka.topics["t"])
+        began = time.monotonic()
+        self.assertEqual([consumer.heartbeat() for _ in range(4)], [LOADING] * 4)
+        self.assertGreater(time.monotonic() - began, 1)
+        self.assertIn("cancels", self.ctl("gateway", "move", self.group, "--to", side, "--execute"))
+
     def test_a_member_that_bypasses_the_gateway_rejects_the_move(self):
         self.kafka.consumers[self.group] = DIRECT_MEMBER
         self.assert_rejected("roster", 'bypasses-gateway client_id="old-billing"', dry_run=True)
@@ -535,7 +545,10 @@ class Starts(Running):
 
     @both_directions
     def test_a_cancellation_names_the_partitions(self, side, to):
-        self.begin(to, self.run_classic(side, 0, 1))
+        member = self.run_classic(side, 0, 1)
+        dry_run = self.ctl("gateway", "move", self.group, "--to", to)
+        self.assertIn("cancelled or times out. The group had no offset in t/1.", dry_run)
+        self.begin(to, member)
         output = self.ctl("gateway", "move", self.group, "--to", side, "--execute")
         self.assertIn("no offset in t/1.", output)
         self.assertIsNone(self.kafka.offset(self.group, 1))
