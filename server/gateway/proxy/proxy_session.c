@@ -31,6 +31,7 @@ void proxy_session_intercept(struct proxy_session *session,
                              struct span frame)
 {
     session->intercept = SESSION_INTERCEPT_AT_MAIN;
+    session->intercepted_ms = clock_ms(session);
     session->intercepted_bytes = frame.len;
     post_to_main(session, kind, frame);
 }
@@ -368,6 +369,21 @@ struct proxy_session *proxy_session_new(struct proxy_thread *thread,
     return session;
 }
 
+/* The main loop can stall while this thread runs. A commit that has waited there is as harmful as
+ * one that has waited in a frozen node: proxy_thread_check_pause(). */
+static void pass_unless_late(struct proxy_session *session, struct span frame)
+{
+    int64_t waited_ms = clock_ms(session) - session->intercepted_ms;
+    if (waited_ms > session->thread->all->pause_max_ms) {
+        proxy_session_end(
+            session, SESSION_END_PAUSE,
+            "a request has waited in the node for %lld ms, which exceeds gateway.max.pause.ms",
+            (long long)waited_ms);
+        return;
+    }
+    request_path_pass(session, frame);
+}
+
 void proxy_session_on_message(struct message *message)
 {
     struct proxy_session *session = message->target;
@@ -397,7 +413,7 @@ void proxy_session_on_message(struct message *message)
     } else if (message->kind == MESSAGE_PASS) {
         session->intercept = SESSION_INTERCEPT_NONE;
         session->intercepted_bytes = 0;
-        request_path_pass(session, buf_span(&message->bytes));
+        pass_unless_late(session, buf_span(&message->bytes));
     } else if (message->kind == MESSAGE_DRAIN && session->phase == SASL_SESSION_OPEN) {
         session->is_draining = true;
     } else {

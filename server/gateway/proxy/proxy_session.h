@@ -97,7 +97,7 @@ struct proxy_session {
     struct response_tail tail;
 
     struct alarm alarm;
-    int64_t opened_ms, connect_began_ms, forwarded_ms, active_ms;
+    int64_t opened_ms, connect_began_ms, intercepted_ms, forwarded_ms, active_ms;
     int tried; /* broker addresses tried */
     int connect_errno;
     size_t intercepted_bytes; /* size of the frame that is at the main loop */

@@ -1,6 +1,8 @@
 """librdkafka finds Kafka's coordinators after the loss of a node (rewrite_coordinator.c).
 A frozen node forwards no old request. scenarios/node_loss.py has the real clients."""
 
+import contextlib
+import ctypes
 import os
 import signal
 import time
@@ -151,7 +153,9 @@ class NodeLoss(unittest.TestCase):
         for port in (self.nodes.ports[1], self.nodes.first_ports[1]):
             self.assertEqual(self.listed(port, "sarama"), BROKERS)
             with connect(port, "sarama") as connection:
-                found = apis.call(connection, "FindCoordinator", 2, key="at-3")
+                found = apis.call(
+                    connection, "FindCoordinator", 2, key="at-3", key_type=TRANSACTION
+                )
             self.assertEqual(found["node_id"], 3)
 
     def test_a_broker_is_not_asked_to_confirm_its_alias(self):
@@ -177,7 +181,13 @@ class Pause(unittest.TestCase):
     def setUp(self):
         self.kafka = self.enterContext(FakeKafka(1, KAFKA_PORT))
         self.node = self.enterContext(
-            GatewayCluster(self.kafka, 1, ROSTERD, NODE_PORT, {"gateway.max.pause.ms": 1000})
+            GatewayCluster(
+                self.kafka,
+                1,
+                ROSTERD,
+                NODE_PORT,
+                {"gateway.max.pause.ms": 1000, "gateway.groups": ""},
+            )
         )
         self.node.wait_logged(1, "endpoint_opened")
 
@@ -208,6 +218,26 @@ class Pause(unittest.TestCase):
         self.node.wait_logged(1, "endpoint_connection_", "gateway.max.pause.ms")
         self.working_connection()
         self.assertEqual(self.kafka.calls("Produce"), [])
+
+    @contextlib.contextmanager
+    def main_thread_stopped(self):
+        """Unlike SIGSTOP, ptrace(2) stops a single thread."""
+        seize, interrupt, detach = 0x4206, 0x4207, 17
+        ptrace, pid = ctypes.CDLL(None).ptrace, self.node.pid(1)
+        for request in seize, interrupt:
+            self.assertEqual(ptrace(request, pid, None, None), 0)
+        os.waitpid(pid, 0)
+        yield
+        self.assertEqual(ptrace(detach, pid, None, None), 0)
+
+    def test_in_the_main_loop_alone(self):
+        connection = self.working_connection()
+        with self.main_thread_stopped():
+            apis.send(connection, "OffsetCommit", 8, group_id="g")
+            time.sleep(3)
+        with self.assertRaises(ConnectionError):
+            apis.receive(connection, "OffsetCommit", 8)
+        self.assertEqual(self.kafka.calls("OffsetCommit"), [])
 
     def test_on_an_open_connection(self):
         connection = self.working_connection()
