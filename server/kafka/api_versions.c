@@ -99,6 +99,9 @@ enum client_library api_versions_library(const struct api_versions_request *requ
     if (span_equal(name, SPAN_LITERAL("sarama"))) {
         return LIBRARY_SARAMA;
     }
+    if (span_equal(name, SPAN_LITERAL("kgo"))) {
+        return LIBRARY_FRANZ_GO;
+    }
     if (is_librdkafka(request)) {
         return LIBRARY_LIBRDKAFKA;
     }

@@ -7,7 +7,10 @@
  * ever. While any node cannot serve a broker, librdkafka is therefore told that the alias
  * coordinates its transactions; rewrite_coordinator.c has the remedy for groups. That holds even if
  * the endpoint has not moved: a client stays on the node that was advertised when it connected,
- * which may be any. */
+ * which may be any.
+ *
+ * franz-go takes a coordinator's address from its cached Metadata, and refreshes that only for an
+ * unknown id. It gets the alias for transactions and for groups. */
 #ifndef SERVER_GATEWAY_REWRITE_BROKER_MAP_H
 #define SERVER_GATEWAY_REWRITE_BROKER_MAP_H
 

@@ -86,10 +86,12 @@ static void redirect(struct rewrite *a, struct find_coordinator_response_coordin
         return;
     }
 
-    /* The client may be dialling a lost node. A group gets no alias, because producers look up
-     * groups too. They cache the broker, and wait for it for ever once Metadata drops it. */
+    /* The client may be dialling a lost node. librdkafka gets no alias for a group, because its
+     * producers look up groups too. They cache the broker, and wait for it for ever once Metadata
+     * drops it. */
     const struct find_coordinator_request *request = a->request;
-    if (request->key_type == KEY_TRANSACTION) {
+    bool is_librdkafka = a->local.memo->library == LIBRARY_LIBRDKAFKA;
+    if (request->key_type == KEY_TRANSACTION || !is_librdkafka) {
         named->node_id = endpoint->alias_id;
     } else if (take_reset(a)) {
         reject(named, "The coordinator's address may have changed. Ask again.");

@@ -217,7 +217,9 @@ void *rewrite_message_join(struct rewrite *a,
 bool rewrite_message_shows_alias(const struct rewrite *a,
                                  const struct broker_map_endpoint *endpoint)
 {
-    return endpoint->alias_id != 0 && a->local.memo->library == LIBRARY_LIBRDKAFKA;
+    enum client_library library = a->local.memo->library;
+    bool keeps_address = library == LIBRARY_LIBRDKAFKA || library == LIBRARY_FRANZ_GO;
+    return endpoint->alias_id != 0 && keeps_address;
 }
 
 void rewrite_message_report_broker(const struct rewrite *a, int32_t id)

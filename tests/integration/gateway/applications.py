@@ -75,9 +75,9 @@ class Consumer(Application):
 class Producer(Application):
     """Its program ends if it can neither commit nor abort, and is then started again."""
 
-    def __init__(self, stack, testbed, client, feed, topic, args):
-        super().__init__(client, "transactions")
-        self.feed, self.name = feed, f"{topic}-{client.name}"
+    def __init__(self, stack, testbed, client, feed, topic, args, role):
+        super().__init__(client, role)
+        self.feed, self.name = feed, f"{role.replace(' ', '-')}-{topic}-{client.name}"
         self.log = testbed.directory / f"{self.name}.jsonl"
         self.started_at = self.failed_at = 0
         self.args = {

@@ -147,6 +147,15 @@ class NodeLoss(unittest.TestCase):
         self.assertEqual(set(found), {-1, 3})
         self.assertLessEqual(found.count(-1), periods)
 
+    def test_franz_go_gets_an_id_that_makes_it_refresh_its_metadata(self):
+        self.nodes.kill(3)
+        self.wait_connected([1, 2], self.nodes.ports[1])
+        for key_type in GROUP, TRANSACTION:
+            with connect(self.nodes.ports[1], "kgo") as connection:
+                found = apis.call(connection, "FindCoordinator", 2, key="at-3", key_type=key_type)
+                self.assertNotIn(found["node_id"], BROKERS)
+                self.assertIn(found["node_id"], connection.metadata([])["brokers"])
+
     def test_other_libraries_see_no_alias(self):
         self.nodes.kill(3)
         self.wait_connected([1, 2], self.nodes.ports[1])

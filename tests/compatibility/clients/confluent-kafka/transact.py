@@ -40,7 +40,7 @@ def main(args):
         except KafkaException as error:
             emit("error", **failure(error))
             with_retries(producer.abort_transaction)
-        time.sleep(1)
+        time.sleep(int(args.get("idle_s", 1)))
 
 
 if __name__ == "__main__":

@@ -2,7 +2,8 @@
 
 Each library reads in a group of Kafka's and in one of Roster's, and writes in transactions, all at
 the same time. Each node in turn is stopped, killed and frozen, for longer than a session. Every
-application must resume before the node returns, except kafkajs from a freeze.
+application must resume before the node returns, except kafkajs from a freeze. For the stops and
+kills, only kafkajs has the timeouts that the guide advises.
 
 The scenario prints each application's longest pause, which includes the node's return. For
 comparison it then freezes each broker under applications that have neither the gateway nor the
@@ -78,8 +79,9 @@ def must_resume(application, fault):
 class Matrix(contextlib.ExitStack):
     """The applications of all libraries, and the servers that they use: nodes or brokers."""
 
-    def __init__(self, testbed, is_direct):
+    def __init__(self, testbed, name, advised, is_direct):
         super().__init__()
+        self.name, self.advised = name, advised
         self.testbed, self.is_direct = testbed, is_direct
         self.servers = testbed.kafka if is_direct else testbed.roster
         self.kind = "broker" if is_direct else "node"
@@ -89,22 +91,35 @@ class Matrix(contextlib.ExitStack):
     def start(self):
         testbed = self.testbed
         # The records go straight to Kafka, so that a consumer's pause is not that of its feed.
-        feed = readers.Feed(testbed, self.kind, 3, testbed.upstream, is_guarded=False)
+        feed = readers.Feed(testbed, self.name, 3, testbed.upstream, is_guarded=False)
         applications.repeat(self, feed.write)
         roles = ["Kafka group"]
         if not self.is_direct:
             feed.bootstrap, feed.spawn = testbed.bootstrap, testbed.spawn
             roles.append("Roster group")
-        output = testbed.create_topic(f"{self.kind}-output", readers.PARTITIONS, 3)
+        output = testbed.create_topic(f"{self.name}-output", readers.PARTITIONS, 3)
         for client in install(testbed.options):
-            args = {} if self.is_direct else ADVISED.get(client.name.removesuffix("-new"), {})
+            args = self.advised.get(client.name.removesuffix("-new"), {})
             for role in roles:
                 consumer = applications.Consumer(self, testbed, client, role, feed, args)
                 self.applications.append(consumer)
-            if client.protocol == "classic":  # a producer has no group protocol
-                producer = applications.Producer(self, testbed, client, feed, output, args)
+            for role, more in self.producers_of(client).items():
+                producer = applications.Producer(
+                    self, testbed, client, feed, output, args | more, role
+                )
                 self.applications.append(producer)
         self.wait_working()
+
+    def producers_of(self, client):
+        """The arguments of its transactional producers, by role."""
+        if client.protocol != "classic":  # a producer has no group protocol
+            return {}
+        # A failed write refreshes the metadata. With one partition, only the coordinator may be lost.
+        producers = {"transactions": {}, "one partition": {"partitions": 1}}
+        if client.name == "confluent-kafka" and not self.is_direct:
+            # It commits to a group of Roster's, and is mostly idle when that coordinator is lost.
+            producers["Roster offsets"] = {"idle_s": 5}
+        return producers
 
     def wait_working(self):
         now = time.monotonic()
@@ -155,8 +170,8 @@ class Matrix(contextlib.ExitStack):
         self.testbed.log_progress("\n".join(lines))
 
 
-def measure(testbed, faults, is_direct):
-    with Matrix(testbed, is_direct) as matrix:
+def measure(testbed, name, faults, advised, is_direct=False):
+    with Matrix(testbed, name, advised, is_direct) as matrix:
         matrix.start()
         matrix.callback(matrix.report)
         for fault in faults:
@@ -177,10 +192,11 @@ def freeze_limit_s(baseline, application):
 
 def play(testbed):
     if testbed.options.direct:
-        measure(testbed, SIGNALS, is_direct=True)
+        measure(testbed, "direct", SIGNALS, {}, is_direct=True)
         return
-    outcomes = measure(testbed, SIGNALS, is_direct=False)
-    baseline = measure(testbed, ["freeze"], is_direct=True)
+    outcomes = measure(testbed, "defaults", ["stop", "kill"], {"kafkajs": ADVISED["kafkajs"]})
+    outcomes |= measure(testbed, "advised", ["freeze"], ADVISED)
+    baseline = measure(testbed, "direct", ["freeze"], {}, is_direct=True)
 
     stuck, late = [], []
     for (fault, node), column in outcomes.items():
