@@ -3,7 +3,7 @@
 Each library reads in a group of Kafka's and in one of Roster's, and writes in transactions, all at
 the same time. Each node in turn is stopped, killed and frozen, for longer than a session. Every
 application must resume before the node returns, except kafkajs from a freeze. For the stops and
-kills, only kafkajs has the timeouts that the guide advises.
+kills, clients keep their default timeouts, unless the guide says that they cannot.
 
 The scenario prints each application's longest pause, which includes the node's return. For
 comparison it then freezes each broker under applications that have neither the gateway nor the
@@ -117,8 +117,9 @@ class Matrix(contextlib.ExitStack):
         # A failed write refreshes the metadata. With one partition, only the coordinator may be lost.
         producers = {"transactions": {}, "one partition": {"partitions": 1}}
         if client.name == "confluent-kafka" and not self.is_direct:
-            # It commits to a group of Roster's, and is mostly idle when that coordinator is lost.
-            producers["Roster offsets"] = {"idle_s": 5}
+            # It commits to a group of Roster's, and is mostly idle when that loses its leader. The
+            # guide advises the idle timeout, which it needs with Kafka alone too.
+            producers["Roster offsets"] = {"idle_s": 5, "set.connections.max.idle.ms": 10_000}
         return producers
 
     def wait_working(self):
