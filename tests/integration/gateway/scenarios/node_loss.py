@@ -114,7 +114,7 @@ class Matrix(contextlib.ExitStack):
         """The arguments of its transactional producers, by role."""
         if client.protocol != "classic":  # a producer has no group protocol
             return {}
-        # A failed write refreshes the metadata. With one partition, only the coordinator may be lost.
+        # A failed write refreshes the metadata. With one partition, there may be no such write.
         producers = {"transactions": {}, "one partition": {"partitions": 1}}
         if client.name == "confluent-kafka" and not self.is_direct:
             # It commits to a group of Roster's, and is mostly idle when that loses its leader. The
