@@ -10,6 +10,7 @@ enum client_library {
     LIBRARY_JAVA,
     LIBRARY_SARAMA,
     LIBRARY_LIBRDKAFKA,
+    LIBRARY_OLD_LIBRDKAFKA, /* before 2.10, or of an unknown release */
     LIBRARY_FRANZ_GO,
     LIBRARY_OTHER
 };

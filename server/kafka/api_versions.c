@@ -8,6 +8,9 @@
  *       REBOOTSTRAP_REQUIRED if they are others, INVALID_REQUEST if only one of them is named */
 #include "server/kafka/api_versions.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include <ctype.h>
 #include <string.h>
 
@@ -90,6 +93,26 @@ static bool is_librdkafka(const struct api_versions_request *request)
            contains(request->client_software_version, SPAN_LITERAL("rdkafka"));
 }
 
+/* [version] is such as "2.0.2". A binding may put its own first: "1.4.0-librdkafka-2.10.1". */
+static bool is_old_librdkafka(struct span version)
+{
+    static const char marker[] = "rdkafka-";
+    char text[128] = {0};
+    if (version.len == 0 || version.len >= sizeof text) {
+        return true;
+    }
+    memcpy(text, version.data, version.len);
+    const char *found = strstr(text, marker);
+    const char *release = found == NULL ? text : found + strlen(marker);
+    char *rest;
+    long major = strtol(release, &rest, 10);
+    if (*rest != '.') {
+        return true;
+    }
+    long minor = strtol(rest + 1, NULL, 10);
+    return major < 2 || (major == 2 && minor < 10);
+}
+
 enum client_library api_versions_library(const struct api_versions_request *request)
 {
     struct span name = request->client_software_name;
@@ -103,7 +126,8 @@ enum client_library api_versions_library(const struct api_versions_request *requ
         return LIBRARY_FRANZ_GO;
     }
     if (is_librdkafka(request)) {
-        return LIBRARY_LIBRDKAFKA;
+        return is_old_librdkafka(request->client_software_version) ? LIBRARY_OLD_LIBRDKAFKA
+                                                                   : LIBRARY_LIBRDKAFKA;
     }
     return span_is_empty(name) ? LIBRARY_UNNAMED : LIBRARY_OTHER;
 }

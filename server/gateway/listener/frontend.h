@@ -46,7 +46,7 @@ struct frontend {
     struct rewrite_hooks hooks;
     struct upstream_conns upstreams;
     struct frontend_counters counters;
-    struct log_rate undecided_log_rate, own_topic_log_rate;
+    struct log_rate undecided_log_rate, own_topic_log_rate, old_producer_log_rate;
     int64_t opened_ms;
 
     struct broker_map *broker_map;

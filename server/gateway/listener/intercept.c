@@ -147,6 +147,22 @@ static void warn_of_own_topics(struct intercept *c)
     }
 }
 
+/* Such a producer can get no alias (rewrite/broker_map.h), so the operator must learn of it before
+ * a node is lost. */
+static void warn_of_old_producer(struct intercept *c)
+{
+    enum { KEY_TRANSACTION = 1 };
+    const struct find_coordinator_request *request = c->rewrite.request;
+    if (request->key_type != KEY_TRANSACTION || c->client.memo->library != LIBRARY_OLD_LIBRDKAFKA) {
+        return;
+    }
+    struct log_text client_id;
+    log_limited(&c->frontend->old_producer_log_rate, LOG_LEVEL_WARN,
+                "producer_needs_upgrade client_id=\"%s\" hint=\"its transactions stop while the "
+                "node of their coordinator is down; use librdkafka 2.10 or later\"",
+                log_text(&client_id, c->rewrite.header.client_id));
+}
+
 static void end(struct intercept *c)
 {
     const struct rewrite *a = &c->rewrite;
@@ -168,6 +184,10 @@ static void end(struct intercept *c)
         if (c->step == REWRITE_PASS) {
             warn_of_own_topics(c);
         }
+    }
+    if (c->step == REWRITE_RESPOND && a->header.api_key == API_FindCoordinator &&
+        a->request != NULL) {
+        warn_of_old_producer(c);
     }
     if (c->client.heartbeat != NULL) {
         *c->client.heartbeat = a->heartbeat;

@@ -82,7 +82,7 @@ static void redirect(struct rewrite *a, struct find_coordinator_response_coordin
     }
     named->host = endpoint->host;
     named->port = endpoint->port;
-    if (!rewrite_message_shows_alias(a, endpoint)) {
+    if (endpoint->alias_id == 0) {
         return;
     }
 
@@ -90,11 +90,14 @@ static void redirect(struct rewrite *a, struct find_coordinator_response_coordin
      * producers look up groups too. They cache the broker, and wait for it for ever once Metadata
      * drops it. */
     const struct find_coordinator_request *request = a->request;
-    bool is_librdkafka = a->local.memo->library == LIBRARY_LIBRDKAFKA;
-    if (request->key_type == KEY_TRANSACTION || !is_librdkafka) {
+    enum client_library library = a->local.memo->library;
+    bool is_librdkafka = library == LIBRARY_LIBRDKAFKA || library == LIBRARY_OLD_LIBRDKAFKA;
+    if (is_librdkafka && request->key_type == KEY_GROUP) {
+        if (take_reset(a)) {
+            reject(named, "The coordinator's address may have changed. Ask again.");
+        }
+    } else if (rewrite_message_shows_alias(a, endpoint)) {
         named->node_id = endpoint->alias_id;
-    } else if (take_reset(a)) {
-        reject(named, "The coordinator's address may have changed. Ask again.");
     }
 }
 

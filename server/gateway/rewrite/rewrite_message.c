@@ -213,7 +213,8 @@ void *rewrite_message_join(struct rewrite *a,
     return all;
 }
 
-/* Other libraries follow a new address. With aliases, their tools would count each broker twice. */
+/* Other libraries follow a new address. With aliases, their tools would count each broker twice.
+ * Before 2.10, librdkafka takes two ids at one address for one broker, and loses its partitions. */
 bool rewrite_message_shows_alias(const struct rewrite *a,
                                  const struct broker_map_endpoint *endpoint)
 {

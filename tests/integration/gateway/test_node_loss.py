@@ -19,10 +19,10 @@ NODE_ID_BASE = 1_000_000
 RESET_PERIOD_S = 3
 
 
-def connect(port, library):
+def connect(port, library, version="2.10.0"):
     connection = wire.Connection("127.0.0.1", port)
     apis.call(
-        connection, "ApiVersions", 3, client_software_name=library, client_software_version="2"
+        connection, "ApiVersions", 3, client_software_name=library, client_software_version=version
     )
     return connection
 
@@ -155,6 +155,32 @@ class NodeLoss(unittest.TestCase):
                 found = apis.call(connection, "FindCoordinator", 2, key="at-3", key_type=key_type)
                 self.assertNotIn(found["node_id"], BROKERS)
                 self.assertIn(found["node_id"], connection.metadata([])["brokers"])
+
+    def test_an_old_librdkafka_sees_no_alias_but_forgets_a_groups_coordinator(self):
+        self.nodes.kill(3)
+        self.wait_connected([1, 2], self.nodes.ports[1])
+        sees_alias = {
+            "2.0.2": False,
+            "2.12.0-rdkafka-2.9.0": False,
+            "dev": False,
+            "1.4.0-librdkafka-2.10.0": True,
+            "3.0.0": True,
+        }
+        for version, expected in sees_alias.items():
+            with connect(self.nodes.ports[1], "librdkafka", version) as connection:
+                highest = max(connection.metadata([])["brokers"])
+            self.assertEqual(highest > NODE_ID_BASE + 3, expected, version)
+        with connect(self.nodes.ports[1], "librdkafka", "2.0.2") as connection:
+            wait(
+                lambda: apis.call(connection, "FindCoordinator", 2, key="at-3")["error_code"],
+                "no lookup is rejected",
+            )
+
+    def test_an_old_librdkafka_producer_is_logged(self):
+        self.assertEqual(self.nodes.logged(1, "producer_needs_upgrade"), [])
+        with connect(self.nodes.ports[1], "librdkafka", "2.0.2") as connection:
+            apis.call(connection, "FindCoordinator", 2, key="at-3", key_type=TRANSACTION)
+        self.nodes.wait_logged(1, "producer_needs_upgrade")
 
     def test_other_libraries_see_no_alias(self):
         self.nodes.kill(3)
