@@ -224,16 +224,17 @@ class Running(Moves):
         self.await_shared()
         if side == "roster":
             # The idle member takes over, so that an assignment from scratch would differ.
-            first = self.consumers[0]
-            first.epoch, first.target = -1, []
-            first.heartbeat()
-            first.epoch, first.sends_all = 0, True
-            self.consumers.remove(first)
+            former = next(consumer for consumer in self.consumers if consumer.owned == [1])
+            former.epoch, former.target = -1, []
+            former.heartbeat()
+            former.epoch, former.sends_all = 0, True
+            self.consumers.remove(former)
             self.heartbeat_until(lambda: all(consumer.owned for consumer in self.consumers))
-            self.consumers.append(first)
+            self.consumers.append(former)
             self.await_shared()
         self.consumers.sort(key=lambda consumer: not consumer.owned)
         self.consumers[0].is_busy = True
+        self.shares = {consumer.id: consumer.owned for consumer in self.consumers}
         return self.consumers[0]
 
     def heartbeat_until(self, probe):
@@ -252,7 +253,6 @@ class Running(Moves):
             return is_settled and sorted(c.owned for c in self.consumers) == [[], [0], [1], [2]]
 
         self.heartbeat_until(is_shared)
-        self.shares = {consumer.id: consumer.owned for consumer in self.consumers}
 
     def begin_consumers(self, to):
         """Returns without any heartbeat."""
