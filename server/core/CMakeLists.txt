@@ -3,17 +3,15 @@ add_library(core STATIC
     coordinator.c
     group_loading.c
     handlers.c
-    import_check.c
     leadership.c
-    nodes.c
-    raise_epoch.c
-    raise_level.c
-    txn_commit.c
     access/acl_change.c
     access/alter_client_quotas.c
     access/change_users.c
     access/create_acls.c
     access/delete_acls.c
+    cluster/nodes.c
+    cluster/raise_epoch.c
+    cluster/raise_level.c
     containers/cow.c
     containers/cow_array.c
     containers/deadline.c
@@ -30,11 +28,13 @@ add_library(core STATIC
     containers/table.c
     containers/token_buckets.c
     gateway/group_move.c
+    gateway/import_check.c
     gateway/import_waits.c
     gateway/kafka_forget.c
     gateway/kafka_update.c
     gateway/leaving_group.c
     gateway/offset_sync_requests.c
+    gateway/txn_commit.c
     group/admin/consumer_describe.c
     group/admin/delete_groups.c
     group/admin/describe_groups.c
@@ -60,6 +60,9 @@ add_library(core STATIC
     group/consumer/consumer_runtime.c
     group/consumer/seek_end.c
     group/consumer/wait.c
+    group/consumer/failures/failure_move.c
+    group/consumer/failures/failures.c
+    group/consumer/failures/strikes.c
     group/consumer/member/consumer_advance.c
     group/consumer/member/consumer_heartbeat.c
     group/consumer/member/consumer_heartbeat_check.c
@@ -72,8 +75,6 @@ add_library(core STATIC
     group/consumer/member/long_poll.c
     group/consumer/member/reconcile.c
     group/consumer/member/requester.c
-    group/consumer/placement/failure_move.c
-    group/consumer/placement/failures.c
     group/consumer/placement/placement.c
     group/consumer/placement/placement_assign.c
     group/consumer/placement/placement_avoid.c
@@ -82,7 +83,6 @@ add_library(core STATIC
     group/consumer/placement/placement_roles.c
     group/consumer/placement/placement_warmup.c
     group/consumer/placement/plan.c
-    group/consumer/placement/strikes.c
     group/consumer/subscription/assignable_shards.c
     group/consumer/subscription/child_grants.c
     group/consumer/subscription/consumer_shards.c
@@ -140,8 +140,8 @@ add_library(core STATIC
     group/worker/worker_check.c
     group/worker/worker_heartbeat.c
     group/worker/worker_join.c
-    group/worker/worker_lost_offsets.c
     group/worker/worker_leave.c
+    group/worker/worker_lost_offsets.c
     group/worker/worker_offsets.c
     group/worker/worker_poll.c
     group/worker/worker_prepare.c

@@ -3,15 +3,15 @@
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/access/change_users.h"
+#include "server/core/cluster/raise_epoch.h"
+#include "server/core/cluster/raise_level.h"
 #include "server/core/gateway/group_move.h"
+#include "server/core/gateway/import_check.h"
 #include "server/core/gateway/kafka_requests.h"
 #include "server/core/gateway/offset_sync_requests.h"
 #include "server/core/group/admin/linearizable_read.h"
 #include "server/core/group/consumer/target/group_plan.h"
 #include "server/core/group/worker/worker_requests.h"
-#include "server/core/import_check.h"
-#include "server/core/raise_epoch.h"
-#include "server/core/raise_level.h"
 #include "server/core/topics/shard_requests.h"
 
 /* Values of the column [permission]. */

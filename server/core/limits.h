@@ -197,7 +197,7 @@ enum {
     LIMIT_FORMER_CLUSTER_BYTES = 64,       /* INVALID_REQUEST */
     LIMIT_PROVISIONAL_OFFSETS_MS = 600000, /* after a group has begun without offsets */
 
-    /* Failing and stalled shards (group/consumer/placement/failures.h). */
+    /* Failing and stalled shards (group/consumer/failures/failures.h). */
     LIMIT_FAILURE_ERROR_BYTES = 512,  /* none: truncated */
     LIMIT_STALL_LOCATION_BYTES = 200, /* none: truncated */
     LIMIT_GROUP_FAILURES = 1000,      /* none: reports of further shards are ignored */
@@ -207,7 +207,7 @@ enum {
     LIMIT_FAILURE_MEMORY_RUNS = 30,   /* and for this many times the interval of its failures */
     LIMIT_FAILURE_ATTEMPTS = 3,       /* consecutive failures before a shard moves */
 
-    /* Back-off of shards (group/consumer/placement/strikes.h). */
+    /* Back-off of shards (group/consumer/failures/strikes.h). */
     LIMIT_CRASH_SHARDS = 1000000,   /* none: in the topics with strikes, over all groups */
     LIMIT_CRASH_RESET_MS = 60000,   /* strikes expire when an owner has survived this long, */
     LIMIT_CRASH_MEMORY_MS = 900000, /* or else this long after the back-off */

@@ -28,6 +28,7 @@ LAYERS = {
 FOLDERS = {
     "server/core/": (
         ("*",),
+        ("gateway/",),
         ("group/policy/",),
         ("group/worker/",),
         ("group/migration/",),
@@ -38,7 +39,7 @@ FOLDERS = {
             "offsets/",
             "topics/",
             "access/",
-            "gateway/",
+            "cluster/",
         ),
         ("group/runtime/",),
         ("handlers.h",),

@@ -88,10 +88,10 @@ AREAS = {
     ),
     "backoff": Area(
         [
-            "server/core/group/consumer/placement/failure_move.c",
-            "server/core/group/consumer/placement/failures.c",
+            "server/core/group/consumer/failures/failure_move.c",
+            "server/core/group/consumer/failures/failures.c",
             "server/core/group/consumer/placement/placement_avoid.c",
-            "server/core/group/consumer/placement/strikes.c",
+            "server/core/group/consumer/failures/strikes.c",
         ],
         WORKER_TESTS + r"|^core\.crash_loops",
         r"^sim\.workers",

@@ -3,7 +3,7 @@
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/consumer/failures/failures.h"
 
 /* Whether work has recently failed on more than half of the members. */
 static bool is_outage(struct check *check, const struct sorted_array *shards)

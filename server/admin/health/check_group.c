@@ -2,7 +2,7 @@
 
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
-#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/consumer/failures/failures.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/state/group/group_cutover.h"
 #include "server/core/state/group/group_policy.h"

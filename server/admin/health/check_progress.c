@@ -5,7 +5,7 @@
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
 #include "server/admin/routes/cron_list.h"
-#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/consumer/failures/failures.h"
 #include "server/server.h"
 
 enum {

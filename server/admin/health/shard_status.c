@@ -1,8 +1,8 @@
 #include "server/admin/health/shard_status.h"
 
 #include "server/admin/health/check.h"
-#include "server/core/group/consumer/placement/failures.h"
-#include "server/core/group/consumer/placement/strikes.h"
+#include "server/core/group/consumer/failures/failures.h"
+#include "server/core/group/consumer/failures/strikes.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/lineage.h"
 

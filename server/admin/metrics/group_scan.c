@@ -3,7 +3,7 @@
 #include "rpc/base/minmax.h"
 #include "server/admin/health/report.h"
 #include "server/admin/metrics/top_k.h"
-#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/consumer/failures/failures.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/auth/authz.h"

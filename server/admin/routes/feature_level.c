@@ -2,7 +2,7 @@
  */
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
-#include "server/core/raise_level.h"
+#include "server/core/cluster/raise_level.h"
 #include "server/core/request/response.h"
 #include "server/http/exchange.h"
 #include "server/http/json/body.h"

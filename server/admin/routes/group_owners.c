@@ -4,7 +4,7 @@
 #include "server/admin/handlers.h"
 #include "server/admin/routes/group_summary.h"
 #include "server/admin/routes/topic_page.h"
-#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/consumer/failures/failures.h"
 #include "server/core/state/consumer/consumer_group.h"
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"

@@ -1,7 +1,7 @@
 /* GET and PUT /v1/cluster/owner-epoch: reads or raises the high-water mark of owner epochs. */
 #include "rpc/kafka/errors.h"
 #include "server/admin/handlers.h"
-#include "server/core/raise_epoch.h"
+#include "server/core/cluster/raise_epoch.h"
 #include "server/core/request/response.h"
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"

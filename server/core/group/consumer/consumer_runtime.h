@@ -9,9 +9,9 @@
 #define SERVER_CORE_GROUP_CONSUMER_CONSUMER_RUNTIME_H
 
 #include "server/core/group/consumer/batch.h"
-#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/consumer/failures/failures.h"
+#include "server/core/group/consumer/failures/strikes.h"
 #include "server/core/group/consumer/placement/placement.h"
-#include "server/core/group/consumer/placement/strikes.h"
 #include "server/core/group/consumer/seek_end.h"
 #include "server/core/group/consumer/subscription/consumer_shards.h"
 #include "server/core/group/consumer/subscription/subscription_scan.h"

@@ -2,7 +2,7 @@
 
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/placement/failure_move.h"
+#include "server/core/group/consumer/failures/failure_move.h"
 #include "server/core/group/consumer/subscription/consumer_shards.h"
 #include "server/core/group/consumer/subscription/patterns.h"
 #include "server/core/group/consumer/subscription/topic_changes.h"

@@ -4,7 +4,7 @@
 #include <criterion/logging.h>
 
 #include "rpc/base/minmax.h"
-#include "server/core/group/consumer/placement/strikes.h"
+#include "server/core/group/consumer/failures/strikes.h"
 #include "tests/unit/server/core/group/worker/fleet.h"
 
 TestSuite(crash_loops, .init = fixture_init, .fini = fixture_close);

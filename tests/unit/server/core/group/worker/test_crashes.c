@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "rpc/kafka/codec.h"
-#include "server/core/group/consumer/placement/strikes.h"
+#include "server/core/group/consumer/failures/strikes.h"
 #include "tests/unit/server/core/group/worker/fixture.h"
 
 TestSuite(crashes, .init = fixture_init, .fini = fixture_close);

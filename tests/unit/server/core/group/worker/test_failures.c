@@ -1,8 +1,8 @@
 /* Failure reports, and the moves that they cause. */
 #include <criterion/criterion.h>
 
-#include "server/core/group/consumer/placement/failures.h"
-#include "server/core/group/consumer/placement/strikes.h"
+#include "server/core/group/consumer/failures/failures.h"
+#include "server/core/group/consumer/failures/strikes.h"
 #include "tests/unit/server/core/group/worker/fixture.h"
 
 TestSuite(failures, .init = fixture_init, .fini = fixture_close);

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "rpc/kafka/codec.h"
-#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/consumer/failures/failures.h"
 #include "server/core/group/consumer/target/balance.h"
 #include "tests/unit/server/core/group/worker/fixture.h"
 

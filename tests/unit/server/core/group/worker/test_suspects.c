@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "rpc/base/minmax.h"
-#include "server/core/group/consumer/placement/strikes.h"
+#include "server/core/group/consumer/failures/strikes.h"
 #include "tests/unit/server/core/group/worker/fixture.h"
 
 TestSuite(suspects, .init = fixture_init, .fini = fixture_close);

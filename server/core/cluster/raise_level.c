@@ -1,8 +1,8 @@
-#include "server/core/raise_level.h"
+#include "server/core/cluster/raise_level.h"
 
 #include "rpc/kafka/errors.h"
+#include "server/core/cluster/nodes.h"
 #include "server/core/handlers.h"
-#include "server/core/nodes.h"
 #include "server/core/request/audit.h"
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/response.h"

@@ -1,4 +1,4 @@
-#include "server/core/import_check.h"
+#include "server/core/gateway/import_check.h"
 
 #include "rpc/kafka/errors.h"
 #include "server/core/gateway/import_waits.h"

@@ -1,4 +1,4 @@
-#include "server/core/group/consumer/placement/strikes.h"
+#include "server/core/group/consumer/failures/strikes.h"
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"

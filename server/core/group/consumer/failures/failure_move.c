@@ -1,4 +1,4 @@
-#include "server/core/group/consumer/placement/failure_move.h"
+#include "server/core/group/consumer/failures/failure_move.h"
 
 #include "rpc/base/minmax.h"
 #include "server/core/group/consumer/consumer_runtime.h"

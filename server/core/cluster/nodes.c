@@ -1,7 +1,7 @@
 /* Every node caches the registrations that it receives. The leader proposes those that differ from
  * the registry, its own first. It retries if the log is full. If apply rejects a registration, it
  * waits for the next one from that node. */
-#include "server/core/nodes.h"
+#include "server/core/cluster/nodes.h"
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"

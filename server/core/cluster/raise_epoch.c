@@ -1,4 +1,4 @@
-#include "server/core/raise_epoch.h"
+#include "server/core/cluster/raise_epoch.h"
 
 #include <inttypes.h>
 

@@ -1,4 +1,4 @@
-#include "server/core/group/consumer/placement/failures.h"
+#include "server/core/group/consumer/failures/failures.h"
 
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
