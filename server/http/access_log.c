@@ -47,7 +47,6 @@ static bool may_have_secret(const struct exchange *exchange)
 {
     const char *path = exchange->route->path;
     return strncmp(path, "/v1/users", strlen("/v1/users")) == 0 ||
-           strcmp(path, "/v1/heartbeats") == 0 ||
            (strstr(path, "/remove-member") != NULL && exchange->status / 100 != 2);
 }
 

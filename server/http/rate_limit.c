@@ -20,8 +20,7 @@ static bool has_quota(const struct route *route)
 
 static bool is_heartbeat(const struct route *route)
 {
-    return begins_with(route->path, "/v1/heartbeats") ||
-           begins_with(route->path, "/v1/groups/{group}/members/");
+    return begins_with(route->path, "/v1/groups/{group}/members/");
 }
 
 static void reject(struct exchange *exchange, const char *what, enum quota_key key)

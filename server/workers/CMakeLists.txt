@@ -2,7 +2,7 @@
 add_library(workers STATIC
     heartbeat_encode.c
     heartbeat_decode.c
-    heartbeats.c
+    heartbeat.c
     watch_cache.c
     leave.c
     owners_response.c

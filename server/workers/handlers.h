@@ -4,7 +4,7 @@
 
 #include "server/admin/handlers.h"
 
-begin_handler heartbeats_begin;
+begin_handler heartbeat_begin;
 begin_handler leave_begin;
 begin_handler leave_expire_begin;
 show_handler leave_respond;

@@ -338,17 +338,13 @@ static bool read_stalled(struct exchange *exchange,
                "an object such as {\"jobs/3\": {\"owner_epoch\": 812, \"silent_ms\": 73000}}");
 }
 
-bool heartbeat_decode(struct exchange *exchange,
-                      json_t *json,
-                      bool is_listed,
-                      struct decoded_heartbeat *out)
+bool heartbeat_decode(struct exchange *exchange, struct decoded_heartbeat *out)
 {
+    json_t *json = exchange->json;
     struct worker_heartbeat_request *req = &out->req;
     struct span group = exchange->parts[0];
     struct span member = exchange->parts[1];
-    if (!body_has_only(exchange, json, is_listed ? "group member " FIELDS : FIELDS) ||
-        (is_listed && (!body_text(exchange, json, "group", &group) ||
-                       !body_text(exchange, json, "member", &member)))) {
+    if (!body_has_only(exchange, json, FIELDS)) {
         return false;
     }
     *out = (struct decoded_heartbeat){0};

@@ -19,11 +19,7 @@ struct decoded_heartbeat {
 /* [secret] must be a UUID. [id] gets the member id (system/worker_id.h), in the arena. */
 bool heartbeat_decode_member_id(struct exchange *exchange, struct span secret, struct span *id);
 
-/* Copies all data into the exchange's arena. May yield. If [is_listed], the group and member come
- * from [json] instead of the path. */
-bool heartbeat_decode(struct exchange *exchange,
-                      json_t *json,
-                      bool is_listed,
-                      struct decoded_heartbeat *out);
+/* Decodes the exchange's path and body, and copies all data into its arena. May yield. */
+bool heartbeat_decode(struct exchange *exchange, struct decoded_heartbeat *out);
 
 #endif

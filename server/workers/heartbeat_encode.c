@@ -12,7 +12,8 @@
 
 enum { STEP_BYTES = 8, DEFAULT_STALL_MS = 60000 };
 
-unsigned heartbeat_encode_status(int16_t error)
+/* The HTTP status for an error of the coordinator. 503 means that this node cannot serve now. */
+static unsigned status_of(int16_t error)
 {
     switch (error) {
         case KAFKA_NONE:
@@ -59,7 +60,7 @@ static struct span explain(int16_t error, struct span message)
 
 void heartbeat_encode_error(struct exchange *exchange, int16_t error, struct span message)
 {
-    unsigned status = heartbeat_encode_status(error);
+    unsigned status = status_of(error);
     if (status != 503 || !reject_if_follower(exchange)) {
         message = explain(error, message);
         respond_error(exchange, status, error, "%.*s", (int)message.len,
@@ -167,16 +168,9 @@ static void write_cluster(struct exchange *exchange, const struct group_slot *sl
 
 void heartbeat_encode(struct exchange *exchange,
                       const struct decoded_heartbeat *request,
-                      const struct worker_heartbeat_response *response,
-                      struct span message)
+                      const struct worker_heartbeat_response *response)
 {
     struct buf *out = &exchange->text;
-    if (response->error_code != KAFKA_NONE) {
-        json_writer_set_text(out, "error", span_from_cstr(kafka_error_name(response->error_code)));
-        json_writer_set_number(out, "code", response->error_code);
-        json_writer_set_text(out, "message", explain(response->error_code, message));
-        return;
-    }
     json_writer_set_number(out, "version", response->version);
     json_writer_set_number(out, "valid_ms", response->valid_ms);
     const struct group_slot *slot = state_group(exchange_state(exchange), request->req.group_id);

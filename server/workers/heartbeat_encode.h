@@ -4,16 +4,12 @@
 
 #include "server/workers/heartbeat_decode.h"
 
-/* The HTTP status for an error of the coordinator. 503 means that this node cannot serve now. */
-unsigned heartbeat_encode_status(int16_t error);
 /* Responds with the error. [message] may be null. */
 void heartbeat_encode_error(struct exchange *exchange, int16_t error, struct span message);
 
-/* Adds the fields of the response or error to the open object in exchange->text. May yield.
- * [message] is the error message and may be null. */
+/* Adds the fields of a successful response to the open object in exchange->text. May yield. */
 void heartbeat_encode(struct exchange *exchange,
                       const struct decoded_heartbeat *request,
-                      const struct worker_heartbeat_response *response,
-                      struct span message);
+                      const struct worker_heartbeat_response *response);
 
 #endif

@@ -3,8 +3,6 @@
 #define SERVER_WORKERS_LIMITS_H
 
 enum {
-    /* Heartbeats in one PUT /v1/heartbeats. More are rejected with status 400. */
-    WORKERS_HEARTBEATS = 100,
     /* Maximum wait of a watch. HTTP proxies commonly time out after 60 s. */
     WORKERS_WAIT_MS = 25000,
     /* Minimum wait, which limits a watcher to ten responses per second. */

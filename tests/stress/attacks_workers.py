@@ -262,13 +262,6 @@ def _(e, measured):
         at_once(lambda body: ask(e, "PUT", path, body, (400, 429)), bodies * (AT_ONCE // 4))
 
 
-@attack("workers", "PUT /v1/heartbeats, each for 100 shares of 1,000 shards", is_sliced=True)
-def _(e, measured):
-    with worker_group(e, e.part(100), e.part(1000)) as workers, measured():
-        body = {"heartbeats": [{**one.who, "version": 0} for one in workers]}
-        at_once(lambda _: ask(e, "PUT", "/v1/heartbeats", body, (200, 429)), range(AT_ONCE))
-
-
 @attack("workers", f"DELETE {MEMBER}, each with 10,000 shards that are watched")
 def _(e, measured):
     with worker_group(e, AT_ONCE, e.part(10_000)) as workers:

@@ -17,7 +17,7 @@ NEEDS = (
         r"GET /(|web/.*|openapi.json|node|v1/(cluster|cron|groups|topics))|POST /v1/expire/.*",
         "login",
     ),
-    (r"POST /v1/topics|PUT /v1/heartbeats", "login"),  # the body names the rest
+    (r"POST /v1/topics", "login"),  # the body names the rest
     (r"GET /(metrics|node/log|v1/users.*|v1/acls|(node|v1)/gateway.*)", "describe cluster"),
     (r".* /(node/backup|v1/backup|v1/users.*|v1/acls.*)", "alter cluster"),
     (r"POST /v1/gateway/groups/.*/move", "alter cluster"),
@@ -287,17 +287,6 @@ class Visibility(https_api.Case):
         self.assertEqual(
             ["Shard not found" in why["refused"][shard] for shard in guesses], [True, True, False]
         )
-        listed = {
-            "heartbeats": [
-                {**heartbeat, "group": group, "member": str(uuid.uuid4())}
-                for group in ("own", "hidden-group")
-            ]
-        }
-        responses = self.send("PUT", "/v1/heartbeats", listed, ann, listener="workers").json[
-            "responses"
-        ]
-        self.assertEqual([response["status"] for response in responses], [200, 403])
-        self.assertIn('"read" on the group "hidden-group"', responses[1]["message"])
         self.grant(("ann", "describe", "topic", "hidden-topic"))
         owners = self.send("GET", "/v1/groups/large/owners", who=ann, listener="workers").json[
             "owners"

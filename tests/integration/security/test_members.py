@@ -24,7 +24,6 @@ class Members(https_api.Case):
         )
         self.secret = str(uuid.uuid4())
         self.path = f"{GROUP}/members/{self.secret}"
-        self.batch = {"heartbeats": [{**HEARTBEAT, "group": "members", "member": self.secret}]}
         self.wait_owner()
         self.listed = self.as_root("GET", GROUP).json["members"][0]["member_id"]
 
@@ -54,8 +53,6 @@ class Members(https_api.Case):
                 self.assertRegex(
                     response.json["message"], "another user|does not belong to the user"
                 )
-            responses = self.call(user, "PUT", "/v1/heartbeats", self.batch).json["responses"]
-            self.assertEqual(responses[0]["status"], 403)
         self.assertIn('needs "delete"', self.remove("eve").json["message"])
         with groups.connect(self.cluster, self.node) as client:
             for named in (self.listed, None), ("", "n"):
@@ -97,7 +94,7 @@ class Members(https_api.Case):
             self.as_root("GET", "/v1/backup"),
             self.send("PUT", self.path, HEARTBEAT, bearer("ann"), listener="admin"),
             self.call("ann", "POST", self.path, HEARTBEAT),
-            self.call("ann", "PUT", "/v1/heartbeats", {**self.batch, "unknown": 1}),
+            self.call("ann", "PUT", self.path, {**HEARTBEAT, "unknown": 1}),
             self.send("POST", f"{GROUP}/remove-member", {"member": self.secret}, bearer("ann")),
             self.call("stranger", "DELETE", self.path),
             self.call("eve", "DELETE", self.path),

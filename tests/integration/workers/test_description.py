@@ -86,16 +86,6 @@ class Conformance(OpenApiChecks, worker_api.Case):
         self.assertIn(
             "release", self.request(200, "PUT", MEMBER, one.body(), member=one.secret).json
         )
-        self.request(
-            200,
-            "PUT",
-            "/v1/heartbeats",
-            {
-                "heartbeats": [
-                    one.body(group=group, member=one.secret, wait_ms=0) for group in ("g", "other")
-                ]
-            },
-        )
         self.request(204, "DELETE", MEMBER, query="?back_ms=0", member=one.secret)
         self.request(200, "GET", OWNERS, query=f"?version={version}")
         self.request(410, "PUT", MEMBER, one.body(), member=one.secret)

@@ -121,40 +121,6 @@ class Alone(worker_api.Case):
         self.wait_held(0)
         self.assertNotIn("shards", self.one.send_heartbeat())
 
-    def listed(self, members, **more):
-        return worker_api.Held(
-            self.port,
-            "PUT",
-            "/v1/heartbeats",
-            {
-                "heartbeats": [
-                    member.body(group=member.group, member=member.secret, **more)
-                    for member in members
-                ]
-            },
-        )
-
-    def test_a_list_returns_when_one_has_an_update(self):
-        other = worker_api.Member(self.cluster, "other")
-        self.settle([other], [2])
-        held = self.listed([other, self.one])
-        self.wait_held(1)
-        worker_api.Member(self.cluster).send_heartbeat()
-        self.wait_held(0)
-        quiet, update = held.read_response().json["responses"]
-        self.assertEqual((quiet["status"], quiet["version"]), (200, other.version))
-        self.assertEqual(len(update["release"]), 1)
-        self.one.leave()
-        responses = self.listed([self.one, other, other]).read_response().json["responses"]
-        self.assertEqual([responses[0]["status"], responses[2]["status"]], [410, 200])
-
-    def test_the_length_of_a_list(self):
-        members = [worker_api.Member(self.cluster, f"g{n}") for n in range(101)]
-        responses = self.listed(members[:100]).read_response().json["responses"]
-        self.assertEqual([response["status"] for response in responses], [200] * 100)
-        for wrong in members, []:
-            self.assert_rejected(self.listed(wrong).read_response(), 400, "1 to 100")
-
     def test_no_client_can_spin(self):
         began = time.monotonic()
         for _ in range(41):
@@ -165,7 +131,7 @@ class Alone(worker_api.Case):
         members = [worker_api.Member(self.cluster, f"g{n}") for n in range(40)]
         for member in members:
             self.settle([member], [2])
-        held = [self.listed(members[:2])] + [member.hold() for member in members[2:]]
+        held = [member.hold() for member in members]
         self.wait_held(len(held))
         self.cluster.kill(1, signal.SIGTERM)
         self.assertEqual({one.read_response().status for one in held}, {503})

@@ -11,8 +11,9 @@ from tests.harness import base, http_api, timing, worker_api
 from tests.harness.metrics import Metrics
 
 MIB = 1 << 20
+MEMBER = "/v1/groups/g/members/00000000-0000-4000-8000-000000000001"
 UPLOAD = (
-    b"PUT /v1/heartbeats HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
+    b"PUT " + MEMBER.encode() + b" HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
     b"Content-Length: %d\r\n\r\n"
 )
 PROBE = b"GET /leaderz HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -150,12 +151,6 @@ class Port(worker_api.Case):
         self.wait(lambda: self.queued() == 0, 5, "the memory stays in use")
         one.send_heartbeat(offsets=one.shards)
         self.wait(lambda: self.queued() == 0, 5, "the memory stays in use")
-        heartbeats = [{"group": "g", "member": one.secret}] * 5
-        self.assert_rejected(
-            http_api.send(self.port, "PUT", "/v1/heartbeats", {"heartbeats": heartbeats}),
-            429,
-            "workers.queued.max.bytes",
-        )
 
     def test_one_address_leaves_memory_to_others(self):
         one = worker_api.Member(self.begin(settings={"workers.queued.max.bytes": MIB}))
@@ -180,7 +175,7 @@ class Port(worker_api.Case):
         self.begin()
         self.cluster.kill(1, signal.SIGSTOP)
         *flood, other = (
-            worker_api.Held(self.port, "PUT", "/v1/heartbeats", {"unknown": [0] * 2400}, source)
+            worker_api.Held(self.port, "PUT", MEMBER, {"unknown": [0] * 2400}, source)
             for source in ["127.0.0.2"] * 200 + ["127.0.0.1"]
         )
         self.assertLess(self.wake_and_count(flood, [other]), 120)

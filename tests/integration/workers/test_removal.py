@@ -38,7 +38,6 @@ class Removal(worker_api.Case):
         for request in (
             ("DELETE", f"/v1/groups/g/members/{listed}"),
             ("PUT", f"/v1/groups/g/members/{listed}", {"leaving": True}),
-            ("PUT", "/v1/heartbeats", {"heartbeats": [{"group": "g", "member": listed}]}),
         ):
             self.assert_rejected(worker_api.call(self.cluster, *request), 400, "remove-member")
         epoch = http_api.get(self.cluster, 1, "/v1/groups/g").json["members"][0]["epoch"]

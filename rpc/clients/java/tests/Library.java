@@ -193,12 +193,10 @@ public class Library {
     }
 
     static void anyCallSucceedsOrIsRejected(Client client) throws Exception {
-        var heartbeat = Map.of("group", "g", "member", "00000000-0000-4000-8000-000000000001",
-                "version", 0, "topics", List.of("none"));
-        var responses = client.call("PUT", "/v1/heartbeats",
-                Map.of("heartbeats", List.of(heartbeat, heartbeat)));
-        expect(((List<?>) responses.get("responses")).stream()
-                .map(one -> ((Map<?, ?>) one).get("status")).toList(), List.of(404L, 404L));
+        client.call("POST", "/v1/topics/called/shards", Map.of("create", List.of("a", "b")));
+        var page = client.call("GET", "/v1/topics/called/shards", null);
+        expect(((List<?>) page.get("shards")).stream()
+                .map(one -> ((Map<?, ?>) one).get("name")).toList(), List.of("a", "b"));
         try {
             client.createShards("bots", List.of("no name"));
             throw new AssertionError("a name with a blank was accepted");

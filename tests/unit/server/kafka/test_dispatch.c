@@ -217,12 +217,13 @@ Test(dispatch, an_http_request_is_not_billed_for_them_either)
 {
     struct principal nobody = {.name = SPAN_LITERAL(PRINCIPAL_ANONYMOUS)};
     struct port_env env = {.driver = &server.driver, .meter = &server.dispatch.meter};
-    struct exchange exchange = {.env = &env,
-                                .conn = &(struct http_conn){0},
-                                .route = &(struct route){.path = "/v1/heartbeats"},
-                                .principal = &nobody,
-                                .agent = "",
-                                .req.api_key = WORKER_REQUEST_WorkerHeartbeat};
+    struct exchange exchange = {
+        .env = &env,
+        .conn = &(struct http_conn){0},
+        .route = &(struct route){.path = "/v1/groups/{group}/members/{member}"},
+        .principal = &nobody,
+        .agent = "",
+        .req.api_key = WORKER_REQUEST_WorkerHeartbeat};
     rate_limit_serve(&exchange, decide_heartbeat);
     cr_assert_eq(billed_us, QUOTA_METER_REQUEST_US + DECISION_US, "while no calls wait");
     struct coordinator *core = server.driver.coordinator;
