@@ -35,7 +35,6 @@ struct ctl {
     const char *weight;
     const char *without;
     const char *to, *start;
-    const char *to_datetime;
     const char *reason;
     bool is_all;
     const char *new_password_file;

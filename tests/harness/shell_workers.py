@@ -16,10 +16,10 @@ ALONE_S = LIMIT_S * timing.TIMEOUT_FACTOR
 SCRIPT = """#!/bin/sh
 note() {
     read now _ </proc/uptime
-    echo "$1 $ROSTER_PARTITION $next $ROSTER_OWNER_EPOCH $NAME $$ $now" >>"$J/journal"
+    echo "$1 $ROSTER_SHARD $next $ROSTER_OWNER_EPOCH $NAME $$ $now" >>"$J/journal"
 }
 next=$ROSTER_OFFSET
-exec 9>"$J/lock.$ROSTER_PARTITION"
+exec 9>"$J/lock.$ROSTER_SHARD"
 flock -n 9 || { note conflict; exit 1; }
 trap 'stop=1' TERM
 while [ -z "$stop" ]; do

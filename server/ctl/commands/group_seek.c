@@ -40,14 +40,14 @@ static const char *parse_seconds(const char *text, json_int_t *ms)
 }
 
 /* Reads 2026-12-01T04:30Z or 2026-12-01T05:30:15.250+01:00. Returns -1 if [text] is no such time.
- * With [is_utc] the zone may be missing. */
-static json_int_t parse_time(const char *text, bool is_utc)
+ */
+static json_int_t parse_time(const char *text)
 {
     struct tm fields = {0};
     json_int_t ms = 0;
     const char *rest = strptime(text, "%Y-%m-%dT%H:%M", &fields);
     rest = rest == NULL ? NULL : parse_seconds(rest, &ms);
-    if (rest != NULL && (*rest != '\0' || !is_utc)) {
+    if (rest != NULL) {
         rest = strptime(rest, "%z", &fields);
     }
     if (rest == NULL || *rest != '\0') {
@@ -60,10 +60,9 @@ static json_int_t parse_time(const char *text, bool is_utc)
 
 static bool parse_to(struct seek *seek, const char *text)
 {
-    bool is_as_in_kafka = seek->ctl->to_datetime != NULL;
-    if (is_as_in_kafka || strchr(text, 'T') != NULL) {
+    if (strchr(text, 'T') != NULL) {
         seek->to = TO_TIME;
-        seek->number = parse_time(text, is_as_in_kafka);
+        seek->number = parse_time(text);
     } else if (strcmp(text, "end") == 0 || strcmp(text, "latest") == 0) {
         seek->to = TO_END;
     } else if (strcmp(text, "earliest") == 0) {
@@ -219,25 +218,24 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
 enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
 {
     struct seek seek = {.ctl = ctl, .group = argv[0]};
-    int first_scope = ctl->to_datetime != NULL ? 1 : 2;
+    const int first_scope = 2;
     if (ctl->shows_status || ctl->cancels) {
-        if (argc > 1 || ctl->to_datetime != NULL || ctl->removes_owner) {
+        if (argc > 1 || ctl->removes_owner) {
             ctl_error("usage: rosterctl group seek GROUP --status|--cancel");
             return CTL_USAGE;
         }
         return seek_plan_run_latest(ctl, seek.group);
     }
     if (argc < first_scope) {
-        ctl_error("usage: rosterctl group seek GROUP TO|--to-datetime TIME [TOPIC[/P]...]");
+        ctl_error("usage: rosterctl group seek GROUP TO [TOPIC[/P]...]");
         return CTL_USAGE;
     }
-    const char *to = ctl->to_datetime != NULL ? ctl->to_datetime : argv[1];
+    const char *to = argv[1];
     if (!parse_to(&seek, to)) {
-        ctl_error("cannot seek to %s: expected %s", to,
-                  ctl->to_datetime != NULL
-                      ? "a time such as 2026-12-01T04:30:15.250; without a zone it is in UTC"
-                      : "an offset, earliest, end, or a time such as 2026-12-01T04:30Z; "
-                        "rosterctl group import takes a file");
+        ctl_error(
+            "cannot seek to %s: expected an offset, earliest, end, or a time such as "
+            "2026-12-01T04:30Z; rosterctl group import takes a file",
+            to);
         return CTL_USAGE;
     }
     if (seek.to == TO_TIME && seek.number > clock_wall_ms()) {

@@ -13,9 +13,8 @@
 #include "server/ctl/work/task.h"
 
 static const char *const names[ENVIRONMENT_OWN] = {
-    "ROSTER_GROUP",  "ROSTER_TOPIC",    "ROSTER_PARTITION",
-    "ROSTER_OFFSET", "ROSTER_METADATA", "ROSTER_OWNER_EPOCH",
-    "ROSTER_SHARD",  "ROSTER_TIME",     "ROSTER_OWNER_ADDRESS",
+    "ROSTER_GROUP",    "ROSTER_TOPIC",       "ROSTER_SHARD", "ROSTER_OFFSET",
+    "ROSTER_METADATA", "ROSTER_OWNER_EPOCH", "ROSTER_TIME",  "ROSTER_OWNER_ADDRESS",
 };
 
 static char **inherited;
@@ -89,11 +88,10 @@ void environment_init(struct environment *environment,
     own[3] = number_entry(names[3], task->offset);
     own[4] = span_entry(names[4], buf_span(&task->metadata));
     own[5] = task->is_warmup ? NULL : number_entry(names[5], task->owner_epoch);
-    own[6] = entry(names[6], slash + 1);
-    own[7] = options->schedule != NULL && !task->is_warmup
-                 ? number_entry(names[7], cron_job_time_s(task))
+    own[6] = options->schedule != NULL && !task->is_warmup
+                 ? number_entry(names[6], cron_job_time_s(task))
                  : NULL;
-    own[8] = task->is_warmup ? span_entry(names[8], buf_span(&task->owner_address)) : NULL;
+    own[7] = task->is_warmup ? span_entry(names[7], buf_span(&task->owner_address)) : NULL;
     for (size_t i = 0; i < ENVIRONMENT_OWN; i++) {
         if (own[i] != NULL) {
             environment->entries[at++] = own[i];

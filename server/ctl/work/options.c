@@ -15,7 +15,6 @@ enum {
     RESTART_PAUSE_MAX_MS = 10000,
     COMMIT_INTERVAL_MS = 200,
     SESSION_MS = 10000,
-    INSTANCE_BACK_MS = 45000,
     PREPARE_MS = 60000,
     DAY_MS = 86400000,
     RUN_TIMEOUT_MS = DAY_MS,
@@ -103,9 +102,6 @@ static const char *parse_option(struct options *options, int option)
             return is("skip") || is("repeat") ? NULL : "must be skip or repeat";
         case 'a':
             return parse_text(&options->address);
-        case 'i':
-            options->back_ms = options->back_ms == 0 ? INSTANCE_BACK_MS : options->back_ms;
-            return parse_text(&options->name);
         case 'n':
             return parse_text(&options->name);
         case 'B':

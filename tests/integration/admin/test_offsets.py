@@ -66,15 +66,14 @@ class Offsets(http_api.AdminTest):
         for wrong in ("5x", 2**63, "2026-02-30T00:00Z", "2026-02-03T00:00", "2999-01-01T00:00Z"):
             self.assertIn("cannot seek to", self.seek(wrong, status=USAGE))
         for wrong in (
-            "end",
-            "2026-02-03T00:00:00.5",
-            "2026-02-03T00:00:61",
-            "2026-02-03T00:00.000",
-            "2026-02-03T00:00:00.0000",
+            "2026-02-03T00:00:00.5Z",
+            "2026-02-03T00:00:61Z",
+            "2026-02-03T00:00.000Z",
+            "2026-02-03T00:00:00.0000Z",
             "2026-02-03T00:00:00Zulu",
         ):
-            self.assertIn("cannot seek to", self.seek("--to-datetime", wrong, status=USAGE))
-        self.assertIn("--to-datetime", self.seek(status=USAGE))
+            self.assertIn("cannot seek to", self.seek(wrong, status=USAGE))
+        self.assertIn("GROUP TO", self.seek(status=USAGE))
         self.assertEqual(self.stored(), {0: 1700, 1: 0})
         self.seek("end", "jobs:0")
         self.assertEqual(self.stored(), {0: 900, 1: 0})

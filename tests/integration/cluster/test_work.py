@@ -188,8 +188,8 @@ class Work(Copies, base.ClusterTest):
         self.wait(lambda: self.running(healthy), 30, "the failing worker keeps the job")
 
     def test_a_worker_whose_name_is_taken_exits(self):
-        first = self.start_single("exec sleep 600", "--instance-id=i")
-        second = self.start_copy("--instance-id=i", work=("--single", "one"))
+        first = self.start_single("exec sleep 600", "--name=i", "--back=45s")
+        second = self.start_copy("--name=i", "--back=45s", work=("--single", "one"))
         self.wait(lambda: self.copies[first].poll() == 1, 10, "the first worker goes on")
         self.assertIn("ERROR name_taken", self.output(first))
         self.wait(lambda: self.running(second), 10, "no takeover")

@@ -403,14 +403,14 @@ class MetadataSync(unittest.TestCase):
             self.ctl("group", "seek", "g", to, "jobs", "--execute")
             self.assertEqual(self.offsets("committed"), wanted)
         for time, ms in (
-            ("00:00:07.089", 7089),
+            ("00:00:07.089Z", 7089),
             ("01:00:07.089+01", 7089),
             ("00:00:07Z", 7000),
             ("01:30:00.001+01:30", 1),
             ("00:00:00.000-0100", 3_600_000),
         ):
             self.assertRegex(
-                self.ctl("group", "seek", "g", "--to-datetime", "2020-01-01T" + time, "jobs:0"),
+                self.ctl("group", "seek", "g", "2020-01-01T" + time, "jobs:0"),
                 r"jobs +0 +2 +5\n",
             )
             self.assertEqual(

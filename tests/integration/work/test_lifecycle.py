@@ -46,7 +46,6 @@ class Lifecycle(fixtures.WorkTest):
                 "ROSTER_METADATA=half of it",
                 "ROSTER_OFFSET=40",
                 "ROSTER_OWNER_EPOCH=17",
-                "ROSTER_PARTITION=3",
                 "ROSTER_SHARD=3",
                 "ROSTER_TOPIC=jobs",
             ],
@@ -312,9 +311,9 @@ class Lifecycle(fixtures.WorkTest):
         self.assertEqual(worker.log().count("assigned shard=jobs/0"), 1)
 
     def test_handing_back_of_a_static_member(self):
-        """With --instance-id the worker saves, gives nothing away, and says that it comes back."""
+        """With --back the worker saves, gives nothing away, and says that it comes back."""
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work(FAREWELL, "--instance-id", "i")
+        worker = self.work(FAREWELL, "--name=i", "--back=45s")
         worker.wait_trace("started0")
         watchdog = self.wait(worker.watchdog, "no watchdog")
         worker.signal(signal.SIGINT)
@@ -380,7 +379,7 @@ class Lifecycle(fixtures.WorkTest):
         self.assertIn(f'status=400 reason="{self.coordinator.message}"', worker.log())
         self.coordinator.deny, self.coordinator.rejection = 0, "the state is full"
         self.coordinator.assign({"jobs/0": 1})
-        worker = self.work(FAREWELL, "--instance-id", "i", name="lost")
+        worker = self.work(FAREWELL, "--name=i", "--back=45s", name="lost")
         worker.wait_trace("started0")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 4)
