@@ -56,6 +56,13 @@ class CommandLine(NodeTest):
         for line in text.split("\n\n")[-1].splitlines():
             self.assertIn(f"\n    {line.split()[0]}=", everything)
 
+    def test_advanced_settings_are_listed_apart(self):
+        _, text = rosterd("--help-all")
+        ordinary, advanced = text.split("\nAdvanced (may change in any release)\n")
+        self.assertIn("raft.election.timeout.ms=", ordinary)
+        self.assertNotIn("raft.batch.max.bytes=", ordinary)
+        self.assertIn("raft.batch.max.bytes=", advanced)
+
     def test_docs(self):
         status, text = rosterd("--docs")
         self.assertEqual(status, 0)
