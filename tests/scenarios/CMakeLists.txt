@@ -1,6 +1,7 @@
 # One program runs all transcripts, and ctest runs each file as a test of its own.
 add_executable(run_scenarios
     runner/commands.c
+    runner/enums.c
     runner/names.c
     runner/parse.c
     runner/print.c

@@ -572,15 +572,17 @@ static void run_config(struct command *cmd)
         KEY("group.consumer.max.member.partitions", member_partitions_max),
         KEY("group.consumer.max.partitions", group_partitions_max),
         KEY("group.consumer.assignment.interval.ms", consumer_assignment_interval_ms),
-        KEY("group.consumer.migration.policy",
-            consumer_migration),                     /* bits: 1 upgrade, 2 downgrade */
-        KEY("offsets.rewind.policy", rewind_policy), /* enum rewind_policy: 1 allow, 2 reject */
+        KEY("group.consumer.migration.policy", consumer_migration),
+        KEY("offsets.rewind.policy", rewind_policy),
         KEY("election.timeout.ms", election_timeout_ms),
 #undef KEY
     };
     for (struct span word; !span_is_null(word = parse_word(&cmd->p));) {
         bool is_known = false;
-        int64_t value = parse_prefix(&cmd->p, "=") ? number(cmd) : 0;
+        int64_t value = 0;
+        if (parse_prefix(&cmd->p, "=")) {
+            value = parse_enum(&cmd->p, "config", cstr(cmd, word));
+        }
         for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
             if (span_equal(word, span_from_cstr(keys[i].key))) {
                 uint8_t *at = (uint8_t *)&cmd->w->limits + keys[i].offset;

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "rpc/kafka/schema.h"
+
 /* Returns "gen" for "generation_id", and the name itself if there is no short one. */
 static inline const char *field_short_name(const char *name)
 {
@@ -54,6 +56,12 @@ static inline const char *field_short_name(const char *name)
         }
     }
     return name;
+}
+
+/* Whether the field has a type in which enums and error codes are stored (enums.h). */
+static inline bool field_may_be_enum(const struct kafka_field *f)
+{
+    return f->kind == KIND_i8 || f->kind == KIND_i16 || f->kind == KIND_i32;
 }
 
 #endif

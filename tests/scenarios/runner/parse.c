@@ -9,6 +9,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/value.h"
+#include "tests/scenarios/runner/enums.h"
 #include "tests/scenarios/runner/fields.h"
 
 void parse_fail(struct parser *p, const char *format, ...)
@@ -181,6 +182,21 @@ struct span parse_text(struct parser *p)
 }
 
 /* ---- Values ---- */
+
+int64_t parse_enum(struct parser *p, const char *schema, const char *field)
+{
+    int64_t value = 0;
+    struct span word = parse_word(p);
+    if (parse_is_number(word, &value)) {
+        const char *name = enums_name(schema, field, value);
+        if (name != NULL) {
+            parse_fail(p, "write %s=%s instead of a number", field, name);
+        }
+    } else if (!enums_value(schema, field, word, &value)) {
+        parse_fail(p, "no value of %s before '%.20s'", field, p->at);
+    }
+    return value;
+}
 
 static void parse_scalar(struct parser *p, enum kafka_kind kind, uint8_t *at)
 {
@@ -369,7 +385,12 @@ static void parse_fields(struct parser *p, const struct kafka_schema *schema, ui
                 return;
             }
         }
-        parse_value(p, f, out);
+        if (field_may_be_enum(f)) {
+            int64_t value = parse_enum(p, schema->name, f->name);
+            value_store(f->kind, out + f->offset, value);
+        } else {
+            parse_value(p, f, out);
+        }
     }
 }
 

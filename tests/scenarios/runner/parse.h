@@ -33,4 +33,8 @@ struct span parse_text(struct parser *p);
 /* Reads FIELD=VALUE up to the end of the line, into a struct that has its defaults. */
 void parse_struct(struct parser *p, const struct kafka_schema *schema, void *out);
 
+/* Reads a number, or the name of a value of this field (enums.h). It fails on a number that has a
+ * name. */
+int64_t parse_enum(struct parser *p, const char *schema, const char *field);
+
 #endif

@@ -10,6 +10,7 @@
 #include "rpc/base/reader.h"
 #include "rpc/kafka/value.h"
 #include "server/core/state/records/record.h"
+#include "tests/scenarios/runner/enums.h"
 #include "tests/scenarios/runner/fields.h"
 
 enum { LINE_CHARS = 110, HEX_BYTES = 32, RUN_CHARS = 12 };
@@ -160,6 +161,22 @@ static void print_scalar(const struct printer *p, enum kafka_kind kind, const ui
     }
 }
 
+static void print_scalar_field(const struct printer *p,
+                               const struct kafka_schema *schema,
+                               const struct kafka_field *f,
+                               const uint8_t *at)
+{
+    const char *name = NULL;
+    if (field_may_be_enum(f)) {
+        name = enums_name(schema->name, f->name, value_load(f->kind, at));
+    }
+    if (name != NULL) {
+        print_format(p->out, "%s", name);
+    } else {
+        print_scalar(p, f->kind, at);
+    }
+}
+
 static void print_list(const struct printer *p, const struct kafka_field *f, const uint8_t *value)
 {
     const uint8_t *items = value_pointer(f, value);
@@ -172,7 +189,8 @@ static void print_list(const struct printer *p, const struct kafka_field *f, con
     print_format(p->out, "]");
 }
 
-/* Neighbours may differ in a leading number that counts up: "{3 error=0}" after "{2 error=0}". */
+/* Neighbours may differ in a leading number that counts up: "{3 error=NONE}" after "{2
+ * error=NONE}". */
 static size_t leading_number(struct span text, int64_t *number)
 {
     size_t len = 0;
@@ -317,7 +335,7 @@ static void print_fields(const struct printer *p,
         } else if (f->kind == KIND_nested || f->kind == KIND_optional) {
             print_part(p, f, value, depth);
         } else {
-            print_scalar(p, f->kind, value + f->offset);
+            print_scalar_field(p, schema, f, value + f->offset);
         }
         is_first = false;
     }
