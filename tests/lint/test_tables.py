@@ -1,7 +1,6 @@
 """The tables of the documents are correct. storage-format.md has the rows of the record tables, in
 their order. invariants.md names only functions, files and tests that exist. Every limit has
-a test. Every row 1 to 50 of the protocol's behaviours is named by a test, and in particular by
-the test that the table gives for it.
+a test. Every requirement of the protocol is cited by the tests that the table gives for it.
 """
 
 import pathlib
@@ -10,7 +9,7 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs/internals"
-ROWS = range(1, 51)
+PROTOCOL_REQUIREMENTS = 50
 # How the documents write the types of the record tables.
 KINDS = {"i8": "int8", "i16": "int16", "i32": "int32", "i64": "int64"}
 
@@ -132,42 +131,27 @@ class Invariants(unittest.TestCase):
         self.assertEqual(sorted(listed - defined), [])
 
     def table(self, heading):
-        """Reads the table under a heading. Returns {row: [paths]}."""
+        """Reads the table under a heading. Returns {name: [paths]}."""
         part = self.text.split(heading, 1)[1].split("\n## ", 1)[0]
-        return {
-            int(row): re.findall(r"`([^`]+)`", tests)
-            for row, tests in re.findall(r"^\| (\d+) \|[^|]*\|(.*)\|$", part, re.M)
-        }
+        _header, *rows = re.findall(r"^\| ([^|]+) \|[^|]*\|(.*)\|$", part, re.M)
+        return {name: re.findall(r"`([^`]+)`", tests) for name, tests in rows}
 
-    def test_every_row_has_a_test_that_names_it(self):
-        table = self.table("## Protocol behaviours, by row")
-        self.assertEqual(sorted(table), list(ROWS))
-        for row, paths in table.items():
-            self.assertTrue(paths, f"row {row} names no test")
+    def test_every_protocol_requirement_is_cited_by_its_tests(self):
+        table = self.table("## Protocol requirements")
+        self.assertEqual(len(table), PROTOCOL_REQUIREMENTS)
+        for name, paths in table.items():
+            self.assertTrue(paths, f"{name} has no test")
             for path in paths:
-                self.assertIn(row, rows_named_by(ROOT / path), f"row {row}: {path}")
+                self.assert_cites(path, name)
 
-    def test_every_behaviour_is_named_by_its_tests(self):
-        table = self.table("## Operational behaviours")
+    def test_every_operational_requirement_is_cited_by_its_cluster_tests(self):
+        table = self.table("## Operational requirements")
         self.assertGreater(len(table), 15)
-        for behaviour, paths in table.items():
-            ours = [p for p in paths if p.startswith("tests/integration/cluster/")]
-            for path in ours:
-                self.assertIn(behaviour, named(ROOT / path, "behaviours?"), f"{behaviour}: {path}")
-            self.assertTrue(paths, f"behaviour {behaviour} names no test")
+        for name, paths in table.items():
+            self.assertTrue(paths, f"{name} has no test")
+            for path in paths:
+                if path.startswith("tests/integration/cluster/"):
+                    self.assert_cites(path, name)
 
-
-def named(path, word):
-    """Finds the numbers that follow a word: "row 7", "rows 16, 17", "rows 16 to 19", "row_7"."""
-    text = path.read_text(encoding="utf-8").lower()
-    numbers = set()
-    for found in re.findall(rf"\b{word}[ _]((?:\d+(?:, | and | to )?)+)|_{word}_(\d+)_", text):
-        words = "".join(found)
-        for first, last in re.findall(r"(\d+) to (\d+)", words):
-            numbers.update(range(int(first), int(last) + 1))
-        numbers.update(int(n) for n in re.findall(r"\d+", words))
-    return numbers
-
-
-def rows_named_by(path):
-    return named(path, "rows?")
+    def assert_cites(self, path, name):
+        self.assertTrue(f"[{name}]" in text_of(path), f"{path} does not cite [{name}]")

@@ -133,12 +133,12 @@ RULES = {
     2121: part(
         "R12",
         "requests of a connection do not wait for those before",
-        "server.protocol Protocol.test_row_6_pipelined_commits",
+        "server.protocol Protocol.test_pipelined_commits",
     ),
     2122: part(
         "R12",
         "responses leave as they are ready",
-        "server.protocol Protocol.test_row_6_pipelined_commits",
+        "server.protocol Protocol.test_pipelined_commits",
     ),
     2123: part(
         "R12",

@@ -327,7 +327,7 @@ async def replace(scenario, members, i):
 
 async def migration(scenario):
     """Members of the classic protocol are replaced by members of the new one, one by one, and these
-    by classic ones again. The group works all the time (rows 48 and 49)."""
+    by classic ones again. The group works all the time [group upgrade] [mixed groups]."""
     old, new = scenario.client.both
     await scenario.topic("jobs", 6)
     await scenario.topic("sites", 6)

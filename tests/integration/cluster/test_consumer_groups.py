@@ -1,7 +1,7 @@
 """Server-assigned groups (KIP-848) on real nodes. Members join, hand partitions over, leave and
 come back, while leaders and whole clusters die. The members' histories are checked
 (harness/consumers.py): no partition has two owners, and epochs and owner epochs never go back.
-Another test puts classic members into such a group (row 48).
+Another test puts classic members into such a group [group upgrade].
 """
 
 import itertools

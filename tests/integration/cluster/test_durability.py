@@ -1,5 +1,5 @@
-"""An acknowledged commit is never lost (guarantee 1, behaviour 20), in clusters of one, three and
-five nodes. Also the orderly end of a node.
+"""An acknowledged commit is never lost (guarantee 1, [durable commits]), in clusters of one, three
+and five nodes. Also the orderly end of a node.
 """
 
 import os
@@ -60,7 +60,7 @@ def lost(cluster, committers):
 
 class Durability(base.ClusterTest):
     def test_kill_of_all_nodes_loses_no_acknowledged_commit(self):
-        """Behaviour 20, row 37: all nodes are killed under load, repeatedly. Every
+        """[durable commits] [coordinator change] All nodes are killed under load, repeatedly. Every
         acknowledged offset is still there."""
         cluster = self.start(3)
         cluster.create_topic("jobs", PARTITIONS)

@@ -1,5 +1,7 @@
 """The leader dies. The tests look at members, at clients that commit, and at clients that look for
-the coordinator (behaviours 1, 30, 32, 33, 35, 36 and 40, row 37).
+the coordinator [all members vanish] [fast failover] [failover keeps members]
+[commits during failover] [coordinator discovery] [minority down] [failover keeps instance ids]
+[coordinator change].
 """
 
 import concurrent.futures
@@ -86,10 +88,10 @@ def describe(cluster, group):
 
 class Heartbeating(base.ClusterTest):
     def test_nobody_is_evicted(self):
-        """Behaviours 32 and 33, row 37: members send heartbeats and commit while the leader dies,
-        twice. No member is removed and no generation changes. Members see only the errors that
-        send a client to the new leader, and no commit takes longer than the 5 s for which
-        clients retry."""
+        """[failover keeps members] [commits during failover] [coordinator change] Members send
+        heartbeats and commit while the leader dies, twice. No member is removed and no generation
+        changes. Members see only the errors that send a client to the new leader, and no commit
+        takes longer than the 5 s for which clients retry."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 4)
         many_members = form(
@@ -124,8 +126,8 @@ class Heartbeating(base.ClusterTest):
         self.assertEqual(heartbeater.wrong + committer.wrong, [])
 
     def test_who_is_silent_is_evicted_a_session_after_the_failover(self):
-        """Behaviour 1, row 37: the new leader gives silent members one full session, and no
-        more."""
+        """[all members vanish] [coordinator change] The new leader gives silent members one full
+        session, and no more."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 4)
         group_of(cluster, "g", 3, [("jobs", 0)], session_ms=timing.SESSION_MS)
@@ -140,8 +142,9 @@ class Heartbeating(base.ClusterTest):
         self.assertGreater(time.monotonic() - killed, SESSION_S, "no full session was granted")
 
     def test_cut_sockets_empty_the_group(self):
-        """Behaviour 1: all members vanish, from a stable group and in the middle of a rebalance.
-        The group is Empty within the session timeout or the rebalance timeout, and one tick."""
+        """[all members vanish] All members vanish, from a stable group and in the middle of a
+        rebalance. The group is Empty within the session timeout or the rebalance timeout, and one
+        tick."""
         cluster = self.start(1)
         cluster.create_topic("jobs", 4)
         group_of(cluster, "stable", 3, [("jobs", 0)], session_ms=timing.SESSION_MS)
@@ -236,8 +239,9 @@ class Rounds(base.ClusterTest):
         self.assertLessEqual(groups.rebalance(members, [("jobs", n) for n in range(3)]), 3)
 
     def test_static_members_survive_exactly(self):
-        """Behaviour 40: the next leader has the same map from instance ids to members, including a
-        member that was replaced. The members go on, and calls with the replaced id are fenced."""
+        """[failover keeps instance ids] The next leader has the same map from instance ids to
+        members, including a member that was replaced. The members go on, and calls with the
+        replaced id are fenced."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 3)
         members = [self.member(cluster, "g", f"m{n}", instance=f"i{n}") for n in range(3)]
@@ -261,9 +265,9 @@ class Rounds(base.ClusterTest):
 
 class Discovery(base.ClusterTest):
     def test_who_coordinates(self):
-        """Behaviour 35: after the leader's death every surviving node responds to FindCoordinator.
-        No node names the dead one for longer than an election takes, and none names a node that
-        then denies being the leader."""
+        """[coordinator discovery] After the leader's death every surviving node responds to
+        FindCoordinator. No node names the dead one for longer than an election takes, and none
+        names a node that then denies being the leader."""
         cluster = self.start(3)
         leader = cluster.wait_leader()
         cluster.kill(leader)
@@ -305,7 +309,7 @@ class Discovery(base.ClusterTest):
             return client.heartbeat("nobody", 1, "nobody") == groups.NOT_COORDINATOR
 
     def test_all_groups_are_served_without_a_minority(self):
-        """Behaviour 36: two of three nodes serve all groups, and so do three of five."""
+        """[minority down] Two of three nodes serve all groups, and so do three of five."""
         for n, deaths in ((3, 1), (5, 2)):
             with self.subTest(nodes=n):
                 cluster = self.start(n)
@@ -343,7 +347,7 @@ class Failover(base.ClusterTest):
     GROUPS, PARTITIONS, COMMITS = 60, 1000, 2
 
     def test_ready_however_much_there_is(self):
-        """Behaviour 30: a new leader serves as soon as its barrier is committed, with 60,000
+        """[fast failover] A new leader serves as soon as its barrier is committed, with 60,000
         offsets (and as many overwritten ones in the log) as quickly as with none."""
         took = {}
         for load in (0, self.GROUPS):

@@ -1,7 +1,7 @@
-"""Members of both protocols in one group (row 49), in all orders. The group becomes server-assigned
-when the first member of the new protocol joins, and classic again when the last one has left.
-Leaders die meanwhile. In either state no partition has two owners, and when nothing changes any
-more each has one.
+"""Members of both protocols in one group [mixed groups], in all orders. The group becomes
+server-assigned when the first member of the new protocol joins, and classic again when the last one
+has left. Leaders die meanwhile. In either state no partition has two owners, and when nothing
+changes any more each has one.
 """
 
 import collections

@@ -1,5 +1,6 @@
 """Rebalances in real time on one node: what they cost the members of a group when some come, go or
-fall silent (behaviours 2, 3, 6, 8, 44, 65 and 73). tests/scenarios has the exact sequences.
+fall silent [leave ends the wait] [no stuck sync] [many joins] [scale down] [member removal]
+[empty groups] [rolling restart]. tests/scenarios has the exact sequences.
 """
 
 import contextlib
@@ -26,8 +27,8 @@ class Rebalance(base.ClusterTest):
         return self.operator.describe_group(group)[1]
 
     def test_leave_of_the_last_missing_member_ends_the_wait(self):
-        """Behaviour 2: in a rebalance all members but one have joined again, and that one leaves.
-        The others get responses at once, and not after the rebalance timeout of 30 s."""
+        """[leave ends the wait] In a rebalance all members but one have joined again, and that one
+        leaves. The others get responses at once, and not after the rebalance timeout of 30 s."""
         members = self.many_members(3, session_ms=30_000, rebalance_ms=30_000)
         groups.rebalance(members, [("jobs", n) for n in range(3)])
         leader = next(m for m in members if m.is_leader())
@@ -45,8 +46,8 @@ class Rebalance(base.ClusterTest):
         self.assertEqual(groups.assign([leader, other], [("jobs", 0)]), 2)
 
     def test_a_sync_that_never_comes_costs_the_silent_member_only(self):
-        """Behaviour 3: a member does not send its SyncGroup. At the deadline it is removed, and the
-        others settle without help."""
+        """[no stuck sync] A member does not send its SyncGroup. At the deadline it is removed, and
+        the others settle without help."""
         members = self.many_members(3, session_ms=30_000, rebalance_ms=3000)
         for member in members:
             member.obtain_id()
@@ -113,7 +114,7 @@ class Rebalance(base.ClusterTest):
         self.assertLessEqual(counted, 3 + 2 * (10 + time.monotonic() - began))
 
     def test_twenty_joins_cost_two_generations(self):
-        """Behaviour 6: twenty members start within two seconds, in an empty group and in a group
+        """[many joins] Twenty members start within two seconds, in an empty group and in a group
         with one member. They send a heartbeat every two seconds; the clients' default is three."""
         for founders in (0, 1):
             with self.subTest(founders=founders):
@@ -152,7 +153,7 @@ class Rebalance(base.ClusterTest):
         )
 
     def test_scale_down_is_one_generation_and_no_interruption(self):
-        """Behaviour 8: one of ten members leaves, which takes one generation. Until it begins, the
+        """[scale down] One of ten members leaves, which takes one generation. Until it begins, the
         nine others commit what they own. Afterwards each owns what the assignment says, which
         includes all that it had."""
         members = self.many_members(10, session_ms=30_000)
@@ -181,8 +182,8 @@ class Rebalance(base.ClusterTest):
             self.assertEqual(member.send_heartbeat(), 0)
 
     def test_an_operator_removes_members(self):
-        """Behaviour 44: LeaveGroup removes a static member by its instance id or its member id, and
-        a dynamic one by its member id. The response has a result for each."""
+        """[member removal] LeaveGroup removes a static member by its instance id or its member id,
+        and a dynamic one by its member id. The response has a result for each."""
         static = [self.member(self.cluster, "g", f"s{n}", instance=f"i{n}") for n in range(2)]
         dynamic = self.many_members(2, session_ms=30_000)
         groups.rebalance(static + dynamic, [("jobs", 0)])
@@ -204,7 +205,7 @@ class Rebalance(base.ClusterTest):
         self.assertEqual(static[0].send_heartbeat(), groups.UNKNOWN_MEMBER_ID)
 
     def test_empty_groups_are_listed_and_deleted(self):
-        """Behaviour 65: groups without members are listed and can be deleted, with and without
+        """[empty groups] Groups without members are listed and can be deleted, with and without
         offsets. A group with members cannot."""
         self.operator.commit("offsets", {("jobs", 0): 1})
         for name in ("emptied", "busy"):
@@ -224,8 +225,8 @@ class Rebalance(base.ClusterTest):
         self.assertEqual(self.operator.fetch("offsets"), (0, {}))
 
     def test_rolling_restart_of_static_members(self):
-        """Behaviour 73: ten static members restart one after the other. There is no new generation,
-        and no partition moves."""
+        """[rolling restart] Ten static members restart one after the other. There is no new
+        generation, and no partition moves."""
         members = [
             self.member(self.cluster, "g", f"s{n}", instance=f"i{n}", session_ms=30_000)
             for n in range(10)

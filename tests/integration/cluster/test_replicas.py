@@ -1,6 +1,6 @@
-"""Replicas are identical (guarantee 7, behaviour 21). After a random workload, in which nodes die
-and come back, every node has the same state hash at the same index. The same holds after a restart
-from snapshot and log, and for a node that got everything from the others.
+"""Replicas are identical (guarantee 7, [identical replicas]). After a random workload, in which
+nodes die and come back, every node has the same state hash at the same index. The same holds after
+a restart from snapshot and log, and for a node that got everything from the others.
 
 ROSTER_SEED is the seed (default 1), ROSTER_SECONDS how long the workload runs (default 8).
 """

@@ -1,8 +1,8 @@
 """`rosterctl work` on real nodes: a shell script of ten lines as a fault-tolerant worker.
 
-Three copies work on twelve shards (behaviour 17). Workers, leaders, and both at once are killed
-with SIGKILL. At any time exactly one copy works on each shard: each run of the script holds its
-shard's lock and writes down what it does, and tests/harness/journal.py checks this. No
+Three copies work on twelve shards [resume at the last offset]. Workers, leaders, and both at once
+are killed with SIGKILL. At any time exactly one copy works on each shard: each run of the script
+holds its shard's lock and writes down what it does, and tests/harness/journal.py checks this. No
 progress is lost, and no shard is left alone for longer than an election and a second.
 """
 

@@ -1,4 +1,4 @@
-"""Rows 1 to 6 of the protocol's behaviours, on a running node."""
+"""Version negotiation, unsupported requests and the order of responses, on a running node."""
 
 import struct
 
@@ -37,7 +37,8 @@ def heartbeat_v1(correlation_id, group="g", generation=1, member="m"):
 
 
 class Protocol(NodeTest):
-    def test_row_1_api_versions_in_an_unknown_version(self):
+    # [unknown ApiVersions version]
+    def test_api_versions_in_an_unknown_version(self):
         node = self.start()
         with node.dial() as raw:
             raw.put(request(API_VERSIONS, 127, 7, b"\xff\xff\xff whatever"))
@@ -49,7 +50,8 @@ class Protocol(NodeTest):
             self.assertEqual(error, 0, "the connection stays usable")
             self.assertGreater(len(ranges), 20)
 
-    def test_row_2_software_name_and_version(self):
+    # [client software]
+    def test_software_name_and_version(self):
         node = self.start()
         with node.dial() as raw:
             for name, version in (("", "1"), ("a b", "1"), ("a", ""), ("a", "1 "), ("-a", "1")):
@@ -60,7 +62,8 @@ class Protocol(NodeTest):
             raw.put(api_versions_v3(2, "apache-kafka-java", "4.4.0"))
             self.assertEqual(struct.unpack(">h", raw.frame()[4:6])[0], 0)
 
-    def test_row_3_response_header_is_v0_in_every_version(self):
+    # [ApiVersions header]
+    def test_response_header_is_v0_in_every_version(self):
         node = self.start()
         with node.dial() as raw:
             raw.put(request(API_VERSIONS, 0, 0x01020304))
@@ -74,7 +77,8 @@ class Protocol(NodeTest):
             self.assertGreater(count, 20)
             self.assertEqual(len(content), 7 + 7 * count + 4 + 1)
 
-    def test_row_4_version_5_names_whom_the_client_believes_to_talk_to(self):
+    # [expected node]
+    def test_version_5_names_whom_the_client_believes_to_talk_to(self):
         node = self.start()
         with node.dial() as raw:
             for cluster, number, error in (
@@ -102,7 +106,8 @@ class Protocol(NodeTest):
                     )
                     self.assertEqual(struct.unpack(">h", raw.frame()[4:6])[0], error)
 
-    def test_row_5_what_is_not_served_closes_without_a_byte(self):
+    # [unsupported requests]
+    def test_what_is_not_served_closes_without_a_byte(self):
         node = self.start()
         bad = {
             "unknown key": request(999, 0, 1),
@@ -125,7 +130,8 @@ class Protocol(NodeTest):
         self.assertGreaterEqual(node.metric("conn_bad_requests"), 9)
         self.assertIn("bad_request effect=closed client=127.0.0.1", node.text())
 
-    def test_row_5_bytes_behind_a_body_are_ignored(self):
+    # [unsupported requests]
+    def test_bytes_behind_a_body_are_ignored(self):
         node = self.start()
         with node.dial() as raw:
             raw.put(
@@ -133,7 +139,8 @@ class Protocol(NodeTest):
             )
             self.assertEqual(len(raw.frame()), 10)
 
-    def test_row_5_earlier_responses_leave_first(self):
+    # [unsupported requests]
+    def test_earlier_responses_leave_first(self):
         node = self.start()
         with node.dial() as raw:
             raw.put(heartbeat_v1(1) + heartbeat_v1(2) + request(999, 0, 3) + heartbeat_v1(4))
@@ -141,7 +148,8 @@ class Protocol(NodeTest):
             self.assertEqual(raw.frame()[:4], b"\0\0\0\2")
             self.assertTrue(raw.is_closed())
 
-    def test_row_6_a_held_fetch_then_a_heartbeat(self):
+    # [response order]
+    def test_a_held_fetch_then_a_heartbeat(self):
         node = self.start()
         with node.client() as client:
             self.assertEqual(client.create_topic("jobs", 1), 0)
@@ -154,7 +162,8 @@ class Protocol(NodeTest):
             self.assertEqual(raw.frame()[:4], b"\0\0\0\3", "the held one leaves when another waits")
             self.assertEqual(raw.frame()[:4], b"\0\0\0\4")
 
-    def test_row_6_a_delayed_join_holds_back_what_follows(self):
+    # [response order]
+    def test_a_delayed_join_holds_back_what_follows(self):
         node = self.start(group_initial_rebalance_delay_ms=600)
         with node.client() as client:
             client.join_begin("g", version=0, protocols=(("range", subscription(["jobs"])),))
@@ -163,7 +172,8 @@ class Protocol(NodeTest):
             self.assertEqual((joined.error, joined.generation), (0, 1))
             client.receive()
 
-    def test_row_6_pipelined_commits(self):
+    # [response order]
+    def test_pipelined_commits(self):
         """R12 (order on a connection): several commits are in flight together, and their responses
         leave in order. A later request sees the effects of an earlier one."""
         node = self.start()

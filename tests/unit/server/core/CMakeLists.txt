@@ -139,7 +139,7 @@ add_test(NAME core.consumer.heartbeats COMMAND measure_groups 300 3 200)
 # All members expire at once: those of one tick, then as many as one record removes, and one more.
 add_test(NAME core.consumer.removed COMMAND measure_groups 250 1 1)
 add_test(NAME core.consumer.removed_next COMMAND measure_groups 251 1 1)
-# Behaviour 52: a group settles within ten heartbeats of a second each.
+# [large groups settle] A group settles within ten heartbeats of a second each.
 add_test(NAME core.consumer.settles COMMAND measure_groups 450 1 3000 9)
 
 # For tests/integration/security/test_oracle.py.

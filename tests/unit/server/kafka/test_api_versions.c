@@ -55,7 +55,7 @@ Test(api_versions, lists_what_is_advertised)
     cr_assert_eq(at, response->api_keys_count);
 }
 
-/* Row 2 of the protocol's behaviours. */
+/* [client software] */
 Test(api_versions, software_name_and_version)
 {
     static const char *const good[] = {"a", "librdkafka", "apache-kafka-java", "0", "a.b-c"};

@@ -36,8 +36,8 @@ static bool is_equal(const struct buf *a, const struct buf *b)
     return span_equal(buf_span(a), buf_span(b));
 }
 
-/* Guarantee 7, behaviour 21: the live state, a replay of the log, and a snapshot with the rest of
- * the log have the same hash. */
+/* Guarantee 7, [identical replicas]: the live state, a replay of the log, and a snapshot with the
+ * rest of the log have the same hash. */
 Test(snapshot, restore_and_later_entries_give_the_same_state_as_a_full_replay)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
