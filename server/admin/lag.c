@@ -3,25 +3,36 @@
 #include <string.h>
 
 #include "rpc/base/decimal.h"
+#include "rpc/base/minmax.h"
 #include "server/admin/health/health.h"
-#include "server/core/group/consumer/target/loads.h"
 #include "server/core/state/offsets/offsets.h"
 #include "server/core/state/topic/lineage.h"
+#include "server/core/view/shard_view.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/metadata/metadata_sync.h"
 
+static bool is_separator(uint8_t byte)
+{
+    return strchr(" ,;", byte) != NULL;
+}
+
+/* The time in the first valid word "ts=<ms>" of a commit's metadata, or -1. */
 static int64_t marked_ms(struct span metadata)
 {
     static const uint8_t mark[] = {'t', 's', '='};
     for (size_t i = 0; i + sizeof mark < metadata.len; i++) {
-        if (memcmp(metadata.data + i, mark, sizeof mark) != 0 ||
-            (i > 0 && strchr(" ,;", metadata.data[i - 1]) == NULL)) {
+        if (memcmp(metadata.data + i, mark, sizeof mark) != 0) {
             continue;
         }
+        if (i > 0 && !is_separator(metadata.data[i - 1])) {
+            continue; /* the end of another key, such as "attempts=" */
+        }
+
         struct span rest = span_of(metadata.data + i + sizeof mark, metadata.len - i - sizeof mark);
         int64_t at_ms = decimal_take(&rest);
-        if (at_ms >= 0 && at_ms / 10 < INT64_MAX / 100 &&
-            (rest.len == 0 || strchr(" ,;", rest.data[0]) != NULL)) {
+        bool is_in_range = at_ms >= 0 && at_ms / 10 < INT64_MAX / 100;
+        bool ends_word = rest.len == 0 || is_separator(rest.data[0]);
+        if (is_in_range && ends_word) {
             return at_ms;
         }
     }
@@ -33,7 +44,7 @@ static int64_t distance(int64_t from, int64_t to)
     if (from < 0 || to < 0) {
         return -1;
     }
-    return to > from ? to - from : 0;
+    return max(to - from, 0);
 }
 
 static struct metadata_sync_bounds bounds_of(const struct server *server,
@@ -43,12 +54,23 @@ static struct metadata_sync_bounds bounds_of(const struct server *server,
     if (topic->is_upstream && server->to_kafka != NULL) {
         return metadata_sync_bounds(server->to_kafka->metadata_sync, topic, partition);
     }
-    return (struct metadata_sync_bounds){-1, lineage_shard(topic, partition)->end};
+    return (struct metadata_sync_bounds){.start = -1, .end = lineage_shard(topic, partition)->end};
 }
 
 int64_t lag_end(const struct server *server, const struct topic *topic, int32_t partition)
 {
     return bounds_of(server, topic, partition).end;
+}
+
+int64_t lag_sum(int64_t total, int64_t lag)
+{
+    if (lag < 0) {
+        return total;
+    }
+    if (total < 0) {
+        return lag;
+    }
+    return min(total, INT64_MAX - lag) + lag;
 }
 
 struct lag lag_of(const struct health *health,
@@ -59,18 +81,28 @@ struct lag lag_of(const struct health *health,
                   int64_t wall_ms)
 {
     const struct server *server = health->server;
-    int64_t reported = loads_lag_of(slot, topic->id, partition, driver_now_ms(&server->driver));
+    int64_t reported = shard_view_lag(slot, topic->id, partition, driver_now_ms(&server->driver));
     struct metadata_sync_bounds bounds = bounds_of(server, topic, partition);
-    struct lag lag = {-1, bounds.start, bounds.end, reported, -1, -1, reported >= 0};
+    struct lag lag = {
+        .committed = -1,
+        .start = bounds.start,
+        .end = bounds.end,
+        .offsets = reported,
+        .time_ms = -1,
+        .commit_age_ms = -1,
+        .is_reported = reported >= 0,
+    };
     if (row != NULL) {
         lag.committed = row->offset;
         lag.offsets = lag.is_reported ? reported : distance(row->offset, lag.end);
         lag.time_ms = distance(marked_ms(offset_row_metadata(row)), wall_ms);
         lag.commit_age_ms = distance(offset_row_commit_ms(row), wall_ms);
     }
+
+    bool can_estimate = lag.offsets > 0 && lag.committed >= 0;
     if (lag.offsets == 0) {
         lag.time_ms = 0;
-    } else if (lag.offsets > 0 && lag.committed >= 0 && lag.time_ms < 0) {
+    } else if (lag.time_ms < 0 && can_estimate) {
         lag.time_ms =
             health_lag_ms(health, slot->committed->id, topic->id, partition, lag.committed);
     }

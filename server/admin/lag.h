@@ -27,6 +27,9 @@ struct lag {
 /* The end offset last reported, or recently fetched from Kafka; -1 if unknown. */
 int64_t lag_end(const struct server *server, const struct topic *topic, int32_t partition);
 
+/* Adds a lag to a total, which saturates. The result is unknown only if both are. */
+int64_t lag_sum(int64_t total, int64_t lag);
+
 /* [row] is NULL if the group has no offset there. */
 struct lag lag_of(const struct health *health,
                   const struct group_slot *slot,

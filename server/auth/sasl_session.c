@@ -2,7 +2,7 @@
 
 #include "rpc/base/memory.h"
 #include "rpc/kafka/frame.h"
-#include "server/core/handlers.h"
+#include "server/core/coordinator.h"
 #include "server/net/conn.h"
 #include "server/net/conn_response.h"
 
@@ -74,7 +74,7 @@ static const void *decode(struct conn_request *request, struct reader body, size
 static const void *make_illegal(struct conn_request *request, struct reader body)
 {
     struct request *req = &request->req;
-    const struct request_handler *kind = handlers_find(req->api_key);
+    const struct request_handler *kind = coordinator_find_handler(req->api_key);
     if (req->api_key == API_SaslHandshake) {
         struct sasl_handshake_response *response =
             codec_new(req->arena, sasl_handshake_response_schema(), 1);

@@ -1,5 +1,6 @@
 # The coordinator. Pure: no clock, socket, file, thread, random source, raft.
 add_library(core STATIC
+    compute_job.c
     coordinator.c
     group_loading.c
     handlers.c
@@ -279,6 +280,9 @@ add_library(core STATIC
     topics/shard_scan.c
     topics/shard_seal.c
     topics/shard_start.c
-    topics/topics.c)
+    topics/topics.c
+    view/group_view.c
+    view/member_view.c
+    view/shard_view.c)
 target_link_libraries(core PUBLIC rpc)
 add_subdirectory(assignor)

@@ -23,6 +23,7 @@
 #include "server/core/offsets/rewind.h"
 #include "server/core/request/rate_quota.h"
 #include "server/core/request/response.h"
+#include "server/core/request/state_quota.h"
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
 
@@ -353,6 +354,11 @@ struct effects *coordinator_effects(struct coordinator *c)
     return &c->effects;
 }
 
+const struct request_handler *coordinator_find_handler(int16_t api_key)
+{
+    return handlers_find(api_key);
+}
+
 bool coordinator_is_leading(const struct coordinator *c)
 {
     return c->role == ROLE_LEADING;
@@ -371,6 +377,16 @@ uint64_t coordinator_leader_id(const struct coordinator *c)
 size_t coordinator_delayed_requests(const struct coordinator *c)
 {
     return c->delayed;
+}
+
+bool coordinator_has_undecided_requests(const struct coordinator *c)
+{
+    return ready_has_undecided(c);
+}
+
+struct usage coordinator_quota_of(const struct coordinator_limits *limits, uint64_t creator)
+{
+    return state_quota_of(limits, creator);
 }
 
 const struct state *coordinator_state(const struct coordinator *c)

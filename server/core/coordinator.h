@@ -42,6 +42,7 @@
 #include "server/core/request/counters.h"
 #include "server/core/request/effect.h"
 #include "server/core/request/request.h"
+#include "server/core/state/usage.h"
 
 struct access;
 struct coordinator;
@@ -140,11 +141,18 @@ int64_t coordinator_next_deadline(const struct coordinator *c);
 
 /* Whether handlers.def has a row for this key. */
 bool coordinator_serves(int16_t api_key);
+/* That row, or NULL. */
+const struct request_handler *coordinator_find_handler(int16_t api_key);
 bool coordinator_is_leading(const struct coordinator *c);
 /* The term in which this node is LOADING or LEADING; 0 while it is FOLLOWING. */
 uint64_t coordinator_term(const struct coordinator *c);
 uint64_t coordinator_leader_id(const struct coordinator *c);
 size_t coordinator_delayed_requests(const struct coordinator *c);
+/* Whether earlier requests are queued for a decision. coordinator_request() may then work on these.
+ */
+bool coordinator_has_undecided_requests(const struct coordinator *c);
+/* The quotas of a creator (state/usage.h). The stored size covers all its bytes; 0: unlimited. */
+struct usage coordinator_quota_of(const struct coordinator_limits *limits, uint64_t creator);
 const struct state *coordinator_state(const struct coordinator *c);
 struct access *coordinator_access(struct coordinator *c); /* request/access.h */
 const struct offset_history *coordinator_offset_history(

@@ -2,8 +2,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
-#include "server/core/group/consumer/subscription/topic_names.h"
-#include "server/core/group/consumer/target/job.h"
+#include "server/core/compute_job.h"
 #include "server/driver/pattern.h"
 #include "server/system/clock.h"
 
@@ -12,29 +11,25 @@ enum { PATTERNS_BUDGET_MS = 1000 };
 
 /* ---- Patterns ---- */
 
-static void set_message(struct job *job, struct job_pattern *pattern, struct span text)
-{
-    pattern->is_valid = false;
-    pattern->message = arena_copy(&job->arena, text);
-}
-
-static void match(struct job *job, struct job_pattern *out, int64_t deadline_ms)
+static void match(struct job *job, int32_t index, int64_t deadline_ms)
 {
     struct buf error = BUF_EMPTY;
-    struct pattern *pattern = pattern_compile(out->text, &error);
+    struct pattern *pattern = pattern_compile(compute_job_pattern(job, index), &error);
     if (pattern == NULL) {
-        set_message(job, out, error.data == NULL ? SPAN_EMPTY : buf_span(&error));
+        struct span message = error.data == NULL ? SPAN_EMPTY : buf_span(&error);
+        compute_job_reject_pattern(job, index, message);
         buf_close(&error);
         return;
     }
-    size_t count = (size_t)job->topic_names->count;
+
+    size_t count;
+    const struct span *names = compute_job_topic_names(job, &count);
     bool *matches = memory_new(count + 1);
-    if (pattern_match(pattern, job->topic_names->names, count, deadline_ms, matches) ==
-        PATTERN_MATCHED) {
-        job_set_matches(job, out, matches);
+    if (pattern_match(pattern, names, count, deadline_ms, matches) == PATTERN_MATCHED) {
+        compute_job_set_matches(job, index, matches);
     } else {
-        set_message(job, out,
-                    SPAN_LITERAL("The regular expression takes too long to match all topics."));
+        compute_job_reject_pattern(
+            job, index, SPAN_LITERAL("The regular expression takes too long to match all topics."));
     }
     free(matches);
     pattern_free(pattern);
@@ -43,13 +38,13 @@ static void match(struct job *job, struct job_pattern *out, int64_t deadline_ms)
 
 void compute_run(struct job *job)
 {
-    if (job->kind == JOB_TARGET) {
-        job_assign(job);
+    if (compute_job_is_target(job)) {
+        compute_job_assign(job);
         return;
     }
     int64_t deadline_ms = pattern_deadline_ms(PATTERNS_BUDGET_MS);
-    for (int32_t i = 0; i < job->patterns_count; i++) {
-        match(job, &job->patterns[i], deadline_ms);
+    for (int32_t i = 0; i < compute_job_patterns_count(job); i++) {
+        match(job, i, deadline_ms);
     }
 }
 
@@ -79,7 +74,7 @@ static void run(uv_work_t *work)
 
 static struct compute_bucket *bucket_of(struct compute_queue *queue, const struct job *job)
 {
-    return &queue->buckets[job->creator % COMPUTE_BUCKETS];
+    return &queue->buckets[compute_job_creator(job) % COMPUTE_BUCKETS];
 }
 
 /* At least one job must be waiting. */
@@ -94,7 +89,7 @@ static struct compute_bucket *next_bucket(struct compute_queue *queue)
 static struct job *pop(struct compute_queue *queue, struct compute_bucket *bucket)
 {
     struct job *job = bucket->first;
-    bucket->first = job->next;
+    bucket->first = compute_job_next(job);
     queue->waiting--;
     return job;
 }
@@ -103,7 +98,7 @@ static void put_back(struct compute_queue *queue, struct job *job)
 {
     struct compute_bucket *bucket = bucket_of(queue, job);
     bucket->last = bucket->first == NULL ? job : bucket->last;
-    job->next = bucket->first;
+    compute_job_set_next(job, bucket->first);
     bucket->first = job;
     queue->waiting++;
 }
@@ -113,7 +108,7 @@ static void after(uv_work_t *work, int status);
 static void begin_tasks(struct compute *compute, struct compute_queue *queue)
 {
     while (compute->is_stopped && queue->waiting > 0) {
-        job_free(pop(queue, next_bucket(queue)));
+        compute_job_discard(pop(queue, next_bucket(queue)));
         compute->running--;
     }
     for (; queue->waiting > 0 && queue->threads < COMPUTE_THREADS; queue->threads++) {
@@ -154,10 +149,15 @@ void compute_init(struct compute *compute,
 
 void compute_start(struct compute *compute, struct job *job)
 {
-    struct compute_queue *queue = job->kind == JOB_TARGET ? &compute->targets : &compute->patterns;
+    struct compute_queue *queue =
+        compute_job_is_target(job) ? &compute->targets : &compute->patterns;
     struct compute_bucket *bucket = bucket_of(queue, job);
-    job->next = NULL;
-    *(bucket->first == NULL ? &bucket->first : &bucket->last->next) = job;
+    compute_job_set_next(job, NULL);
+    if (bucket->first == NULL) {
+        bucket->first = job;
+    } else {
+        compute_job_set_next(bucket->last, job);
+    }
     bucket->last = job;
     queue->waiting++;
     compute->running++;

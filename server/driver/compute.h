@@ -1,4 +1,4 @@
-/* Runs the coordinator's jobs (server/core/group/consumer/target/job.h) in libuv's thread pool. A
+/* Runs the coordinator's jobs (server/core/compute_job.h) in libuv's thread pool. A
  * job computes a consumer group's target assignment, or matches regular expressions against topics.
  *
  * The log uses the same pool for file I/O, and a job can take a second, so each kind of job is

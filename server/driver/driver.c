@@ -4,7 +4,6 @@
 
 #include "rpc/base/ensure.h"
 #include "server/core/coordinator.h"
-#include "server/core/request/ready_queue.h"
 #include "server/system/clock.h"
 #include "server/system/log/audit_log.h"
 #include "server/system/log/log.h"
@@ -195,7 +194,7 @@ void driver_set_registration(struct driver *driver, struct span registration)
 void driver_request(struct driver *driver, struct request *req)
 {
     int64_t now_ms = driver_begin_input(driver);
-    bool is_unbilled = ready_has_undecided(driver->coordinator);
+    bool is_unbilled = coordinator_has_undecided_requests(driver->coordinator);
     int64_t began_us = is_unbilled ? clock_monotonic_us() : 0;
     coordinator_request(driver->coordinator, req, now_ms);
     driver_end_input(driver, now_ms);

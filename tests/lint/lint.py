@@ -28,7 +28,7 @@ LAYERS = {
 FOLDERS = {
     "server/core/": (
         ("*",),
-        ("gateway/",),
+        ("gateway/", "view/"),
         ("group/policy/",),
         ("group/worker/",),
         ("group/migration/",),
@@ -86,6 +86,88 @@ FOLDERS = {
         ("core/",),
     ),
 }
+
+# The core's public headers. The rest of server/ may include no others, and neither may these
+# themselves. A folder stands for all its headers. To read more of the leader's data, extend view/
+# rather than this list.
+CORE = "server/core/"
+CORE_PUBLIC = (
+    # The coordinator's inputs and outputs.
+    "coordinator.h",
+    "compute_job.h",
+    "limits.h",
+    "request/audit_event.h",
+    "request/counters.h",
+    "request/effect.h",
+    "request/request.h",
+    "request/reservation.h",
+    "request/response.h",
+    # The authorizer, which the listeners also use for requests that they serve themselves.
+    "request/access.h",
+    "request/principal.h",
+    # Read-only views of what is not replicated.
+    "view/",
+    "group/admin/group_state.h",
+    "offsets/offset_history.h",
+    # The keys, bodies and responses of requests that are not part of Kafka's protocol.
+    "access/change_users.h",
+    "cluster/raise_epoch.h",
+    "cluster/raise_level.h",
+    "gateway/group_move.h",
+    "gateway/kafka_requests.h",
+    "gateway/offset_sync_requests.h",
+    "group/admin/linearizable_read.h",
+    "group/consumer/target/group_plan.h",
+    "group/worker/shard_id.h",
+    "group/worker/worker_requests.h",
+    "topics/shard_requests.h",
+    # The gateway runs the imports, and empties Kafka's groups by the same rule as the leader.
+    "gateway/import_queue.h",
+    "gateway/leaving_group.h",
+    # Data structures that know nothing of the coordinator.
+    "containers/",
+    # The replicated state, which any node may read, and its stored form for backups. The headers
+    # that apply records and make the state writable are private.
+    "state/group_routes.h",
+    "state/kafka_cluster.h",
+    "state/ledger_prefix.h",
+    "state/node.h",
+    "state/restore_fence.h",
+    "state/state.h",
+    "state/state_size.h",
+    "state/usage.h",
+    "state/consumer/consumer_assignment.h",
+    "state/consumer/consumer_group.h",
+    "state/consumer/consumer_owners.h",
+    "state/consumer/consumer_protocol.h",
+    "state/consumer/consumer_subscription.h",
+    "state/consumer/mixed_subscriptions.h",
+    "state/consumer/owner_epoch.h",
+    "state/group/group.h",
+    "state/group/group_cutover.h",
+    "state/group/group_policy.h",
+    "state/group/group_seek.h",
+    "state/group/group_settings.def",
+    "state/group/group_shards.h",
+    "state/group/group_start.h",
+    "state/group/lost_offsets.h",
+    "state/group/member.h",
+    "state/group/rebalance_history.h",
+    "state/group/standalone_commits.h",
+    "state/offsets/offsets.h",
+    "state/ranges/",
+    "state/records/",
+    "state/security/acl.h",
+    "state/security/acl_host.h",
+    "state/security/acls.h",
+    "state/security/quota_entity.h",
+    "state/security/quotas.h",
+    "state/security/user.h",
+    "state/snapshot/snapshot.h",
+    "state/topic/lineage.h",
+    "state/topic/shard_names.h",
+    "state/topic/topic.h",
+)
 
 # Pure layers, and the system headers that they must not include. These layers have no clock,
 # socket, file, thread or random number.
@@ -148,6 +230,18 @@ def runs_up(path, header):
     return here is None or there is None or (here != there and there[0] <= here[0])
 
 
+def is_core_private(path):
+    """Whether the file belongs to the core, and is not one of its public headers."""
+    if not path.startswith(CORE):
+        return False
+    return path.endswith(".c") or not path[len(CORE) :].startswith(CORE_PUBLIC)
+
+
+def exposes_core(path, header):
+    """Whether the include makes a private header of the core visible to the rest of the server."""
+    return path.startswith("server/") and is_core_private(header) and not is_core_private(path)
+
+
 def without_comments(text):
     """Returns the same lines, with blanks in place of comments and the contents of strings."""
 
@@ -170,6 +264,8 @@ def check_includes(path, lines):
             yield number, f"includes {ours.group(1)}: a layer sees only those below it"
         elif ours and runs_up(path, ours.group(1)):
             yield number, f"includes {ours.group(1)}: a folder sees only those below it (FOLDERS)"
+        elif ours and exposes_core(path, ours.group(1)):
+            yield number, f"includes {ours.group(1)}: it is private to the core (CORE_PUBLIC)"
         system = re.match(r"\s*#\s*include\s+(<[^>]+>)", line)
         if not system:
             continue

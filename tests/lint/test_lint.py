@@ -1,5 +1,6 @@
 """Tests that each rule of lint.py and citations.py finds its offence, and nothing else."""
 
+import pathlib
 import unittest
 
 import citations
@@ -59,6 +60,30 @@ class Rules(unittest.TestCase):
         )
         self.assertFalse(violations("server/core/state/a.c", '#include "server/core/limits.h"\n'))
         self.assertFalse(violations("server/net/a.c", '#include "server/core/request/request.h"\n'))
+
+    def test_the_server_sees_only_the_public_headers_of_the_core(self):
+        for header, is_public in (
+            ("coordinator.h", True),
+            ("view/shard_view.h", True),
+            ("state/state.h", True),
+            ("state/state_edit.h", False),
+            ("group/runtime/session.h", False),
+            ("request/unlisted.h", False),
+        ):
+            found = violations("server/admin/a.c", f'#include "server/core/{header}"\n')
+            self.assertEqual(not found, is_public, header)
+
+    def test_a_public_header_includes_no_private_one(self):
+        private = '#include "server/core/group/runtime/session.h"\n'
+        self.assertTrue(violations("server/core/coordinator.h", private))
+        self.assertTrue(violations("server/core/view/a.h", private))
+        self.assertFalse(violations("server/core/view/a.c", private))
+        self.assertFalse(violations("server/core/group/classic/a.h", private))
+        self.assertFalse(violations("tests/unit/a.c", private))
+
+    def test_the_public_headers_exist(self):
+        core = pathlib.Path(__file__).resolve().parents[2] / lint.CORE
+        self.assertEqual([name for name in lint.CORE_PUBLIC if not (core / name).exists()], [])
 
     def test_pure_layers_have_no_loop_or_clock(self):
         self.assertTrue(violations("rpc/a.c", "#include <uv.h>\n"))

@@ -1,5 +1,8 @@
 /* Internal to the health monitor: the check of one group, and what it remembers for the next.
- * All times are on the group's clock, group_track.now_ms. */
+ * A *track* lasts from check to check. A struct check and its samples last for a single one.
+ *
+ * Unless noted, times are on the group's clock, group_track.now_ms. It starts when this leader
+ * first checks the group, and leaves out most of a pause of this process. */
 #ifndef SERVER_ADMIN_HEALTH_CHECK_H
 #define SERVER_ADMIN_HEALTH_CHECK_H
 
@@ -7,6 +10,9 @@
 #include "server/admin/health/health.h"
 #include "server/admin/health/shard_status.h"
 #include "server/admin/lag.h"
+
+/* The time of this leader's first check of the group. */
+enum { CHECK_FIRST_MS = 0 };
 
 struct shard_track {
     uint64_t classic_owner;  /* member.id, from check_members() to check_shards() */
@@ -17,10 +23,10 @@ struct shard_track {
     int64_t end_ms;          /* when the end last moved */
     struct backlog *backlog; /* owned; NULL without a lag */
     uint8_t status;          /* enum shard_status */
-    bool is_stalled;
-    bool is_failing;
-    bool is_abandoned;  /* a blocked owner has left, and the group is empty */
-    bool is_unverified; /* not seen to keep up since a gap in the observations */
+    bool is_stalled;         /* the stall timer of check_progress.c has expired */
+    bool is_failing;         /* it is part of the finding `failing` */
+    bool is_abandoned;       /* a blocked owner has left, and the group is empty */
+    bool is_unverified;      /* not seen to keep up since a gap in the observations */
 };
 
 struct topic_track {
@@ -38,7 +44,7 @@ struct group_track {
     int64_t checked_ms;         /* by the loop's clock */
     int64_t now_ms;             /* for how long the group has been observed */
     struct sorted_array topics; /* struct topic_track, owned, by topic.id */
-    uint64_t members_sum;       /* of member.id */
+    uint64_t members_sum;       /* of member.id, to notice a change of members */
     int64_t members_ms;         /* when it last changed */
     int64_t resolved_ms;        /* when all subscribed topics last existed */
     int32_t generation;
@@ -53,9 +59,11 @@ struct check {
     struct health *health;
     const struct state *state;
     struct yield *yield;
-    int64_t threshold_ms; /* the group's */
-    int64_t brief_ms;  /* at most the server's, for periods that the pace of work does not affect */
-    bool is_inherited; /* an earlier leader may have had findings */
+    int64_t threshold_ms; /* the group's health threshold; one minute by default */
+    /* The lower of the group's threshold and the server's. A group with long batches raises its
+     * own, which must not delay the findings that do not depend on the pace of work. */
+    int64_t brief_ms;
+    bool is_inherited; /* the group predates this leader, so it may have had findings */
     bool is_disabled[FINDING_CODES];
     int64_t wall_ms;
     uint64_t id;
@@ -67,14 +75,15 @@ struct check {
     /* From check_members(). */
     bool is_settled; /* the members have been the same for longer than a step of a deploy */
     /* From check_shards(). */
-    int32_t shards_count;    /* that need an owner */
-    int32_t finished_count;  /* without a lag, or consumed */
-    int32_t waiting_count;   /* the others that are not paused */
-    int32_t strikes;         /* of the shards of FINDING_BACKING_OFF */
-    int64_t saved_ms;        /* the wall time of the last commit of the first of them; 0: none */
-    int64_t any_saved_ms;    /* the same for the last commit of any shard */
-    int32_t most_strikes[2]; /* of any two shards, descending */
-    bool lacks_ends;         /* of Kafka's partitions */
+    int32_t shards_count;   /* that need an owner */
+    int32_t finished_count; /* without a lag, or consumed */
+    int32_t waiting_count;  /* the others that are not paused */
+    int32_t strikes;        /* of the shards of FINDING_BACKING_OFF */
+    int64_t saved_ms;       /* the wall time of the last commit of the first of them; 0: none */
+    int64_t any_saved_ms;   /* the same for the last commit of any shard */
+    int32_t most_strikes;   /* of any shard */
+    int32_t second_most_strikes; /* of any other shard */
+    bool lacks_ends;             /* of Kafka's partitions */
 };
 
 /* One shard at this moment. */
@@ -82,25 +91,47 @@ struct sample {
     struct topic_track *topic;
     int32_t partition;
     struct shard_track *track;
-    const struct member *owner;
-    const struct offset_row *row;
-    struct lag raw;
+    const struct member *owner;   /* NULL: none */
+    const struct offset_row *row; /* the committed offset; NULL: none */
+    struct lag raw;               /* the lag as the API shows it */
+
     /* From check_progress_track(). */
+    int64_t position;    /* the next offset to process; negative: unknown */
     int64_t lag;         /* the part that counts as work; -1: unknown */
     int64_t stall_ms;    /* how long it may go without progress */
     bool may_be_aborted; /* the lag may consist of an aborted transaction */
 };
 
-/* Notes that a finding cannot be ruled out yet, so the group is not known to be healthy. */
+static inline int64_t check_elapsed_ms(const struct check *check, int64_t since_ms)
+{
+    return check->track->now_ms - since_ms;
+}
+
+/* Reports `not_observed`: the finding [code] cannot be ruled out yet, so the group is not known to
+ * be healthy. Does nothing if the group has disabled [code]. */
 void check_await(struct check *check, enum finding_code code);
-/* Whether a condition has lasted for the period. Awaits one that may predate this leader. */
+/* Calls check_await() during the first [period_ms] in which a new leader observes an older group.
+ */
+void check_await_after_failover(struct check *check, enum finding_code code, int64_t period_ms);
+/* Whether a condition that began at [since_ms] has lasted for the period. One that a new leader
+ * found at CHECK_FIRST_MS may be much older, so until then this calls check_await(). */
 bool check_lasts(struct check *check, enum finding_code code, int64_t since_ms, int64_t period_ms);
-/* Adds a shard to a finding. Returns the finding if it is the first, and otherwise NULL. */
-struct finding *check_report(struct check *check, enum finding_code code, const struct sample *s);
-/* The first is called before the shard's status is updated, and the second after. */
-void check_progress_track(struct check *check, const struct topic *topic, struct sample *s);
-void check_progress(struct check *check, const struct topic *topic, const struct sample *s);
-void check_progress_report_uncertain(struct check *check, const struct sample *s);
+
+/* Adds a shard and its owner to a finding. Returns whether it is the finding's first shard. */
+bool check_report(struct check *check, enum finding_code code, const struct sample *sample);
+/* Calls check_report(), and for the first shard also sets the finding's detail. */
+void check_report_detail(struct check *check,
+                         enum finding_code code,
+                         const struct sample *sample,
+                         const char *format,
+                         ...) __attribute__((format(printf, 4, 5)));
+
+/* Completes the sample, and updates the shard's timers. Call it before the status is updated. */
+void check_progress_track(struct check *check, const struct topic *topic, struct sample *sample);
+/* Reports a shard that does not advance or keep up. Call it after the status is updated. */
+void check_progress(struct check *check, const struct topic *topic, const struct sample *sample);
+/* Reports a constant lag that may be harmless. */
+void check_progress_report_uncertain(struct check *check, const struct sample *sample);
 
 /* Counts steps and may yield. Afterwards only check->slot is a valid pointer into the state. */
 void check_step(struct check *check, size_t bytes);

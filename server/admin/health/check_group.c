@@ -2,11 +2,10 @@
 
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
-#include "server/core/group/consumer/failures/failures.h"
-#include "server/core/group/runtime/runtime.h"
 #include "server/core/state/group/group_cutover.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/lost_offsets.h"
+#include "server/core/view/group_view.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/offsets/group_sync.h"
 #include "server/gateway/offsets/limits.h"
@@ -14,22 +13,30 @@
 /* An ignored rewind is reported for at least this long, which spans several auto-commits. */
 enum { REWIND_REPORT_MS = 60000 };
 
+/* Judges a group that has been empty for a threshold. */
 static void check_empty(struct check *check)
 {
     const struct group *group = check->slot->committed;
     int64_t since_ms = group_ext(group)->empty_since_ms;
-    bool is_done = check->waiting_count == 0 &&
-                   check->finished_count + check->result.unowned[UNOWNED_PAUSED] > 0;
-    if (since_ms < 0 || check->lacks_ends || check->wall_ms - since_ms < check->threshold_ms) {
+    if (since_ms < 0 || check->wall_ms - since_ms < check->threshold_ms) {
         return;
     }
-    if (group->had_workers && !is_done) {
-        check->findings[FINDING_NO_MEMBERS].count = 1;
-        finding_set_detail(&check->findings[FINDING_NO_MEMBERS], "the last one left %lld s ago",
-                           (long long)(check->wall_ms - since_ms) / 1000);
+    if (check->lacks_ends) {
+        return; /* it is not known whether work is waiting */
     }
-    check->findings[FINDING_AT_END].count =
-        !group->had_workers && is_done && check->result.unowned[UNOWNED_PAUSED] == 0;
+
+    int32_t paused_count = check->result.unowned[UNOWNED_PAUSED];
+    bool is_done = check->waiting_count == 0 && check->finished_count + paused_count > 0;
+    if (group->had_workers) {
+        if (!is_done) {
+            struct finding *finding = &check->findings[FINDING_NO_MEMBERS];
+            finding->count = 1;
+            finding_set_detail(finding, "the last one left %lld s ago",
+                               (long long)(check->wall_ms - since_ms) / 1000);
+        }
+    } else if (is_done && paused_count == 0) {
+        check->findings[FINDING_AT_END].count = 1;
+    }
 }
 
 /* Rejected joins leave no trace, and a pattern may be wrong or wait for its first topic. */
@@ -37,56 +44,88 @@ static void check_no_topics(struct check *check)
 {
     const struct group *group = check->slot->committed;
     struct finding *finding = &check->findings[FINDING_NO_TOPICS];
-    if (group->offsets.count > 0 || group->had_workers || check->track->topics.count > 0 ||
-        check->findings[FINDING_MISSING_TOPIC].members_count > 0 ||
-        check->findings[FINDING_NOT_MONITORED].count > 0) {
+    bool has_topics = group->offsets.count > 0 || check->track->topics.count > 0;
+    bool is_explained = check->findings[FINDING_MISSING_TOPIC].members_count > 0 ||
+                        check->findings[FINDING_NOT_MONITORED].count > 0;
+    if (has_topics || is_explained || group->had_workers) {
         return;
     }
+
     if (group->members_count == 0 && group_ext(group)->empty_since_ms < 0) {
         finding->count = 1;
         finding_set_detail(finding, "no member has joined");
     } else if (group->members_count > 0 &&
                span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
-        finding->count =
-            check_lasts(check, FINDING_NO_TOPICS, check->track->members_ms, check->brief_ms);
+        if (check_lasts(check, FINDING_NO_TOPICS, check->track->members_ms, check->brief_ms)) {
+            finding->count = 1;
+        }
         finding_set_detail(finding, "its subscriptions match no topic");
     }
 }
 
-static void check_size(struct check *check)
+/* The number of members that may get shards. */
+static int32_t count_undrained(const struct group *group)
 {
-    const struct group *group = check->slot->committed;
-    int32_t members = group->members_count - group_policy_rules(group, POLICY_DRAIN).count;
-    /* Workers on a single shard are a leader election, which needs standbys. */
-    if (check->is_settled && check->shards_count > (group->had_workers ? 1 : 0) &&
-        members > check->shards_count && check->findings[FINDING_NOT_MONITORED].count == 0) {
-        check->findings[FINDING_IDLE_MEMBERS].count = members - check->shards_count;
+    return group->members_count - group_policy_rules(group, POLICY_DRAIN).count;
+}
+
+static void check_idle_members(struct check *check)
+{
+    /* Extra members are normal during a deploy, and unmonitored shards were not counted. */
+    if (!check->is_settled || check->findings[FINDING_NOT_MONITORED].count > 0) {
+        return;
     }
-    int32_t limit = group_policy_setting(group, GROUP_SETTING_MAX_SHARDS, 0);
-    int32_t needed = members <= 0 ? 0 : (check->shards_count + members - 1) / members;
-    if (check->findings[FINDING_UNOWNED].members_count > 0) {
-        check->findings[FINDING_UNOWNED].remedy = REMEDY_AWAY;
-    } else if (group->consumer != NULL && limit > 0 && needed > limit) {
-        check->findings[FINDING_UNOWNED].remedy = REMEDY_MAX_SHARDS;
-        check->findings[FINDING_UNOWNED].value = needed;
+
+    /* Workers on a single shard are a leader election, which needs standbys. */
+    const struct group *group = check->slot->committed;
+    int32_t shards_min = group->had_workers ? 2 : 1;
+    int32_t idle_count = count_undrained(group) - check->shards_count;
+    if (check->shards_count >= shards_min && idle_count > 0) {
+        check->findings[FINDING_IDLE_MEMBERS].count = idle_count;
     }
 }
 
+/* Chooses the remedy, in case check_shards() has found unowned shards. */
+static void explain_unowned(struct check *check)
+{
+    /* check_members() has listed the members that are away and have shards reserved. */
+    struct finding *finding = &check->findings[FINDING_UNOWNED];
+    if (finding->members_count > 0) {
+        finding->remedy = REMEDY_AWAY;
+        return;
+    }
+
+    const struct group *group = check->slot->committed;
+    int32_t members = count_undrained(group);
+    if (group->consumer == NULL || members <= 0) {
+        return;
+    }
+    int32_t limit = group_policy_setting(group, GROUP_SETTING_MAX_SHARDS, 0);
+    int32_t needed = (check->shards_count + members - 1) / members;
+    if (limit > 0 && needed > limit) {
+        finding->remedy = REMEDY_MAX_SHARDS;
+        finding->value = needed;
+    }
+}
+
+/* Finds an imported group that has members both here and in Kafka. */
 static void check_split(struct check *check)
 {
     const struct server *server = check->health->server;
     const struct group *group = check->slot->committed;
-    if (server->to_kafka == NULL || group->members_count == 0 ||
-        group_cutover_of(group)->stage != CUTOVER_TAKEN) {
+    bool is_imported = server->to_kafka != NULL && group_cutover_of(group)->stage == CUTOVER_TAKEN;
+    if (!is_imported || group->members_count == 0) {
         return;
     }
+
     const struct group_sync *sync = group_sync_find(server->to_kafka->offset_sync, group->name);
     if (sync == NULL || sync->direct_members == 0) {
         /* A new leader first lists Kafka's groups, and then describes them. */
-        check_lasts(check, FINDING_SPLIT_GROUP, 0,
-                    (OFFSET_SYNC_LIST_INTERVALS + 2) * server->config->gateway_mirror_ms);
+        int64_t search_ms = (OFFSET_SYNC_LIST_INTERVALS + 2) * server->config->gateway_mirror_ms;
+        check_await_after_failover(check, FINDING_SPLIT_GROUP, search_ms);
         return;
     }
+
     struct finding *finding = &check->findings[FINDING_SPLIT_GROUP];
     finding->count = 1;
     finding_set_detail(finding, "%d in Roster, and %d in Kafka:%.*s", group->members_count,
@@ -105,8 +144,9 @@ static void check_lost_offsets(struct check *check)
     }
     struct finding *finding = &check->findings[FINDING_OFFSETS_LOST];
     finding->count = 1;
-    finding_set_detail(finding, "%.*s", (int)pause->text.len, (const char *)pause->text.data);
-    /* Its command is a plain resume, which would start every shard over. */
+    finding_set_text(finding, pause->text);
+
+    /* The finding `paused` would advise a plain resume, which starts every shard over. */
     check->findings[FINDING_PAUSED].count = 0;
 }
 
@@ -115,7 +155,12 @@ static void check_policy(struct check *check)
     const struct group *group = check->slot->committed;
     struct finding *finding = &check->findings[FINDING_POLICY_IGNORED];
     struct policy_rules pins = group_policy_rules(group, POLICY_PIN);
-    finding->count = group_policy_is_ignored(check->state, group);
+    if (group_policy_is_ignored(check->state, group)) {
+        finding->count = 1;
+    }
+
+    /* A command removes one kind of rule: first the pauses, then each pin, and last the settings.
+     */
     if (group_policy_rules(group, POLICY_PAUSE).count > 0) {
         finding->remedy = REMEDY_IGNORED_PAUSE;
     } else if (pins.count > 0 && group_policy_is_live(check->state, group, pins.at)) {
@@ -126,34 +171,37 @@ static void check_policy(struct check *check)
 
 static void check_rewinds(struct check *check)
 {
-    const struct group_runtime *runtime = check->slot->runtime;
-    if (runtime == NULL || runtime->ignored_rewind == NULL) {
+    struct rewind_view rewind;
+    if (!group_view_ignored_rewind(check->slot, &rewind)) {
         return;
     }
-    const struct ignored_rewind *rewind = runtime->ignored_rewind;
-    int64_t age_ms = driver_now_ms(&check->health->server->driver) - rewind->at_ms;
-    bool is_member = group_member_by_id(check->slot->committed, rewind->member) != NULL;
+    int64_t age_ms = driver_now_ms(&check->health->server->driver) - rewind.at_ms;
+    bool is_member = group_member_by_id(check->slot->committed, rewind.member) != NULL;
     if (!is_member || age_ms > max(check->threshold_ms, REWIND_REPORT_MS)) {
         return;
     }
+
     struct finding *finding = &check->findings[FINDING_REWINDS_IGNORED];
     finding->count = 1;
-    finding_add_shard(finding, rewind->topic, rewind->partition);
-    finding_add_member(finding, rewind->member);
+    finding_add_shard(finding, rewind.topic, rewind.partition);
+    finding_add_member(finding, rewind.member);
     finding_set_detail(finding, "it committed %lld, and %lld is stored",
-                       (long long)rewind->ignored_offset, (long long)rewind->stored_offset);
+                       (long long)rewind.ignored_offset, (long long)rewind.stored_offset);
 }
 
 void check_group(struct check *check)
 {
     check_empty(check);
     check_no_topics(check);
-    check_size(check);
+    check_idle_members(check);
+    explain_unowned(check);
     check_split(check);
     check_rewinds(check);
     check_lost_offsets(check);
     check_policy(check);
-    if (failures_are_incomplete(check->slot)) {
+
+    /* This comes last, because the checks above take `not_monitored` to mean untracked shards. */
+    if (group_view_has_dropped_reports(check->slot)) {
         check->findings[FINDING_NOT_MONITORED] =
             (struct finding){.remedy = REMEDY_DROPPED_REPORTS, .count = 1};
     }

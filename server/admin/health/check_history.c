@@ -1,19 +1,17 @@
 /* Finds members that keep dropping out, in a group's rebalance history. The joins and leaves of a
  * deploy do not count, however many they are. */
 
-#include <string.h>
-
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
 #include "server/core/containers/hash.h"
-#include "server/core/group/runtime/rebalance_cause.h"
 #include "server/core/state/group/rebalance_history.h"
 
 enum {
     ENTRIES = 40, /* the newest are examined */
-    DROPOUTS = 5,
-    WORKER_CRASHES = 3, /* in a row single out a worker, whatever preceded them */
+    DROPOUTS = 5, /* this many within the window are a finding */
     WINDOW_THRESHOLDS = 30,
+    HARMLESS_RETURNS = 2,      /* of one consumer: a deploy and its rollback */
+    WORKER_CRASHES = 3,        /* in a row single out a worker, whatever preceded them */
     BURSTS_PER_THRESHOLD = 12, /* dropouts that are closer together count once */
     DECODE_COST = 8,           /* of a byte, relative to copying it */
 };
@@ -47,95 +45,212 @@ static bool is_unique(struct check *check, uint64_t client)
  * join, waits for the dead member, and ends without growth. */
 static bool hides_timeout(const struct rebalance *entry)
 {
-    return entry->is_classic && entry->cause == CAUSE_JOIN &&
-           entry->members <= entry->members_before && entry->session_timeout_ms > 0 &&
-           entry->planned_ms - entry->began_ms > entry->session_timeout_ms / 3;
+    if (!entry->is_classic || entry->cause != CAUSE_JOIN) {
+        return false;
+    }
+    bool has_grown = entry->members > entry->members_before;
+    if (has_grown || entry->session_timeout_ms <= 0) {
+        return false;
+    }
+    /* Live members learn of a rebalance by a heartbeat, normally within a third of the timeout. */
+    return entry->planned_ms - entry->began_ms > entry->session_timeout_ms / 3;
 }
 
+/* Whether a member has timed out or crashed. */
 static bool is_failure(int8_t cause)
 {
-    return cause == CAUSE_SESSION || cause == CAUSE_REJOIN || cause == CAUSE_SYNC ||
-           cause == CAUSE_CRASH || cause == CAUSE_WATCHDOG;
+    switch (cause) {
+        case CAUSE_SESSION:
+        case CAUSE_REJOIN:
+        case CAUSE_SYNC:
+        case CAUSE_CRASH:
+        case CAUSE_WATCHDOG:
+            return true;
+        default:
+            return false;
+    }
 }
 
-/* A consumer that exceeds max.poll.interval.ms leaves and joins again. So does one that is
- * restarted, so two returns are allowed: a deploy and its rollback. */
-static bool is_dropout(struct check *check, const struct rebalance *entry, struct joins *joins)
+/* Whether a member has left against its will. May yield. */
+static bool is_dropout(struct check *check,
+                       const struct rebalance *entry,
+                       const struct joins *joins)
 {
-    int8_t cause = entry->cause;
+    if (entry->cause != CAUSE_LEAVE) {
+        return is_failure(entry->cause);
+    }
+
+    /* A consumer that exceeds max.poll.interval.ms leaves and joins again. So does one that is
+     * restarted, but less often. */
     uint64_t client = client_of(entry->client_id, entry->client_host);
     int32_t returns = 0;
-    if (cause == CAUSE_JOIN) {
-        joins->clients[joins->count++] = client;
-    }
-    for (int32_t i = 0; cause == CAUSE_LEAVE && i < joins->count; i++) {
+    for (int32_t i = 0; i < joins->count; i++) {
         if (joins->clients[i] == client) {
             returns++;
         }
     }
-    return is_failure(cause) || (returns > 2 && is_unique(check, client));
+    if (returns <= HARMLESS_RETURNS) {
+        return false;
+    }
+    return is_unique(check, client);
 }
 
 /* [stay_ms]: at most how long the member had been in the group. */
 static enum remedy_id remedy_of(const struct check *check, int8_t cause, int64_t stay_ms)
 {
     int32_t poll_ms = check->track->poll_ms;
-    if (cause == CAUSE_SESSION || cause == CAUSE_WATCHDOG || cause == CAUSE_SYNC) {
-        return REMEDY_SESSION_TIMEOUT;
+    switch (cause) {
+        case CAUSE_SESSION:
+        case CAUSE_WATCHDOG:
+        case CAUSE_SYNC:
+            return REMEDY_SESSION_TIMEOUT;
+        case CAUSE_REJOIN:
+            return check->slot->committed->had_workers ? REMEDY_SLOW_RELEASE : REMEDY_POLL_INTERVAL;
+        case CAUSE_LEAVE:
+            /* A consumer that left sooner cannot have exceeded max.poll.interval.ms. */
+            if (poll_ms > 0 && stay_ms >= poll_ms) {
+                return REMEDY_POLL_INTERVAL;
+            }
+            return REMEDY_FREQUENT_REBALANCES;
+        default:
+            return REMEDY_FREQUENT_REBALANCES;
     }
-    if (cause == CAUSE_REJOIN) {
-        return check->slot->committed->had_workers ? REMEDY_SLOW_RELEASE : REMEDY_POLL_INTERVAL;
-    }
-    return cause == CAUSE_LEAVE && poll_ms > 0 && stay_ms >= poll_ms ? REMEDY_POLL_INTERVAL
-                                                                     : REMEDY_FREQUENT_REBALANCES;
 }
 
-/* May yield. */
-static bool read_entry(struct check *check, int32_t at, struct rebalance *entry)
+/* ---- Reading the history, from the newest entry backwards ---- */
+
+struct history_cursor {
+    int32_t at; /* the index of the entry that was read last */
+    int32_t read_count;
+};
+static const struct history_cursor FROM_NEWEST = {.at = INT32_MAX};
+
+/* The number of entries before the cursor. The history may have shrunk during a yield. */
+static int32_t count_older(const struct check *check, const struct history_cursor *cursor)
 {
+    return min(cursor->at, rebalance_history_count(check->slot->committed));
+}
+
+/* Returns false at the end, or after ENTRIES. May yield; [entry] is a copy in the check's arena. */
+static bool read_older(struct check *check, struct history_cursor *cursor, struct rebalance *entry)
+{
+    int32_t older_count = count_older(check, cursor);
+    if (older_count == 0 || cursor->read_count == ENTRIES) {
+        return false;
+    }
+    cursor->at = older_count - 1;
+    cursor->read_count++;
+
     struct arena *arena = &check->health->arena;
-    struct span bytes = rebalance_history_encoded(check->slot->committed, at, arena);
+    struct span bytes = rebalance_history_encoded(check->slot->committed, cursor->at, arena);
     check_step(check, bytes.len * DECODE_COST);
     return rebalance_history_decode(bytes, arena, entry);
 }
+
+/* ---- Better remedies for the findings of check_shards() ---- */
 
 /* If the last member to depart has failed, its topic is probably still needed. */
 static void check_last_departure(struct check *check)
 {
     struct finding *finding = &check->findings[FINDING_NO_SUBSCRIBER];
+    if (finding->remedy != REMEDY_LEFT_TOPIC) {
+        return;
+    }
+
+    struct history_cursor cursor = FROM_NEWEST;
     struct rebalance entry;
-    for (int32_t left = ENTRIES, at = INT32_MAX; left > 0 && finding->remedy == REMEDY_LEFT_TOPIC;
-         left--) {
-        at = min(at, rebalance_history_count(check->slot->committed));
-        if (at == 0 || !read_entry(check, --at, &entry) || entry.cause == CAUSE_LEAVE) {
+    while (read_older(check, &cursor, &entry)) {
+        if (entry.cause == CAUSE_LEAVE) {
             return;
         }
         if (is_failure(entry.cause) || entry.cause == CAUSE_OPERATOR) {
             finding->remedy = REMEDY_LOST_SUBSCRIBER;
+            return;
         }
     }
 }
 
+/* The part of a worker's process name before the colon. */
 static struct span host_of(struct span process)
 {
-    const uint8_t *colon = process.len == 0 ? NULL : memchr(process.data, ':', process.len);
-    return colon == NULL ? process : span_of(process.data, (size_t)(colon - process.data));
+    for (size_t i = 0; i < process.len; i++) {
+        if (process.data[i] == ':') {
+            return span_of(process.data, i);
+        }
+    }
+    return process;
 }
 
-/* A restart changes the process of an unnamed worker, so its host is used if there are several. */
+/* The name by which the entry's worker is best recognized across restarts. */
 static struct span worker_of(const struct group *group, const struct rebalance *entry)
 {
-    if (entry->instance_id.len > 0 || entry->process.len == 0) {
-        return entry->instance_id.len > 0 ? entry->instance_id : entry->member_id;
+    if (entry->instance_id.len > 0) {
+        return entry->instance_id;
     }
+    if (entry->process.len == 0) {
+        return entry->member_id;
+    }
+
+    /* A restart changes the process, so the host is used, unless all workers share it. */
+    struct span host = host_of(entry->process);
     for (int32_t i = 0; i < min(group->members_count, ENTRIES); i++) {
-        if (consumer_is_worker(group->members[i]) &&
-            !span_equal(host_of(group->members[i]->consumer->worker->process),
-                        host_of(entry->process))) {
-            return host_of(entry->process);
+        const struct member *member = group->members[i];
+        if (consumer_is_worker(member) &&
+            !span_equal(host_of(member->consumer->worker->process), host)) {
+            return host;
         }
     }
     return entry->process;
+}
+
+/* The group's latest crashes and timeouts, as far back as they are all of one worker. */
+struct crash_run {
+    struct span worker;
+    int32_t count;    /* at most check->strikes */
+    bool had_peers;   /* the worker was not always the only member */
+    int64_t other_ms; /* the wall time of the crash before them, of another worker; 0: none */
+};
+
+/* May yield. */
+static struct crash_run find_crash_run(struct check *check)
+{
+    struct crash_run run = {.worker = SPAN_NULL};
+    struct history_cursor cursor = FROM_NEWEST;
+    while (run.count < check->strikes && run.other_ms == 0) {
+        struct rebalance entry;
+        if (!read_older(check, &cursor, &entry)) {
+            break;
+        }
+        if (!is_failure(entry.cause)) {
+            continue;
+        }
+        struct span worker = worker_of(check->slot->committed, &entry);
+        if (run.count == 0 || span_equal(worker, run.worker)) {
+            run.worker = worker;
+            run.had_peers = run.had_peers || entry.members_before > 1;
+            run.count++;
+        } else {
+            run.other_ms = entry.began_ms;
+        }
+    }
+    return run;
+}
+
+/* Whether the shard with the most strikes is what crashes its owners. */
+static bool is_poison_shard(const struct check *check, const struct crash_run *run)
+{
+    if (check->waiting_count + check->finished_count <= 1) {
+        return false; /* there is no other shard to compare it with */
+    }
+    if (check->strikes - check->second_most_strikes <= run->count) {
+        return false; /* one faulty worker would explain its lead */
+    }
+    if (check->saved_ms >= run->other_ms) {
+        return false; /* no other worker has crashed since it last advanced */
+    }
+    /* In an outage every shard crashes its owner, and the one that is tried first gains a lead. So
+     * the others must have no strikes, or advance. */
+    return check->second_most_strikes == 0 || check->any_saved_ms > run->other_ms;
 }
 
 /* Strikes do not tell a faulty shard from a faulty worker that keeps getting it back. */
@@ -143,38 +258,128 @@ static void attribute_crashes(struct check *check)
 {
     struct finding *finding = &check->findings[FINDING_BACKING_OFF];
     finding->members_count = 0; /* the present owners have not crashed */
-    struct rebalance entry;
-    struct span worker = SPAN_NULL;
-    int32_t run = 0;      /* the latest crashes, all of [worker] */
-    int64_t other_ms = 0; /* the last crash of another worker */
-    bool has_peers = false;
-    for (int32_t left = ENTRIES, at = INT32_MAX; left > 0 && run < check->strikes && other_ms == 0;
-         left--) {
-        at = min(at, rebalance_history_count(check->slot->committed));
-        if (at == 0 || !read_entry(check, --at, &entry)) {
+
+    struct crash_run run = find_crash_run(check);
+    bool is_one_of_several = run.had_peers && run.worker.len > 0;
+    if (is_one_of_several && run.count >= min(check->strikes, WORKER_CRASHES)) {
+        finding->remedy = REMEDY_CRASHING_WORKER;
+        finding_set_detail(finding, "the last %d crashes or timeouts were all on %.*s", run.count,
+                           (int)run.worker.len, (const char *)run.worker.data);
+    } else if (is_poison_shard(check, &run)) {
+        finding->remedy = REMEDY_POISON_SHARD;
+    }
+}
+
+/* ---- Frequent rebalances ---- */
+
+/* The dropouts within the window. Times are on the wall clock. */
+struct dropouts {
+    int32_t count;
+    struct rebalance latest;
+    int64_t oldest_ms;     /* of those counted so far */
+    int64_t gap_ms;        /* the longer of the gaps between the last three */
+    int64_t stay_ms;       /* from the previous rebalance of its client to [latest]; -1: unknown */
+    int64_t last_leave_ms; /* whether or not that leave counts as a dropout */
+};
+
+/* [entry] is older than all that were added before. */
+static void add_dropout(const struct check *check,
+                        struct dropouts *dropouts,
+                        const struct rebalance *entry)
+{
+    int64_t burst_ms = check->brief_ms / BURSTS_PER_THRESHOLD;
+    if (entry->began_ms > dropouts->oldest_ms - burst_ms) {
+        return;
+    }
+
+    if (dropouts->count == 0) {
+        dropouts->latest = *entry;
+    } else if (dropouts->count < 3) {
+        dropouts->gap_ms = max(dropouts->gap_ms, dropouts->oldest_ms - entry->began_ms);
+    }
+    dropouts->oldest_ms = entry->began_ms;
+    dropouts->count++;
+}
+
+static bool is_same_client(const struct rebalance *a, const struct rebalance *b)
+{
+    return span_equal(a->client_id, b->client_id) && span_equal(a->client_host, b->client_host);
+}
+
+/* May yield. */
+static struct dropouts find_dropouts(struct check *check)
+{
+    struct dropouts dropouts = {.oldest_ms = INT64_MAX, .stay_ms = -1};
+    struct joins joins = {0};
+    struct history_cursor cursor = FROM_NEWEST;
+
+    /* A single dropout never matters, so the search ends when it cannot find two. */
+    while (dropouts.count + count_older(check, &cursor) >= 2) {
+        struct rebalance entry;
+        if (!read_older(check, &cursor, &entry)) {
             break;
         }
-        if (!is_failure(entry.cause)) {
-            continue;
+        if (check->wall_ms - entry.began_ms > WINDOW_THRESHOLDS * check->brief_ms) {
+            break;
         }
-        struct span name = worker_of(check->slot->committed, &entry);
-        if (run == 0 || span_equal(name, worker)) {
-            worker = name;
-            has_peers |= entry.members_before > 1;
-            run++;
-        } else {
-            other_ms = entry.began_ms;
+
+        if (hides_timeout(&entry)) {
+            entry.cause = CAUSE_SESSION;
+        } else if (entry.cause == CAUSE_JOIN) {
+            joins.clients[joins.count++] = client_of(entry.client_id, entry.client_host);
+        } else if (entry.cause == CAUSE_LEAVE) {
+            dropouts.last_leave_ms = max(dropouts.last_leave_ms, entry.began_ms);
+        }
+
+        bool needs_stay = dropouts.count > 0 && dropouts.stay_ms < 0;
+        if (needs_stay && is_same_client(&entry, &dropouts.latest)) {
+            dropouts.stay_ms = dropouts.latest.began_ms - entry.began_ms;
+        }
+        if (is_dropout(check, &entry, &joins)) {
+            add_dropout(check, &dropouts, &entry);
         }
     }
-    /* In an outage every shard crashes its owner, and the one that is tried first gains a lead. */
-    bool others_work = check->most_strikes[1] == 0 || check->any_saved_ms > other_ms;
-    if (has_peers && worker.len > 0 && run >= min(check->strikes, WORKER_CRASHES)) {
-        finding->remedy = REMEDY_CRASHING_WORKER;
-        finding_set_detail(finding, "the last %d crashes or timeouts were all on %.*s", run,
-                           (int)worker.len, (const char *)worker.data);
-    } else if (check->strikes > check->most_strikes[1] + run && check->saved_ms < other_ms &&
-               others_work && check->waiting_count + check->finished_count > 1) {
-        finding->remedy = REMEDY_POISON_SHARD; /* one worker does not explain its lead */
+    return dropouts;
+}
+
+static bool are_frequent(const struct check *check, const struct dropouts *dropouts)
+{
+    /* Two are enough if consumers are stalled, because the dropouts may be the reason. */
+    bool has_stalled_consumers =
+        !check->slot->committed->had_workers && check->findings[FINDING_STALLED].count > 0;
+    int32_t needed = has_stalled_consumers ? 2 : DROPOUTS;
+    if (dropouts->count < needed) {
+        return false;
+    }
+
+    /* A leave counts only after several returns, so the newest ones of a series do not count yet.
+     */
+    const struct rebalance *latest = &dropouts->latest;
+    int64_t last_ms = latest->cause == CAUSE_LEAVE ? dropouts->last_leave_ms : latest->began_ms;
+    /* The series is over when two more dropouts would have been due. */
+    return check->wall_ms - last_ms < max(check->brief_ms, 2 * dropouts->gap_ms);
+}
+
+static struct span display_name(const struct rebalance *entry)
+{
+    if (entry->instance_id.len > 0) {
+        return entry->instance_id;
+    }
+    return entry->process.len > 0 ? entry->process : entry->client_id;
+}
+
+static void report_dropouts(struct check *check, const struct dropouts *dropouts)
+{
+    const struct rebalance *latest = &dropouts->latest;
+    struct finding *finding = &check->findings[FINDING_FREQUENT_REBALANCES];
+    finding->count = dropouts->count;
+    finding->remedy = remedy_of(check, latest->cause, dropouts->stay_ms);
+
+    struct span name = display_name(latest);
+    if (name.len > 0) {
+        finding_set_detail(finding, "for example %.*s, with the cause `%s`", (int)name.len,
+                           (const char *)name.data,
+                           rebalance_cause_name((enum rebalance_cause)latest->cause));
     }
 }
 
@@ -182,63 +387,15 @@ void check_history(struct check *check)
 {
     attribute_crashes(check);
     check_last_departure(check);
-    struct finding *finding = &check->findings[FINDING_FREQUENT_REBALANCES];
-    struct joins joins = {0};
-    int64_t counted_ms = INT64_MAX;
-    struct rebalance latest = {0}; /* dropout */
-    int64_t stay_ms = -1;
-    int64_t left_ms = 0; /* the last leave, which is not yet counted as a dropout */
-    int64_t gap_ms = 0;  /* the longer one between the last three dropouts */
-    int32_t count = 0;
-    for (int32_t left = ENTRIES, at = INT32_MAX; left > 0; left--) {
-        at = min(at, rebalance_history_count(check->slot->committed));
-        if (count + at < 2 || at == 0) {
-            break;
-        }
-        struct rebalance entry;
-        if (!read_entry(check, --at, &entry) ||
-            check->wall_ms - entry.began_ms > WINDOW_THRESHOLDS * check->brief_ms) {
-            break;
-        }
-        if (hides_timeout(&entry)) {
-            entry.cause = CAUSE_SESSION;
-        }
-        if (count > 0 && stay_ms < 0 && span_equal(entry.client_id, latest.client_id) &&
-            span_equal(entry.client_host, latest.client_host)) {
-            stay_ms = latest.began_ms - entry.began_ms;
-        }
-        if (entry.cause == CAUSE_LEAVE) {
-            left_ms = max(left_ms, entry.began_ms);
-        }
-        if (!is_dropout(check, &entry, &joins) ||
-            entry.began_ms > counted_ms - check->brief_ms / BURSTS_PER_THRESHOLD) {
-            continue;
-        }
-        if (count == 0) {
-            latest = entry;
-        } else if (count < 3) {
-            gap_ms = max(gap_ms, counted_ms - entry.began_ms);
-        }
-        counted_ms = entry.began_ms;
-        struct span name = entry.instance_id.len > 0 ? entry.instance_id
-                           : entry.process.len > 0   ? entry.process
-                                                     : entry.client_id;
-        if (count++ == 0 && name.len > 0) {
-            finding_set_detail(finding, "for example %.*s, with the cause `%s`", (int)name.len,
-                               (const char *)name.data,
-                               rebalance_cause_name((enum rebalance_cause)entry.cause));
-        }
+
+    struct dropouts dropouts = find_dropouts(check);
+    if (are_frequent(check, &dropouts)) {
+        report_dropouts(check, &dropouts);
     }
-    /* The series is over when two more dropouts would have been due. */
-    int64_t quiet_ms = check->wall_ms - (latest.cause == CAUSE_LEAVE ? left_ms : latest.began_ms);
-    bool explains_stall = count > 1 && !check->slot->committed->had_workers &&
-                          check->findings[FINDING_STALLED].count > 0;
-    finding->count =
-        (count >= DROPOUTS || explains_stall) && quiet_ms < max(check->brief_ms, 2 * gap_ms) ? count
-                                                                                             : 0;
-    finding->remedy = remedy_of(check, latest.cause, stay_ms);
+
     /* A new leader has no strikes, and needs two crashes to find a crash loop again. */
-    if (count > 1 && check->slot->committed->consumer != NULL && check->strikes == 0) {
-        check_lasts(check, FINDING_BACKING_OFF, 0, 2 * check->brief_ms);
+    bool may_be_crash_loop = dropouts.count > 1 && check->slot->committed->consumer != NULL;
+    if (may_be_crash_loop && check->strikes == 0) {
+        check_await_after_failover(check, FINDING_BACKING_OFF, 2 * check->brief_ms);
     }
 }

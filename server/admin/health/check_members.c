@@ -5,13 +5,13 @@
 #include "server/admin/health/check.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/admin/group_state.h"
-#include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/runtime/session.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/view/member_view.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/metadata/metadata_sync.h"
 #include "server/server.h"
 
+/* A deploy counts as over once the members have been the same for this many thresholds. */
 enum { SETTLED_THRESHOLDS = 5 };
 
 static struct topic_track *subscribe(struct check *check, const struct topic *topic)
@@ -32,7 +32,7 @@ static struct topic_track *subscribe_by_name(struct check *check, struct span na
     }
     struct finding *finding = &check->findings[FINDING_MISSING_TOPIC];
     if (finding->members_count == 0) {
-        finding_set_detail(finding, "%.*s", (int)name.len, (const char *)name.data);
+        finding_set_text(finding, name);
     }
     finding_add_member(finding, member);
     return NULL;
@@ -46,40 +46,62 @@ static void check_missing(struct check *check)
     struct finding *finding = &check->findings[FINDING_MISSING_TOPIC];
     if (finding->members_count == 0) {
         check->track->resolved_ms = check->track->now_ms;
-    } else if (gateway != NULL &&
-               metadata_sync_status(gateway->metadata_sync)->problem != METADATA_SYNC_OK) {
-        check_await(check, FINDING_MISSING_TOPIC);
-    } else {
-        int64_t refresh_ms = gateway == NULL ? 0 : server->config->gateway_refresh_ms;
-        finding->count = check_lasts(check, FINDING_MISSING_TOPIC, check->track->resolved_ms,
-                                     check->brief_ms + refresh_ms);
+        return;
+    }
+
+    int64_t period_ms = check->brief_ms;
+    if (gateway != NULL) {
+        if (metadata_sync_status(gateway->metadata_sync)->problem != METADATA_SYNC_OK) {
+            check_await(check, FINDING_MISSING_TOPIC);
+            return;
+        }
+        period_ms += server->config->gateway_refresh_ms;
+    }
+    if (check_lasts(check, FINDING_MISSING_TOPIC, check->track->resolved_ms, period_ms)) {
+        finding->count = 1;
     }
 }
 
-/* Reads the topics of a classic member's subscription or assignment.
- * Decoding could take thirty times their size. Returns a hash of the set of names. */
+/* Reads one topic's partitions in an assignment, and notes their owner. [track] may be NULL. */
+static void read_partitions(struct check *check,
+                            struct reader *reader,
+                            struct topic_track *track,
+                            uint64_t member)
+{
+    uint32_t count = reader_be32(reader);
+    for (uint32_t i = 0; i < count && !reader_is_failed(reader); i++) {
+        uint32_t partition = reader_be32(reader);
+        if (track != NULL && partition < (uint32_t)track->count) {
+            track->shards[partition].classic_owner = member;
+        }
+        check_step(check, 0);
+    }
+}
+
+enum classic_bytes { CLASSIC_SUBSCRIPTION, CLASSIC_ASSIGNMENT };
+
+/* Tracks the topics of a classic member's subscription or assignment, and returns a hash of the set
+ * of names. It reads the bytes in place, because decoding could take thirty times their size. */
 static uint64_t read_classic(struct check *check,
                              struct span bytes,
                              uint64_t member,
-                             bool is_assignment)
+                             enum classic_bytes kind)
 {
+    struct reader reader = reader_of(bytes);
+    reader_be16(&reader); /* the version */
+    uint32_t topics_count = reader_be32(&reader);
+
     uint64_t hash = 0;
-    struct reader r = reader_of(bytes);
-    reader_be16(&r); /* the version */
-    for (uint32_t topics = reader_be32(&r); topics > 0; topics--) {
-        uint16_t len = reader_be16(&r);
-        const uint8_t *name = reader_take(&r, len);
-        if (reader_is_failed(&r)) {
+    for (uint32_t i = 0; i < topics_count; i++) {
+        uint16_t len = reader_be16(&reader);
+        const uint8_t *name = reader_take(&reader, len);
+        if (reader_is_failed(&reader)) {
             break;
         }
-        hash += hash_of_span(span_of(name, len));
+        hash += hash_of_span(span_of(name, len)); /* a sum does not depend on the order */
         struct topic_track *track = subscribe_by_name(check, span_of(name, len), member);
-        uint32_t left = is_assignment ? reader_be32(&r) : 0;
-        for (; left > 0 && !reader_is_failed(&r); left--, check_step(check, 0)) {
-            uint32_t partition = reader_be32(&r);
-            if (track != NULL && partition < (uint32_t)track->count) {
-                track->shards[partition].classic_owner = member;
-            }
+        if (kind == CLASSIC_ASSIGNMENT) {
+            read_partitions(check, &reader, track, member);
         }
         check_step(check, len);
     }
@@ -91,38 +113,48 @@ static uint64_t read_topics(struct check *check, const struct member *member)
 {
     uint64_t id = member->id;
     if (member->consumer == NULL) {
+        /* Both are copied first, because the member may be freed during a yield. */
         struct arena *arena = &check->health->arena;
         arena_reset(arena, member_bytes(member) + arena->used);
-        struct span names =
+        struct span subscription =
             arena_copy(arena, group_member_metadata(check->slot->committed, member));
-        read_classic(check, arena_copy(arena, member_assignment(member)), id, true);
-        return read_classic(check, names, id, false);
+        struct span assignment = arena_copy(arena, member_assignment(member));
+        read_classic(check, assignment, id, CLASSIC_ASSIGNMENT);
+        return read_classic(check, subscription, id, CLASSIC_SUBSCRIPTION);
     }
+
     uint64_t hash = hash_of_span(member->consumer->subscription->regex);
-    for (int32_t i = 0; member != NULL && member->consumer != NULL &&
-                        i < member->consumer->subscription->topics_count;
-         i++) {
+    for (int32_t i = 0; i < member->consumer->subscription->topics_count; i++) {
         struct span name = member->consumer->subscription->topics[i];
         hash += hash_of_span(name);
         subscribe_by_name(check, name, id);
         check_step(check, name.len);
         member = group_member_by_id(check->slot->committed, id);
+        if (member == NULL || member->consumer == NULL) {
+            break; /* it has left during the yield, or the group has become classic */
+        }
     }
     return hash;
 }
 
+/* Tracks the topics that the group's regular expressions match. Each step may yield, so the group
+ * is looked up again for the next. */
 static void read_patterns(struct check *check)
 {
-    const struct consumer_group *group;
-    for (int32_t i = 0, k = 0;
-         (group = check->slot->committed->consumer) != NULL && i < group->patterns_count;
-         check_step(check, 0)) {
-        if (k < group->patterns[i].topics_count) {
-            subscribe(check, state_topic_by_id(check->state, group->patterns[i].topics[k++]));
+    int32_t pattern = 0;
+    int32_t match = 0;
+    const struct consumer_group *group = check->slot->committed->consumer;
+    while (group != NULL && pattern < group->patterns_count) {
+        if (match < group->patterns[pattern].topics_count) {
+            uint64_t topic = group->patterns[pattern].topics[match];
+            subscribe(check, state_topic_by_id(check->state, topic));
+            match++;
         } else {
-            i++;
-            k = 0;
+            pattern++;
+            match = 0;
         }
+        check_step(check, 0);
+        group = check->slot->committed->consumer;
     }
 }
 
@@ -132,13 +164,12 @@ static bool is_awaited(const struct group_slot *slot, const struct member *membe
     if (span_equal(group_state_name(slot), SPAN_LITERAL("CompletingRebalance"))) {
         return member->id == group_ext(slot->committed)->leader;
     }
-    const struct member_session *session =
-        slot->runtime == NULL ? NULL : session_of(slot->runtime, member);
-    return session != NULL && session->join == NULL;
+    struct session_view session = member_view_session(slot, member);
+    return session.exists && !session.has_rejoined;
 }
 
-/* Whether the present rebalance of a classic group takes too long. */
-static bool is_stuck(struct check *check)
+/* Times the present rebalance of a classic group, and returns whether it takes too long. */
+static bool time_rebalance(struct check *check)
 {
     struct group_track *track = check->track;
     const struct group *group = check->slot->committed;
@@ -148,69 +179,115 @@ static bool is_stuck(struct check *check)
         track->generation = group->generation;
         track->stable_ms = track->now_ms;
     }
-    return is_rebalancing &&
-           check_lasts(check, FINDING_REBALANCE_STUCK, track->stable_ms, check->threshold_ms);
+    if (!is_rebalancing) {
+        return false;
+    }
+    return check_lasts(check, FINDING_REBALANCE_STUCK, track->stable_ms, check->threshold_ms);
 }
 
 /* A new leader learns of hangs and failures from each worker's next heartbeat. */
 static void await_heartbeat(struct check *check, const struct member *member)
 {
-    const struct group_runtime *runtime = check->slot->runtime;
-    const struct member_session *session = runtime == NULL ? NULL : session_of(runtime, member);
-    if (check->is_inherited &&
-        (session == NULL || (session->consumer->is_inherited && session->consumer->heard_ms < 0))) {
+    if (!check->is_inherited) {
+        return;
+    }
+    struct session_view session = member_view_session(check->slot, member);
+    bool is_silent_since_failover = session.is_inherited && session.heard_ms < 0;
+    if (!session.exists || is_silent_since_failover) {
         check_await(check, FINDING_STALLED);
         check_await(check, FINDING_FAILING);
     }
 }
 
+static void report_awaited(struct check *check, const struct member *member)
+{
+    struct finding *finding = &check->findings[FINDING_REBALANCE_STUCK];
+    int64_t waited_ms = check_elapsed_ms(check, check->track->stable_ms);
+    finding->count++;
+    finding_add_member(finding, member->id);
+    finding_set_detail(finding, "for %lld s", (long long)waited_ms / 1000);
+}
+
+/* May yield. Subscriptions are not compared: pools of workers with different topics are normal. */
+static void check_worker(struct check *check, const struct member *member)
+{
+    if (!member->consumer->is_away) {
+        await_heartbeat(check, member);
+    } else if (consumer_target_of(member).count > 0) {
+        /* Shards are reserved for it. If they are reported as unowned, it is the reason. */
+        finding_add_member(&check->findings[FINDING_UNOWNED], member->id);
+    }
+    read_topics(check, member);
+}
+
+/* May yield. Lists the first consumer as an example of `mixed_subscriptions`, and then all whose
+ * subscriptions differ from its [*first_hash]. */
+static void check_consumer(struct check *check, const struct member *member, uint64_t *first_hash)
+{
+    /* A consumer sends its max.poll.interval.ms as the rebalance timeout. */
+    check->track->poll_ms = member->rebalance_timeout_ms;
+
+    struct finding *mixed = &check->findings[FINDING_MIXED_SUBSCRIPTIONS];
+    uint64_t id = member->id;
+    uint64_t hash = read_topics(check, member);
+    if (mixed->members_count == 0) {
+        *first_hash = hash;
+        finding_add_member(mixed, id);
+    } else if (hash != *first_hash) {
+        finding_add_member(mixed, id);
+    }
+}
+
+/* Decides whether a deploy may still be running. Mixed subscriptions are normal during one. */
+static void check_settled(struct check *check, uint64_t members_sum)
+{
+    struct group_track *track = check->track;
+    if (members_sum != track->members_sum) {
+        track->members_sum = members_sum;
+        track->members_ms = track->now_ms;
+    }
+    int32_t delay_ms =
+        group_policy_setting(check->slot->committed, GROUP_SETTING_REBALANCE_DELAY_MS, 0);
+    int64_t settle_ms = SETTLED_THRESHOLDS * check->threshold_ms + delay_ms;
+    check->is_settled = check_elapsed_ms(check, track->members_ms) >= settle_ms;
+
+    struct finding *mixed = &check->findings[FINDING_MIXED_SUBSCRIPTIONS];
+    if (mixed->members_count <= 1) {
+        return;
+    }
+    if (check_lasts(check, FINDING_MIXED_SUBSCRIPTIONS, track->members_ms, settle_ms)) {
+        mixed->count = 1;
+    }
+}
+
 void check_members(struct check *check)
 {
-    struct finding *mixed = &check->findings[FINDING_MIXED_SUBSCRIPTIONS];
+    bool is_stuck = time_rebalance(check);
     uint64_t first_hash = 0;
-    struct finding *stuck = &check->findings[FINDING_REBALANCE_STUCK];
-    bool is_late = is_stuck(check);
-    int64_t waited_ms = check->track->now_ms - check->track->stable_ms;
-    uint64_t sum = 0;
+    uint64_t members_sum = 0;
+
     /* Backwards, because a removal during a yield only shifts members to lower indexes. */
-    for (int32_t at = INT32_MAX; (at = min(at, check->slot->committed->members_count) - 1) >= 0;) {
+    int32_t remaining = check->slot->committed->members_count;
+    while (remaining > 0) {
         const struct group *group = check->slot->committed;
-        const struct member *member = group->members[at];
-        uint64_t id = member->id;
+        const struct member *member = group->members[remaining - 1];
         size_t bytes = member_bytes(member);
-        sum += id;
-        if (is_late && is_awaited(check->slot, member)) {
-            stuck->count++;
-            finding_add_member(stuck, id);
-            finding_set_detail(stuck, "for %lld s", (long long)waited_ms / 1000);
+        members_sum += member->id;
+
+        if (is_stuck && is_awaited(check->slot, member)) {
+            report_awaited(check, member);
         }
         if (consumer_is_worker(member)) {
-            if (!member->consumer->is_away) {
-                await_heartbeat(check, member);
-            } else if (consumer_target_of(member).count > 0) {
-                finding_add_member(&check->findings[FINDING_UNOWNED], id); /* its reservation */
-            }
-            read_topics(check, member); /* pools of workers with different topics are normal */
+            check_worker(check, member);
         } else if (span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
-            check->track->poll_ms = member->rebalance_timeout_ms;
-            uint64_t hash = read_topics(check, member);
-            first_hash = mixed->members_count == 0 ? hash : first_hash;
-            if (mixed->members_count == 0 || hash != first_hash) {
-                finding_add_member(mixed, id);
-            }
+            check_consumer(check, member, &first_hash);
         }
+
         check_step(check, bytes);
+        remaining = min(remaining - 1, check->slot->committed->members_count);
     }
+
     read_patterns(check);
     check_missing(check);
-    if (sum != check->track->members_sum) {
-        check->track->members_sum = sum;
-        check->track->members_ms = check->track->now_ms;
-    }
-    int64_t settle_ms =
-        SETTLED_THRESHOLDS * check->threshold_ms +
-        group_policy_setting(check->slot->committed, GROUP_SETTING_REBALANCE_DELAY_MS, 0);
-    check->is_settled = check->track->now_ms - check->track->members_ms >= settle_ms;
-    mixed->count = mixed->members_count > 1 && check_lasts(check, FINDING_MIXED_SUBSCRIPTIONS,
-                                                           check->track->members_ms, settle_ms);
+    check_settled(check, members_sum);
 }

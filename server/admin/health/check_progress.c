@@ -1,186 +1,432 @@
-/* Checks whether a shard's work advances, and keeps up. Workers report a hang themselves. All else
- * is inferred from the offset and the lag. */
+/* Checks whether a shard's work advances, and keeps up (docs/operations/health.md).
+ *
+ * A worker reports a hang itself. All else is inferred by comparing two numbers with those of the
+ * previous check, a few seconds ago: the *position*, which is the next offset to process, and the
+ * *end*, which is the position plus the lag. Each shard has two timers:
+ *
+ * - The progress timer (progress_ms) runs while the shard has a running owner and a lag, and stays
+ *   where it is.
+ * - The stall timer (excused_ms) restarts with it, and also whenever the lag has a harmless
+ *   explanation. Roster fetches no records, so it cannot tell whether that explanation is true.
+ *
+ * Both expire after sample->stall_ms. A shard with a lag gets the first finding that applies:
+ *
+ *   stalled        the stall timer has expired
+ *   lag_uncertain  only the progress timer has expired
+ *   lagging        its oldest record has waited for long, and it is not catching up
+ *   not_observed   it has not been seen to keep up since a failover, or since its end was unknown
+ *
+ * For example, take a threshold of one minute, and a Kafka consumer that stays at offset 100. If
+ * the end grows from 105 to 150, it is `stalled` after a minute. If the end stays at 105, it is
+ * `lag_uncertain`, because the five offsets may be an aborted transaction.
+ *
+ * There are two entry points, because the shard's status depends on the timers, and the findings
+ * depend on the status. For each shard, check_shards.c calls check_progress_track(), then updates
+ * track->status, and then calls check_progress(). */
 
+#include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
 #include "server/admin/routes/cron_list.h"
-#include "server/core/group/consumer/failures/failures.h"
+#include "server/core/view/shard_view.h"
 #include "server/server.h"
 
+/* The periods are multiples of the group's threshold, check->threshold_ms. */
 enum {
-    ABORTED_LAG_MAX = 100,
-    WORKER_THRESHOLDS = 5, /* a worker that reports no hang may be asleep, or in a long batch */
-    LAGGING_THRESHOLDS = 5,
-    LAGGING_WINDOWS = 3,
+    ABORTED_LAG_MAX = 100,    /* the largest lag that is attributed to an aborted transaction */
+    WORKER_THRESHOLDS = 5,    /* a worker that reports no hang may be asleep, or in a long batch */
+    REBALANCE_THRESHOLDS = 2, /* a rebalance interrupts a consumer's work */
+    LAGGING_THRESHOLDS = 5,   /* the age of a lagging shard's oldest record */
+    LAGGING_WINDOWS = 3,      /* in a row without catching up; each lasts at least a threshold */
 };
 
-/* Sets s->lag, and returns the next offset to process, or -1. */
-static int64_t measure(const struct check *check, const struct topic *topic, struct sample *s)
+/* The gateway polls Kafka's end offsets. Within this time it should have fetched a fresh one. */
+static int64_t ends_delay_ms(const struct check *check)
 {
-    const struct lag *raw = &s->raw;
-    s->lag = raw->offsets;
+    return 2 * check->health->server->config->gateway_ends_ms;
+}
+
+static void drop_backlog(struct shard_track *track)
+{
+    free(track->backlog);
+    track->backlog = NULL;
+}
+
+/* ---- Measuring. Here track->status is still that of the previous check. ---- */
+
+/* Whether the shard's owner was stuck at the previous check. */
+static bool was_blocked(const struct check *check, const struct sample *sample)
+{
+    const struct shard_track *track = sample->track;
+    if (track->is_stalled) {
+        return true;
+    }
+    if (check->is_disabled[FINDING_STALLED] || track->status != SHARD_STATUS_RUNNING) {
+        return false;
+    }
+
+    /* A consumer may exceed max.poll.interval.ms in its first batch, and so leave the group before
+     * the stall timer expires. */
+    int32_t poll_ms = check->track->poll_ms;
+    bool was_in_first_batch = sample->row == NULL && track->backlog != NULL;
+    bool has_missed_poll = poll_ms > 0 && check_elapsed_ms(check, track->status_ms) >= poll_ms;
+    return was_in_first_batch && has_missed_poll;
+}
+
+/* Whether the group is empty because a blocked consumer has left it. Without a commit, nothing else
+ * would show that work is waiting. check_shards.c reports such a shard as `no_subscriber`. */
+static bool is_abandoned(const struct check *check, const struct sample *sample)
+{
+    if (check->slot->committed->members_count > 0 || sample->track->position < 0) {
+        return false;
+    }
+    return sample->track->is_abandoned || was_blocked(check, sample);
+}
+
+/* The position of an owner that has not committed yet. It may have started at the end, so only the
+ * records that arrive after its start count as work. The position therefore follows the end until
+ * the owner has started, and then stays. */
+static int64_t assumed_position(const struct check *check,
+                                const struct topic *topic,
+                                const struct sample *sample)
+{
+    const struct shard_track *track = sample->track;
+    if (!shard_status_is_running(track->status) || track->end < 0) {
+        return sample->raw.end;
+    }
+
+    /* At first, an end from Kafka may predate the assignment. A stalled shard is past that point,
+     * although its change of status has restarted status_ms. */
+    if (topic->is_upstream && !track->is_stalled) {
+        if (check_elapsed_ms(check, track->status_ms) < ends_delay_ms(check)) {
+            return sample->raw.end;
+        }
+    }
+    return min(track->position, sample->raw.end);
+}
+
+/* Sets sample->position, sample->lag and sample->may_be_aborted. */
+static void measure(const struct check *check, const struct topic *topic, struct sample *sample)
+{
+    const struct lag *raw = &sample->raw;
+    sample->position = raw->committed;
+    sample->lag = raw->offsets;
+
+    /* A worker's own report needs no correction. Without a commit its position counts as 0. The cap
+     * keeps the end from overflowing. */
     if (raw->is_reported) {
-        return min(max(raw->committed, 0), INT64_MAX - s->lag);
+        sample->position = min(max(raw->committed, 0), INT64_MAX - sample->lag);
+        return;
     }
-    int64_t position = raw->committed;
-    /* An owner without a commit may have started at the end, so only later records count. */
-    if (position < 0 && raw->end >= 0 && s->owner != NULL) {
-        int64_t stale_ms =
-            topic->is_upstream ? 2 * check->health->server->config->gateway_ends_ms : 0;
-        bool has_started =
-            shard_status_is_running(s->track->status) && s->track->end >= 0 &&
-            (s->track->is_stalled || check->track->now_ms - s->track->status_ms >= stale_ms);
-        position = has_started ? min(s->track->position, raw->end) : raw->end;
-        s->lag = raw->end - position;
-    } else if (position < 0 && s->track->is_abandoned) {
-        position = s->track->position;
-        s->lag = raw->end < 0 ? -1 : max(raw->end - position, 0);
+
+    if (raw->committed < 0) {
+        if (sample->owner != NULL && raw->end >= 0) {
+            sample->position = assumed_position(check, topic, sample);
+            sample->lag = raw->end - sample->position;
+        } else if (sample->track->is_abandoned) {
+            sample->position = sample->track->position; /* where the blocked owner was */
+            sample->lag = raw->end < 0 ? -1 : max(raw->end - sample->position, 0);
+        }
     }
-    /* Retention may have deleted all records. Consumers need not commit a transaction marker. */
-    if (raw->end == max(raw->start, 0) || (topic->is_upstream && s->lag == 1)) {
-        s->lag = 0;
+
+    /* Retention may have deleted all records. And a transaction ends with a marker, which takes one
+     * offset that consumers need not commit. */
+    bool has_no_records = raw->end == max(raw->start, 0);
+    bool may_be_marker = topic->is_upstream && sample->lag == 1;
+    if (has_no_records || may_be_marker) {
+        sample->lag = 0;
     }
-    s->may_be_aborted = topic->is_upstream && s->lag > 0 && s->lag <= ABORTED_LAG_MAX;
-    return position;
+
+    bool is_small_lag = sample->lag > 0 && sample->lag <= ABORTED_LAG_MAX;
+    sample->may_be_aborted = topic->is_upstream && is_small_lag;
 }
 
-/* A consumer may exceed max.poll.interval.ms in its first batch before it counts as stalled. */
-static bool was_blocked(const struct check *check, const struct sample *s)
+/* The shard's end, or -1 if it is unknown. */
+static int64_t end_of(const struct sample *sample)
 {
-    return s->track->is_stalled ||
-           (s->row == NULL && s->track->backlog != NULL && !check->is_disabled[FINDING_STALLED] &&
-            s->track->status == SHARD_STATUS_RUNNING && check->track->poll_ms > 0 &&
-            check->track->now_ms - s->track->status_ms >= check->track->poll_ms);
+    if (sample->position < 0 || sample->lag < 0) {
+        return -1;
+    }
+    return sample->position + sample->lag;
 }
 
-void check_progress_track(struct check *check, const struct topic *topic, struct sample *s)
+/* Records the end for as long as there is a lag. That history gives the age of the oldest record.
+ */
+static void update_backlog(const struct check *check, const struct sample *sample)
 {
-    struct shard_track *track = s->track;
+    struct shard_track *track = sample->track;
+    if (sample->lag == 0 || sample->position < 0) {
+        drop_backlog(track);
+        return;
+    }
+    if (sample->lag < 0) {
+        return; /* unknown, so there is nothing to record */
+    }
+
+    if (track->backlog == NULL) {
+        track->backlog = memory_new(sizeof *track->backlog);
+    }
+    struct backlog_point end = {.offset = end_of(sample), .ms = check->track->now_ms};
+    backlog_add(track->backlog, sample->position, end, check->threshold_ms);
+}
+
+/* Compares the position and the end with those of the previous check, and then replaces these. */
+static void update_progress(const struct check *check, const struct sample *sample)
+{
+    struct shard_track *track = sample->track;
     int64_t now_ms = check->track->now_ms;
-    track->is_abandoned = check->slot->committed->members_count == 0 && track->position >= 0 &&
-                          (track->is_abandoned || was_blocked(check, s));
-    int64_t position = measure(check, topic, s);
-    int64_t end = s->lag < 0 || position < 0 ? -1 : position + s->lag;
-    if (s->lag == 0 || position < 0) {
-        free(track->backlog);
-        track->backlog = NULL;
-    } else if (s->lag > 0) {
-        track->backlog =
-            track->backlog != NULL ? track->backlog : memory_new(sizeof *track->backlog);
-        backlog_add(track->backlog, position, (struct backlog_point){end, now_ms},
-                    check->threshold_ms);
-    }
-    if (s->owner == NULL || !shard_status_is_running(track->status) || s->lag <= 0 ||
-        position != track->position || end < track->end) {
-        track->progress_ms = track->excused_ms = now_ms;
-    }
-    if (end != track->end && track->end >= 0) {
-        track->end_ms = now_ms;
-    }
-    track->position = position;
-    track->end = end;
-    bool is_worker = s->owner != NULL && consumer_is_worker(s->owner);
-    bool has_rebalanced = check->track->members_ms > track->progress_ms && !track->is_stalled;
-    s->stall_ms = check->threshold_ms * (is_worker ? WORKER_THRESHOLDS : has_rebalanced ? 2 : 1);
-    if ((s->may_be_aborted || s->raw.is_reported) && !track->is_stalled &&
-        now_ms - track->end_ms >= s->stall_ms / 2) {
+    int64_t end = end_of(sample);
+
+    /* The timers run only while a running shard has work and stays where it is. A falling end is
+     * progress too: that is a worker that reports a smaller lag without committing. */
+    bool is_running = sample->owner != NULL && shard_status_is_running(track->status);
+    bool has_work = sample->lag > 0;
+    bool has_moved = sample->position != track->position || end < track->end;
+    if (!is_running || !has_work || has_moved) {
+        track->progress_ms = now_ms;
         track->excused_ms = now_ms;
     }
-    track->is_stalled =
-        now_ms - track->excused_ms >= s->stall_ms && !check->is_disabled[FINDING_STALLED];
-    check->result.stalled_ms = max(check->result.stalled_ms, now_ms - track->excused_ms);
+
+    /* Learning the end for the first time does not show that it has moved. */
+    if (track->end >= 0 && end != track->end) {
+        track->end_ms = now_ms;
+    }
+    track->position = sample->position;
+    track->end = end;
 }
 
-void check_progress_report_uncertain(struct check *check, const struct sample *s)
+/* How long the shard may go without progress. */
+static int64_t stall_limit_ms(const struct check *check, const struct sample *sample)
 {
-    finding_set_detail(check_report(check, FINDING_LAG_UNCERTAIN, s), "a constant lag of %lld%s",
-                       (long long)s->lag,
-                       s->raw.is_reported ? " is reported by a worker that may be asleep"
-                                          : " under an unmoving end may be an aborted transaction");
+    if (sample->owner != NULL && consumer_is_worker(sample->owner)) {
+        return WORKER_THRESHOLDS * check->threshold_ms;
+    }
+    /* A change of members since the last progress gives more time, but does not end a stall. */
+    bool has_rebalanced = check->track->members_ms > sample->track->progress_ms;
+    if (has_rebalanced && !sample->track->is_stalled) {
+        return REBALANCE_THRESHOLDS * check->threshold_ms;
+    }
+    return check->threshold_ms;
 }
 
-static void check_backlog(struct check *check, const struct sample *s)
+/* Whether the lag has a harmless explanation: it is an aborted transaction, which the consumer
+ * skips without a commit, or the last report of a worker that is now asleep. Neither explains an
+ * end that keeps moving. */
+static bool is_lag_excused(const struct check *check, const struct sample *sample)
 {
-    struct shard_track *track = s->track;
+    /* A stall does not end just because the producers stop. */
+    if (sample->track->is_stalled) {
+        return false;
+    }
+    bool may_be_harmless = sample->may_be_aborted || sample->raw.is_reported;
+    bool is_end_at_rest = check_elapsed_ms(check, sample->track->end_ms) >= sample->stall_ms / 2;
+    return may_be_harmless && is_end_at_rest;
+}
+
+void check_progress_track(struct check *check, const struct topic *topic, struct sample *sample)
+{
+    struct shard_track *track = sample->track;
+
+    /* The first two steps read the previous backlog and position, which the next two replace. */
+    track->is_abandoned = is_abandoned(check, sample);
+    measure(check, topic, sample);
+    update_backlog(check, sample);
+    update_progress(check, sample);
+
+    sample->stall_ms = stall_limit_ms(check, sample);
+    if (is_lag_excused(check, sample)) {
+        track->excused_ms = check->track->now_ms;
+    }
+
+    /* This comes last, because the steps above ask whether the shard was stalled before. */
+    int64_t stalled_ms = check_elapsed_ms(check, track->excused_ms);
+    track->is_stalled = stalled_ms >= sample->stall_ms && !check->is_disabled[FINDING_STALLED];
+    check->result.stalled_ms = max(check->result.stalled_ms, stalled_ms);
+}
+
+/* ---- Findings. Here track->status is up to date. ---- */
+
+static void report_hang(struct check *check,
+                        const struct sample *sample,
+                        const struct stall_view *hang)
+{
+    /* The report's time is on the loop's clock, not on the group's. */
+    int64_t silent_ms = check->track->checked_ms - hang->since_ms;
+    long long silent_s = silent_ms / 1000;
+    check->result.stalled_ms = max(check->result.stalled_ms, silent_ms);
+    if (hang->location.len > 0) {
+        check_report_detail(check, FINDING_STALLED, sample, "silent for %lld s at %.*s", silent_s,
+                            (int)hang->location.len, (const char *)hang->location.data);
+    } else {
+        check_report_detail(check, FINDING_STALLED, sample, "silent for %lld s", silent_s);
+    }
+
+    /* One hung worker can be removed. Several probably wait for the same service. */
+    struct finding *finding = &check->findings[FINDING_STALLED];
+    if (cron_list_is_job(sample->row)) {
+        finding->remedy = REMEDY_HUNG_RUN;
+    } else if (finding->members_count == 1) {
+        finding->remedy = REMEDY_HUNG_WORKER;
+    } else {
+        finding->remedy = REMEDY_HUNG_WORKERS;
+    }
+}
+
+void check_progress_report_uncertain(struct check *check, const struct sample *sample)
+{
+    const char *excuse = sample->raw.is_reported
+                             ? "is reported by a worker that may be asleep"
+                             : "under an unmoving end may be an aborted transaction";
+    check_report_detail(check, FINDING_LAG_UNCERTAIN, sample, "a constant lag of %lld %s",
+                        (long long)sample->lag, excuse);
+}
+
+/* Whether the owner looks like a periodic job, such as a daily one, that waits for its next run.
+ * Its last commit is older than the server's threshold, but within the group's higher one. */
+static bool is_between_runs(const struct check *check, const struct sample *sample)
+{
+    if (!consumer_is_worker(sample->owner)) {
+        return false;
+    }
+    return sample->raw.commit_age_ms > check->brief_ms &&
+           sample->raw.commit_age_ms < check->threshold_ms;
+}
+
+/* After a gap in the observations, the timers and the backlog start anew, so a shard that has long
+ * been stalled or lagging would look healthy. The group is therefore `not_observed`, up to and
+ * including the check that sees the shard both advance and keep up. */
+static void verify_progress(struct check *check, const struct sample *sample)
+{
+    struct shard_track *track = sample->track;
+    struct backlog_point oldest_end = track->backlog->ends[0];
+    bool has_advanced = track->progress_ms > oldest_end.ms;
+    if (!has_advanced) {
+        check_await(check, FINDING_STALLED);
+        return;
+    }
+    check_await(check, FINDING_LAGGING);
+
+    bool has_processed_backlog = track->position >= oldest_end.offset;
+    bool is_catching_up = track->backlog->trend == BACKLOG_CATCHING_UP;
+    bool is_uncommitted = sample->raw.committed < 0; /* then the position cannot show either */
+    if (has_processed_backlog || is_catching_up || is_uncommitted) {
+        track->is_unverified = false;
+    }
+}
+
+/* Judges a running shard that has a lag, by the table at the top of this file. */
+static void check_backlog(struct check *check, const struct sample *sample)
+{
+    const struct shard_track *track = sample->track;
     const struct backlog *backlog = track->backlog;
-    int64_t idle_ms = check->track->now_ms - track->progress_ms;
-    bool is_between_runs = consumer_is_worker(s->owner) && s->raw.commit_age_ms > check->brief_ms &&
-                           s->raw.commit_age_ms < check->threshold_ms;
-    /* An extrapolated age is shown, but only the observed part of it is judged. */
+    ensure(sample->owner != NULL && backlog != NULL);
+
+    /* If the group has disabled `stalled`, health.c drops this finding. Such a group does not want
+     * to hear of a possible stall either. */
+    int64_t idle_ms = check_elapsed_ms(check, track->progress_ms);
+    if (check_elapsed_ms(check, track->excused_ms) >= sample->stall_ms) {
+        const char *symptom = sample->raw.committed < 0 ? "no first commit" : "the same offset";
+        check_report_detail(check, FINDING_STALLED, sample, "%s for %lld s, with a lag of %lld",
+                            symptom, (long long)idle_ms / 1000, (long long)sample->lag);
+        return;
+    }
+    if (idle_ms >= sample->stall_ms && !check->is_disabled[FINDING_STALLED]) {
+        check_progress_report_uncertain(check, sample);
+        return;
+    }
+
+    /* The age of a record from before the history is extrapolated. That estimate is shown, but only
+     * the observed part of it is judged. */
     int64_t age_ms = backlog_age_ms(backlog, track->position);
-    int64_t observed_ms = min(age_ms, check->track->now_ms - backlog->ends[0].ms);
-    if (check->track->now_ms - track->excused_ms >= s->stall_ms) {
-        finding_set_detail(check_report(check, FINDING_STALLED, s),
-                           "%s for %lld s, with a lag of %lld",
-                           s->raw.committed < 0 ? "no first commit" : "the same offset",
-                           (long long)idle_ms / 1000, (long long)s->lag);
-    } else if (idle_ms >= s->stall_ms && !check->is_disabled[FINDING_STALLED]) {
-        check_progress_report_uncertain(check, s);
-    } else if (observed_ms >= LAGGING_THRESHOLDS * check->threshold_ms &&
-               backlog->trend >= LAGGING_WINDOWS) {
-        finding_set_detail(check_report(check, FINDING_LAGGING, s),
-                           "about %lld s behind, with a lag of %lld", (long long)age_ms / 1000,
-                           (long long)s->lag);
-    } else if (track->is_unverified && !is_between_runs) {
-        bool has_advanced = track->progress_ms > backlog->ends[0].ms;
-        bool keeps_up = track->position >= backlog->ends[0].offset || backlog->trend < 0 ||
-                        s->raw.committed < 0;
-        track->is_unverified = !has_advanced || !keeps_up;
-        check_await(check, has_advanced ? FINDING_LAGGING : FINDING_STALLED);
+    int64_t observed_age_ms = min(age_ms, check_elapsed_ms(check, backlog->ends[0].ms));
+    bool is_far_behind = observed_age_ms >= LAGGING_THRESHOLDS * check->threshold_ms;
+    if (is_far_behind && backlog->trend >= LAGGING_WINDOWS) {
+        check_report_detail(check, FINDING_LAGGING, sample,
+                            "about %lld s behind, with a lag of %lld", (long long)age_ms / 1000,
+                            (long long)sample->lag);
+        return;
+    }
+
+    /* Waiting for a periodic job would leave the group's health unknown until its next run. */
+    if (track->is_unverified && !is_between_runs(check, sample)) {
+        verify_progress(check, sample);
     }
 }
 
-/* A consumer has not committed in a partition that has records, and none have arrived since. */
-static void check_uncommitted(struct check *check, const struct sample *s)
+/* Whether a Kafka consumer owns a partition that has records, and should have committed there. */
+static bool lacks_first_commit(const struct check *check, const struct sample *sample)
 {
+    if (consumer_is_worker(sample->owner) || check->is_disabled[FINDING_STALLED]) {
+        return false;
+    }
+    bool has_records = sample->raw.end > max(sample->raw.start, 0);
+    return has_records && sample->raw.offsets < 0; /* the end is known, so the commit is missing */
+}
+
+/* Judges such a partition while no records arrive. The consumer is either blocked in its first
+ * batch, or has started at the end and has nothing to do. */
+static void check_uncommitted(struct check *check, const struct sample *sample)
+{
+    /* A group that commits in other partitions is assumed to be idle in this one. A new leader
+     * first waits a while for records that would show a stall. */
     if (check->slot->committed->offsets.count > 0) {
-        s->track->is_unverified &= !check_lasts(check, FINDING_STALLED, 0, check->brief_ms);
-    } else if (check_lasts(check, FINDING_STALLED, s->track->status_ms, s->stall_ms)) {
-        finding_set_detail(check_report(check, FINDING_LAG_UNCERTAIN, s),
-                           "the group has never committed, and may have started at the end");
-    }
-}
-
-static void check_missing_end(struct check *check, const struct sample *s)
-{
-    struct finding *finding = &check->findings[FINDING_LAG_UNCERTAIN];
-    if (check->track->now_ms < 2 * check->health->server->config->gateway_ends_ms) {
-        check_await(check, FINDING_LAG_UNCERTAIN); /* Kafka may not have been asked yet */
-    } else if (check_report(check, FINDING_LAG_UNCERTAIN, s) != NULL) {
-        finding_set_detail(finding, "Kafka has not returned a recent end offset");
-        finding->remedy = REMEDY_NO_ENDS;
-    }
-    check->lacks_ends = s->track->is_unverified = true;
-    free(s->track->backlog);
-    s->track->backlog = NULL;
-}
-
-void check_progress(struct check *check, const struct topic *topic, const struct sample *s)
-{
-    const struct stall_report *stall = failures_stall_of(check->slot, topic->id, s->partition);
-    bool is_running = shard_status_is_running(s->track->status) && !s->track->is_failing;
-    if (stall != NULL) {
-        int64_t silent_ms = check->track->checked_ms - stall->since_ms;
-        bool has_location = stall->location.len > 0;
-        check->result.stalled_ms = max(check->result.stalled_ms, silent_ms);
-        finding_set_detail(check_report(check, FINDING_STALLED, s), "silent for %lld s%s%.*s",
-                           (long long)silent_ms / 1000, has_location ? " at " : "",
-                           (int)stall->location.len,
-                           has_location ? (const char *)stall->location.data : "");
-        struct finding *finding = &check->findings[FINDING_STALLED];
-        finding->remedy = finding->members_count == 1 ? REMEDY_HUNG_WORKER : REMEDY_HUNG_WORKERS;
-        if (cron_list_is_job(s->row)) {
-            finding->remedy = REMEDY_HUNG_RUN;
+        if (check_lasts(check, FINDING_STALLED, CHECK_FIRST_MS, check->brief_ms)) {
+            sample->track->is_unverified = false;
         }
-    } else if (topic->is_upstream && s->raw.end < 0 && s->lag < 0) {
-        check_missing_end(check, s);
-    } else if (is_running && s->lag > 0) {
-        check_backlog(check, s);
-    } else if (is_running && s->raw.offsets < 0 && s->raw.end > max(s->raw.start, 0) &&
-               !consumer_is_worker(s->owner) && !check->is_disabled[FINDING_STALLED]) {
-        check_uncommitted(check, s);
-    } else if (s->lag == 0) {
-        s->track->is_unverified = false;
+        return;
+    }
+
+    if (check_lasts(check, FINDING_STALLED, sample->track->status_ms, sample->stall_ms)) {
+        check_report_detail(check, FINDING_LAG_UNCERTAIN, sample,
+                            "the group has never committed, and may have started at the end");
+    }
+}
+
+/* Handles a partition of Kafka whose lag is unknown, because the gateway has no recent end. */
+static void check_missing_end(struct check *check, const struct sample *sample)
+{
+    if (check_elapsed_ms(check, CHECK_FIRST_MS) < ends_delay_ms(check)) {
+        check_await(check, FINDING_LAG_UNCERTAIN); /* Kafka may not have been asked yet */
+    } else {
+        bool is_first = check_report(check, FINDING_LAG_UNCERTAIN, sample);
+        if (is_first) {
+            struct finding *finding = &check->findings[FINDING_LAG_UNCERTAIN];
+            finding_set_detail(finding, "Kafka has not returned a recent end offset");
+            finding->remedy = REMEDY_NO_ENDS;
+        }
+    }
+
+    /* This is a gap in the observations, like a failover: see verify_progress(). */
+    check->lacks_ends = true;
+    sample->track->is_unverified = true;
+    drop_backlog(sample->track);
+}
+
+void check_progress(struct check *check, const struct topic *topic, const struct sample *sample)
+{
+    /* The owner's own report of a hang needs neither a lag nor a timer. */
+    struct stall_view hang = shard_view_stall(check->slot, topic->id, sample->partition);
+    if (hang.is_stalled) {
+        report_hang(check, sample, &hang);
+        return;
+    }
+
+    bool lacks_kafka_end = topic->is_upstream && sample->raw.end < 0;
+    if (lacks_kafka_end && sample->lag < 0) {
+        check_missing_end(check, sample);
+        return;
+    }
+
+    /* A shard that is paused, moving, unowned or failing is not expected to advance. check_shards.c
+     * reports that cause instead. */
+    bool should_advance =
+        shard_status_is_running(sample->track->status) && !sample->track->is_failing;
+    if (should_advance && sample->lag > 0) {
+        check_backlog(check, sample);
+    } else if (should_advance && lacks_first_commit(check, sample)) {
+        check_uncommitted(check, sample);
+    } else if (sample->lag == 0) {
+        sample->track->is_unverified = false; /* without work it is neither stalled nor lagging */
     }
 }

@@ -1,62 +1,92 @@
 /* Checks each shard of a group's topics. */
 
+#include "rpc/base/ensure.h"
 #include "rpc/base/minmax.h"
 #include "server/admin/health/check.h"
-#include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/consumer/failures/failures.h"
-#include "server/core/group/consumer/failures/strikes.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/group_seek.h"
+#include "server/core/view/member_view.h"
+#include "server/core/view/shard_view.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/metadata/metadata_sync.h"
 
 enum {
-    SHARD_BYTES = 3 * YIELD_STEP_BYTES,
+    SHARD_BYTES = 3 * YIELD_STEP_BYTES, /* what a shard costs of the work budget */
+    CRASH_LOOP_STRIKES = 2,             /* a single crash is no finding */
     RESTART_THRESHOLDS = 5, /* how long a supervisor may take to restart a crashed worker */
 };
 
-struct finding *check_report(struct check *check, enum finding_code code, const struct sample *s)
+bool check_report(struct check *check, enum finding_code code, const struct sample *sample)
 {
     struct finding *finding = &check->findings[code];
-    finding_add_shard(finding, s->topic->id, s->partition);
-    if (s->owner != NULL) {
-        finding_add_member(finding, s->owner->id);
+    finding_add_shard(finding, sample->topic->id, sample->partition);
+    if (sample->owner != NULL) {
+        finding_add_member(finding, sample->owner->id);
     }
-    return finding->count++ == 0 ? finding : NULL;
+    finding->count++;
+    return finding->count == 1;
+}
+
+void check_report_detail(struct check *check,
+                         enum finding_code code,
+                         const struct sample *sample,
+                         const char *format,
+                         ...)
+{
+    bool is_first = check_report(check, code, sample);
+    if (is_first) {
+        va_list arguments;
+        va_start(arguments, format);
+        finding_vset_detail(&check->findings[code], format, arguments);
+        va_end(arguments);
+    }
 }
 
 /* ---- Statuses ---- */
 
 /* A single failure that a retry cures is no finding. A finding outlasts a move, during which no
  * owner reports. */
-static void check_failing(struct check *check, const struct sample *s, int64_t age_ms)
+static void check_failing(struct check *check, const struct sample *sample)
 {
-    const struct failure_report *failure = failures_of(check->slot, s->topic->id, s->partition);
-    if (s->track->status == SHARD_STATUS_FAILING) {
-        s->track->is_failing |=
-            failure->count >= LIMIT_FAILURE_ATTEMPTS || age_ms >= check->brief_ms / 4;
-        if (!s->track->is_failing) {
-            /* A new leader gets the report with the next heartbeat. */
-            check_lasts(check, FINDING_FAILING, 0, check->brief_ms);
+    struct shard_track *track = sample->track;
+    struct failure_view failure =
+        shard_view_failure(check->slot, sample->topic->id, sample->partition);
+    bool has_status_lasted = check_elapsed_ms(check, track->status_ms) >= check->brief_ms / 4;
+    if (track->status == SHARD_STATUS_FAILING) {
+        if (failure.count >= LIMIT_FAILURE_ATTEMPTS || has_status_lasted) {
+            track->is_failing = true;
         }
-    } else if (age_ms >= check->brief_ms / 4 || s->track->status == SHARD_STATUS_PAUSED) {
-        s->track->is_failing = false;
+        if (!track->is_failing) {
+            /* A new leader cannot tell for how long the shard had failed before. */
+            check_await_after_failover(check, FINDING_FAILING, check->brief_ms);
+        }
+    } else if (has_status_lasted || track->status == SHARD_STATUS_PAUSED) {
+        track->is_failing = false;
     }
-    struct finding *first = s->track->is_failing ? check_report(check, FINDING_FAILING, s) : NULL;
-    if (first != NULL && failure != NULL && failure->error.len > 0) {
-        finding_set_detail(first, "%.*s", (int)failure->error.len,
-                           (const char *)failure->error.data);
+
+    if (track->is_failing) {
+        bool is_first = check_report(check, FINDING_FAILING, sample);
+        if (is_first && failure.error.len > 0) {
+            finding_set_text(&check->findings[FINDING_FAILING], failure.error);
+        }
     }
 }
 
-static void report_paused(struct check *check, const struct sample *s)
+static void report_paused(struct check *check, const struct sample *sample)
 {
     const struct group *group = check->slot->committed;
-    const struct policy_rule *pause = group_policy_pause(group, s->topic->id, s->partition);
+    const struct policy_rule *pause =
+        group_policy_pause(group, sample->topic->id, sample->partition);
+    ensure(pause != NULL); /* nothing has yielded since the status was found */
+
     struct finding *finding = &check->findings[FINDING_PAUSED];
-    if (check_report(check, FINDING_PAUSED, s) != NULL && pause->text.len > 0) {
-        finding_set_detail(finding, "%.*s", (int)pause->text.len, (const char *)pause->text.data);
+    bool is_first = check_report(check, FINDING_PAUSED, sample);
+    if (is_first && pause->text.len > 0) {
+        finding_set_text(finding, pause->text);
     }
+
+    /* The default command resumes the listed shards. That would cancel a seek, and is not enough
+     * if more than these are paused. */
     if (group_seek_is_waiting(group)) {
         finding->remedy = REMEDY_WAITING_SEEK;
     } else if (pause->partition < 0 || finding->count > FINDING_EXAMPLES) {
@@ -64,208 +94,296 @@ static void report_paused(struct check *check, const struct sample *s)
     }
 }
 
-static void report_moving(struct check *check, const struct sample *s, int64_t age_ms)
+static void check_moving(struct check *check, const struct sample *sample)
 {
-    struct finding *stuck = &check->findings[FINDING_REBALANCE_STUCK];
-    if (check_report(check, FINDING_REBALANCE_STUCK, s) != NULL) {
-        finding_set_detail(stuck, "not released for %lld s", (long long)age_ms / 1000);
+    int64_t since_ms = sample->track->status_ms;
+    if (!check_lasts(check, FINDING_REBALANCE_STUCK, since_ms, check->threshold_ms)) {
+        return;
     }
-    stuck->count = stuck->members_count;
+    check_report_detail(check, FINDING_REBALANCE_STUCK, sample, "not released for %lld s",
+                        (long long)check_elapsed_ms(check, since_ms) / 1000);
+
+    struct finding *stuck = &check->findings[FINDING_REBALANCE_STUCK];
+    stuck->count = stuck->members_count; /* this finding counts members, not shards */
 }
 
 /* A crash loop also lasts between back-offs, until an owner survives or none returns. */
-static bool is_crashing(const struct check *check, const struct sample *s, int64_t until_ms)
+static bool is_crashing(const struct check *check,
+                        const struct sample *sample,
+                        int64_t backoff_end_ms)
 {
-    const struct member_session *session =
-        s->owner == NULL ? NULL : session_of(check->slot->runtime, s->owner);
-    if (session == NULL) {
-        return check->track->checked_ms - until_ms < RESTART_THRESHOLDS * check->brief_ms;
+    if (sample->owner != NULL) {
+        struct session_view session = member_view_session(check->slot, sample->owner);
+        if (session.exists) {
+            int64_t survived_ms = session.heard_ms - max(backoff_end_ms, session.began_ms);
+            return survived_ms < check->brief_ms / 2;
+        }
     }
-    return session->consumer->heard_ms - max(until_ms, session->consumer->began_ms) <
-           check->brief_ms / 2;
+    return check->track->checked_ms - backoff_end_ms < RESTART_THRESHOLDS * check->brief_ms;
 }
 
 /* Lists only the shards with the most strikes: one that causes the crashes is hit by them all. */
-static void check_strikes(struct check *check, const struct sample *s)
+static void check_strikes(struct check *check, const struct sample *sample)
 {
-    struct shard_strikes shard = strikes_of(check->slot, s->topic->id, s->partition);
-    int64_t saved_ms = s->row == NULL ? 0 : offset_row_commit_ms(s->row);
+    struct strikes_view strikes =
+        shard_view_strikes(check->slot, sample->topic->id, sample->partition);
+    int64_t saved_ms = sample->row == NULL ? 0 : offset_row_commit_ms(sample->row);
+
+    /* check_history() needs these to tell a faulty shard from a faulty worker. */
     check->any_saved_ms = max(check->any_saved_ms, saved_ms);
-    if (shard.strikes >= check->most_strikes[1]) {
-        check->most_strikes[1] = min(shard.strikes, check->most_strikes[0]);
-        check->most_strikes[0] = max(shard.strikes, check->most_strikes[0]);
+    if (strikes.count > check->most_strikes) {
+        check->second_most_strikes = check->most_strikes;
+        check->most_strikes = strikes.count;
+    } else if (strikes.count > check->second_most_strikes) {
+        check->second_most_strikes = strikes.count;
     }
-    if (shard.strikes < max(check->strikes, 2) || s->track->status == SHARD_STATUS_PAUSED ||
-        !is_crashing(check, s, shard.until_ms)) {
+
+    if (strikes.count < CRASH_LOOP_STRIKES || strikes.count < check->strikes) {
         return;
     }
-    if (shard.strikes > check->strikes) {
-        check->strikes = shard.strikes;
+    if (sample->track->status == SHARD_STATUS_PAUSED ||
+        !is_crashing(check, sample, strikes.until_ms)) {
+        return;
+    }
+
+    if (strikes.count > check->strikes) {
+        /* This shard replaces all that were listed so far. */
+        check->strikes = strikes.count;
         check->saved_ms = saved_ms;
         check->findings[FINDING_BACKING_OFF] = (struct finding){.remedy = REMEDY_BACKING_OFF};
     }
-    finding_set_detail(check_report(check, FINDING_BACKING_OFF, s), "%d crashes", shard.strikes);
+    check_report_detail(check, FINDING_BACKING_OFF, sample, "%d crashes", strikes.count);
 }
 
-static void check_unowned(struct check *check, const struct sample *s)
+/* Checks an unowned shard of a topic that has subscribers. */
+static void check_unassigned(struct check *check, const struct sample *sample)
 {
+    bool has_limit = group_policy_setting(check->slot->committed, GROUP_SETTING_MAX_SHARDS, 0) > 0;
+    enum unowned_reason reason = has_limit ? UNOWNED_LIMIT : UNOWNED_UNASSIGNED;
+    check->result.unowned[reason]++;
+    if (check_lasts(check, FINDING_UNOWNED, sample->track->status_ms, check->threshold_ms)) {
+        check_report(check, FINDING_UNOWNED, sample);
+    }
+}
+
+/* Whether the lag that stopped consumers have left behind may be only an aborted transaction. */
+static bool may_have_finished(const struct sample *sample)
+{
+    if (sample->track->is_abandoned) {
+        return false;
+    }
+    bool has_grown_since = sample->track->end_ms > sample->track->status_ms;
+    return sample->may_be_aborted && !has_grown_since;
+}
+
+/* Checks an unowned shard of a topic that no member subscribes to. */
+static void check_unsubscribed(struct check *check, const struct sample *sample)
+{
+    /* Workers need not report a lag, so their shards are presumed to have work. */
     const struct group *group = check->slot->committed;
-    int64_t since_ms = s->track->status_ms;
-    if (s->topic->is_subscribed) {
-        bool has_limit = group_policy_setting(group, GROUP_SETTING_MAX_SHARDS, 0) > 0;
-        check->result.unowned[has_limit ? UNOWNED_LIMIT : UNOWNED_UNASSIGNED]++;
-        if (check_lasts(check, FINDING_UNOWNED, since_ms, check->threshold_ms)) {
-            check_report(check, FINDING_UNOWNED, s);
-        }
-    } else if (s->lag > 0 || (s->lag < 0 && group->had_workers)) {
-        bool is_empty = group->members_count == 0;
-        int64_t period_ms = s->track->is_abandoned ? 0 : check->threshold_ms;
-        check->result.unowned[UNOWNED_NO_SUBSCRIBER]++;
-        if ((is_empty && (group->had_workers || check->is_disabled[FINDING_NO_MEMBERS])) ||
-            check->is_disabled[FINDING_NO_SUBSCRIBER] ||
-            !check_lasts(check, FINDING_NO_SUBSCRIBER, since_ms, period_ms)) {
-            return;
-        }
-        if (is_empty && !s->track->is_abandoned && s->may_be_aborted &&
-            s->track->end_ms <= since_ms) {
-            check_progress_report_uncertain(check, s);
-        } else if (check_report(check, FINDING_NO_SUBSCRIBER, s) != NULL && !is_empty) {
-            check->findings[FINDING_NO_SUBSCRIBER].remedy = REMEDY_LEFT_TOPIC;
-        }
+    bool has_work = sample->lag < 0 ? group->had_workers : sample->lag > 0;
+    if (!has_work) {
+        return;
+    }
+    check->result.unowned[UNOWNED_NO_SUBSCRIBER]++;
+
+    if (check->is_disabled[FINDING_NO_SUBSCRIBER]) {
+        return;
+    }
+    /* An empty group of workers gets `no_members` instead. A group that has disabled that finding
+     * is empty on purpose. */
+    bool is_empty = group->members_count == 0;
+    bool is_covered_by_no_members = group->had_workers || check->is_disabled[FINDING_NO_MEMBERS];
+    if (is_empty && is_covered_by_no_members) {
+        return;
+    }
+
+    /* When a blocked consumer leaves, the group must not look healthy for another threshold. */
+    int64_t period_ms = sample->track->is_abandoned ? 0 : check->threshold_ms;
+    if (!check_lasts(check, FINDING_NO_SUBSCRIBER, sample->track->status_ms, period_ms)) {
+        return;
+    }
+
+    if (is_empty && may_have_finished(sample)) {
+        check_progress_report_uncertain(check, sample);
+        return;
+    }
+    bool is_first = check_report(check, FINDING_NO_SUBSCRIBER, sample);
+    if (is_first && !is_empty) {
+        check->findings[FINDING_NO_SUBSCRIBER].remedy = REMEDY_LEFT_TOPIC;
     }
 }
 
-static void check_status(struct check *check, const struct sample *s, enum shard_status status)
+/* Stores the shard's new status, and reports what follows from it. */
+static void check_status(struct check *check, const struct sample *sample, enum shard_status status)
 {
-    bool has_first_subscriber = s->topic->is_subscribed && !s->topic->was_subscribed;
-    if (status != s->track->status || has_first_subscriber) {
-        s->track->status = (uint8_t)status;
-        s->track->status_ms = check->track->now_ms;
+    /* The time without a subscriber does not count as a wait for an assignment. */
+    bool has_first_subscriber = sample->topic->is_subscribed && !sample->topic->was_subscribed;
+    if (status != sample->track->status || has_first_subscriber) {
+        sample->track->status = (uint8_t)status;
+        sample->track->status_ms = check->track->now_ms;
     }
-    int64_t age_ms = check->track->now_ms - s->track->status_ms;
-    check_failing(check, s, age_ms);
-    if (status == SHARD_STATUS_UNOWNED) {
-        check_unowned(check, s);
-    } else if (status == SHARD_STATUS_MOVING &&
-               check_lasts(check, FINDING_REBALANCE_STUCK, s->track->status_ms,
-                           check->threshold_ms)) {
-        report_moving(check, s, age_ms);
-    } else if (status == SHARD_STATUS_PAUSED) {
-        check->result.unowned[UNOWNED_PAUSED]++;
-        report_paused(check, s);
-    } else if (status == SHARD_STATUS_BACKING_OFF) {
-        if (s->owner == NULL) {
-            check->result.unowned[UNOWNED_BACKING_OFF]++;
-        }
+
+    check_failing(check, sample);
+    switch (status) {
+        case SHARD_STATUS_UNOWNED:
+            if (sample->topic->is_subscribed) {
+                check_unassigned(check, sample);
+            } else {
+                check_unsubscribed(check, sample);
+            }
+            break;
+        case SHARD_STATUS_MOVING:
+            check_moving(check, sample);
+            break;
+        case SHARD_STATUS_PAUSED:
+            check->result.unowned[UNOWNED_PAUSED]++;
+            report_paused(check, sample);
+            break;
+        case SHARD_STATUS_BACKING_OFF:
+            if (sample->owner == NULL) {
+                check->result.unowned[UNOWNED_BACKING_OFF]++;
+            }
+            break;
+        default:
+            break;
     }
 }
 
 /* ---- All shards ---- */
 
-static double load_of(const struct check *check, const struct sample *s)
+static void add_to_totals(struct check *check, const struct sample *sample)
 {
-    const struct group_runtime *runtime = check->slot->runtime;
-    const struct topic_loads *loads =
-        runtime == NULL || runtime->consumer == NULL
-            ? NULL
-            : sorted_array_find(&runtime->consumer->balance.loads.topics, s->topic->id);
-    const struct shard_load *shard =
-        loads == NULL ? NULL : sparse_find(&loads->shards, sizeof *shard, s->partition);
-    return shard != NULL && shard->known_until_ms > check->track->checked_ms ? (double)shard->load
-                                                                             : 0;
+    if (sample->topic->is_subscribed) {
+        check->shards_count++;
+    }
+    if (sample->lag == 0) {
+        check->finished_count++;
+    } else if (sample->track->status != SHARD_STATUS_PAUSED) {
+        check->waiting_count++;
+    }
+
+    struct group_health *result = &check->result;
+    result->lag = lag_sum(result->lag, sample->raw.offsets);
+    result->lag_ms = max(result->lag_ms, sample->raw.time_ms);
+    result->load += shard_view_load(check->slot, sample->topic->id, sample->partition,
+                                    check->track->checked_ms);
 }
 
-static void check_shard(struct check *check, const struct topic *topic, struct sample *s)
+static void check_shard(struct check *check, const struct topic *topic, struct sample *sample)
 {
     const struct group *group = check->slot->committed;
-    s->owner = group->consumer != NULL ? consumer_owner(group, topic->id, s->partition)
-                                       : group_member_by_id(group, s->track->classic_owner);
-    s->track->classic_owner = 0;
-    s->row = offsets_find(&group->offsets, topic->id, s->partition);
-    s->raw = lag_of(check->health, check->slot, topic, s->partition, s->row, check->wall_ms);
-    check_progress_track(check, topic, s);
+    if (group->consumer != NULL) {
+        sample->owner = consumer_owner(group, topic->id, sample->partition);
+    } else {
+        sample->owner = group_member_by_id(group, sample->track->classic_owner);
+    }
+    sample->track->classic_owner = 0; /* the next check finds it anew */
+    sample->row = offsets_find(&group->offsets, topic->id, sample->partition);
+    sample->raw =
+        lag_of(check->health, check->slot, topic, sample->partition, sample->row, check->wall_ms);
+
+    /* The status depends on the stall timer, and the findings depend on the status. */
+    check_progress_track(check, topic, sample);
     enum shard_status status =
-        shard_status_of(check->health, check->slot, topic, s->partition, s->owner);
-    check_status(check, s, status);
+        shard_status_of(check->health, check->slot, topic, sample->partition, sample->owner);
+    check_status(check, sample, status);
     if (status == SHARD_STATUS_INACTIVE) {
         check->finished_count++;
         return;
     }
-    check_strikes(check, s);
-    check_progress(check, topic, s);
-    if (s->topic->is_subscribed) {
-        check->shards_count++;
-    }
-    if (s->lag == 0) {
-        check->finished_count++;
-    }
-    if (s->lag != 0 && status != SHARD_STATUS_PAUSED) {
-        check->waiting_count++;
-    }
-    if (s->raw.offsets >= 0) {
-        check->result.lag =
-            min(max(check->result.lag, 0), INT64_MAX - s->raw.offsets) + s->raw.offsets;
-    }
-    check->result.lag_ms = max(check->result.lag_ms, s->raw.time_ms);
-    check->result.load += load_of(check, s);
+    check_strikes(check, sample);
+    check_progress(check, topic, sample);
+    add_to_totals(check, sample);
 }
 
 static void check_partitions(struct check *check, struct topic_track *track)
 {
+    /* By itself, the gateway fetches the ends only of topics that have committed offsets. */
     const struct gateway *gateway = check->health->server->to_kafka;
     if (gateway != NULL && !track->has_offsets) {
         metadata_sync_watch(gateway->metadata_sync, state_topic_by_id(check->state, track->id));
     }
+
     track->had_backlog = false;
     size_t cursor = 0;
-    const struct topic *topic;
-    for (int32_t i = 0; (topic = state_topic_in_order(check->state, track->id, &cursor)) != NULL &&
-                        i < min(track->count, topic->partitions_count);
-         i++) {
-        struct sample s = {.topic = track, .partition = i, .track = &track->shards[i]};
-        check_shard(check, topic, &s);
-        track->had_backlog |= s.track->backlog != NULL || s.track->is_abandoned;
-        check_step(check, SHARD_BYTES + (s.row == NULL ? 0 : offset_row_metadata(s.row).len));
+    for (int32_t i = 0; i < track->count; i++) {
+        /* The topic may have changed or been deleted during a yield. */
+        const struct topic *topic = state_topic_in_order(check->state, track->id, &cursor);
+        if (topic == NULL || i >= topic->partitions_count) {
+            break;
+        }
+
+        struct sample sample = {.topic = track, .partition = i, .track = &track->shards[i]};
+        check_shard(check, topic, &sample);
+        if (sample.track->backlog != NULL || sample.track->is_abandoned) {
+            track->had_backlog = true;
+        }
+        size_t metadata_bytes = sample.row == NULL ? 0 : offset_row_metadata(sample.row).len;
+        check_step(check, SHARD_BYTES + metadata_bytes);
     }
 }
 
 static void track_committed_topics(struct check *check)
 {
-    uint64_t last = 0;
+    uint64_t last_topic = 0;
     uint32_t at = check->slot->committed->offsets.count;
-    for (const struct offset_row *row;
-         (row = offsets_previous(&check->slot->committed->offsets, &at)) != NULL;
-         check_step(check, 0)) {
-        struct topic_track *track =
-            row->topic == last ? NULL
-                               : check_topic(check, state_topic_by_id(check->state, row->topic));
-        if (track != NULL) {
-            track->has_offsets = true;
+    const struct offset_row *row;
+    while ((row = offsets_previous(&check->slot->committed->offsets, &at)) != NULL) {
+        if (row->topic != last_topic) {
+            last_topic = row->topic;
+            struct topic_track *track =
+                check_topic(check, state_topic_by_id(check->state, row->topic));
+            if (track != NULL) {
+                track->has_offsets = true;
+            }
         }
-        last = row->topic;
+        check_step(check, 0);
     }
+}
+
+/* A worker in a crash loop may never live long enough for a check to see its subscription. */
+static void track_topics_with_strikes(struct check *check)
+{
+    uint64_t id = 0;
+    while ((id = shard_view_next_topic_with_strikes(check->slot, id)) != 0) {
+        check_topic(check, state_topic_by_id(check->state, id));
+        check_step(check, 0);
+    }
+}
+
+static bool is_topic_in_use(const struct check *check, const struct topic_track *track)
+{
+    if (track->is_subscribed || track->has_offsets) {
+        return true;
+    }
+
+    /* Members that never commit leave no other trace of their topics, so an empty group keeps those
+     * that may have work. */
+    const struct group *group = check->slot->committed;
+    if (group->members_count > 0 || state_topic_by_id(check->state, track->id) == NULL) {
+        return false;
+    }
+    return group->had_workers || track->had_backlog;
 }
 
 void check_shards(struct check *check)
 {
+    /* check_members() has already tracked the subscribed topics. */
     track_committed_topics(check);
-    /* A worker in a crash loop may never live long enough to be seen by a check. */
-    for (uint64_t id = 0; (id = strikes_next_topic(check->slot, id)) != 0; check_step(check, 0)) {
-        check_topic(check, state_topic_by_id(check->state, id));
-    }
+    track_topics_with_strikes(check);
+
     uint64_t at = 0;
-    for (struct topic_track *track; (track = sorted_array_next(&check->track->topics, &at)) != NULL;
-         check_step(check, 0)) {
-        /* Members that never commit leave no other trace of their topics. */
-        const struct group *group = check->slot->committed;
-        bool is_kept = (group->had_workers || track->had_backlog) && group->members_count == 0 &&
-                       state_topic_by_id(check->state, track->id) != NULL;
-        if (track->is_subscribed || track->has_offsets || is_kept) {
+    struct topic_track *track;
+    while ((track = sorted_array_next(&check->track->topics, &at)) != NULL) {
+        if (is_topic_in_use(check, track)) {
             check_partitions(check, track);
             track->was_subscribed = track->is_subscribed;
-            track->is_subscribed = track->has_offsets = false;
+            track->is_subscribed = false;
+            track->has_offsets = false;
         } else {
             check_drop_topic(check->health, check->track, track);
         }
+        check_step(check, 0);
     }
 }

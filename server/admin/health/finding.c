@@ -38,16 +38,23 @@ void finding_add_member(struct finding *finding, uint64_t member)
     }
 }
 
+void finding_set_text(struct finding *finding, struct span text)
+{
+    finding_set_detail(finding, "%.*s", (int)text.len, (const char *)text.data);
+}
+
 void finding_set_detail(struct finding *finding, const char *format, ...)
 {
-    if (finding == NULL) {
-        return;
-    }
     va_list arguments;
     va_start(arguments, format);
-    if (vsnprintf(finding->detail, FINDING_DETAIL_BYTES, format, arguments) >=
-        FINDING_DETAIL_BYTES) {
+    finding_vset_detail(finding, format, arguments);
+    va_end(arguments);
+}
+
+void finding_vset_detail(struct finding *finding, const char *format, va_list arguments)
+{
+    int len = vsnprintf(finding->detail, FINDING_DETAIL_BYTES, format, arguments);
+    if (len >= FINDING_DETAIL_BYTES) {
         memcpy(finding->detail + FINDING_DETAIL_BYTES - sizeof "...", "...", sizeof "...");
     }
-    va_end(arguments);
 }

@@ -2,6 +2,9 @@
 #ifndef SERVER_ADMIN_HEALTH_FINDING_H
 #define SERVER_ADMIN_HEALTH_FINDING_H
 
+#include <stdarg.h>
+
+#include "rpc/base/span.h"
 #include "server/core/state/ranges/ranges.h"
 
 enum finding_code {
@@ -58,8 +61,11 @@ struct finding {
 /* These add an example while there is room, and do not change the count. */
 void finding_add_shard(struct finding *finding, uint64_t topic, int32_t partition);
 void finding_add_member(struct finding *finding, uint64_t member);
-/* Does nothing if [finding] is NULL. */
+/* These replace the detail, and shorten one that is too long. */
+void finding_set_text(struct finding *finding, struct span text);
 void finding_set_detail(struct finding *finding, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+void finding_vset_detail(struct finding *finding, const char *format, va_list arguments)
+    __attribute__((format(printf, 2, 0)));
 
 #endif

@@ -27,7 +27,8 @@ struct topic_track *check_topic(struct check *check, const struct topic *topic)
     }
     struct health *health = check->health;
     struct topic_track *track = sorted_array_find(&check->track->topics, topic->id);
-    int32_t added = topic->partitions_count - (track == NULL ? 0 : track->count);
+    int32_t tracked_count = track == NULL ? 0 : track->count;
+    int32_t added = topic->partitions_count - tracked_count;
     if (added <= 0) {
         return track;
     }
@@ -35,6 +36,7 @@ struct topic_track *check_topic(struct check *check, const struct topic *topic)
         check->findings[FINDING_NOT_MONITORED].count = 1;
         return track;
     }
+
     if (track == NULL) {
         track = memory_new(sizeof *track);
         *track = (struct topic_track){.id = topic->id};
@@ -42,9 +44,12 @@ struct topic_track *check_topic(struct check *check, const struct topic *topic)
     }
     size_t size = sizeof *track->shards;
     track->shards = memory_resize(track->shards, (size_t)topic->partitions_count * size);
+
+    /* The shards that a new leader finds at first may have been stalled under the old one. */
+    bool is_unverified = check->is_inherited && check->track->now_ms == CHECK_FIRST_MS;
     while (track->count < topic->partitions_count) {
-        track->shards[track->count++] = (struct shard_track){
-            .end = -1, .is_unverified = check->is_inherited && check->track->now_ms == 0};
+        track->shards[track->count++] =
+            (struct shard_track){.end = -1, .is_unverified = is_unverified};
     }
     health->shards_count += added;
     check->yield->steps += added;
@@ -66,7 +71,8 @@ static void drop_group(struct health *health, uint64_t id, struct yield *yield)
 {
     struct group_track *track = sorted_array_find(&health->groups, id);
     uint64_t at = 0;
-    for (struct topic_track *topic; (topic = sorted_array_next(&track->topics, &at)) != NULL;) {
+    struct topic_track *topic;
+    while ((topic = sorted_array_next(&track->topics, &at)) != NULL) {
         check_drop_topic(health, track, topic);
         yield_steps(yield, 1);
     }
@@ -76,12 +82,15 @@ static void drop_group(struct health *health, uint64_t id, struct yield *yield)
     free(track);
 }
 
+/* NULL unless this node leads, and has begun to observe the group in the current term. */
 static const struct group_track *track_of(const struct health *health, uint64_t group)
 {
     const struct driver *driver = &health->server->driver;
     const struct group_track *track = sorted_array_find(&health->groups, group);
-    bool is_current = track != NULL && driver_is_leading(driver) &&
-                      track->term == state_totals(driver_state(driver))->term;
+    if (track == NULL || !driver_is_leading(driver)) {
+        return NULL;
+    }
+    bool is_current = track->term == state_totals(driver_state(driver))->term;
     return is_current ? track : NULL;
 }
 
@@ -91,9 +100,14 @@ const struct shard_track *check_track_of(const struct health *health,
                                          int32_t partition)
 {
     const struct group_track *track = track_of(health, group);
-    const struct topic_track *found =
-        track == NULL ? NULL : sorted_array_find(&track->topics, topic);
-    return found != NULL && partition < found->count ? &found->shards[partition] : NULL;
+    if (track == NULL) {
+        return NULL;
+    }
+    const struct topic_track *found = sorted_array_find(&track->topics, topic);
+    if (found == NULL || partition >= found->count) {
+        return NULL;
+    }
+    return &found->shards[partition];
 }
 
 int64_t health_lag_ms(const struct health *health,
@@ -106,18 +120,26 @@ int64_t health_lag_ms(const struct health *health,
     if (track == NULL || track->end < 0) {
         return -1;
     }
-    return track->backlog == NULL ? 0 : backlog_age_ms(track->backlog, offset);
+    if (track->backlog == NULL) {
+        return 0;
+    }
+    return backlog_age_ms(track->backlog, offset);
 }
 
-/* A group that has moved to Kafka may leave a stale copy of its offsets. */
+/* Whether Roster coordinates work for the group, or is expected to. */
 static bool has_work(const struct state *state, const struct group *group)
 {
+    /* No member has joined yet. With offsets the group is just a store for them, but one that has
+     * only settings is waiting for members. */
     if (group_protocol_type(group).len == 0) {
-        return group->offsets.count == 0 && group_policy_all(group).count > 0 &&
-               !group_routes_is_upstream(state, group->name);
+        bool has_only_settings = group->offsets.count == 0 && group_policy_all(group).count > 0;
+        return has_only_settings && !group_routes_is_upstream(state, group->name);
     }
-    return !(group_cutover_of(group)->stage == CUTOVER_COPIED &&
-             group_routes_is_upstream(state, group->name));
+
+    /* A group that has moved to Kafka may leave a stale copy of its offsets. */
+    bool is_stale_copy = group_cutover_of(group)->stage == CUTOVER_COPIED &&
+                         group_routes_is_upstream(state, group->name);
+    return !is_stale_copy;
 }
 
 /* A group that was moved while stopped has only offsets, and these can be changed in Kafka. */
@@ -131,23 +153,31 @@ const struct group_health *health_of_group(const struct health *health, const st
 {
     static struct finding finding = {
         .code = FINDING_NOT_OBSERVED, .remedy = REMEDY_NOT_OBSERVED, .count = 1};
-    static const struct group_health unchecked = {.findings = &finding,
-                                                  .findings_count = 1,
-                                                  .severity = SEVERITY_UNKNOWN,
-                                                  .stalled_ms = -1,
-                                                  .lag = -1,
-                                                  .lag_ms = -1};
-    const struct group_track *track = track_of(health, group->id);
+    static const struct group_health unchecked = {
+        .findings = &finding,
+        .findings_count = 1,
+        .severity = SEVERITY_UNKNOWN,
+        .stalled_ms = -1,
+        .lag = -1,
+        .lag_ms = -1,
+    };
+
     if (!is_monitored(health, group)) {
         return NULL;
     }
-    return track != NULL && track->has_result ? &track->result : &unchecked;
+    const struct group_track *track = track_of(health, group->id);
+    if (track == NULL || !track->has_result) {
+        return &unchecked;
+    }
+    return &track->result;
 }
 
 const char *health_verdict(const struct group_health *result)
 {
-    static const char *const by_severity[] = {"healthy", "unknown", "unhealthy", "unhealthy"};
-    return by_severity[result == NULL ? SEVERITY_INFO : result->severity];
+    if (result == NULL || result->severity == SEVERITY_INFO) {
+        return "healthy";
+    }
+    return result->severity == SEVERITY_UNKNOWN ? "unknown" : "unhealthy";
 }
 
 /* ---- One group ---- */
@@ -161,13 +191,19 @@ void check_await(struct check *check, enum finding_code code)
     }
 }
 
-bool check_lasts(struct check *check, enum finding_code code, int64_t since_ms, int64_t period_ms)
+void check_await_after_failover(struct check *check, enum finding_code code, int64_t period_ms)
 {
-    bool has_lasted = check->track->now_ms - since_ms >= period_ms;
-    if (!has_lasted && since_ms == 0 && check->is_inherited) {
+    if (check->is_inherited && check_elapsed_ms(check, CHECK_FIRST_MS) < period_ms) {
         check_await(check, code);
     }
-    return has_lasted;
+}
+
+bool check_lasts(struct check *check, enum finding_code code, int64_t since_ms, int64_t period_ms)
+{
+    if (since_ms == CHECK_FIRST_MS) {
+        check_await_after_failover(check, code, period_ms);
+    }
+    return check_elapsed_ms(check, since_ms) >= period_ms;
 }
 
 void check_step(struct check *check, size_t bytes)
@@ -180,12 +216,15 @@ void check_step(struct check *check, size_t bytes)
     }
 }
 
+/* Replaces the group's result. It does not yield, so readers never see a partial one. */
 static void publish(struct check *check)
 {
     struct group_health *result = &check->track->result;
     free(result->findings);
     *result = check->result;
     check->track->has_result = true;
+
+    /* The findings are compacted in place, so check->findings is no longer indexed by code. */
     for (enum finding_code code = 0; code < FINDING_CODES; code++) {
         if (check->findings[code].count > 0 && !check->is_disabled[code]) {
             check->findings[code].code = code;
@@ -220,6 +259,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         check.findings[code].remedy = finding_kinds[code].remedy;
         check.is_disabled[code] = group_policy_disables(slot->committed, finding_kinds[code].code);
     }
+
     if (check.track == NULL) {
         check.track = memory_new(sizeof *check.track);
         check.track->term = state_totals(check.state)->term;
@@ -229,6 +269,9 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
     /* The cap keeps a pause of this process from counting against the group. */
     check.track->now_ms += min(now_ms - check.track->checked_ms, check.threshold_ms / 4);
     check.track->checked_ms = now_ms;
+
+    /* The members give the topics and the classic owners, which the check of the shards needs. The
+     * later stages use its totals, and refine the remedies of its findings. */
     if (has_work(check.state, slot->committed)) {
         check_members(&check);
         check_shards(&check);
@@ -237,6 +280,7 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
         check_history(&check);
     }
     check_foreign_changes(&check);
+
     publish(&check);
     arena_reset(&health->arena, ARENA_KEEP_BYTES);
     yield->steps += GROUP_STEPS;
@@ -244,35 +288,65 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
 
 /* ---- All groups ---- */
 
-/* Checks the next group, or drops an obsolete track before it. Returns false after the last. */
+/* Notes which groups this leader has inherited from an earlier term. */
+static void follow_term(struct health *health, const struct state *state)
+{
+    if (health->term != state_totals(state)->term) {
+        health->term = state_totals(state)->term;
+        health->first_id = state_next_id(state);
+    }
+}
+
+/* Whether to drop the next track, that of group [id]. [next] is the next group, or NULL. */
+static bool is_obsolete(const struct health *health, uint64_t id, const struct group_slot *next)
+{
+    if (next == NULL || id < next->committed->id) {
+        return true; /* its group was deleted, or this node does not lead */
+    }
+    if (id == next->committed->id && !is_monitored(health, next->committed)) {
+        return true;
+    }
+    return track_of(health, id) == NULL; /* it is from an earlier term */
+}
+
+/* A pass walks the groups and the tracks side by side, both in the order of their ids. This checks
+ * the next group, or drops an obsolete track before it. Returns false at the end of the pass. */
 static bool advance(struct health *health, struct yield *yield)
 {
     const struct driver *driver = &health->server->driver;
-    if (driver_is_leading(driver) && health->term != state_totals(driver_state(driver))->term) {
-        health->term = state_totals(driver_state(driver))->term;
-        health->first_id = state_next_id(driver_state(driver));
-    }
+    const struct group_slot *slot = NULL;
     uint64_t after_group = health->cursor;
-    uint64_t after_track = health->cursor;
-    const struct group_slot *slot =
-        driver_is_leading(driver) ? state_next_group(driver_state(driver), &after_group) : NULL;
-    bool is_checked = slot != NULL && is_monitored(health, slot->committed);
-    if (sorted_array_next(&health->groups, &after_track) != NULL &&
-        (slot == NULL || after_track < after_group || (after_track == after_group && !is_checked) ||
-         track_of(health, after_track - 1) == NULL)) {
-        drop_group(health, after_track - 1, yield);
-        return true;
+    if (driver_is_leading(driver)) {
+        follow_term(health, driver_state(driver));
+        slot = state_next_group(driver_state(driver), &after_group);
     }
-    health->cursor = slot == NULL ? 0 : after_group;
-    if (is_checked) {
+
+    uint64_t after_track = health->cursor;
+    if (sorted_array_next(&health->groups, &after_track) != NULL) {
+        uint64_t id = after_track - 1;
+        if (is_obsolete(health, id, slot)) {
+            drop_group(health, id, yield);
+            return true;
+        }
+    }
+
+    if (slot == NULL) {
+        health->cursor = 0;
+        return false;
+    }
+    health->cursor = after_group;
+    if (is_monitored(health, slot->committed)) {
         run_check(health, slot, yield);
     }
-    return slot != NULL;
+    return true;
 }
 
 static void work(void *data, struct yield *yield)
 {
-    while (yield->steps < TASK_STEPS && advance(data, yield)) {
+    while (yield->steps < TASK_STEPS) {
+        if (!advance(data, yield)) {
+            return;
+        }
         yield_steps(yield, 1);
     }
 }
@@ -286,6 +360,8 @@ static void schedule(struct health *health, int64_t rest_ms)
 {
     const struct server *server = health->server;
     if (health->cursor == 0) {
+        /* The pass is over. During the next, a group with a lower threshold shortens the interval.
+         */
         rest_ms = max(rest_ms, health->interval_ms);
         health->interval_ms =
             min(server->config->health_threshold_ms / PASSES_PER_THRESHOLD, INTERVAL_MAX_MS);
@@ -297,8 +373,8 @@ static void done(void *data, bool is_complete)
 {
     struct health *health = data;
     if (is_complete) {
-        schedule(health,
-                 scheduler_used_us(&health->server->dispatch.scheduler) * REST_FACTOR / 1000);
+        int64_t used_us = scheduler_used_us(&health->server->dispatch.scheduler);
+        schedule(health, used_us * REST_FACTOR / 1000);
     }
 }
 

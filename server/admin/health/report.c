@@ -26,10 +26,29 @@ const struct health *health_of(const struct exchange *exchange)
 struct shard_id health_report_shard(const struct exchange *exchange, struct range shard)
 {
     const struct topic *topic = state_topic_by_id(exchange_state(exchange), shard.topic);
-    bool is_shown = topic != NULL && shard.first < topic->partitions_count &&
-                    shard_names_phase(topic, shard.first) != SHARD_VACANT &&
-                    authz_may_describe(exchange, ACL_TOPIC, topic->name);
-    return (struct shard_id){is_shown ? topic : NULL, shard.first};
+    struct shard_id id = {.topic = NULL, .partition = shard.first};
+    if (topic == NULL || shard.first >= topic->partitions_count) {
+        return id;
+    }
+    bool exists = shard_names_phase(topic, shard.first) != SHARD_VACANT;
+    if (exists && authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
+        id.topic = topic;
+    }
+    return id;
+}
+
+/* The detail is about the first shard, or names a missing topic. The user must be allowed to
+ * describe that. */
+static bool may_show_detail(const struct exchange *exchange, const struct finding *finding)
+{
+    if (finding->shards_count > 0 &&
+        health_report_shard(exchange, finding->shards[0]).topic == NULL) {
+        return false;
+    }
+    if (finding->code == FINDING_MISSING_TOPIC) {
+        return authz_may_describe(exchange, ACL_TOPIC, span_from_cstr(finding->detail));
+    }
+    return true;
 }
 
 static void write_message(struct buf *out,
@@ -39,23 +58,22 @@ static void write_message(struct buf *out,
 {
     const struct finding_kind *kind = &finding_kinds[finding->code];
     char count[48] = "";
-    char text[2 * FINDING_DETAIL_BYTES];
-    bool has_detail = finding->detail[0] != '\0' &&
-                      (finding->shards_count == 0 ||
-                       health_report_shard(exchange, finding->shards[0]).topic != NULL);
-    if (has_detail && finding->code == FINDING_MISSING_TOPIC) {
-        has_detail = authz_may_describe(exchange, ACL_TOPIC, span_from_cstr(finding->detail));
-    }
     if (strcmp(kind->unit, "group") != 0) {
-        snprintf(count, sizeof count, " (%d %s%s)", finding->count, kind->unit,
-                 finding->count == 1 ? "" : "s");
+        const char *plural = finding->count == 1 ? "" : "s";
+        snprintf(count, sizeof count, " (%d %s%s)", finding->count, kind->unit, plural);
     }
-    snprintf(text, sizeof text, "%s%s%s%s", kind->message, count, has_detail ? ": " : "",
-             has_detail ? finding->detail : "");
+
+    char text[2 * FINDING_DETAIL_BYTES];
+    if (finding->detail[0] != '\0' && may_show_detail(exchange, finding)) {
+        snprintf(text, sizeof text, "%s%s: %s", kind->message, count, finding->detail);
+    } else {
+        snprintf(text, sizeof text, "%s%s", kind->message, count);
+    }
     json_writer_set_string(out, name, text);
 }
 
-/* Returns their number. One that is gone, or hidden from the user, is null. */
+/* Stores the operands of the finding's command in [words], and returns their number. One that is
+ * gone, or hidden from the user, is null. */
 static int32_t find_operands(struct exchange *exchange,
                              const struct group *group,
                              const struct finding *finding,
@@ -70,10 +88,15 @@ static int32_t find_operands(struct exchange *exchange,
     } else if (remedy->operand == OPERAND_TOPIC) {
         const struct topic *topic = health_report_shard(exchange, finding->shards[0]).topic;
         words[count++] = topic == NULL ? SPAN_NULL : topic->name;
-    }
-    for (int32_t i = 0; remedy->operand == OPERAND_SHARDS && i < finding->shards_count; i++) {
-        struct shard_id id = health_report_shard(exchange, finding->shards[i]);
-        words[count++] = id.topic == NULL ? SPAN_NULL : shard_id_write(&exchange->arena, id);
+    } else if (remedy->operand == OPERAND_SHARDS) {
+        for (int32_t i = 0; i < finding->shards_count; i++) {
+            struct shard_id id = health_report_shard(exchange, finding->shards[i]);
+            if (id.topic == NULL) {
+                words[count++] = SPAN_NULL;
+            } else {
+                words[count++] = shard_id_write(&exchange->arena, id);
+            }
+        }
     }
     return count;
 }
@@ -110,6 +133,27 @@ static bool put_offsets(struct buf *line, struct exchange *exchange, const struc
     return count > 0;
 }
 
+static bool fits_command_line(struct span word)
+{
+    if (word.len == 0 || word.len > WORD_BYTES_MAX) {
+        return false;
+    }
+    return memchr(word.data, '\0', word.len) == NULL;
+}
+
+static void put_options(struct buf *line, const struct finding *finding)
+{
+    const char *options = finding_remedies[finding->remedy].options;
+    if (options != NULL) {
+        shell_put(line, options);
+    }
+    if (finding->value != 0) {
+        char value[16];
+        snprintf(value, sizeof value, " %d", finding->value);
+        shell_put(line, value);
+    }
+}
+
 /* Returns the command, which is in [line], or null. */
 static struct span format_command(struct buf *line,
                                   struct exchange *exchange,
@@ -124,27 +168,32 @@ static struct span format_command(struct buf *line,
     int32_t count = find_operands(exchange, group, finding, words);
     bool has_dash = false;
     for (int32_t i = 0; i < count; i++) {
-        if (words[i].len == 0 || words[i].len > WORD_BYTES_MAX ||
-            memchr(words[i].data, '\0', words[i].len) != NULL) {
+        if (!fits_command_line(words[i])) {
             return SPAN_NULL;
         }
-        has_dash |= words[i].data[0] == '-';
+        if (words[i].data[0] == '-') {
+            has_dash = true;
+        }
     }
-    char options[128];
-    snprintf(options, sizeof options, "%s%s%.0d", remedy->options == NULL ? "" : remedy->options,
-             finding->value == 0 ? "" : " ", finding->value);
+
     shell_put(line, "rosterctl group ");
     shell_put(line, remedy->verb);
+    /* An operand that looks like an option must follow "--", so the options then come first. */
     if (has_dash) {
-        shell_put(line, options);
+        put_options(line, finding);
         shell_put(line, " --");
     }
     for (int32_t i = 0; i < count; i++) {
         shell_put_word(line, words[i]);
     }
-    shell_put(line, has_dash ? "" : options);
-    if (remedy->operand == OPERAND_OFFSETS && !put_offsets(line, exchange, group)) {
-        return SPAN_NULL;
+    if (!has_dash) {
+        put_options(line, finding);
+    }
+
+    if (remedy->operand == OPERAND_OFFSETS) {
+        if (!put_offsets(line, exchange, group)) {
+            return SPAN_NULL;
+        }
     }
     return buf_span(line);
 }
@@ -160,9 +209,12 @@ static void write_finding(struct buf *out,
     json_writer_set_string(out, "severity", finding_severities[kind->severity]);
     write_message(out, "message", exchange, finding);
     json_writer_set_string(out, "advice", finding_remedies[finding->remedy].advice);
+
     struct buf line = BUF_EMPTY;
-    json_writer_set_text(out, "command", format_command(&line, exchange, group, finding));
+    struct span command = format_command(&line, exchange, group, finding);
+    json_writer_set_text(out, "command", command);
     buf_close(&line);
+
     json_writer_set_number(out, "count", finding->count);
     json_writer_set_array(out, "shards");
     for (int32_t i = 0; i < finding->shards_count; i++) {
@@ -190,8 +242,10 @@ void health_report_set(struct exchange *exchange, const struct group *group)
     bool may_describe = authz_may_describe(exchange, ACL_GROUP, group->name);
     group_summary_set_coordinator(exchange, group->name);
     json_writer_set_string(out, "health", health_verdict(health));
-    json_writer_set_optional(out, "lag", health != NULL && may_describe ? health->lag : -1);
-    json_writer_set_optional(out, "lag_ms", health != NULL && may_describe ? health->lag_ms : -1);
+    bool shows_lag = health != NULL && may_describe;
+    json_writer_set_optional(out, "lag", shows_lag ? health->lag : -1);
+    json_writer_set_optional(out, "lag_ms", shows_lag ? health->lag_ms : -1);
+
     json_writer_set_array(out, "disabled_findings");
     for (enum finding_code code = 0; code < FINDING_CODES; code++) {
         if (group_policy_disables(group, finding_kinds[code].code)) {

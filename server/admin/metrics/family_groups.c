@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "server/admin/metrics/family.h"
-#include "server/core/group/runtime/rebalance_cause.h"
+#include "server/core/state/records/record.h"
 
 enum { SERIES_STEPS = 2 };
 

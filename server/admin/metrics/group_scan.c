@@ -3,9 +3,9 @@
 #include "rpc/base/minmax.h"
 #include "server/admin/health/report.h"
 #include "server/admin/metrics/top_k.h"
-#include "server/core/group/consumer/failures/failures.h"
-#include "server/core/request/state_quota.h"
+#include "server/core/coordinator.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/core/view/group_view.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/server.h"
@@ -19,7 +19,7 @@ enum {
 };
 
 /* Lags are as large as clients like, so their sum needs more than 64 bits. */
-__extension__ typedef __int128 lag_sum;
+__extension__ typedef __int128 wide_lag;
 
 struct scanner {
     const struct exchange *exchange;
@@ -32,10 +32,10 @@ struct scanner {
     int32_t partitions_max;
     int32_t shard_findings_count;
     uint64_t creator; /* the last one that was looked up */
-    lag_sum omitted_lag;
+    wide_lag omitted_lag;
 };
 
-static int64_t clamped(lag_sum sum)
+static int64_t clamped(wide_lag sum)
 {
     return sum > INT64_MAX ? INT64_MAX : (int64_t)(sum < 0 ? 0 : sum);
 }
@@ -53,7 +53,7 @@ static void update_quota_peaks(struct scanner *s, uint64_t creator)
     struct group_scan *scan = s->scan;
     struct usage usage = state_usage(s->state, creator);
     s->creator = creator;
-    struct usage quota = state_quota_of(s->limits, creator);
+    struct usage quota = coordinator_quota_of(s->limits, creator);
     update_peak(&scan->peak_groups, usage.groups, quota.groups);
     update_peak(&scan->peak_topics, usage.topics, quota.topics);
     update_peak(&scan->peak_partitions, usage.partitions, quota.partitions);
@@ -66,7 +66,7 @@ static void update_quota_peaks(struct scanner *s, uint64_t creator)
 static void add_lag(struct group_scan_group *sum, const struct lag *lag)
 {
     if (lag->offsets >= 0) {
-        sum->lag = clamped((lag_sum)max(sum->lag, 0) + lag->offsets);
+        sum->lag = clamped((wide_lag)max(sum->lag, 0) + lag->offsets);
     }
     sum->time_lag_ms = max(sum->time_lag_ms, lag->time_ms);
     if (lag->commit_age_ms >= 0 &&
@@ -157,7 +157,7 @@ static struct group_scan_group sum_up(struct scanner *s,
         .lag = -1,
         .time_lag_ms = -1,
         .commit_age_ms = -1,
-        .failing_shards = failures_count(slot),
+        .failing_shards = group_view_failing_shards(slot),
     };
     add_health(s, &sum, group);
     uint64_t id = group->id;

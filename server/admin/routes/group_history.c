@@ -4,10 +4,10 @@
 #include "rpc/kafka/codec.h"
 #include "server/admin/handlers.h"
 #include "server/admin/routes/group_summary.h"
-#include "server/core/group/runtime/rebalance_cause.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/core/view/group_view.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
@@ -146,53 +146,67 @@ static bool copy_pending_rebalance(struct exchange *exchange,
 {
     const struct group *group = slot->committed;
     struct arena *arena = &exchange->arena;
-    const struct group_runtime *runtime = slot->runtime;
-    if (runtime == NULL || group->consumer != NULL || runtime->stage == REBALANCE_IDLE ||
-        rebalance_history_progress(group) == PROGRESS_BEGUN) {
+    struct rebalance_view pending;
+    if (!group_view_rebalance(slot, &pending)) {
         return false;
     }
+    if (rebalance_history_progress(group) == PROGRESS_BEGUN) {
+        return false; /* the history has it already */
+    }
+
     codec_set_defaults(rebalance_schema(), r);
     r->is_classic = true;
-    r->epoch = runtime_next_generation(runtime);
-    r->cause = (int8_t)runtime->cause;
-    r->member_id = arena_copy(arena, buf_span(&runtime->cause_member));
-    r->client_id = arena_copy(arena, buf_span(&runtime->cause_client));
-    r->reason = arena_copy(arena, rebalance_cause_reason(runtime));
-    r->members = r->members_before = group->members_count;
-    r->began_ms =
-        clock_wall_ms() - (driver_now_ms(&exchange->server->driver) - runtime->started_ms);
+    r->epoch = pending.generation;
+    r->cause = (int8_t)pending.cause;
+    r->member_id = arena_copy(arena, pending.member_id);
+    r->client_id = arena_copy(arena, pending.client_id);
+    r->reason = arena_copy(arena, pending.reason);
+    r->members_before = group->members_count;
+    r->members = group->members_count;
+    int64_t age_ms = driver_now_ms(&exchange->server->driver) - pending.started_ms;
+    r->began_ms = clock_wall_ms() - age_ms;
     return true;
 }
 
-/* Names a member for which the running rebalance [r] is still waiting, if there is one. */
+/* The first member of a consumer group that has shards to release, or NULL. */
+static const struct member *find_revoking_member(const struct group *group)
+{
+    for (int32_t i = 0; i < group->members_count; i++) {
+        if (consumer_revoking(group->members[i]).count > 0) {
+            return group->members[i];
+        }
+    }
+    return NULL;
+}
+
+/* Names a member for which the running rebalance is still waiting, if there is one. In a consumer
+ * group, also names a shard that it has not released. */
 static void find_awaited(struct exchange *exchange,
                          const struct group_slot *slot,
                          struct rebalance *r)
 {
-    const struct group *group = slot->committed;
-    const struct member *member = NULL;
-    if (group->consumer == NULL && slot->runtime != NULL &&
-        slot->runtime->stage != REBALANCE_IDLE) {
-        member = group_member_by_id(group, rebalance_cause_awaited(slot->runtime));
+    bool is_classic = slot->committed->consumer == NULL;
+    const struct member *member;
+    if (is_classic) {
+        member = group_view_awaited_member(slot);
+    } else {
+        member = find_revoking_member(slot->committed);
     }
-    for (int32_t i = 0; group->consumer != NULL && member == NULL && i < group->members_count;
-         i++) {
-        struct assigned_ranges asked = consumer_revoking(group->members[i]);
-        if (asked.count > 0) {
-            const struct topic *topic =
-                state_topic_by_id(exchange_state(exchange), asked.at->topic);
-            member = group->members[i];
-            r->awaited_topic = asked.at->topic;
-            r->awaited_partition = asked.at->first;
-            if (topic != NULL && topic->labels != NULL) {
-                r->awaited_name =
-                    arena_copy(&exchange->arena, shard_names_label(topic, asked.at->first).name);
-            }
+    if (member == NULL) {
+        return;
+    }
+
+    if (!is_classic) {
+        const struct assigned_range *range = consumer_revoking(member).at;
+        const struct topic *topic = state_topic_by_id(exchange_state(exchange), range->topic);
+        r->awaited_topic = range->topic;
+        r->awaited_partition = range->first;
+        if (topic != NULL && topic->labels != NULL) {
+            r->awaited_name =
+                arena_copy(&exchange->arena, shard_names_label(topic, range->first).name);
         }
     }
-    if (member != NULL) {
-        r->awaited_member = arena_copy(&exchange->arena, rebalance_history_name(member));
-    }
+    r->awaited_member = arena_copy(&exchange->arena, rebalance_history_name(member));
 }
 
 void group_history_respond(struct exchange *exchange, const void *response)

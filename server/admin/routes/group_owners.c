@@ -4,9 +4,9 @@
 #include "server/admin/handlers.h"
 #include "server/admin/routes/group_summary.h"
 #include "server/admin/routes/topic_page.h"
-#include "server/core/group/consumer/failures/failures.h"
 #include "server/core/state/consumer/consumer_group.h"
 #include "server/core/state/state.h"
+#include "server/core/view/shard_view.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
 #include "server/http/json/page.h"
@@ -35,10 +35,10 @@ static void write_owner(struct buf *out,
     if (!span_is_null(consumer_worker_of(member)->process)) {
         json_writer_set_text(out, "process", consumer_worker_of(member)->process);
     }
-    const struct failure_report *failure = failures_of(slot, cursor->topic, cursor->partition);
-    if (failure != NULL) {
-        json_writer_set_number(out, "failures", failure->count);
-        json_writer_set_text(out, "last_error", failure->error);
+    struct failure_view failure = shard_view_failure(slot, cursor->topic, cursor->partition);
+    if (failure.is_failing) {
+        json_writer_set_number(out, "failures", failure.count);
+        json_writer_set_text(out, "last_error", failure.error);
     }
     json_writer_end_object(out);
 }

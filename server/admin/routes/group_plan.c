@@ -15,25 +15,27 @@ void group_plan_route_begin(struct exchange *exchange)
 {
     struct group_plan_request *request = arena_alloc(&exchange->arena, sizeof *request);
     request->group_id = exchange->parts[0];
-    if (body_has_only(exchange, exchange->json, "without") &&
-        (json_object_get(exchange->json, "without") == NULL ||
-         body_text(exchange, exchange->json, "without", &request->without))) {
-        exchange_call(exchange, REQUEST_GROUP_PLAN, 0, request);
+    if (!body_has_only(exchange, exchange->json, "without")) {
+        return;
     }
+    if (json_object_get(exchange->json, "without") != NULL) {
+        if (!body_text(exchange, exchange->json, "without", &request->without)) {
+            return;
+        }
+    }
+    exchange_call(exchange, REQUEST_GROUP_PLAN, 0, request);
 }
 
-static void write_member(struct buf *out,
-                         const struct assignor_member *member,
-                         const struct job_totals *tally)
+static void write_member(struct buf *out, const struct planned_member *member)
 {
     json_writer_begin_object(out);
     json_writer_set_text(out, "member_id", member->member_id);
     json_writer_set_text(out, "name", member->instance_id);
     json_writer_set_number(out, "capacity", member->capacity);
-    json_writer_set_number(out, "shards_before", tally->partitions[0]);
-    json_writer_set_number(out, "shards_after", tally->partitions[1]);
-    json_writer_set_real(out, "load_before", tally->load[0]);
-    json_writer_set_real(out, "load_after", tally->load[1]);
+    json_writer_set_number(out, "shards_before", member->shards_before);
+    json_writer_set_number(out, "shards_after", member->shards_after);
+    json_writer_set_real(out, "load_before", member->load_before);
+    json_writer_set_real(out, "load_after", member->load_after);
     json_writer_end_object(out);
 }
 
@@ -43,8 +45,8 @@ static void write_move(struct buf *out, const struct planned_move *move)
     json_writer_set_text(out, "topic", move->topic);
     json_writer_set_text(out, "name", move->shard);
     json_writer_set_real(out, "load", move->load);
-    json_writer_set_text(out, "from", move->from == NULL ? SPAN_NULL : move->from->member_id);
-    json_writer_set_text(out, "to", move->to == NULL ? SPAN_NULL : move->to->member_id);
+    json_writer_set_text(out, "from", group_plan_member_id(move->from));
+    json_writer_set_text(out, "to", group_plan_member_id(move->to));
     json_writer_end_object(out);
 }
 
@@ -72,7 +74,8 @@ void group_plan_route_respond(struct exchange *exchange, const void *response)
     json_writer_end_array(out);
     json_writer_set_array(out, "members");
     for (int32_t i = 0; i < plan->members_count; i++) {
-        write_member(out, &plan->members[i], &plan->totals[i]);
+        struct planned_member member = group_plan_member(plan, i);
+        write_member(out, &member);
         page_yield(exchange);
     }
     json_writer_end_array(out);

@@ -9,8 +9,8 @@
 #include "server/admin/handlers.h"
 #include "server/admin/kafka_offsets.h"
 #include "server/admin/routes/group_summary.h"
-#include "server/core/group/consumer/seek_end.h"
-#include "server/core/group/policy/seek_request.h"
+#include "server/core/state/group/group_seek.h"
+#include "server/core/topics/shard_requests.h"
 #include "server/gateway/gateway.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
@@ -194,7 +194,7 @@ void group_seek_respond(struct exchange *exchange, const void *response)
         json_writer_set_bool(out, "has_members", seek->has_members);
     } else {
         json_writer_set_text(out, "id", seek->id);
-        json_writer_set_string(out, "status", seek_end_status_name(seek->status));
+        json_writer_set_string(out, "status", group_seek_status_name(seek->status));
         json_writer_set_number(out, "began_ms", seek->began_ms);
         json_writer_set_number(out, "deadline_ms", seek->deadline_ms);
     }

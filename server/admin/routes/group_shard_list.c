@@ -16,10 +16,9 @@
 #include "server/admin/routes/cron_list.h"
 #include "server/admin/routes/group_summary.h"
 #include "server/admin/routes/member.h"
-#include "server/core/group/consumer/failures/failures.h"
-#include "server/core/group/consumer/failures/strikes.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/topic/shard_names.h"
+#include "server/core/view/shard_view.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
@@ -52,7 +51,7 @@ struct row {
     const struct offset_row *offset;
     enum shard_status status;
     struct lag lag;
-    const struct stall_report *stall; /* or NULL */
+    struct stall_view stall; /* or NULL */
     int64_t silent_ms;
 };
 
@@ -142,10 +141,11 @@ static bool read_row(const struct listing *list, const struct entry *entry, stru
     row->offset = offsets_find(&row->slot->committed->offsets, row->topic->id, partition);
     row->status =
         shard_status_of(health_of(list->exchange), row->slot, row->topic, partition, row->owner);
-    row->stall = failures_stall_of(row->slot, row->topic->id, partition);
-    row->silent_ms = row->stall == NULL
-                         ? 0
-                         : driver_now_ms(&list->exchange->server->driver) - row->stall->since_ms;
+    row->stall = shard_view_stall(row->slot, row->topic->id, partition);
+    row->silent_ms = 0;
+    if (row->stall.is_stalled) {
+        row->silent_ms = driver_now_ms(&list->exchange->server->driver) - row->stall.since_ms;
+    }
     row->lag = lag_of(health_of(list->exchange), row->slot, row->topic, partition, row->offset,
                       list->now_ms);
     return true;
@@ -307,20 +307,20 @@ static void write_row(struct buf *out, const struct row *row, struct entry *entr
     json_writer_set_text(out, "metadata",
                          row->offset == NULL ? SPAN_NULL : offset_row_metadata(row->offset));
     json_writer_set_bool(out, "may_change", may_change);
-    const struct failure_report *failure = failures_of(row->slot, row->topic->id, entry->partition);
-    if (failure != NULL) {
-        json_writer_set_number(out, "failures", failure->count);
-        json_writer_set_text(out, "last_error", failure->error);
+    struct failure_view failure = shard_view_failure(row->slot, row->topic->id, entry->partition);
+    if (failure.is_failing) {
+        json_writer_set_number(out, "failures", failure.count);
+        json_writer_set_text(out, "last_error", failure.error);
     }
-    if (row->stall != NULL) {
+    if (row->stall.is_stalled) {
         json_writer_set_object(out, "stalled");
         json_writer_set_number(out, "silent_ms", row->silent_ms);
         json_writer_set_text(out, "location",
-                             row->stall->location.len > 0 ? row->stall->location : SPAN_NULL);
+                             row->stall.location.len > 0 ? row->stall.location : SPAN_NULL);
         json_writer_end_object(out);
     }
     json_writer_set_number(out, "strikes",
-                           strikes_of(row->slot, row->topic->id, entry->partition).strikes);
+                           shard_view_strikes(row->slot, row->topic->id, entry->partition).count);
     cron_list_set_job(out, row->slot->committed, row->offset);
     json_writer_end_object(out);
 }

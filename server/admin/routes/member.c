@@ -2,11 +2,11 @@
 
 #include "rpc/kafka/client_host.h"
 #include "rpc/kafka/codec.h"
-#include "server/core/group/consumer/placement/placement.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/state.h"
+#include "server/core/view/member_view.h"
 #include "server/http/auth/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/json/json_writer.h"
@@ -133,11 +133,13 @@ static void copy_consumer(struct arena *arena,
 
 static const char *role_of(const struct group_slot *slot, const struct member *member)
 {
-    if (group_policy_drain(slot->committed, member) != NULL) {
-        bool is_drained = member->consumer != NULL && placement_is_drained(slot->committed, member);
-        return is_drained ? "drained" : "draining";
-    }
-    return placement_is_spare(slot, member) ? "spare" : "active";
+    static const char *const names[] = {
+        [MEMBER_VIEW_ACTIVE] = "active",
+        [MEMBER_VIEW_SPARE] = "spare",
+        [MEMBER_VIEW_DRAINING] = "draining",
+        [MEMBER_VIEW_DRAINED] = "drained",
+    };
+    return names[member_view_role(slot, member)];
 }
 
 const struct member_copy *member_copy(struct arena *arena,

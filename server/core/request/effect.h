@@ -35,8 +35,7 @@ struct effect {
     struct span records; /* valid until effects_reset() */
     int32_t linger_ms;   /* how long it may wait for later proposals to share its log entry */
     /* EFFECT_COMPUTE */
-    struct job
-        *job; /* group/consumer/target/job.h; owned by the driver until coordinator_computed() */
+    struct job *job; /* compute_job.h; owned by the driver until coordinator_computed() */
     /* EFFECT_AUDIT */
     const struct audit_event *event;
     /* EFFECT_LOG */

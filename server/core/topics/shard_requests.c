@@ -155,3 +155,8 @@ struct request_error shard_requests_conflict(int16_t error)
                 error, SPAN_LITERAL("Another request has sealed one of these shards.")};
     }
 }
+
+int32_t seek_partition(const struct group_seek_request_offset *item, const struct topic *topic)
+{
+    return span_is_null(item->name) ? item->partition : shard_names_find(topic, item->name);
+}

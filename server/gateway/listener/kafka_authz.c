@@ -7,7 +7,7 @@
 #include "rpc/kafka/schema.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/containers/table.h"
-#include "server/core/handlers.h"
+#include "server/core/coordinator.h"
 #include "server/core/request/access.h"
 #include "server/core/request/request.h"
 #include "server/core/state/state.h"
@@ -75,7 +75,7 @@ static void request_permissions_look_up(const struct access *access,
                                         struct yield *yield)
 {
     const struct lookup *l = &(struct lookup){access, req, yield};
-    const struct request_handler *handler = handlers_find(req->api_key);
+    const struct request_handler *handler = coordinator_find_handler(req->api_key);
     if (handler != NULL && !handler->permission.is_checked_by_handler &&
         handler->permission.resource == ACL_GROUP) {
         struct span group;
@@ -403,7 +403,7 @@ static void respond_retriable(struct conn_request *request)
     request->charged = 0;
     conn_response(request, req->api_key == API_TxnOffsetCommit
                                ? txn_offset_commit_error(req, error)
-                               : handlers_find(req->api_key)->error(req, error));
+                               : coordinator_find_handler(req->api_key)->error(req, error));
 }
 
 bool kafka_authz_awaits(struct conn_request *request)

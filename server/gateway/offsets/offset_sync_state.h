@@ -2,7 +2,7 @@
 #ifndef SERVER_GATEWAY_OFFSETS_OFFSET_SYNC_STATE_H
 #define SERVER_GATEWAY_OFFSETS_OFFSET_SYNC_STATE_H
 
-#include "server/core/gateway/import_waits.h"
+#include "server/core/gateway/import_queue.h"
 #include "server/core/state/group_routes.h"
 #include "server/core/state/state.h"
 #include "server/gateway/offsets/activity.h"

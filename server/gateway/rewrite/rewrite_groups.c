@@ -3,8 +3,8 @@
  * An endpoint passes a request on if Kafka coordinates all its groups. Otherwise it responds with
  * NOT_COORDINATOR, and the client looks each of them up again. Every request is checked, so a
  * connection that stays open follows a group that moves. */
+#include "server/core/coordinator.h"
 #include "server/core/gateway/leaving_group.h"
-#include "server/core/handlers.h"
 #include "server/core/state/group_routes.h"
 #include "server/core/state/ledger_prefix.h"
 #include "server/gateway/rewrite/rewrite_message.h"
@@ -149,7 +149,7 @@ enum rewrite_step rewrite_groups_end(struct rewrite *a, struct span encoded)
 
 enum rewrite_step rewrite_groups_begin(struct rewrite *a)
 {
-    a->req.handler = handlers_find(a->api->key);
+    a->req.handler = coordinator_find_handler(a->api->key);
     if (is_for_kafka(a)) {
         return begin_for_kafka(a);
     }

@@ -6,19 +6,13 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/state/group/group_seek.h"
 
-const char *seek_end_status_name(int8_t status)
-{
-    static const char *const names[SEEK_STATUSES] = {"waiting", "done", "cancelled", "expired"};
-    return names[status];
-}
-
 void seek_end_applied(struct coordinator *c, const struct group_slot *slot)
 {
     const struct seek_state *seek = group_seek_of(slot->committed);
     effects_log(&c->effects, seek->status == SEEK_EXPIRED ? EFFECT_WARN : EFFECT_INFO,
                 "seek_ended group=%s id=%s status=%s",
                 effect_text(&c->effects, slot->committed->name), effect_text(&c->effects, seek->id),
-                seek_end_status_name(seek->status));
+                group_seek_status_name(seek->status));
     if (seek->status != SEEK_DONE || slot->runtime == NULL || slot->runtime->consumer == NULL) {
         return;
     }

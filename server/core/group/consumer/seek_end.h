@@ -14,7 +14,5 @@ struct seek_timer {
 void seek_end_if_due(struct coordinator *c, struct group_runtime *runtime);
 /* Call once the group's seek has ended. Logs the outcome, and clears strikes if it is done. */
 void seek_end_applied(struct coordinator *c, const struct group_slot *slot);
-/* The name of an enum seek_status, for the log and the admin API. */
-const char *seek_end_status_name(int8_t status);
 
 #endif

@@ -10,8 +10,6 @@
 #include "server/core/group/policy/policy_request.h"
 #include "server/core/state/group/group_seek.h"
 
-/* The partition that [item] names in its topic. It need not exist, and may be negative. */
-int32_t seek_partition(const struct group_seek_request_offset *item, const struct topic *topic);
 /* Resolves, authorizes and validates the offsets of a GroupSeek, without regard to its group. The
  * shards of [*seek] are in the request's order and arena. */
 struct request_error seek_select(struct coordinator *c,

@@ -67,11 +67,6 @@ static struct request_error retired_shard(struct request *req,
         RESPONSE_SPAN(name));
 }
 
-int32_t seek_partition(const struct group_seek_request_offset *item, const struct topic *topic)
-{
-    return span_is_null(item->name) ? item->partition : shard_names_find(topic, item->name);
-}
-
 static struct request_error add_shard(struct coordinator *c,
                                       struct request *req,
                                       const struct group_seek_request_offset *item,

@@ -4,9 +4,6 @@
 
 #include "server/core/group/runtime/runtime.h"
 
-/* The word for log lines, "leave" for example. */
-const char *rebalance_cause_name(enum rebalance_cause cause);
-
 /* Sets the cause of the next rebalance. The first cause wins until rebalance_cause_clear(). */
 void rebalance_cause_set(struct group_runtime *runtime,
                          enum rebalance_cause cause,

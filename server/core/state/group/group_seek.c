@@ -154,3 +154,9 @@ void group_seek_set(struct cow *cow, struct group *group, const struct seek_stat
     group_seek_drop(cow, group_ext(group)->seek);
     group_edit_ext(group)->seek = seek;
 }
+
+const char *group_seek_status_name(int8_t status)
+{
+    static const char *const names[SEEK_STATUSES] = {"waiting", "done", "cancelled", "expired"};
+    return names[status];
+}

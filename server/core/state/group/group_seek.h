@@ -36,6 +36,8 @@ static inline bool group_seek_is_waiting(const struct group *group)
     return group_seek_of(group) != NULL && group_seek_of(group)->status == SEEK_WAITING;
 }
 
+/* The name of an enum seek_status, for the log and the admin API. */
+const char *group_seek_status_name(int8_t status);
 /* The form in which seek_state.earlier has an id. */
 uint64_t group_seek_hash_id(struct span id);
 /* Whether the latest seek or one of the LIMIT_SEEK_EARLIER_IDS before it has this id. */

@@ -59,6 +59,9 @@ enum rebalance_cause {
     CAUSES          /* the number of causes */
 };
 
+/* The word for log lines, "leave" for example. */
+const char *rebalance_cause_name(enum rebalance_cause cause);
+
 /* Returns the schema of a record type, named "record_<name>", or NULL for an unknown type. */
 const struct kafka_schema *record_schema(unsigned type);
 

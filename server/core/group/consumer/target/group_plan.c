@@ -2,11 +2,32 @@
 
 #include "rpc/base/minmax.h"
 #include "rpc/kafka/errors.h"
+#include "server/core/group/consumer/target/job.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/handlers.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/state/topic/shard_names.h"
+
+struct planned_member group_plan_member(const struct group_plan_response *plan, int32_t index)
+{
+    const struct assignor_member *member = &plan->members[index];
+    const struct job_totals *totals = &plan->totals[index];
+    return (struct planned_member){
+        .member_id = member->member_id,
+        .instance_id = member->instance_id,
+        .capacity = member->capacity,
+        .shards_before = totals->partitions[0],
+        .shards_after = totals->partitions[1],
+        .load_before = totals->load[0],
+        .load_after = totals->load[1],
+    };
+}
+
+struct span group_plan_member_id(const struct assignor_member *member)
+{
+    return member == NULL ? SPAN_NULL : member->member_id;
+}
 
 void *group_plan_error(struct request *req, int16_t error)
 {

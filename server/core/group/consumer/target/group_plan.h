@@ -3,8 +3,11 @@
 #ifndef SERVER_CORE_GROUP_CONSUMER_TARGET_GROUP_PLAN_H
 #define SERVER_CORE_GROUP_CONSUMER_TARGET_GROUP_PLAN_H
 
-#include "server/core/group/consumer/target/job.h"
 #include "server/core/request/response.h"
+
+/* These are opaque outside the core. The functions at the end read them. */
+struct assignor_member;
+struct job_totals;
 
 enum { REQUEST_GROUP_PLAN = 20180 };
 
@@ -33,5 +36,19 @@ struct group_plan_response {
     int32_t moves_count;
     int32_t moves_total;
 };
+
+/* A member's share under the current target, and under the plan. */
+struct planned_member {
+    struct span member_id;
+    struct span instance_id; /* may be null */
+    int32_t capacity;
+    int32_t shards_before, shards_after;
+    double load_before, load_after;
+};
+
+/* [index] is below plan->members_count. */
+struct planned_member group_plan_member(const struct group_plan_response *plan, int32_t index);
+/* The member id of one side of a move; null if [member] is NULL. */
+struct span group_plan_member_id(const struct assignor_member *member);
 
 #endif

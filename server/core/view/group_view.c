@@ -1,0 +1,65 @@
+#include "server/core/view/group_view.h"
+
+#include "server/core/group/consumer/failures/failures.h"
+#include "server/core/group/runtime/rebalance_cause.h"
+#include "server/core/group/runtime/runtime.h"
+
+static bool is_in_classic_rebalance(const struct group_slot *slot)
+{
+    if (slot->committed->consumer != NULL || slot->runtime == NULL) {
+        return false;
+    }
+    return slot->runtime->stage != REBALANCE_IDLE;
+}
+
+bool group_view_rebalance(const struct group_slot *slot, struct rebalance_view *view)
+{
+    if (!is_in_classic_rebalance(slot)) {
+        return false;
+    }
+    const struct group_runtime *runtime = slot->runtime;
+    *view = (struct rebalance_view){
+        .generation = runtime_next_generation(runtime),
+        .started_ms = runtime->started_ms,
+        .cause = runtime->cause,
+        .member_id = buf_span(&runtime->cause_member),
+        .client_id = buf_span(&runtime->cause_client),
+        .reason = rebalance_cause_reason(runtime),
+    };
+    return true;
+}
+
+const struct member *group_view_awaited_member(const struct group_slot *slot)
+{
+    if (!is_in_classic_rebalance(slot)) {
+        return NULL;
+    }
+    return group_member_by_id(slot->committed, rebalance_cause_awaited(slot->runtime));
+}
+
+bool group_view_ignored_rewind(const struct group_slot *slot, struct rewind_view *view)
+{
+    if (slot->runtime == NULL || slot->runtime->ignored_rewind == NULL) {
+        return false;
+    }
+    const struct ignored_rewind *rewind = slot->runtime->ignored_rewind;
+    *view = (struct rewind_view){
+        .member = rewind->member,
+        .at_ms = rewind->at_ms,
+        .topic = rewind->topic,
+        .partition = rewind->partition,
+        .stored_offset = rewind->stored_offset,
+        .ignored_offset = rewind->ignored_offset,
+    };
+    return true;
+}
+
+int32_t group_view_failing_shards(const struct group_slot *slot)
+{
+    return failures_count(slot);
+}
+
+bool group_view_has_dropped_reports(const struct group_slot *slot)
+{
+    return failures_are_incomplete(slot);
+}

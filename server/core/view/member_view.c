@@ -1,0 +1,35 @@
+#include "server/core/view/member_view.h"
+
+#include "server/core/group/consumer/placement/placement.h"
+#include "server/core/group/runtime/session.h"
+#include "server/core/state/group/group_policy.h"
+
+struct session_view member_view_session(const struct group_slot *slot, const struct member *member)
+{
+    struct session_view view = {.exists = false, .heard_ms = -1};
+    if (slot->runtime == NULL) {
+        return view;
+    }
+    const struct member_session *session = session_of(slot->runtime, member);
+    if (session == NULL) {
+        return view;
+    }
+
+    view.exists = true;
+    view.has_rejoined = session->join != NULL;
+    if (session->consumer != NULL) {
+        view.is_inherited = session->consumer->is_inherited;
+        view.began_ms = session->consumer->began_ms;
+        view.heard_ms = session->consumer->heard_ms;
+    }
+    return view;
+}
+
+enum member_view_role member_view_role(const struct group_slot *slot, const struct member *member)
+{
+    if (group_policy_drain(slot->committed, member) != NULL) {
+        bool is_drained = member->consumer != NULL && placement_is_drained(slot->committed, member);
+        return is_drained ? MEMBER_VIEW_DRAINED : MEMBER_VIEW_DRAINING;
+    }
+    return placement_is_spare(slot, member) ? MEMBER_VIEW_SPARE : MEMBER_VIEW_ACTIVE;
+}

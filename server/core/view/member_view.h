@@ -1,0 +1,34 @@
+/* What the leader knows about a member beyond the replicated state: its session and its role.
+ *
+ * Like all views, these functions change nothing, never yield, and accept any group on any node.
+ * [member] is a member of [slot]. Times are on the coordinator's monotonic clock. */
+#ifndef SERVER_CORE_VIEW_MEMBER_VIEW_H
+#define SERVER_CORE_VIEW_MEMBER_VIEW_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct group_slot;
+struct member;
+
+struct session_view {
+    bool exists;       /* false on a follower, and until a new leader has loaded the group */
+    bool has_rejoined; /* its JoinGroup waits for the rebalance of a classic group */
+
+    /* Only in a consumer group. */
+    bool is_inherited; /* it joined under an earlier leader */
+    int64_t began_ms;  /* when it joined, or this leader loaded the group */
+    int64_t heard_ms;  /* when the client last renewed it; -1: not under this leader */
+};
+struct session_view member_view_session(const struct group_slot *slot, const struct member *member);
+
+/* See docs/guides/deploys.md. */
+enum member_view_role {
+    MEMBER_VIEW_ACTIVE,
+    MEMBER_VIEW_SPARE,    /* waits to replace another member; only the leader knows this */
+    MEMBER_VIEW_DRAINING, /* is to give up its shards */
+    MEMBER_VIEW_DRAINED,  /* has done so, and gets no others */
+};
+enum member_view_role member_view_role(const struct group_slot *slot, const struct member *member);
+
+#endif

@@ -1,0 +1,124 @@
+#include "server/core/view/shard_view.h"
+
+#include <string.h>
+
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/failures/failures.h"
+#include "server/core/group/consumer/failures/strikes.h"
+#include "server/core/group/consumer/target/loads.h"
+
+/* NULL on a follower, and for a classic or idle group. */
+static const struct consumer_runtime *find_runtime(const struct group_slot *slot)
+{
+    return slot->runtime == NULL ? NULL : slot->runtime->consumer;
+}
+
+struct failure_view shard_view_failure(const struct group_slot *slot,
+                                       uint64_t topic,
+                                       int32_t partition)
+{
+    const struct failure_report *report = failures_of(slot, topic, partition);
+    if (report == NULL) {
+        return (struct failure_view){.is_failing = false};
+    }
+    return (struct failure_view){
+        .is_failing = true,
+        .count = report->count,
+        .error = report->error,
+    };
+}
+
+struct stall_view shard_view_stall(const struct group_slot *slot, uint64_t topic, int32_t partition)
+{
+    const struct stall_report *report = failures_stall_of(slot, topic, partition);
+    if (report == NULL) {
+        return (struct stall_view){.is_stalled = false};
+    }
+    return (struct stall_view){
+        .is_stalled = true,
+        .since_ms = report->since_ms,
+        .location = report->location,
+    };
+}
+
+int64_t shard_view_lag(const struct group_slot *slot,
+                       uint64_t topic,
+                       int32_t partition,
+                       int64_t now_ms)
+{
+    return loads_lag_of(slot, topic, partition, now_ms);
+}
+
+double shard_view_load(const struct group_slot *slot,
+                       uint64_t topic,
+                       int32_t partition,
+                       int64_t now_ms)
+{
+    const struct consumer_runtime *runtime = find_runtime(slot);
+    if (runtime == NULL) {
+        return 0;
+    }
+    const struct topic_loads *loads = sorted_array_find(&runtime->balance.loads.topics, topic);
+    if (loads == NULL) {
+        return 0;
+    }
+    const struct shard_load *shard = sparse_find(&loads->shards, sizeof *shard, partition);
+    if (shard == NULL || shard->known_until_ms <= now_ms) {
+        return 0;
+    }
+    return (double)shard->load;
+}
+
+struct strikes_view shard_view_strikes(const struct group_slot *slot,
+                                       uint64_t topic,
+                                       int32_t partition)
+{
+    struct shard_strikes shard = strikes_of(slot, topic, partition);
+    return (struct strikes_view){
+        .count = shard.strikes,
+        .is_backing_off = shard.is_backing_off,
+        .until_ms = shard.until_ms,
+    };
+}
+
+uint64_t shard_view_next_topic_with_strikes(const struct group_slot *slot, uint64_t after)
+{
+    return strikes_next_topic(slot, after);
+}
+
+bool shard_view_next_history(const struct group_slot *slot,
+                             uint64_t *cursor,
+                             struct failure_history_view *history)
+{
+    const struct consumer_runtime *runtime = find_runtime(slot);
+    if (runtime == NULL) {
+        return false;
+    }
+    const struct shard_failure *shard = sorted_array_next(&runtime->failures.shards, cursor);
+    if (shard == NULL) {
+        return false;
+    }
+
+    *history = (struct failure_history_view){
+        .topic = shard->report.topic,
+        .partition = shard->report.partition,
+        .owner_epoch = shard->report.owner_epoch,
+        .error = shard->report.error,
+        .reported_ms = shard->reported_ms,
+        .failed_ms = shard->failed_ms,
+        .interval_ms = shard->interval_ms,
+    };
+    _Static_assert(sizeof history->former_owners == sizeof shard->former_owners,
+                   "the view has all former owners");
+    memcpy(history->former_owners, shard->former_owners, sizeof history->former_owners);
+    return true;
+}
+
+size_t shard_view_history_bytes(const struct group_slot *slot)
+{
+    const struct consumer_runtime *runtime = find_runtime(slot);
+    if (runtime == NULL) {
+        return 0;
+    }
+    return runtime->failures.shards.count * sizeof(struct shard_failure);
+}
