@@ -75,13 +75,26 @@ void arena_adopt(struct arena *arena, struct arena *from)
     }
     last->next = arena->first; /* blocks before the current one count as full */
     arena->first = from->first;
-    arena->current = arena->current == NULL ? last : arena->current;
+    if (arena->current == NULL) {
+        arena->current = last;
+    }
     arena->used += from->used;
     arena->held += from->held;
     *from = (struct arena){.limit = from->limit};
 }
 
-/* Makes the next block the current one; it must have room for [size]. Reuses a kept block if
+/* The size of a new block, with its header. Blocks double in size within limits, so that one large
+ * allocation does not make all later blocks large. */
+static size_t usual_block_size(const struct arena *arena)
+{
+    if (arena->held >= 4 * BLOCK_HUGE) {
+        return BLOCK_HUGE;
+    }
+    size_t size = max(arena->held, BLOCK_MIN);
+    return min(size, BLOCK_MAX);
+}
+
+/* Returns a block with room for [size] that follows the current one. Reuses a kept block if
  * possible. */
 static struct arena_block *next_block(struct arena *arena, size_t size)
 {
@@ -89,11 +102,8 @@ static struct arena_block *next_block(struct arena *arena, size_t size)
     if (*link != NULL && (*link)->size >= size) {
         return *link;
     }
-    /* Blocks double in size within limits, so that one large block does not cause more. */
-    size_t whole = max(arena->held, BLOCK_MIN);
-    whole = min(whole, BLOCK_MAX);
-    whole = arena->held >= 4 * BLOCK_HUGE ? BLOCK_HUGE : whole;
-    size_t usual = whole - sizeof(struct arena_block);
+
+    size_t usual = usual_block_size(arena) - sizeof(struct arena_block);
     size_t bytes = max(size, usual);
     struct arena_block *block = memory_alloc(sizeof *block + bytes);
     *block = (struct arena_block){.next = *link, .size = bytes};
@@ -106,7 +116,10 @@ static struct arena_block *next_block(struct arena *arena, size_t size)
 static size_t aligned(size_t size)
 {
     ensure(size <= SIZE_MAX / 2);
-    return size == 0 ? ALIGNMENT : (size + ALIGNMENT - 1) & ~(size_t)(ALIGNMENT - 1);
+    if (size == 0) {
+        return ALIGNMENT;
+    }
+    return (size + ALIGNMENT - 1) & ~(size_t)(ALIGNMENT - 1);
 }
 
 void *arena_alloc_raw(struct arena *arena, size_t size)
@@ -126,7 +139,8 @@ void *arena_alloc_raw(struct arena *arena, size_t size)
 
 void *arena_alloc(struct arena *arena, size_t size)
 {
-    return memset(arena_alloc_raw(arena, size), 0, size);
+    void *memory = arena_alloc_raw(arena, size);
+    return memset(memory, 0, size);
 }
 
 void *arena_alloc_yielding(struct arena *arena, size_t size, struct yield *yield)
@@ -144,8 +158,11 @@ void *arena_alloc_yielding(struct arena *arena, size_t size, struct yield *yield
 
 void *arena_try_alloc(struct arena *arena, size_t size, struct yield *yield)
 {
-    if (size > arena->limit || arena->used > arena->limit ||
-        aligned(size) > arena->limit - arena->used) {
+    /* arena_alloc() ignores the limit, so it may be exceeded already. */
+    if (size > arena->limit || arena->used > arena->limit) {
+        return NULL;
+    }
+    if (aligned(size) > arena->limit - arena->used) {
         return NULL;
     }
     return arena_alloc_yielding(arena, size, yield);

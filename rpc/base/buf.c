@@ -28,7 +28,8 @@ void buf_append(struct buf *buf, const void *data, size_t len)
     if (len == 0) {
         return;
     }
-    memcpy(buf_reserve(buf, len), data, len);
+    uint8_t *at = buf_reserve(buf, len);
+    memcpy(at, data, len);
     buf->len += len;
 }
 
@@ -56,7 +57,8 @@ static void set_be32(uint8_t *at, uint32_t v)
 
 void buf_put_be32(struct buf *buf, uint32_t v)
 {
-    set_be32(buf_reserve(buf, 4), v);
+    uint8_t *at = buf_reserve(buf, 4);
+    set_be32(at, v);
     buf->len += 4;
 }
 
@@ -77,13 +79,15 @@ void buf_set_be32(struct buf *buf, size_t at, uint32_t v)
 void buf_put_uvarint(struct buf *buf, uint64_t v)
 {
     uint8_t *at = buf_reserve(buf, BUF_VARINT_BYTES);
-    buf->len += (size_t)(buf_set_uvarint(at, v) - at);
+    uint8_t *end = buf_set_uvarint(at, v);
+    buf->len += (size_t)(end - at);
 }
 
 void buf_put_varint(struct buf *buf, int64_t v)
 {
+    /* Zig-zag maps 0, -1, 1, -2 to 0, 1, 2, 3, so that a small negative number stays short. */
     uint64_t sign = v < 0 ? UINT64_MAX : 0;
-    buf_put_uvarint(buf, (uint64_t)v << 1 ^ sign);
+    buf_put_uvarint(buf, ((uint64_t)v << 1) ^ sign);
 }
 
 void buf_put_span(struct buf *buf, struct span s)

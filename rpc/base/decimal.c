@@ -1,12 +1,19 @@
 #include "rpc/base/decimal.h"
 
+static bool is_digit(uint8_t byte)
+{
+    return byte >= '0' && byte <= '9';
+}
+
 int64_t decimal_take(struct span *text)
 {
     int64_t value = 0;
     size_t len = 0;
-    for (; len < text->len && text->data[len] >= '0' && text->data[len] <= '9'; len++) {
-        if (__builtin_mul_overflow(value, 10, &value) ||
-            __builtin_add_overflow(value, text->data[len] - '0', &value)) {
+    for (; len < text->len && is_digit(text->data[len]); len++) {
+        if (__builtin_mul_overflow(value, 10, &value)) {
+            return -1;
+        }
+        if (__builtin_add_overflow(value, text->data[len] - '0', &value)) {
             return -1;
         }
     }
@@ -20,5 +27,8 @@ int64_t decimal_take(struct span *text)
 int64_t decimal_parse(struct span text, int64_t limit)
 {
     int64_t value = decimal_take(&text);
-    return text.len == 0 && value <= limit ? value : -1;
+    if (text.len > 0 || value > limit) {
+        return -1;
+    }
+    return value;
 }

@@ -31,7 +31,11 @@ void *memory_resize(void *memory, size_t size)
 
 void *memory_copy(const void *from, size_t size)
 {
-    return size == 0 ? NULL : memcpy(memory_alloc(size), from, size);
+    if (size == 0) {
+        return NULL;
+    }
+    void *copy = memory_alloc(size);
+    return memcpy(copy, from, size);
 }
 
 char *memory_strdup(const char *text)
@@ -39,13 +43,24 @@ char *memory_strdup(const char *text)
     return checked(strdup(text));
 }
 
+/* The capacities are 1, 2, 4, 6, ... 16, and then the powers of two. So a short array wastes at
+ * most one entry, and a long one is rarely copied. */
 void *memory_grow(void *array, int32_t count, size_t size)
 {
     enum { FEW = 16 };
+    if (count == 0) {
+        return memory_resize(array, size);
+    }
+
     bool is_few = count >= 2 && count < FEW;
-    bool is_full = is_few ? count % 2 == 0 : (count & (count - 1)) == 0;
-    size_t cap = count == 0 ? 1 : is_few ? (size_t)count + 2 : 2 * (size_t)count;
-    return is_full ? memory_resize(array, cap * size) : array;
+    if (is_few && count % 2 == 0) {
+        return memory_resize(array, ((size_t)count + 2) * size);
+    }
+    bool is_power_of_two = (count & (count - 1)) == 0;
+    if (!is_few && is_power_of_two) {
+        return memory_resize(array, 2 * (size_t)count * size);
+    }
+    return array;
 }
 
 void *memory_copy_array(const void *array, int32_t count, size_t size)
@@ -53,9 +68,11 @@ void *memory_copy_array(const void *array, int32_t count, size_t size)
     if (count == 0) {
         return NULL;
     }
+    /* The next power of two is at least the capacity that memory_grow() assumes. */
     size_t cap = 1;
     while (cap < (size_t)count) {
         cap *= 2;
     }
-    return memcpy(memory_new(cap * size), array, (size_t)count * size);
+    void *copy = memory_new(cap * size);
+    return memcpy(copy, array, (size_t)count * size);
 }

@@ -24,13 +24,19 @@ uint8_t reader_u8(struct reader *r)
 uint16_t reader_be16(struct reader *r)
 {
     const uint8_t *p = reader_take(r, 2);
-    return (uint16_t)(p == NULL ? 0 : p[0] << 8 | p[1]);
+    if (p == NULL) {
+        return 0;
+    }
+    return (uint16_t)(p[0] << 8 | p[1]);
 }
 
 uint32_t reader_be32(struct reader *r)
 {
     const uint8_t *p = reader_take(r, 4);
-    return p == NULL ? 0 : (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3];
+    if (p == NULL) {
+        return 0;
+    }
+    return (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3];
 }
 
 uint64_t reader_be64(struct reader *r)
@@ -64,21 +70,29 @@ static uint64_t read_bytewise(struct reader *r, unsigned bits)
 
 uint64_t reader_leb128_long(struct reader *r, unsigned bits)
 {
-    uint64_t v;
-    return bits == 64 && reader_leb128_in_word(r, &v) ? v : read_bytewise(r, bits);
+    /* The fast path yields up to 56 bits, and does not check them against a narrower type. */
+    if (bits == 64) {
+        uint64_t v;
+        if (reader_leb128_in_word(r, &v)) {
+            return v;
+        }
+    }
+    return read_bytewise(r, bits);
 }
 
 struct span reader_span(struct reader *r)
 {
-    uint64_t n = reader_uvarint(r);
-    if (r->failed || n == 0) {
+    uint64_t prefix = reader_uvarint(r); /* the length plus one, or 0 for null */
+    if (r->failed || prefix == 0) {
         return SPAN_NULL;
     }
-    if (n - 1 > reader_left(r)) {
+    uint64_t len = prefix - 1;
+    if (len > reader_left(r)) {
         reader_fail(r);
         return SPAN_NULL;
     }
-    return span_of(reader_take(r, (size_t)(n - 1)), (size_t)(n - 1));
+    const uint8_t *bytes = reader_take(r, (size_t)len);
+    return span_of(bytes, (size_t)len);
 }
 
 size_t reader_count(struct reader *r, size_t min_bytes)

@@ -57,15 +57,23 @@ static inline __attribute__((always_inline)) bool reader_leb128_in_word(struct r
         return false;
     }
     memcpy(&word, r->at, sizeof word);
-    word = __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? word : __builtin_bswap64(word);
+    if (__BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__) {
+        word = __builtin_bswap64(word);
+    }
+
+    /* The varint ends with the first byte whose high bit is clear. */
     uint64_t ends = ~word & 0x8080808080808080;
-    size_t last = ends == 0 ? 0 : (size_t)__builtin_ctzll(ends) / 8;
-    if (ends == 0 || r->at[last] == 0) {
+    if (ends == 0) {
+        return false;
+    }
+    size_t last = (size_t)__builtin_ctzll(ends) / 8;
+    if (r->at[last] == 0) {
         return false;
     }
     r->at += last + 1;
+
+    /* Clear the bytes after it, and pack the low seven bits of each remaining byte. */
     word &= ends ^ (ends - 1);
-    /* Pack the low seven bits of each byte. */
     word = (word & 0x7f007f007f007f00) >> 1 | (word & 0x007f007f007f007f);
     word = (word & 0x3fff00003fff0000) >> 2 | (word & 0x00003fff00003fff);
     *out = (word & 0x0fffffff00000000) >> 4 | (word & 0x000000000fffffff);
@@ -98,7 +106,8 @@ static inline uint32_t reader_uvarint32(struct reader *r)
 
 static inline int64_t reader_signed(uint64_t zigzag)
 {
-    return (int64_t)(zigzag >> 1 ^ (~(zigzag & 1) + 1));
+    uint64_t sign = 0 - (zigzag & 1); /* all ones if the number is negative */
+    return (int64_t)((zigzag >> 1) ^ sign);
 }
 
 static inline int64_t reader_varint(struct reader *r)
@@ -110,7 +119,10 @@ static inline int64_t reader_varint(struct reader *r)
 static inline __attribute__((always_inline)) uint64_t reader_large_uvarint(struct reader *r)
 {
     uint64_t v;
-    return __builtin_expect(reader_leb128_in_word(r, &v), 1) ? v : reader_uvarint(r);
+    if (__builtin_expect(reader_leb128_in_word(r, &v), 1)) {
+        return v;
+    }
+    return reader_uvarint(r);
 }
 
 struct span reader_span(struct reader *r);

@@ -47,6 +47,7 @@ static inline void span_copy(uint8_t *to, struct span s)
     if (s.len > 16) {
         memcpy(to, s.data, s.len);
     } else if (s.len >= 8) {
+        /* Two overlapping copies of a constant size, which the compiler inlines. */
         memcpy(to, s.data, 8);
         memcpy(to + s.len - 8, s.data + s.len - 8, 8);
     } else if (s.len >= 4) {
@@ -62,7 +63,7 @@ static inline void span_copy(uint8_t *to, struct span s)
 /* Null only equals null. */
 static inline bool span_equal(struct span a, struct span b)
 {
-    if ((a.data == NULL) != (b.data == NULL) || a.len != b.len) {
+    if (span_is_null(a) != span_is_null(b) || a.len != b.len) {
         return false;
     }
     return a.len == 0 || memcmp(a.data, b.data, a.len) == 0;
@@ -71,12 +72,17 @@ static inline bool span_equal(struct span a, struct span b)
 /* Orders by bytes; a prefix comes before the longer span. Null counts as empty. */
 static inline int span_compare(struct span a, struct span b)
 {
-    size_t n = a.len < b.len ? a.len : b.len;
-    int order = n == 0 ? 0 : memcmp(a.data, b.data, n);
-    if (order != 0) {
-        return order;
+    size_t common = a.len < b.len ? a.len : b.len;
+    if (common > 0) {
+        int order = memcmp(a.data, b.data, common);
+        if (order != 0) {
+            return order;
+        }
     }
-    return a.len < b.len ? -1 : a.len > b.len;
+    if (a.len == b.len) {
+        return 0;
+    }
+    return a.len < b.len ? -1 : 1;
 }
 
 #endif

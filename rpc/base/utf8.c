@@ -1,24 +1,52 @@
 #include "rpc/base/utf8.h"
 
+enum { SURROGATE_FIRST = 0xd800, SURROGATE_LAST = 0xdfff, CODE_POINT_MAX = 0x10ffff };
+
+static bool is_continuation(uint8_t byte)
+{
+    return (byte & 0xc0) == 0x80;
+}
+
+/* The length of the character that begins with [lead], or 0 if none can. */
+static size_t announced_len(uint8_t lead)
+{
+    if (lead < 0x80) {
+        return 1;
+    }
+    if (is_continuation(lead) || lead > 0xf4) {
+        return 0;
+    }
+    if (lead < 0xe0) {
+        return 2;
+    }
+    return lead < 0xf0 ? 3 : 4;
+}
+
 size_t utf8_sequence_len(const uint8_t *at, size_t left)
 {
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    size_t len = at[0] < 0x80 ? 1 : at[0] < 0xc0 ? 0 : at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : 4;
+    size_t len = announced_len(at[0]);
     if (len <= 1) {
         return len;
     }
-    if (len > left || at[0] > 0xf4) {
+    if (len > left) {
         return 0;
     }
+
     uint32_t code = at[0] & (0x7fU >> len);
     for (size_t i = 1; i < len; i++) {
-        if ((at[i] & 0xc0) != 0x80) {
+        if (!is_continuation(at[i])) {
             return 0;
         }
         code = code << 6 | (at[i] & 0x3fU);
     }
-    bool is_good = code >= least[len] && code <= 0x10ffff && (code < 0xd800 || code > 0xdfff);
-    return is_good ? len : 0;
+
+    static const uint32_t least_code_by_len[] = {0, 0, 0x80, 0x800, 0x10000};
+    bool is_overlong = code < least_code_by_len[len];
+    bool is_surrogate = code >= SURROGATE_FIRST && code <= SURROGATE_LAST;
+    if (is_overlong || is_surrogate || code > CODE_POINT_MAX) {
+        return 0;
+    }
+    return len;
 }
 
 bool utf8_is_valid(struct span text)

@@ -28,7 +28,11 @@ struct yield {
 /* Counts [steps]. Returns true if the task yielded. */
 static inline bool yield_steps(struct yield *yield, int64_t steps)
 {
-    if (yield == NULL || (yield->steps += steps) < yield->pause_at) {
+    if (yield == NULL) {
+        return false;
+    }
+    yield->steps += steps;
+    if (yield->steps < yield->pause_at) {
         return false;
     }
     yield->pause(yield);

@@ -24,12 +24,16 @@ enum { APIS = sizeof apis / sizeof apis[0] };
 
 const struct api *api_find(int key)
 {
-    return key >= 0 && key < APIS && apis[key].name != NULL ? &apis[key] : NULL;
+    if (key < 0 || key >= APIS) {
+        return NULL;
+    }
+    return apis[key].name != NULL ? &apis[key] : NULL;
 }
 
 const struct api *api_next(const struct api *api)
 {
-    for (int key = api == NULL ? 0 : api->key + 1; key < APIS; key++) {
+    int first = api == NULL ? 0 : api->key + 1;
+    for (int key = first; key < APIS; key++) {
         if (apis[key].name != NULL) {
             return &apis[key];
         }

@@ -8,7 +8,10 @@
 /* Returns [host] without its leading slash, if it has one. */
 static inline struct span client_host_address(struct span host)
 {
-    return host.len > 0 && host.data[0] == '/' ? span_of(host.data + 1, host.len - 1) : host;
+    if (host.len > 0 && host.data[0] == '/') {
+        return span_of(host.data + 1, host.len - 1);
+    }
+    return host;
 }
 
 #endif

@@ -57,18 +57,21 @@ static bool is_failed(const struct decoder *d)
     return reader_is_failed(d->reader);
 }
 
-/* Checks a count or length: -1 means null, which the version must allow. */
-PER_FIELD int64_t read_length(struct decoder *d, const struct kafka_field *f, bool is_short)
+/* Reads the count or length of a value of [kind]. -1 means null, which the version must allow. */
+PER_FIELD int64_t read_length(struct decoder *d, const struct kafka_field *f, enum kafka_kind kind)
 {
     int64_t n;
     if (d->is_flexible) {
         n = (int64_t)reader_uvarint32(d->reader) - 1;
-    } else if (is_short) {
+    } else if (kind == KIND_string) {
         n = (int16_t)reader_be16(d->reader);
     } else {
         n = (int32_t)reader_be32(d->reader);
     }
-    if (n < -1 || (n == -1 && d->version < f->nullable_since)) {
+    if (n >= 0) {
+        return n;
+    }
+    if (n != -1 || d->version < f->nullable_since) {
         fail(d, CODEC_MALFORMED);
         return 0;
     }
@@ -80,7 +83,7 @@ PER_FIELD void decode_span(struct decoder *d,
                            enum kafka_kind kind,
                            struct span *out)
 {
-    int64_t n = read_length(d, f, kind == KIND_string);
+    int64_t n = read_length(d, f, kind);
     if (n > RPC_STRING_BYTES_MAX && kind == KIND_string) {
         fail(d, CODEC_LIMIT);
         return;
@@ -149,14 +152,14 @@ PER_FIELD void decode_simple(struct decoder *d,
 }
 
 /* Sets the count and returns memory for the items. Returns NULL if there are none, or on
- * failure. */
+ * failure. An item takes at least [bytes_min] on the wire, and [item_size] in memory. */
 PER_FIELD uint8_t *decode_count(struct decoder *d,
                                 const struct kafka_field *f,
                                 uint8_t *out,
                                 size_t bytes_min,
                                 size_t item_size)
 {
-    int64_t n = read_length(d, f, false);
+    int64_t n = read_length(d, f, KIND_array);
     *value_count(f, out) = n < 0 ? -1 : 0;
     if (n <= 0) {
         return NULL;
@@ -165,8 +168,11 @@ PER_FIELD uint8_t *decode_count(struct decoder *d,
         fail(d, CODEC_MALFORMED);
         return NULL;
     }
+
+    /* Structs and strings cost more to process than numbers, so they have a lower limit. */
+    bool is_expensive = f->kind == KIND_array || value_is_span(f->item_kind);
+    size_t structs = is_expensive ? (size_t)n : 0;
     uint8_t *items = NULL;
-    size_t structs = f->kind == KIND_array || value_is_span(f->item_kind) ? (size_t)n : 0;
     if ((uint64_t)n <= d->elements_left && structs <= d->structs_left) {
         items = arena_try_alloc(d->arena, (size_t)n * item_size, d->yield);
     }
@@ -184,20 +190,25 @@ PER_FIELD uint8_t *decode_count(struct decoder *d,
 /* Array values are mostly either one byte long or large ids. */
 PER_FIELD uint64_t decode_number(struct reader *reader)
 {
-    return reader_left(reader) > 0 && *reader->at < 0x80 ? *reader->at++
-                                                         : reader_large_uvarint(reader);
+    if (reader_left(reader) > 0 && *reader->at < 0x80) {
+        return *reader->at++;
+    }
+    return reader_large_uvarint(reader);
 }
 
-/* Fast path for an empty tagged section. */
+/* Reads the tagged section that ends a struct in flexible versions. It is usually empty. */
 PER_FIELD void decode_end(struct decoder *d,
                           const struct kafka_field *tagged,
                           const struct kafka_field *end,
                           uint8_t *out)
 {
+    if (!d->is_flexible) {
+        return;
+    }
     struct reader *reader = d->reader;
-    if (d->is_flexible && reader_left(reader) > 0 && *reader->at == 0) {
+    if (reader_left(reader) > 0 && *reader->at == 0) {
         reader->at++;
-    } else if (d->is_flexible) {
+    } else {
         decode_tagged_section(d, tagged, end, out);
     }
 }
@@ -219,9 +230,9 @@ static void decode_array(struct decoder *d, const struct kafka_field *f, uint8_t
     if (item == NULL) {
         return;
     }
-    int32_t left = *value_count(f, out);
-    bool is_numbers = left > 1 && value_is_numbers(element, d->version);
-    for (int32_t n = left; n > 0 && !is_failed(d); n--) {
+    int32_t count = *value_count(f, out);
+    bool is_numbers = count > 1 && value_is_numbers(element, d->version);
+    for (int32_t left = count; left > 0 && !is_failed(d); left--) {
         if (is_numbers) {
             decode_numbers(d, element, item);
         } else {
@@ -251,16 +262,33 @@ static void decode_i32s(struct decoder *d, uint8_t *out, size_t count)
  * Returns the number read. */
 static int32_t decode_short_strings(struct reader *r, struct span *out, int32_t max_count)
 {
-    const uint8_t *at = r->at, *end = r->end;
+    const uint8_t *at = r->at;
+    const uint8_t *end = r->end;
     int32_t n = 0;
-    for (size_t size; n < max_count && at < end && (size = *at) > 0 && size < 0x80; at += size) {
-        if (size > (size_t)(end - at)) {
+    while (n < max_count && at < end) {
+        /* The prefix is the length plus one, which equals the size of the prefix and the string. */
+        size_t size = *at;
+        bool is_short = size > 0 && size < 0x80;
+        if (!is_short || size > (size_t)(end - at)) {
             break;
         }
         out[n++] = span_of(at + 1, size - 1);
+        at += size;
     }
     r->at = at;
     return n;
+}
+
+/* A lower bound for the size of a list's item on the wire. */
+static size_t item_bytes_min(const struct decoder *d, enum kafka_kind kind)
+{
+    if (value_is_varint(kind)) {
+        return 1;
+    }
+    if (value_is_span(kind)) {
+        return d->is_flexible ? 1 : 2; /* the length prefix */
+    }
+    return value_size(kind);
 }
 
 static void decode_list(struct decoder *d, const struct kafka_field *f, uint8_t *out)
@@ -269,13 +297,7 @@ static void decode_list(struct decoder *d, const struct kafka_field *f, uint8_t 
     static const struct kafka_field item_field = {.nullable_since = INT8_MAX};
     enum kafka_kind kind = f->item_kind;
     size_t size = value_size(kind);
-    size_t bytes_min = size;
-    if (value_is_varint(kind)) {
-        bytes_min = 1;
-    } else if (value_is_span(kind)) {
-        bytes_min = d->is_flexible ? 1 : 2;
-    }
-    uint8_t *item = decode_count(d, f, out, bytes_min, size);
+    uint8_t *item = decode_count(d, f, out, item_bytes_min(d, kind), size);
     if (item == NULL) {
         return;
     }
@@ -283,8 +305,11 @@ static void decode_list(struct decoder *d, const struct kafka_field *f, uint8_t 
         decode_i32s(d, item, (size_t)*value_count(f, out));
         return;
     }
+
     int32_t n = *value_count(f, out);
-    if (kind == KIND_string && d->is_flexible && d->yield == NULL) {
+    /* The fast path counts no steps, so a task that has to yield cannot use it. */
+    bool has_compact_strings = kind == KIND_string && d->is_flexible;
+    if (has_compact_strings && d->yield == NULL) {
         int32_t done = decode_short_strings(d->reader, (void *)item, n);
         item += (size_t)done * size;
         n -= done;
@@ -307,7 +332,8 @@ static void decode_optional(struct decoder *d, const struct kafka_field *f, uint
 {
     void **at = (void **)(void *)(out + f->offset);
     *at = NULL;
-    if ((int8_t)reader_u8(d->reader) < 0) {
+    int8_t marker = (int8_t)reader_u8(d->reader);
+    if (marker < 0) {
         if (d->version < f->nullable_since) {
             fail(d, CODEC_MALFORMED);
         }
@@ -383,10 +409,13 @@ static void decode_tagged_section(struct decoder *d,
         }
         last = tag;
         yield_steps(d->yield, 1);
+
+        /* The descriptors ascend too, so the search continues where it stopped. */
         while (f < end && f->tag < last) {
             f++;
         }
-        if (f < end && f->tag == last && value_is_on_wire(f, d->version)) {
+        bool is_known = f < end && f->tag == last;
+        if (is_known && value_is_on_wire(f, d->version)) {
             decode_tagged(d, f, span_of(bytes, size), out);
         }
     }
@@ -407,8 +436,10 @@ static void decode_fields(struct decoder *d, const struct kafka_schema *schema, 
             return;
         }
     }
+
+    /* The remaining fields are tagged. A sender omits those that have their default value. */
     for (const struct kafka_field *tagged = f; tagged < end; tagged++) {
-        if (value_is_varint(tagged->kind)) { /* each row of a snapshot has some */
+        if (value_is_varint(tagged->kind)) { /* a fast path: each row of a snapshot has some */
             *(int64_t *)(void *)(out + tagged->offset) = tagged->initial;
         } else {
             value_set_default(tagged, out);
@@ -424,7 +455,11 @@ static enum codec_error decode(struct decoder *d, const struct kafka_schema *sch
     }
     d->is_flexible = d->version >= schema->flexible_since;
     decode_fields(d, schema, out);
-    return reader_is_failed(d->reader) && d->error == CODEC_OK ? CODEC_MALFORMED : d->error;
+    /* The reader fails by itself at the end of its bytes, and at an invalid varint. */
+    if (is_failed(d) && d->error == CODEC_OK) {
+        return CODEC_MALFORMED;
+    }
+    return d->error;
 }
 
 enum codec_error codec_decode_yielding(const struct kafka_schema *schema,

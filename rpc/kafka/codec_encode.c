@@ -29,15 +29,18 @@ struct encoder {
 
 static void encode_fields(struct encoder *e, const struct kafka_schema *schema, const uint8_t *in);
 
-/* Writes a count or length. [n] is -1 for null. */
-static void put_length(struct encoder *e, const struct kafka_field *f, bool is_short, int64_t n)
+/* Writes the count or length of a value of [kind]. [n] is -1 for null. */
+static void put_length(struct encoder *e,
+                       const struct kafka_field *f,
+                       enum kafka_kind kind,
+                       int64_t n)
 {
     if (n < 0 && e->version < f->nullable_since) {
         n = 0;
     }
     if (e->is_flexible) {
         buf_put_uvarint(e->buf, (uint64_t)(n + 1));
-    } else if (is_short) {
+    } else if (kind == KIND_string) {
         buf_put_be16(e->buf, (uint16_t)n);
     } else {
         buf_put_be32(e->buf, (uint32_t)n);
@@ -50,14 +53,17 @@ static void encode_span(struct encoder *e,
                         const struct span *in)
 {
     ensure(in->len <= (kind == KIND_string ? RPC_STRING_BYTES_MAX : INT32_MAX));
-    put_length(e, f, kind == KIND_string, span_is_null(*in) ? -1 : (int64_t)in->len);
+    put_length(e, f, kind, span_is_null(*in) ? -1 : (int64_t)in->len);
     buf_append(e->buf, in->data, in->len);
     yield_step(e->yield, in->len);
 }
 
 static void record_first_error(struct encoder *e, const struct kafka_field *f, int16_t value)
 {
-    if (value != 0 && e->error == 0 && f->kind == KIND_i16 && strcmp(f->name, "error_code") == 0) {
+    if (value == 0 || e->error != 0) {
+        return;
+    }
+    if (f->kind == KIND_i16 && strcmp(f->name, "error_code") == 0) {
         e->error = value;
     }
 }
@@ -113,8 +119,9 @@ static void encode_simple(struct encoder *e,
 static int32_t encode_count(struct encoder *e, const struct kafka_field *f, const uint8_t *in)
 {
     int32_t n = value_get_count(f, in);
-    ensure(n >= -1 && (n <= 0 || value_pointer(f, in) != NULL));
-    put_length(e, f, false, n);
+    ensure(n >= -1);
+    ensure(n <= 0 || value_pointer(f, in) != NULL);
+    put_length(e, f, KIND_array, n);
     return max(n, 0);
 }
 
@@ -123,10 +130,13 @@ static int32_t encode_count(struct encoder *e, const struct kafka_field *f, cons
 static bool copy_again(struct encoder *e, const struct written *array)
 {
     const struct written *last = &e->last;
-    if (array->count == 0 || array->items != last->items || array->element != last->element ||
-        array->count > last->count) {
+    if (array->count == 0 || array->count > last->count) {
         return false;
     }
+    if (array->items != last->items || array->element != last->element) {
+        return false;
+    }
+
     size_t bytes = (size_t)array->count * last->element_bytes;
     for (size_t at = 0; at < bytes; at += COPY_BYTES) {
         size_t part = min(bytes - at, COPY_BYTES);
@@ -151,8 +161,10 @@ __attribute__((noinline)) static void encode_numbers(struct encoder *e,
         for (const uint64_t *end = number + fields; number < end; number++) {
             at = buf_set_uvarint(at, *number);
         }
-        *at = 0; /* no tagged fields */
-        e->buf->len += (size_t)(at - begin) + e->is_flexible;
+        if (e->is_flexible) {
+            *at++ = 0; /* no tagged fields */
+        }
+        e->buf->len += (size_t)(at - begin);
         yield_step(e->yield, 0);
     }
 }
@@ -161,7 +173,8 @@ static void encode_array(struct encoder *e, const struct kafka_field *f, const u
 {
     const struct kafka_schema *element = f->element();
     const uint8_t *items = value_pointer(f, in);
-    struct written array = {.items = items, .element = element, .count = encode_count(e, f, in)};
+    int32_t count = encode_count(e, f, in);
+    struct written array = {.items = items, .element = element, .count = count};
     if (copy_again(e, &array)) {
         return;
     }
@@ -169,13 +182,15 @@ static void encode_array(struct encoder *e, const struct kafka_field *f, const u
         encode_numbers(e, items, element->field_count, array.count);
         return;
     }
+
+    /* Record the elements' position and size for copy_again(). */
     array.at = e->buf->len;
     for (int32_t i = 0; i < array.count; i++) {
         size_t before = e->buf->len;
         encode_fields(e, element, items + (size_t)i * element->size);
         size_t bytes = e->buf->len - before;
         if (i > 0 && bytes != array.element_bytes) {
-            array.items = NULL;
+            array.items = NULL; /* it could not tell where the first n elements end */
         }
         array.element_bytes = bytes;
         yield_step(e->yield, 0);
@@ -204,7 +219,8 @@ static void encode_list(struct encoder *e, const struct kafka_field *f, const ui
     enum kafka_kind kind = f->item_kind;
     const uint8_t *item = value_pointer(f, in);
     int32_t count = encode_count(e, f, in);
-    if (count > 0 && kind == KIND_string && e->is_flexible) {
+    bool has_compact_strings = kind == KIND_string && e->is_flexible;
+    if (count > 0 && has_compact_strings) {
         encode_names(e, (const void *)item, count);
         return;
     }
@@ -257,7 +273,7 @@ static void encode_tagged(struct encoder *e, const struct kafka_field *f, const 
     size_t size_at = buf->len;
     buf_put_uvarint(buf, size_at - value_at);
 
-    uint8_t size[10];
+    uint8_t size[BUF_VARINT_BYTES];
     size_t size_len = buf->len - size_at;
     memcpy(size, buf->data + size_at, size_len);
     memmove(buf->data + value_at + size_len, buf->data + value_at, size_at - value_at);
@@ -283,6 +299,9 @@ static void encode_fields(struct encoder *e, const struct kafka_schema *schema, 
     if (!e->is_flexible) {
         return;
     }
+
+    /* The remaining fields are tagged. Their section begins with the count, so it takes two passes.
+     */
     uint64_t count = 0;
     for (const struct kafka_field *tagged = f; tagged < end; tagged++) {
         if (is_written(e, tagged, in)) {

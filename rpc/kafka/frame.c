@@ -31,7 +31,10 @@ static struct span read_client_id(struct reader *r)
     if (n < -1) {
         reader_fail(r);
     }
-    const uint8_t *bytes = n <= 0 ? NULL : reader_take(r, (size_t)n);
+    if (n <= 0) {
+        return SPAN_EMPTY;
+    }
+    const uint8_t *bytes = reader_take(r, (size_t)n);
     return bytes == NULL ? SPAN_EMPTY : span_of(bytes, (size_t)n);
 }
 
@@ -46,7 +49,8 @@ static enum codec_error skip_tagged_section(struct reader *r)
     for (; count > 0; count--) {
         uint32_t tag = reader_uvarint32(r);
         uint32_t size = reader_uvarint32(r);
-        if (reader_take(r, size) == NULL || tag <= last) {
+        const uint8_t *value = reader_take(r, size);
+        if (value == NULL || tag <= last) { /* tags must ascend (KIP-482) */
             return CODEC_MALFORMED;
         }
         last = tag;
@@ -59,12 +63,10 @@ enum codec_error frame_read_header(struct reader *reader,
                                    const struct api **api)
 {
     *api = NULL;
-    *header = (struct request_header){
-        .api_key = (int16_t)reader_be16(reader),
-        .api_version = (int16_t)reader_be16(reader),
-        .correlation_id = (int32_t)reader_be32(reader),
-        .client_id = SPAN_EMPTY,
-    };
+    header->api_key = (int16_t)reader_be16(reader);
+    header->api_version = (int16_t)reader_be16(reader);
+    header->correlation_id = (int32_t)reader_be32(reader);
+    header->client_id = SPAN_EMPTY;
     if (reader_is_failed(reader)) {
         return CODEC_MALFORMED;
     }
@@ -79,7 +81,17 @@ enum codec_error frame_read_header(struct reader *reader,
     if (reader_is_failed(reader)) {
         return CODEC_MALFORMED;
     }
-    return api_is_flexible(*api, header->api_version) ? skip_tagged_section(reader) : CODEC_OK;
+    if (!api_is_flexible(*api, header->api_version)) {
+        return CODEC_OK;
+    }
+    return skip_tagged_section(reader);
+}
+
+/* ApiVersions is the exception, because a client that has tried too high a version must be able to
+ * read the response (KIP-511). */
+static bool response_header_has_tags(const struct api *api, int version)
+{
+    return api_is_flexible(api, version) && api->key != API_ApiVersions;
 }
 
 size_t frame_begin_response(struct buf *buf,
@@ -89,11 +101,10 @@ size_t frame_begin_response(struct buf *buf,
 {
     ensure(api_has_version(api, version));
     size_t start = buf->len;
-    buf_put_be32(buf, 0);
+    buf_put_be32(buf, 0); /* frame_end_response() sets the size */
     buf_put_be32(buf, (uint32_t)correlation_id);
-    /* A client that has tried too high a version must be able to read the response (KIP-511). */
-    if (api_is_flexible(api, version) && api->key != API_ApiVersions) {
-        buf_put_u8(buf, 0);
+    if (response_header_has_tags(api, version)) {
+        buf_put_u8(buf, 0); /* no tagged fields */
     }
     return start;
 }
@@ -113,14 +124,14 @@ size_t frame_begin_request(struct buf *buf,
 {
     ensure(api_has_version(api, version) && client_id.len <= RPC_STRING_BYTES_MAX);
     size_t start = buf->len;
-    buf_put_be32(buf, 0);
+    buf_put_be32(buf, 0); /* frame_end_response() sets the size */
     buf_put_be16(buf, (uint16_t)api->key);
     buf_put_be16(buf, (uint16_t)version);
     buf_put_be32(buf, (uint32_t)correlation_id);
     buf_put_be16(buf, (uint16_t)client_id.len);
     buf_append(buf, client_id.data, client_id.len);
     if (api_is_flexible(api, version)) {
-        buf_put_u8(buf, 0);
+        buf_put_u8(buf, 0); /* no tagged fields */
     }
     return start;
 }
@@ -131,7 +142,7 @@ enum codec_error frame_read_response_header(struct reader *reader,
                                             int32_t *correlation_id)
 {
     *correlation_id = (int32_t)reader_be32(reader);
-    if (api_is_flexible(api, version) && api->key != API_ApiVersions) {
+    if (response_header_has_tags(api, version)) {
         return skip_tagged_section(reader);
     }
     return reader_is_failed(reader) ? CODEC_MALFORMED : CODEC_OK;

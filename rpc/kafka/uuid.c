@@ -5,9 +5,13 @@ static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuv
 void uuid_format(struct uuid id, char text[UUID_TEXT_LEN + 1])
 {
     for (unsigned i = 0; i < UUID_TEXT_LEN; i++) {
-        unsigned at = i * 6 / 8;
-        unsigned pair = (unsigned)id.bytes[at] << 8 | (at + 1 < 16 ? id.bytes[at + 1] : 0);
-        text[i] = alphabet[pair >> (10 - i * 6 % 8) & 63];
+        /* A character encodes six bits, which may straddle two bytes. */
+        unsigned first_bit = i * 6;
+        unsigned at = first_bit / 8;
+        unsigned next_byte = at + 1 < sizeof id.bytes ? id.bytes[at + 1] : 0;
+        unsigned pair = (unsigned)id.bytes[at] << 8 | next_byte;
+        unsigned bits_after = 16 - 6 - first_bit % 8;
+        text[i] = alphabet[(pair >> bits_after) & 0x3f];
     }
     text[UUID_TEXT_LEN] = '\0';
 }

@@ -106,7 +106,10 @@ bool value_is_default(const struct kafka_field *f, const uint8_t *in)
         case KIND_bytes:
         case KIND_records: {
             const struct span *span = (const struct span *)(const void *)at;
-            return span_is_null(*span) ? f->initial != 0 : f->initial == 0 && span->len == 0;
+            if (f->initial != 0) {
+                return span_is_null(*span);
+            }
+            return !span_is_null(*span) && span->len == 0;
         }
         case KIND_uuid:
             return uuid_is_zero(*(const struct uuid *)(const void *)at);

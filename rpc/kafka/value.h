@@ -49,8 +49,10 @@ static inline bool value_is_numbers(const struct kafka_schema *schema, int versi
 {
     for (unsigned i = 0; i < schema->field_count; i++) {
         const struct kafka_field *f = &schema->fields[i];
-        if (f->kind != KIND_uvarint || f->tag >= 0 || !value_is_on_wire(f, version) ||
-            f->offset != i * sizeof(uint64_t)) {
+        if (f->kind != KIND_uvarint || f->tag >= 0) {
+            return false;
+        }
+        if (!value_is_on_wire(f, version) || f->offset != i * sizeof(uint64_t)) {
             return false;
         }
     }
