@@ -7,7 +7,21 @@
 #include "raftlog/crc32c.h"
 #include "rpc/base/ensure.h"
 
-enum { FLAG_LZ4 = 1, FLAG_ENDS_EPOCH = 2, SUM_AT = 20, PAD = 8 };
+enum { FLAG_LZ4 = 1, FLAG_ENDS_EPOCH = 2, PAD = 8 };
+/* Offsets of the header's fields. */
+enum {
+    VERSION_AT = 4,
+    FLAGS_AT = 6,
+    LEN_AT = 8,
+    RAW_LEN_AT = 12,
+    COUNT_AT = 16,
+    SUM_AT = 20,
+    ORIGIN_AT = 24,
+    SESSION_AT = 32,
+    TERM_AT = 40,
+    STAMP_AT = 48
+};
+enum { ITEM_LEN_AT = 8 }; /* in a proposal's header */
 /* LZ4's acceleration factor for large bodies. It skips short matches, which save little, and takes
  * a quarter of the time. */
 enum { LZ4_SPEED = 64 };
@@ -16,6 +30,11 @@ static const uint32_t magic = 0x524c4231; /* "RLB1" */
 static size_t padded(size_t len)
 {
     return (len + PAD - 1) / PAD * PAD;
+}
+
+static bool has_flag(struct span entry, uint16_t flag)
+{
+    return (bytes_be16(entry.data + FLAGS_AT) & flag) != 0;
 }
 
 static uint32_t sum_of(struct span entry)
@@ -38,11 +57,12 @@ static size_t put_body(struct span body, struct buf *out, uint16_t *flags)
 {
     *flags = 0;
     if (body.len >= BATCH_COMPRESS_BYTES_MIN) {
-        size_t worth = body.len - body.len / 8;
-        uint8_t *at = buf_reserve(out, worth);
+        /* LZ4 returns 0 if its output does not fit. */
+        size_t len_max = body.len - body.len / 8;
+        uint8_t *at = buf_reserve(out, len_max);
         int lz4_speed = body.len < BATCH_FAST_COMPRESS_BYTES_MIN ? 1 : LZ4_SPEED;
-        int len = LZ4_compress_fast((const char *)body.data, (char *)at, (int)body.len, (int)worth,
-                                    lz4_speed);
+        int len = LZ4_compress_fast((const char *)body.data, (char *)at, (int)body.len,
+                                    (int)len_max, lz4_speed);
         if (len > 0) {
             out->len += (size_t)len;
             *flags = FLAG_LZ4;
@@ -61,11 +81,11 @@ void batch_seal(const struct batch_header *header, struct span body, struct buf 
     size_t start = out->len;
     buf_put_be32(out, magic);
     buf_put_be16(out, BATCH_VERSION);
-    buf_put_be16(out, 0);
-    buf_put_be32(out, 0);
+    buf_put_be16(out, 0); /* the flags, set below */
+    buf_put_be32(out, 0); /* the stored length, set below */
     buf_put_be32(out, (uint32_t)body.len);
     buf_put_be32(out, header->count);
-    buf_put_be32(out, 0);
+    buf_put_be32(out, 0); /* the checksum, set below */
     buf_put_be64(out, header->origin);
     buf_put_be64(out, header->session);
     buf_put_be64(out, header->term);
@@ -78,29 +98,37 @@ void batch_seal(const struct batch_header *header, struct span body, struct buf 
      * entry, and drops it as a torn write at the next start. */
     static const uint8_t zeros[PAD];
     buf_append(out, zeros, padded(len) - len);
-    out->data[start + 7] = (uint8_t)(flags | (header->ends_epoch ? FLAG_ENDS_EPOCH : 0));
-    buf_set_be32(out, start + 8, (uint32_t)len);
+
+    if (header->ends_epoch) {
+        flags |= FLAG_ENDS_EPOCH;
+    }
+    out->data[start + FLAGS_AT + 1] = (uint8_t)flags; /* all are in the low byte */
+    buf_set_be32(out, start + LEN_AT, (uint32_t)len);
     buf_set_be32(out, start + SUM_AT, sum_of(span_of(out->data + start, out->len - start)));
 }
 
 enum batch_error batch_check(struct span entry)
 {
-    if (entry.len < BATCH_HEADER_LEN || entry.len % PAD != 0 || bytes_be32(entry.data) != magic) {
+    bool has_valid_len = entry.len >= BATCH_HEADER_LEN && entry.len % PAD == 0;
+    if (!has_valid_len || bytes_be32(entry.data) != magic) {
         return BATCH_MALFORMED;
     }
     /* Checked before the version, so that corruption is not reported as a newer release. */
     if (bytes_be32(entry.data + SUM_AT) != sum_of(entry)) {
         return BATCH_BAD_SUM;
     }
-    uint16_t flags = bytes_be16(entry.data + 6);
-    if (bytes_be16(entry.data + 4) != BATCH_VERSION ||
-        (flags & ~(FLAG_LZ4 | FLAG_ENDS_EPOCH)) != 0) {
+    uint16_t flags = bytes_be16(entry.data + FLAGS_AT);
+    bool has_unknown_flag = (flags & ~(FLAG_LZ4 | FLAG_ENDS_EPOCH)) != 0;
+    if (bytes_be16(entry.data + VERSION_AT) != BATCH_VERSION || has_unknown_flag) {
         return BATCH_NEWER;
     }
-    size_t len = bytes_be32(entry.data + 8);
-    size_t raw_len = bytes_be32(entry.data + 12);
-    if (raw_len > BATCH_RAW_BYTES_MAX || entry.len - BATCH_HEADER_LEN != padded(len) ||
-        ((flags & FLAG_LZ4) == 0 && len != raw_len)) {
+
+    size_t len = bytes_be32(entry.data + LEN_AT);
+    size_t raw_len = bytes_be32(entry.data + RAW_LEN_AT);
+    if (raw_len > BATCH_RAW_BYTES_MAX || entry.len - BATCH_HEADER_LEN != padded(len)) {
+        return BATCH_MALFORMED;
+    }
+    if (!has_flag(entry, FLAG_LZ4) && len != raw_len) {
         return BATCH_MALFORMED;
     }
     for (size_t i = BATCH_HEADER_LEN + len; i < entry.len; i++) {
@@ -113,14 +141,15 @@ enum batch_error batch_check(struct span entry)
 
 bool batch_ends_epoch(struct span entry)
 {
-    return batch_check(entry) == BATCH_OK && (entry.data[7] & FLAG_ENDS_EPOCH) != 0;
+    return batch_check(entry) == BATCH_OK && has_flag(entry, FLAG_ENDS_EPOCH);
 }
 
 uint64_t batch_fingerprint(struct span entry)
 {
     ensure(entry.len >= BATCH_HEADER_LEN);
-    uint32_t stamp_end = bytes_be32(entry.data + BATCH_HEADER_LEN - sizeof stamp_end);
-    return (uint64_t)bytes_be32(entry.data + SUM_AT) << 32 | stamp_end;
+    uint64_t sum = bytes_be32(entry.data + SUM_AT);
+    uint32_t stamp_low = (uint32_t)bytes_be64(entry.data + STAMP_AT);
+    return sum << 32 | stamp_low;
 }
 
 static bool unpack(struct span stored, size_t raw_len, struct buf *scratch)
@@ -144,7 +173,7 @@ static bool is_whole(struct span body, uint32_t count)
         if (body.len - at < BATCH_ITEM_LEN) {
             return false;
         }
-        size_t len = bytes_be32(body.data + at + 8);
+        size_t len = bytes_be32(body.data + at + ITEM_LEN_AT);
         at += BATCH_ITEM_LEN;
         if (body.len - at < len) {
             return false;
@@ -161,16 +190,17 @@ enum batch_error batch_open(struct raftlog_batch *batch, struct span entry, stru
         return error;
     }
     const uint8_t *at = entry.data;
-    batch->header = (struct batch_header){.origin = bytes_be64(at + 24),
-                                          .session = bytes_be64(at + 32),
-                                          .term = bytes_be64(at + 40),
-                                          .stamp_ms = (int64_t)bytes_be64(at + 48),
-                                          .count = bytes_be32(at + 16),
-                                          .ends_epoch = (at[7] & FLAG_ENDS_EPOCH) != 0};
+    batch->header = (struct batch_header){.origin = bytes_be64(at + ORIGIN_AT),
+                                          .session = bytes_be64(at + SESSION_AT),
+                                          .term = bytes_be64(at + TERM_AT),
+                                          .stamp_ms = (int64_t)bytes_be64(at + STAMP_AT),
+                                          .count = bytes_be32(at + COUNT_AT),
+                                          .ends_epoch = has_flag(entry, FLAG_ENDS_EPOCH)};
     batch->at = 0;
-    batch->body = span_of(at + BATCH_HEADER_LEN, bytes_be32(at + 8));
-    if ((bytes_be16(at + 6) & FLAG_LZ4) != 0) {
-        if (!unpack(batch->body, bytes_be32(at + 12), scratch)) {
+    batch->body = span_of(at + BATCH_HEADER_LEN, bytes_be32(at + LEN_AT));
+
+    if (has_flag(entry, FLAG_LZ4)) {
+        if (!unpack(batch->body, bytes_be32(at + RAW_LEN_AT), scratch)) {
             return BATCH_BAD_BODY;
         }
         batch->body = buf_span(scratch);
@@ -185,7 +215,7 @@ bool batch_next(struct raftlog_batch *batch, uint64_t *number, struct span *data
     }
     const uint8_t *at = batch->body.data + batch->at;
     *number = bytes_be64(at);
-    *data = span_of(at + BATCH_ITEM_LEN, bytes_be32(at + 8));
+    *data = span_of(at + BATCH_ITEM_LEN, bytes_be32(at + ITEM_LEN_AT));
     batch->at += BATCH_ITEM_LEN + data->len;
     return true;
 }

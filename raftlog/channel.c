@@ -32,8 +32,8 @@ static void flush(uv_timer_t *timer)
 {
     struct raftlog_channel *channel = timer->data;
     if (channel->socket != NULL && channel->out.len > 0) {
-        peer_socket_write(peer_socket_stream(channel->socket),
-                          peer_socket_encrypt(channel->socket, channel->out), NULL, NULL);
+        struct buf encrypted = peer_socket_encrypt(channel->socket, channel->out);
+        peer_socket_write(peer_socket_stream(channel->socket), encrypted, NULL, NULL);
         channel->out = BUF_EMPTY;
     }
 }
@@ -49,6 +49,7 @@ void raftlog_channel_send(struct raftlog_channel *channel)
 {
     size_t at = channel->message_at;
     buf_set_be32(&channel->out, at, (uint32_t)(channel->out.len - at - LENGTH_LEN));
+    /* The first queued message schedules the write, which later ones then share. */
     if (at == 0) {
         ensure(uv_timer_start(&channel->flusher, flush, 0, 0) == 0);
     }
@@ -60,18 +61,23 @@ static bool deliver(struct raftlog_channel *channel, struct span bytes)
     struct buf *in = &channel->in;
     size_t at = 0;
     buf_append(in, bytes.data, bytes.len);
+    /* The callback may close the channel, which is freed only after this function has returned. */
     while (!channel->is_closed && in->len - at >= LENGTH_LEN) {
         size_t len = bytes_be32(in->data + at);
         if (len > RAFTLOG_CHANNEL_MESSAGE_BYTES) {
             return false;
-        } else if (in->len - at - LENGTH_LEN < len) {
+        }
+        if (in->len - at - LENGTH_LEN < len) {
             break;
-        } else if (!channel->events->received(channel->ctx,
-                                              span_of(in->data + at + LENGTH_LEN, len))) {
+        }
+        struct span message = span_of(in->data + at + LENGTH_LEN, len);
+        if (!channel->events->received(channel->ctx, message)) {
             return false;
         }
         at += LENGTH_LEN + len;
     }
+
+    /* Keep an incomplete message for the next read. */
     in->len -= at;
     if (in->len == 0 && in->cap > KEPT_BYTES) {
         buf_close(in);
@@ -91,8 +97,16 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
     struct raftlog_channel *channel = stream->data;
-    struct span bytes = span_of(buf->base, n < 0 ? 0 : (size_t)n);
-    if (n < 0 || !peer_socket_decrypt(channel->socket, &bytes) || !deliver(channel, bytes)) {
+    if (n < 0) {
+        raftlog_channel_close(channel);
+        return;
+    }
+    struct span bytes = span_of(buf->base, (size_t)n);
+    if (!peer_socket_decrypt(channel->socket, &bytes)) {
+        raftlog_channel_close(channel);
+        return;
+    }
+    if (!deliver(channel, bytes)) {
         raftlog_channel_close(channel);
     }
 }
@@ -108,9 +122,13 @@ static void on_handshake(void *ctx, const struct handshake_result *result)
     }
     channel->socket->tcp.data = channel;
     channel->close_first = close_first_open(&channel->socket->tcp, CLOSE_FIRST_LINK);
-    flush(&channel->flusher);
-    if (uv_read_start(peer_socket_stream(channel->socket), on_alloc, on_read) != 0 ||
-        !deliver(channel, result->leftover)) {
+    flush(&channel->flusher); /* what was queued while connecting */
+    if (uv_read_start(peer_socket_stream(channel->socket), on_alloc, on_read) != 0) {
+        raftlog_channel_close(channel);
+        return;
+    }
+    /* The first messages may have arrived in the same read as the end of the handshake. */
+    if (!deliver(channel, result->leftover)) {
         raftlog_channel_close(channel);
     }
 }
@@ -153,7 +171,10 @@ struct raftlog_channel *raftlog_channel_dial(struct raftlog *log,
 
 size_t raftlog_channel_segment_bytes(const struct raftlog_channel *channel)
 {
-    return channel->socket == NULL ? 0 : peer_socket_segment_bytes(channel->socket);
+    if (channel->socket == NULL) {
+        return 0;
+    }
+    return peer_socket_segment_bytes(channel->socket);
 }
 
 void raftlog_channel_listen(struct raftlog *log, struct raftlog_channel_acceptor acceptor)
@@ -197,7 +218,14 @@ void raftlog_channel_close(struct raftlog_channel *channel)
         peer_socket_close(channel->socket);
     }
     uv_close((uv_handle_t *)&channel->flusher, free_channel);
-    channel->events->closed(channel->ctx, channel->socket != NULL);
+    bool was_connected = channel->socket != NULL;
+    channel->events->closed(channel->ctx, was_connected);
+}
+
+static bool has_outdated_security(const struct raftlog *log, const struct raftlog_channel *channel)
+{
+    return channel->socket != NULL &&
+           !security_params_are_current(&channel->socket->params, &log->options.security);
 }
 
 void raftlog_channel_revalidate(struct raftlog *log)
@@ -206,9 +234,7 @@ void raftlog_channel_revalidate(struct raftlog *log)
     while (next != NULL) {
         struct raftlog_channel *channel = next;
         next = LIST_NEXT(channel, link);
-        if (log->is_closing ||
-            (channel->socket != NULL &&
-             !security_params_are_current(&channel->socket->params, &log->options.security))) {
+        if (log->is_closing || has_outdated_security(log, channel)) {
             raftlog_channel_close(channel);
         }
     }

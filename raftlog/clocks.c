@@ -48,6 +48,7 @@ void raftlog_clocks_on_response(const struct raftlog *log,
     }
 }
 
+/* Fills [clock] with how far ahead of ours each peer's clock is, if that was read recently. */
 static void compare(const struct raftlog *log, struct wall_clock *clock)
 {
     wall_clock_init(clock, log->peers.count + 1);
@@ -116,13 +117,19 @@ void raftlog_clocks_tick(struct raftlog *log)
     struct wall_clock clock;
     compare(log, &clock);
     bool is_suspect = wall_clock_has_majority(&clock) && !wall_clock_is_trusted(&clock);
-    if (is_suspect != log->is_clock_suspect) {
-        log->is_clock_suspect = is_suspect;
-        report_log(
-            &log->report, is_suspect ? RAFTLOG_ERROR : RAFTLOG_INFO,
-            "%s known=%zu median_ahead_ms=%" PRId64 "%s",
-            is_suspect ? "raftlog_clocks_disagree" : "raftlog_clocks_agree", clock.known_count,
-            wall_clock_median_ms(&clock),
-            is_suspect ? ": expiry is suspended until the nodes' clocks are synchronized" : "");
+    if (is_suspect == log->is_clock_suspect) {
+        return;
+    }
+
+    log->is_clock_suspect = is_suspect;
+    if (is_suspect) {
+        report_log(&log->report, RAFTLOG_ERROR,
+                   "raftlog_clocks_disagree known=%zu median_ahead_ms=%" PRId64
+                   ": expiry is suspended until the nodes' clocks are synchronized",
+                   clock.known_count, wall_clock_median_ms(&clock));
+    } else {
+        report_log(&log->report, RAFTLOG_INFO,
+                   "raftlog_clocks_agree known=%zu median_ahead_ms=%" PRId64, clock.known_count,
+                   wall_clock_median_ms(&clock));
     }
 }

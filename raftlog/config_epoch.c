@@ -44,6 +44,7 @@ void config_epoch_inherit(struct config_epoch *next, const struct config_epoch *
     next->identity = epoch->identity;
     next->initial_voters_count = epoch->initial_voters_count;
     memcpy(next->initial_voters, epoch->initial_voters, sizeof next->initial_voters);
+    /* The nodes that are removed now come first, so that a full list drops the oldest ones. */
     next->former_count = 0;
     for (size_t i = 0; i < epoch->count; i++) {
         add_former(next, epoch->nodes[i].id);
@@ -145,8 +146,8 @@ struct decoder {
 
 static struct span take_bytes(struct decoder *decoder, size_t len)
 {
-    decoder->is_bad = decoder->is_bad || decoder->bytes.len < len;
-    if (decoder->is_bad) {
+    if (decoder->is_bad || decoder->bytes.len < len) {
+        decoder->is_bad = true;
         return SPAN_NULL;
     }
     struct span taken = span_of(decoder->bytes.data, len);
@@ -154,6 +155,7 @@ static struct span take_bytes(struct decoder *decoder, size_t len)
     return taken;
 }
 
+/* Reads a number of [len] bytes, which must be from [min] to [max]. */
 static uint64_t take(struct decoder *decoder, size_t len, uint64_t min, uint64_t max)
 {
     struct span bytes = take_bytes(decoder, len);
@@ -161,8 +163,26 @@ static uint64_t take(struct decoder *decoder, size_t len, uint64_t min, uint64_t
     for (size_t i = 0; i < bytes.len; i++) {
         number = number << 8 | bytes.data[i];
     }
-    decoder->is_bad = decoder->is_bad || number < min || number > max;
+    if (number < min || number > max) {
+        decoder->is_bad = true;
+    }
     return decoder->is_bad ? 0 : number;
+}
+
+/* Ids must ascend, which also rules out duplicates. */
+static uint64_t take_id_after(struct decoder *decoder, uint64_t previous_id)
+{
+    return take(decoder, 8, previous_id + 1, INT32_MAX);
+}
+
+static void take_node(struct decoder *decoder, uint64_t previous_id, struct config_epoch_node *node)
+{
+    node->id = take_id_after(decoder, previous_id);
+    node->disk = take(decoder, 8, 0, UINT64_MAX);
+    uint16_t port = (uint16_t)take(decoder, 2, 0, UINT16_MAX);
+    size_t host_len = take(decoder, 1, 0, CONFIG_EPOCH_HOST_BYTES_MAX);
+    struct span host = take_bytes(decoder, host_len);
+    node->address = config_epoch_address_of(host, port);
 }
 
 bool config_epoch_decode(struct span record, struct config_epoch *epoch)
@@ -172,21 +192,21 @@ bool config_epoch_decode(struct span record, struct config_epoch *epoch)
     epoch->base_index = take(&decoder, 8, 0, UINT64_MAX);
     epoch->base_term = take(&decoder, 8, 0, config_epoch_first_term(epoch->number));
     epoch->first_candidate = take(&decoder, 8, 0, INT32_MAX);
-    epoch->identity = take(&decoder, 8, epoch->number > 0, UINT64_MAX);
+    uint64_t identity_min = epoch->number == 0 ? 0 : 1; /* only epoch 0 can lack an identity */
+    epoch->identity = take(&decoder, 8, identity_min, UINT64_MAX);
+
     epoch->count = take(&decoder, 1, 1, CONFIG_EPOCH_NODES_MAX);
     for (size_t i = 0; i < epoch->count; i++) {
-        struct config_epoch_node *node = &epoch->nodes[i];
-        node->id = take(&decoder, 8, i == 0 ? 1 : epoch->nodes[i - 1].id + 1, INT32_MAX);
-        node->disk = take(&decoder, 8, 0, UINT64_MAX);
-        uint16_t port = (uint16_t)take(&decoder, 2, 0, UINT16_MAX);
-        size_t len = take(&decoder, 1, 0, CONFIG_EPOCH_HOST_BYTES_MAX);
-        node->address = config_epoch_address_of(take_bytes(&decoder, len), port);
+        uint64_t previous_id = i == 0 ? 0 : epoch->nodes[i - 1].id;
+        take_node(&decoder, previous_id, &epoch->nodes[i]);
     }
+
     epoch->initial_voters_count = take(&decoder, 1, 1, CONFIG_EPOCH_NODES_MAX);
     for (size_t i = 0; i < epoch->initial_voters_count; i++) {
-        epoch->initial_voters[i] =
-            take(&decoder, 8, i == 0 ? 1 : epoch->initial_voters[i - 1] + 1, INT32_MAX);
+        uint64_t previous_id = i == 0 ? 0 : epoch->initial_voters[i - 1];
+        epoch->initial_voters[i] = take_id_after(&decoder, previous_id);
     }
+
     epoch->former_count = take(&decoder, 1, 0, CONFIG_EPOCH_NODES_MAX);
     for (size_t i = 0; i < epoch->former_count; i++) {
         epoch->former[i] = take(&decoder, 8, 1, INT32_MAX);

@@ -3,19 +3,24 @@
 #include <pthread.h>
 #include <string.h>
 
-enum { POLYNOMIAL_REFLECTED_HIGH = 0x82f6, POLYNOMIAL_REFLECTED_LOW = 0x3b78 };
+#include "raftlog/bytes.h"
 
+static const uint32_t reflected_polynomial = 0x82f63b78;
+
+/* table[k][b] is the remainder of the byte b with k zeros after it. */
 static uint32_t table[8][256];
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 static void fill(void)
 {
-    const uint32_t polynomial =
-        (uint32_t)POLYNOMIAL_REFLECTED_HIGH << 16 | (uint32_t)POLYNOMIAL_REFLECTED_LOW;
     for (uint32_t i = 0; i < 256; i++) {
         uint32_t crc = i;
         for (int bit = 0; bit < 8; bit++) {
-            crc = (crc & 1) != 0 ? crc >> 1 ^ polynomial : crc >> 1;
+            uint32_t carry = crc & 1;
+            crc >>= 1;
+            if (carry != 0) {
+                crc ^= reflected_polynomial;
+            }
         }
         table[0][i] = crc;
     }
@@ -34,8 +39,7 @@ uint32_t crc32c_by_table(uint32_t crc, const void *data, size_t len)
     const uint8_t *at = data;
     crc = ~crc;
     for (; len >= 8; at += 8, len -= 8) {
-        uint32_t low = crc ^ ((uint32_t)at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 |
-                              (uint32_t)at[3] << 24);
+        uint32_t low = crc ^ bytes_le32(at);
         crc = table[7][low & 0xff] ^ table[6][low >> 8 & 0xff] ^ table[5][low >> 16 & 0xff] ^
               table[4][low >> 24] ^ table[3][at[4]] ^ table[2][at[5]] ^ table[1][at[6]] ^
               table[0][at[7]];

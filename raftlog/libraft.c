@@ -14,8 +14,8 @@ enum { CONNECT_RETRY_MS = 100 };
 const char *raftlog_libraft_advice(const struct raftlog *log, int error, const char *detail)
 {
     /* libraft has the same code for a truncated file as for a failed system call. */
-    bool is_truncated = error == RAFT_IOERR && (strstr(detail, "short read") != NULL ||
-                                                strstr(detail, "file has only") != NULL);
+    bool is_short = strstr(detail, "short read") != NULL || strstr(detail, "file has only") != NULL;
+    bool is_truncated = error == RAFT_IOERR && is_short;
     if (error == RAFT_CORRUPT || error == RAFT_MALFORMED || is_truncated) {
         return raftlog_recovery_hint(log->epoch.count);
     }
@@ -144,10 +144,7 @@ void raftlog_libraft_close(struct raftlog *log, void (*closed)(void *log))
  * counts then, since it is on its way to the disk. */
 uint64_t raftlog_libraft_last_index(const struct raftlog *log)
 {
-    uint64_t index = log->raft.last_stored;
-    if (index < log->raft.log.snapshot.last_index) {
-        index = log->raft.log.snapshot.last_index;
-    }
+    uint64_t index = max(log->raft.last_stored, log->raft.log.snapshot.last_index);
     return max(index, log->raft.commit_index);
 }
 

@@ -27,10 +27,14 @@ static bool join(char *path, const char *dir, const char *name)
 static int write_all(int fd, struct span bytes)
 {
     ssize_t n = write(fd, bytes.data, bytes.len);
-    if (n != (ssize_t)bytes.len) {
-        return n < 0 ? -errno : -ENOSPC;
+    int rv = disk_error_of_write(n, bytes.len);
+    if (rv != 0) {
+        return rv;
     }
-    return fsync(fd) == 0 ? 0 : -errno;
+    if (fsync(fd) != 0) {
+        return -errno;
+    }
+    return 0;
 }
 
 int data_dir_write(const struct data_dir *data, const char *name, struct span bytes)
@@ -43,6 +47,8 @@ int data_dir_write(const struct data_dir *data, const char *name, struct span by
     if (!join(path, dir, name) || !join(temporary, dir, temporary_name)) {
         return -ENAMETOOLONG;
     }
+
+    /* The content is durable before the rename, so a crash leaves the old file or the new one. */
     int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
     if (fd < 0) {
         return -errno;
@@ -102,12 +108,17 @@ static bool check_identity(struct data_dir *data,
     int rv = read_file(data->dir, "identity", found);
     if (rv == -ENOENT) {
         rv = write_identity(data);
-        return rv == 0 ||
-               disk_error_format(message, message_len, rv, "cannot write %s/identity", data->dir);
+        if (rv != 0) {
+            return disk_error_format(message, message_len, rv, "cannot write %s/identity",
+                                     data->dir);
+        }
+        return true;
     }
     if (rv != 0) {
         return disk_error_format(message, message_len, rv, "cannot read %s/identity", data->dir);
     }
+
+    /* Checked first, or a newer release's directory would be reported as another node's. */
     int format = 0;
     if (sscanf(found, "roster raftlog format=%d ", &format) == 1 && format > DATA_DIR_FORMAT) {
         snprintf(message, message_len,
@@ -151,6 +162,21 @@ static bool read_marker(struct data_dir *data,
     return false;
 }
 
+/* A new directory is durable only once its parent is synced. */
+static int sync_with_parent(const char *dir)
+{
+    char parent[DATA_DIR_PATH_MAX];
+    if (!join(parent, dir, "..")) {
+        return -ENAMETOOLONG;
+    }
+    int rv = raft_files_sync(parent);
+    /* The node's user need not be allowed to read the parent. */
+    if (rv != 0 && rv != -EACCES) {
+        return rv;
+    }
+    return raft_files_sync(dir);
+}
+
 bool data_dir_open(struct data_dir *data,
                    const char *dir,
                    const char *cluster_id,
@@ -161,7 +187,8 @@ bool data_dir_open(struct data_dir *data,
 {
     *data = (struct data_dir){.cluster_id = cluster_id, .node_id = node_id};
     int n = snprintf(data->dir, sizeof data->dir, "%s", dir);
-    if (n <= 0 || n >= DATA_DIR_PATH_MAX || !join(data->raft_dir, dir, "raft")) {
+    bool has_valid_len = n > 0 && n < DATA_DIR_PATH_MAX;
+    if (!has_valid_len || !join(data->raft_dir, dir, "raft")) {
         snprintf(message, message_len, "the data directory's path is empty or too long");
         return false;
     }
@@ -171,16 +198,15 @@ bool data_dir_open(struct data_dir *data,
             return disk_error_format(message, message_len, -errno, "cannot create %s", dirs[i]);
         }
     }
-    /* A new directory is durable only once its parent is synced. The node's user need not be
-     * allowed to read that parent. */
-    char parent[DATA_DIR_PATH_MAX];
-    int rv = join(parent, dir, "..") ? raft_files_sync(parent) : -ENAMETOOLONG;
-    rv = rv == 0 || rv == -EACCES ? raft_files_sync(data->dir) : rv;
+    int rv = sync_with_parent(data->dir);
     if (rv != 0) {
         return disk_error_format(message, message_len, rv, "cannot use %s", data->dir);
     }
-    return check_identity(data, recovery_hint, message, message_len) &&
-           read_marker(data, recovery_hint, message, message_len);
+
+    if (!check_identity(data, recovery_hint, message, message_len)) {
+        return false;
+    }
+    return read_marker(data, recovery_hint, message, message_len);
 }
 
 int data_dir_set_marker(struct data_dir *data, enum data_dir_marker marker)

@@ -13,16 +13,23 @@ static uint32_t sum_of(const struct buf *bytes)
     return crc32c(0, bytes->data + DISK_AT, bytes->len - DISK_AT);
 }
 
+static bool is_intact(const struct buf *bytes)
+{
+    return bytes->len >= RECORD_AT && bytes_be32(bytes->data) == sum_of(bytes);
+}
+
 int epoch_file_read(const struct data_dir *data, uint64_t *disk, struct config_epoch *epoch)
 {
     struct buf bytes = BUF_EMPTY;
     int rv = raft_files_read(data->dir, "config_epoch", &bytes);
     *disk = 0;
     /* A damaged file counts as missing. assign_disk_id() decides whether the node may start so. */
-    if (rv == 0 && bytes.len >= RECORD_AT && bytes_be32(bytes.data) == sum_of(&bytes)) {
+    if (rv == 0 && is_intact(&bytes)) {
         struct span record = span_of(bytes.data + RECORD_AT, bytes.len - RECORD_AT);
         *disk = bytes_be64(bytes.data + DISK_AT);
-        rv = record.len == 0 || config_epoch_decode(record, epoch) ? 0 : -EBADMSG;
+        if (record.len > 0 && !config_epoch_decode(record, epoch)) {
+            rv = -EBADMSG;
+        }
     }
     buf_close(&bytes);
     return rv == -ENOENT ? 0 : rv;

@@ -39,6 +39,6 @@ enum hard_state_match hard_state_compare(const struct hard_state *hard_state,
     if (found->term > hard_state->term) {
         return HARD_STATE_DAMAGED;
     }
-    return found->term == hard_state->term && found->vote == hard_state->vote ? HARD_STATE_SAME
-                                                                              : HARD_STATE_NEWER;
+    bool is_same = found->term == hard_state->term && found->vote == hard_state->vote;
+    return is_same ? HARD_STATE_SAME : HARD_STATE_NEWER;
 }

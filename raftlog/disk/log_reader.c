@@ -41,6 +41,7 @@ static void on_closed(struct raft_io *io)
 
 static void free_entries(struct log_reader_loader *loader)
 {
+    /* Consecutive entries share the allocation of their batch. */
     const void *batch = NULL;
     for (size_t i = 0; i < loader->count; i++) {
         if (loader->entries[i].batch != batch) {
@@ -91,7 +92,9 @@ static bool inspect(struct log_reader *reader, const char *dir, char *message, s
 {
     struct raft_dir found;
     int rv = raft_dir_remove_replaced(dir);
-    rv = rv >= 0 ? raft_dir_inspect(dir, &found) : rv;
+    if (rv >= 0) {
+        rv = raft_dir_inspect(dir, &found);
+    }
     if (rv != 0) {
         snprintf(message, len, "cannot read %s: %s", dir, strerror(-rv));
         return false;
@@ -174,17 +177,27 @@ void log_reader_close(struct log_reader *reader)
     reader->loader = NULL;
 }
 
+static enum log_reader_kind kind_of(const struct raft_entry *entry)
+{
+    /* To libraft, a closing entry is an ordinary command. */
+    if (batch_ends_epoch(span_of(entry->buf.base, entry->buf.len))) {
+        return LOG_READER_CONFIGURATION;
+    }
+    switch (entry->type) {
+        case RAFT_COMMAND:
+            return LOG_READER_COMMAND;
+        case RAFT_BARRIER:
+            return LOG_READER_BARRIER;
+        default:
+            return LOG_READER_CONFIGURATION;
+    }
+}
+
 struct log_reader_entry log_reader_entry(const struct log_reader *reader, size_t at)
 {
     ensure(at < reader->count);
     const struct raft_entry *entry = &reader->loader->entries[at];
-    enum log_reader_kind kind = entry->type == RAFT_COMMAND   ? LOG_READER_COMMAND
-                                : entry->type == RAFT_BARRIER ? LOG_READER_BARRIER
-                                                              : LOG_READER_CONFIGURATION;
     struct span bytes = span_of(entry->buf.base, entry->buf.len);
     return (struct log_reader_entry){
-        .kind = batch_ends_epoch(bytes) ? LOG_READER_CONFIGURATION : kind,
-        .index = reader->first + at,
-        .term = entry->term,
-        .bytes = bytes};
+        .kind = kind_of(entry), .index = reader->first + at, .term = entry->term, .bytes = bytes};
 }

@@ -19,20 +19,32 @@ struct search {
     const struct log_search_entry *end;
 };
 
+static bool is_done(const struct search *search)
+{
+    return search->next == search->end;
+}
+
 static void skip_unwanted(struct search *search)
 {
-    while (search->next < search->end && search->next->len == 0) {
+    while (!is_done(search) && search->next->len == 0) {
         search->next++;
     }
 }
 
 /* An open segment stores no indexes, so entries are recognized by their content. */
+static bool is_match(const struct log_search_entry *wanted, uint64_t term, struct span bytes)
+{
+    if (term != wanted->term || bytes.len != wanted->len) {
+        return false;
+    }
+    return batch_fingerprint(bytes) == wanted->fingerprint && batch_check(bytes) == BATCH_OK;
+}
+
 static void match_entry(void *ctx, uint64_t term, struct span bytes)
 {
     struct search *search = ctx;
     const struct log_search_entry *wanted = search->next;
-    if (wanted < search->end && term == wanted->term && bytes.len == wanted->len &&
-        batch_fingerprint(bytes) == wanted->fingerprint && batch_check(bytes) == BATCH_OK) {
+    if (!is_done(search) && is_match(wanted, term, bytes)) {
         memcpy(wanted->to, bytes.data, bytes.len);
         search->next++;
         skip_unwanted(search);
@@ -46,8 +58,11 @@ static int search_open(struct search *search, int fd)
     struct buf bytes = BUF_EMPTY;
     ssize_t len = PIECE_BYTES;
     ensure(piece != NULL);
-    while (len == PIECE_BYTES && (len = read(fd, piece, PIECE_BYTES)) > 0) {
-        buf_append(&bytes, piece, (size_t)len);
+    while (len == PIECE_BYTES) {
+        len = read(fd, piece, PIECE_BYTES);
+        if (len > 0) {
+            buf_append(&bytes, piece, (size_t)len);
+        }
     }
     int rv = len < 0 ? -errno : 0;
     raft_segment_visit(bytes.data, bytes.len, match_entry, search);
@@ -60,10 +75,12 @@ static int search_open(struct search *search, int fd)
  * concurrent write could leave stale pages there. */
 static int search_file(struct search *search, const char *dir, const char *name)
 {
-    char path[1200];
+    char path[RAFT_FILES_PATH_LEN];
     snprintf(path, sizeof path, "%s/%s", dir, name);
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_DIRECT);
-    fd = fd < 0 && errno == EINVAL ? open(path, O_RDONLY | O_CLOEXEC) : fd;
+    if (fd < 0 && errno == EINVAL) { /* the file system does not support O_DIRECT */
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+    }
     if (fd < 0) {
         return -errno;
     }
@@ -72,26 +89,49 @@ static int search_file(struct search *search, const char *dir, const char *name)
     return rv;
 }
 
+/* The name of a closed segment gives its indexes, so only those with a wanted entry are read. Any
+ * open segment may hold the rest. */
+static int search_segments(const char *dir,
+                           const struct raft_files *files,
+                           uint64_t first,
+                           const struct log_search_entry *entries,
+                           size_t count)
+{
+    struct search search = {entries, entries + count};
+    skip_unwanted(&search);
+
+    for (size_t i = 0; i < files->closed_count && !is_done(&search); i++) {
+        uint64_t index = first + (uint64_t)(search.next - entries);
+        if (index < files->closed[i].first || index > files->closed[i].last) {
+            continue;
+        }
+        char name[RAFT_FILES_NAME_LEN];
+        raft_files_name_closed(&files->closed[i], name);
+        int rv = search_file(&search, dir, name);
+        if (rv != 0) {
+            return rv;
+        }
+    }
+
+    for (size_t i = 0; i < files->open_count && !is_done(&search); i++) {
+        int rv = search_file(&search, dir, files->open[i]);
+        if (rv != 0) {
+            return rv;
+        }
+    }
+    return is_done(&search) ? 0 : -ENODATA;
+}
+
 int log_search(const char *dir,
                uint64_t first,
                const struct log_search_entry *entries,
                size_t count)
 {
-    struct search search = {entries, entries + count};
     struct raft_files files;
     int rv = raft_files_list(dir, &files);
-    skip_unwanted(&search);
-    for (size_t i = 0; rv == 0 && search.next < search.end && i < files.closed_count; i++) {
-        uint64_t index = first + (uint64_t)(search.next - entries);
-        if (files.closed[i].first <= index && index <= files.closed[i].last) {
-            char name[RAFT_FILES_NAME_LEN];
-            raft_files_name_closed(&files.closed[i], name);
-            rv = search_file(&search, dir, name);
-        }
-    }
-    for (size_t i = 0; rv == 0 && search.next < search.end && i < files.open_count; i++) {
-        rv = search_file(&search, dir, files.open[i]);
+    if (rv == 0) {
+        rv = search_segments(dir, &files, first, entries, count);
     }
     raft_files_close(&files);
-    return rv == 0 && search.next < search.end ? -ENODATA : rv;
+    return rv;
 }

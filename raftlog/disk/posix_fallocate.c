@@ -23,8 +23,8 @@ static int write_zeros(int fd, off_t from, off_t to)
 {
     static const uint8_t zeros[PIECE_BYTES];
     while (from < to) {
-        off_t left = to - from;
-        ssize_t written = pwrite(fd, zeros, left < PIECE_BYTES ? (size_t)left : PIECE_BYTES, from);
+        size_t len = (size_t)min(to - from, PIECE_BYTES);
+        ssize_t written = pwrite(fd, zeros, len, from);
         if (written < 0 && errno != EINTR) {
             return errno;
         }
@@ -37,7 +37,10 @@ static int write_zeros(int fd, off_t from, off_t to)
 static bool is_first_of_log(off_t len)
 {
     static atomic_flag has_begun = ATOMIC_FLAG_INIT;
-    return len > PIECE_BYTES && !atomic_flag_test_and_set(&has_begun);
+    if (len <= PIECE_BYTES) {
+        return false;
+    }
+    return !atomic_flag_test_and_set(&has_begun);
 }
 
 /* As in POSIX it returns 0 or an error's number, and leaves the bytes that the file has. */

@@ -15,10 +15,15 @@ static uint32_t table[8][256];
 static uint32_t x_128, x_192; /* these powers of x, modulo the polynomial */
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
+/* Multiplies [rest] by x to the power of [times], modulo the polynomial. */
 static uint32_t times_x(uint32_t rest, int times)
 {
     for (; times > 0; times--) {
-        rest = rest << 1 ^ (rest >> 31) * POLYNOMIAL;
+        uint32_t carry = rest >> 31;
+        rest <<= 1;
+        if (carry != 0) {
+            rest ^= POLYNOMIAL;
+        }
     }
     return rest;
 }
@@ -26,8 +31,9 @@ static uint32_t times_x(uint32_t rest, int times)
 static void fill(void)
 {
     for (uint32_t b = 0; b < 256; b++) {
-        for (int k = 0; k < 8; k++) {
-            table[k][b] = times_x(k == 0 ? b << 24 : table[k - 1][b], 8);
+        table[0][b] = times_x(b << 24, 8);
+        for (int k = 1; k < 8; k++) {
+            table[k][b] = times_x(table[k - 1][b], 8);
         }
     }
     x_128 = times_x(1, 128);

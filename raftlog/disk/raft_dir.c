@@ -7,10 +7,11 @@
 #include <unistd.h>
 
 #include "raftlog/bytes.h"
+#include "raftlog/disk/disk_error.h"
 #include "raftlog/disk/raft_segment.h"
 
 /* u64 format (1), u64 version, u64 term, u64 vote; little-endian */
-enum { METADATA_LEN = 32 };
+enum { METADATA_FORMAT = 1, VERSION_AT = 8, TERM_AT = 16, VOTE_AT = 24, METADATA_LEN = 32 };
 
 static int is_in_use(void *ctx, int dir, const char *name)
 {
@@ -18,15 +19,31 @@ static int is_in_use(void *ctx, int dir, const char *name)
     return raft_files_is_in_use(dir, name);
 }
 
-/* 1: the log ends before the snapshot; 0: it may not; or a negative errno. */
-static int is_replaced(const char *path, const struct raft_files *files)
+/* Removes the closed segments if the whole log ends before the snapshot. Returns their number, or a
+ * negative errno. */
+static int remove_if_replaced(const char *path, const struct raft_files *files)
 {
-    if (files->closed_count == 0 ||
-        files->closed[files->closed_count - 1].last >= files->snapshot_index) {
+    size_t count = files->closed_count;
+    if (count == 0 || files->closed[count - 1].last >= files->snapshot_index) {
         return 0;
     }
     int in_use = raft_files_visit(path, is_in_use, NULL);
-    return in_use < 0 ? in_use : in_use == 0;
+    if (in_use < 0) {
+        return in_use;
+    }
+    if (in_use > 0) {
+        return 0; /* the log continues in an open segment, and may reach the snapshot there */
+    }
+
+    for (size_t i = 0; i < count; i++) {
+        char name[RAFT_FILES_NAME_LEN];
+        raft_files_name_closed(&files->closed[i], name);
+        int rv = raft_files_remove(path, name);
+        if (rv != 0) {
+            return rv;
+        }
+    }
+    return (int)count;
 }
 
 int raft_dir_remove_replaced(const char *path)
@@ -37,15 +54,11 @@ int raft_dir_remove_replaced(const char *path)
     }
     struct raft_files files;
     rv = raft_files_list(path, &files);
-    rv = rv == 0 ? is_replaced(path, &files) : rv;
-    size_t count = rv > 0 ? files.closed_count : 0;
-    for (size_t i = 0; rv >= 0 && i < count; i++) {
-        char name[RAFT_FILES_NAME_LEN];
-        raft_files_name_closed(&files.closed[i], name);
-        rv = raft_files_remove(path, name);
+    if (rv == 0) {
+        rv = remove_if_replaced(path, &files);
     }
     raft_files_close(&files);
-    return rv < 0 ? rv : (int)count;
+    return rv;
 }
 
 static void name_file(struct raft_dir *found, const char *name)
@@ -62,18 +75,24 @@ static int inspect_metadata(const char *path,
     /* A killed process may have left its write in the page cache. A later power loss could then
      * leave zeros in a new file, and libraft rejects those even in the older of the two. */
     int rv = raft_files_sync_file(path, name);
-    rv = rv == 0 ? raft_files_read(path, name, bytes) : rv;
-    if (rv == 0 && bytes->len == METADATA_LEN && bytes_le64(bytes->data) == 1 &&
-        bytes_le64(bytes->data + 8) > found->metadata_version) {
-        found->metadata_version = bytes_le64(bytes->data + 8);
-        found->term = bytes_le64(bytes->data + 16);
-        found->vote = bytes_le64(bytes->data + 24);
+    if (rv == 0) {
+        rv = raft_files_read(path, name, bytes);
     }
-    if (rv == 0 || rv == -ENOENT) {
+    if (rv == -ENOENT) {
         return 0;
     }
-    name_file(found, name);
-    return rv;
+    if (rv != 0) {
+        name_file(found, name);
+        return rv;
+    }
+
+    bool is_valid = bytes->len == METADATA_LEN && bytes_le64(bytes->data) == METADATA_FORMAT;
+    if (is_valid && bytes_le64(bytes->data + VERSION_AT) > found->metadata_version) {
+        found->metadata_version = bytes_le64(bytes->data + VERSION_AT);
+        found->term = bytes_le64(bytes->data + TERM_AT);
+        found->vote = bytes_le64(bytes->data + VOTE_AT);
+    }
+    return 0;
 }
 
 /* Whether two closed segments hold the same entry. */
@@ -93,6 +112,11 @@ static int inspect_segments(const char *path,
                             struct buf *bytes,
                             struct raft_dir *found)
 {
+    if (has_overlap(files, found)) {
+        found->health = RAFT_DIR_CORRUPT;
+        return 0;
+    }
+
     bool has_bad = false; /* in a segment before this one */
     for (size_t i = 0; i < files->open_count; i++) {
         int rv = raft_files_read(path, files->open[i], bytes);
@@ -102,6 +126,8 @@ static int inspect_segments(const char *path,
         }
         struct raft_segment segment;
         raft_segment_inspect(bytes->data, bytes->len, &segment);
+
+        /* Only the unused segments after the last used one count. */
         if (!segment.is_unused) {
             found->unused[0] = '\0';
         } else if (found->unused[0] == '\0') {
@@ -110,12 +136,16 @@ static int inspect_segments(const char *path,
         if (segment.is_torn && !has_bad) {
             snprintf(found->torn, sizeof found->torn, "%s", files->open[i]);
         }
+
+        /* A crash does not shorten a preallocated file. */
         if (segment.is_cut) {
             name_file(found, files->open[i]);
+            found->health = RAFT_DIR_CORRUPT;
+            return 0;
         }
-        /* A crash tears only the last write, and does not shorten a preallocated file. With entries
-         * in a later segment, libraft would load those at the indexes of the missing ones. */
-        if (segment.is_cut || (has_bad && segment.has_batches)) {
+        /* A crash tears only the last write. With entries in a later segment, libraft would load
+         * those at the indexes of the missing ones. */
+        if (has_bad && segment.has_batches) {
             found->health = RAFT_DIR_CORRUPT;
             return 0;
         }
@@ -135,11 +165,13 @@ int raft_dir_inspect(const char *path, struct raft_dir *found)
     struct buf bytes = BUF_EMPTY;
     int rv = raft_files_list(path, &files);
     found->has_log = files.has_log;
-    rv = rv == 0 ? inspect_metadata(path, "metadata1", &bytes, found) : rv;
-    rv = rv == 0 ? inspect_metadata(path, "metadata2", &bytes, found) : rv;
-    if (rv == 0 && has_overlap(&files, found)) {
-        found->health = RAFT_DIR_CORRUPT;
-    } else if (rv == 0) {
+    if (rv == 0) {
+        rv = inspect_metadata(path, "metadata1", &bytes, found);
+    }
+    if (rv == 0) {
+        rv = inspect_metadata(path, "metadata2", &bytes, found);
+    }
+    if (rv == 0) {
         rv = inspect_segments(path, &files, &bytes, found);
     }
     buf_close(&bytes);
@@ -150,15 +182,16 @@ int raft_dir_inspect(const char *path, struct raft_dir *found)
 void raft_dir_remove_unused(const char *path, const struct raft_dir *found)
 {
     struct raft_files files;
-    size_t count = raft_files_list(path, &files) == 0 ? files.open_count : 0;
-    bool is_unused = false;
-    for (size_t i = 0; i < count; i++) {
-        is_unused = is_unused || strcmp(files.open[i], found->unused) == 0;
-        if (is_unused) {
-            char file[1200];
-            snprintf(file, sizeof file, "%s/%s", path, files.open[i]);
-            unlink(file);
-        }
+    int rv = raft_files_list(path, &files);
+    size_t count = rv == 0 ? files.open_count : 0;
+    size_t first_unused = 0;
+    while (first_unused < count && strcmp(files.open[first_unused], found->unused) != 0) {
+        first_unused++;
+    }
+    for (size_t i = first_unused; i < count; i++) {
+        char file[RAFT_FILES_PATH_LEN];
+        snprintf(file, sizeof file, "%s/%s", path, files.open[i]);
+        unlink(file);
     }
     raft_files_close(&files);
 }
@@ -170,22 +203,31 @@ static void put_le64(struct buf *out, uint64_t number)
     }
 }
 
+static int write_in_place(const char *file, struct span bytes)
+{
+    int fd = open(file, O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return -errno;
+    }
+    ssize_t n = pwrite(fd, bytes.data, bytes.len, 0);
+    int rv = disk_error_of_write(n, bytes.len);
+    close(fd);
+    return rv;
+}
+
 int raft_dir_write_metadata(const char *path, struct raft_dir *found, uint64_t term, uint64_t vote)
 {
     uint64_t version = found->metadata_version + 1;
-    const uint64_t words[] = {1, version, term, vote};
-    char name[1200];
-    snprintf(name, sizeof name, "%s/metadata%d", path, version % 2 == 1 ? 1 : 2);
     struct buf out = BUF_EMPTY;
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        put_le64(&out, words[i]);
-    }
-    int fd = open(name, O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
-    ssize_t n = fd < 0 ? -1 : pwrite(fd, out.data, out.len, 0);
-    int rv = n == METADATA_LEN ? 0 : n < 0 ? -errno : -ENOSPC;
-    if (fd >= 0) {
-        close(fd);
-    }
+    put_le64(&out, METADATA_FORMAT);
+    put_le64(&out, version);
+    put_le64(&out, term);
+    put_le64(&out, vote);
+
+    /* Like libraft, alternate between the two files. */
+    char file[RAFT_FILES_PATH_LEN];
+    snprintf(file, sizeof file, "%s/metadata%d", path, version % 2 == 1 ? 1 : 2);
+    int rv = write_in_place(file, buf_span(&out));
     buf_close(&out);
     if (rv == 0) {
         found->metadata_version = version;

@@ -11,12 +11,13 @@
 
 #include "raftlog/disk/raft_segment.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 enum { FILE_BYTES_MAX = 64 << 20, READ_BYTES = 1 << 16 };
 
 bool raft_files_is_closed(const char *name, struct raft_files_range *range)
 {
-    char more;
+    char more; /* is matched only if the name is longer */
     return sscanf(name, "%16llu-%16llu%c", &range->first, &range->last, &more) == 2;
 }
 
@@ -25,18 +26,31 @@ void raft_files_name_closed(const struct raft_files_range *range, char name[RAFT
     snprintf(name, RAFT_FILES_NAME_LEN, "%016llu-%016llu", range->first, range->last);
 }
 
+static bool starts_with(const char *name, const char *prefix)
+{
+    return strncmp(name, prefix, strlen(prefix)) == 0;
+}
+
+static int compare_numbers(unsigned long long a, unsigned long long b)
+{
+    if (a == b) {
+        return 0;
+    }
+    return a < b ? -1 : 1;
+}
+
 static int by_first(const void *a, const void *b)
 {
     const struct raft_files_range *x = a;
     const struct raft_files_range *y = b;
-    return (x->first > y->first) - (x->first < y->first);
+    return compare_numbers(x->first, y->first);
 }
 
 static int by_counter(const void *a, const void *b)
 {
     unsigned long long x = strtoull((const char *)a + strlen("open-"), NULL, 10);
     unsigned long long y = strtoull((const char *)b + strlen("open-"), NULL, 10);
-    return (x > y) - (x < y);
+    return compare_numbers(x, y);
 }
 
 static bool is_open_segment(const char *name)
@@ -52,8 +66,10 @@ static void record_snapshot(struct raft_files *files, const char *name)
     unsigned long long index;
     unsigned long long ms;
     char more;
-    if (sscanf(name, "snapshot-%llu-%llu-%llu%c", &term, &index, &ms, &more) == 3 &&
-        strlen(name) < RAFT_FILES_NAME_LEN && index > files->snapshot_index) {
+    if (sscanf(name, "snapshot-%llu-%llu-%llu%c", &term, &index, &ms, &more) != 3) {
+        return;
+    }
+    if (strlen(name) < RAFT_FILES_NAME_LEN && index > files->snapshot_index) {
         files->snapshot_index = index;
         memcpy(files->snapshot, name, strlen(name) + 1);
     }
@@ -64,18 +80,22 @@ static int record_file(void *ctx, int dir, const char *name)
     struct raft_files *files = ctx;
     struct raft_files_range range;
     (void)dir;
-    if (name[0] == '.' || strncmp(name, "metadata", 8) == 0 || strncmp(name, "tmp", 3) == 0) {
+    if (starts_with(name, ".") || starts_with(name, "metadata") || starts_with(name, "tmp")) {
         return 0;
     }
     if (raft_files_is_closed(name, &range)) {
         size_t size = (files->closed_count + 1) * sizeof *files->closed;
         files->closed = memory_resize(files->closed, size);
         files->closed[files->closed_count++] = range;
-        files->has_log = files->has_log || range.last > 1;
+        if (range.last > 1) { /* a bootstrap writes entry 1 */
+            files->has_log = true;
+        }
         return 0;
     }
-    files->has_log = files->has_log || strncmp(name, RAFT_FILES_INITIAL_SNAPSHOT,
-                                               strlen(RAFT_FILES_INITIAL_SNAPSHOT)) != 0;
+
+    if (!starts_with(name, RAFT_FILES_INITIAL_SNAPSHOT)) {
+        files->has_log = true;
+    }
     if (is_open_segment(name)) {
         files->open = memory_resize(files->open, (files->open_count + 1) * sizeof *files->open);
         memcpy(files->open[files->open_count++], name, strlen(name) + 1);
@@ -110,12 +130,14 @@ int raft_files_visit(const char *path, raft_files_visit_fn *visit, void *ctx)
         return -errno;
     }
     int rv = 0;
-    errno = 0;
-    for (struct dirent *entry; rv == 0 && (entry = readdir(dir)) != NULL; errno = 0) {
+    while (rv == 0) {
+        errno = 0; /* readdir() returns NULL both at the end and on an error */
+        struct dirent *entry = readdir(dir);
+        if (entry == NULL) {
+            rv = -errno;
+            break;
+        }
         rv = visit(ctx, dirfd(dir), entry->d_name);
-    }
-    if (rv == 0 && errno != 0) {
-        rv = -errno;
     }
     closedir(dir);
     return rv;
@@ -123,7 +145,7 @@ int raft_files_visit(const char *path, raft_files_visit_fn *visit, void *ctx)
 
 int raft_files_is_in_use(int dir, const char *name)
 {
-    if (strncmp(name, "open-", 5) != 0) {
+    if (!starts_with(name, "open-")) {
         return 0;
     }
     static const uint8_t zeros[RAFT_SEGMENT_FORMAT_LEN];
@@ -133,7 +155,12 @@ int raft_files_is_in_use(int dir, const char *name)
         return errno == ENOENT ? 1 : -errno;
     }
     ssize_t n = read(fd, format, sizeof format);
-    int rv = n < 0 ? -errno : n == sizeof format && memcmp(format, zeros, sizeof format) != 0;
+    int rv = 0;
+    if (n < 0) {
+        rv = -errno;
+    } else if (n == sizeof format && memcmp(format, zeros, sizeof format) != 0) {
+        rv = 1;
+    }
     close(fd);
     return rv;
 }
@@ -147,15 +174,21 @@ static int read_all(int fd, struct buf *out)
     if (fstat(fd, &status) != 0) {
         return -errno;
     }
-    size_t fresh = status.st_size < FILE_BYTES_MAX ? (size_t)status.st_size : FILE_BYTES_MAX;
+    size_t zeroed_len = (size_t)min(status.st_size, FILE_BYTES_MAX);
     buf_close(out);
-    *out = (struct buf){.data = memory_new(fresh + 1), .cap = fresh + 1};
-    for (ssize_t n; (n = read(fd, piece, sizeof piece)) != 0;) {
-        if (n < 0 || out->len + (size_t)n > FILE_BYTES_MAX) {
-            return n < 0 ? -errno : -EFBIG;
+    *out = (struct buf){.data = memory_new(zeroed_len + 1), .cap = zeroed_len + 1};
+
+    ssize_t n;
+    while ((n = read(fd, piece, sizeof piece)) != 0) {
+        if (n < 0) {
+            return -errno;
         }
         size_t len = (size_t)n;
-        if (out->len + len <= fresh && piece[0] == 0 && memcmp(piece, piece + 1, len - 1) == 0) {
+        if (out->len + len > FILE_BYTES_MAX) {
+            return -EFBIG;
+        }
+        bool is_zero = piece[0] == 0 && memcmp(piece, piece + 1, len - 1) == 0;
+        if (is_zero && out->len + len <= zeroed_len) {
             out->len += len;
         } else {
             buf_append(out, piece, len);
@@ -166,7 +199,7 @@ static int read_all(int fd, struct buf *out)
 
 static int open_to_read(const char *path, const char *name)
 {
-    char file[1200];
+    char file[RAFT_FILES_PATH_LEN];
     snprintf(file, sizeof file, "%s/%s", path, name);
     return open(file, O_RDONLY | O_CLOEXEC);
 }
@@ -194,7 +227,10 @@ static int remove_one(void *ctx, int dir, const char *name)
 int raft_files_remove_all(const char *path)
 {
     int rv = raft_files_visit(path, remove_one, NULL);
-    return rv == 0 ? raft_files_sync(path) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return raft_files_sync(path);
 }
 
 int raft_files_remove(const char *path, const char *name)
@@ -203,7 +239,11 @@ int raft_files_remove(const char *path, const char *name)
     if (dir < 0) {
         return -errno;
     }
-    int rv = unlinkat(dir, name, 0) == 0 && fsync(dir) == 0 ? 0 : -errno;
+    int status = unlinkat(dir, name, 0);
+    if (status == 0) {
+        status = fsync(dir);
+    }
+    int rv = status == 0 ? 0 : -errno;
     close(dir);
     return rv;
 }
@@ -220,10 +260,12 @@ static int sync_and_close(int fd)
 
 int raft_files_sync(const char *path)
 {
-    return sync_and_close(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return sync_and_close(fd);
 }
 
 int raft_files_sync_file(const char *path, const char *name)
 {
-    return sync_and_close(open_to_read(path, name));
+    int fd = open_to_read(path, name);
+    return sync_and_close(fd);
 }

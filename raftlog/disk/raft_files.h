@@ -16,7 +16,7 @@
 
 #include "rpc/base/buf.h"
 
-enum { RAFT_FILES_NAME_LEN = 64 };
+enum { RAFT_FILES_NAME_LEN = 64, RAFT_FILES_PATH_LEN = 1200 };
 
 /* The snapshot that a bootstrap writes if the cluster does not begin empty. */
 #define RAFT_FILES_INITIAL_SNAPSHOT "snapshot-1-2-0"

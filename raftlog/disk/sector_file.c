@@ -6,6 +6,7 @@
 
 #include "raftlog/bytes.h"
 #include "raftlog/crc32c.h"
+#include "raftlog/disk/disk_error.h"
 #include "rpc/base/buf.h"
 
 enum { MAGIC_LEN = 4, NUMBER_LEN = 8, SUM_LEN = 4, FILE_MODE = 0640 };
@@ -24,6 +25,38 @@ static bool read_numbers(const struct sector_file *sector, const uint8_t *bytes,
     return true;
 }
 
+/* sector_file_open(), given the descriptor of the directory. */
+static int open_in(struct sector_file *sector,
+                   int parent,
+                   const char *name,
+                   uint64_t *numbers,
+                   bool *is_known)
+{
+    sector->fd = openat(parent, name, O_RDWR | O_CREAT | O_DSYNC | O_CLOEXEC, FILE_MODE);
+    if (sector->fd < 0) {
+        return -errno;
+    }
+    uint8_t bytes[LEN_MAX];
+    size_t len = MAGIC_LEN + sector->count * NUMBER_LEN + SUM_LEN;
+    ssize_t n = read(sector->fd, bytes, len);
+    if (n < 0) {
+        return -errno;
+    }
+
+    /* What a killed process has written last can be read, and may not be durable yet. */
+    if (fsync(sector->fd) != 0) {
+        return -errno;
+    }
+    if (fsync(parent) != 0) {
+        return -errno;
+    }
+
+    if ((size_t)n == len) {
+        *is_known = read_numbers(sector, bytes, numbers);
+    }
+    return 0;
+}
+
 int sector_file_open(struct sector_file *sector,
                      const char *dir,
                      const char *name,
@@ -35,17 +68,7 @@ int sector_file_open(struct sector_file *sector,
     if (parent < 0) {
         return -errno;
     }
-    int rv = 0;
-    uint8_t bytes[LEN_MAX];
-    size_t len = MAGIC_LEN + sector->count * NUMBER_LEN + SUM_LEN;
-    sector->fd = openat(parent, name, O_RDWR | O_CREAT | O_DSYNC | O_CLOEXEC, FILE_MODE);
-    ssize_t n = sector->fd < 0 ? -1 : read(sector->fd, bytes, len);
-    /* What a killed process has written last can be read, and may not be durable yet. */
-    if (n < 0 || fsync(sector->fd) != 0 || fsync(parent) != 0) {
-        rv = -errno;
-    } else if ((size_t)n == len) {
-        *is_known = read_numbers(sector, bytes, numbers);
-    }
+    int rv = open_in(sector, parent, name, numbers, is_known);
     close(parent);
     return rv;
 }
@@ -67,7 +90,7 @@ int sector_file_write(const struct sector_file *sector, const uint64_t *numbers)
     }
     buf_put_be32(&out, crc32c(0, out.data, out.len));
     ssize_t n = pwrite(sector->fd, out.data, out.len, 0);
-    int rv = n == (ssize_t)out.len ? 0 : n < 0 ? -errno : -ENOSPC;
+    int rv = disk_error_of_write(n, out.len);
     buf_close(&out);
     return rv;
 }

@@ -62,8 +62,10 @@ __attribute__((no_sanitize("address"))) long syscall(long number, ...)
         with[i] = va_arg(list, long);
     }
     va_end(list);
-    if (number == SYS_io_destroy && destroy_in_thread((void *)with[0])) {
-        return 0;
+    if (number == SYS_io_destroy) {
+        if (destroy_in_thread((void *)with[0])) {
+            return 0;
+        }
     }
     return find_next()(number, with[0], with[1], with[2], with[3], with[4], with[5]);
 }

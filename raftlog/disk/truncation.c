@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "raftlog/disk/raft_files.h"
-#include "rpc/base/minmax.h"
 
 int truncation_open(struct truncation *truncation, const char *dir)
 {
@@ -30,7 +29,8 @@ int truncation_record(struct truncation *truncation, uint64_t index)
     return rv;
 }
 
-/* Whether this file may hold the entry at the index, or later ones. */
+/* 1: this file may hold the entry at the index, or later ones; 0: it does not; or a negative errno.
+ */
 static int may_hold(void *ctx, int dir, const char *name)
 {
     const uint64_t *index = ctx;
@@ -44,8 +44,11 @@ static int may_hold(void *ctx, int dir, const char *name)
 int truncation_is_done(const char *path, uint64_t index)
 {
     int held = raft_files_visit(path, may_hold, &index);
-    if (held != 0) {
-        return min(held, 0);
+    if (held < 0) {
+        return held;
+    }
+    if (held > 0) {
+        return 0;
     }
     int rv = raft_files_sync(path);
     return rv == 0 ? 1 : rv;
@@ -68,8 +71,10 @@ static int scan_file(void *ctx, int dir, const char *name)
     struct raft_files_range range;
     if (!raft_files_is_closed(name, &range)) {
         int in_use = raft_files_is_in_use(dir, name);
-        finishing->has_open = finishing->has_open || in_use > 0;
-        return min(in_use, 0);
+        if (in_use > 0) {
+            finishing->has_open = true;
+        }
+        return in_use < 0 ? in_use : 0;
     }
     if (range.first < finishing->index && range.last >= finishing->index) {
         finishing->old_first = range.first;
@@ -84,11 +89,9 @@ static int scan_file(void *ctx, int dir, const char *name)
 static int remove_rest(void *ctx, int dir, const char *name)
 {
     struct finishing *finishing = ctx;
-    struct raft_files_range range;
-    int is_behind = raft_files_is_closed(name, &range) ? range.last >= finishing->index
-                                                       : raft_files_is_in_use(dir, name);
-    if (is_behind <= 0) {
-        return is_behind;
+    int held = may_hold(&finishing->index, dir, name);
+    if (held <= 0) {
+        return held;
     }
     finishing->removed++;
     return unlinkat(dir, name, 0) == 0 ? 0 : -errno;
@@ -109,10 +112,17 @@ int truncation_finish(const char *path, uint64_t index)
 {
     struct finishing finishing = {.index = index};
     int rv = raft_files_sync(path); /* else a power loss could undo what we see */
-    rv = rv == 0 ? raft_files_visit(path, scan_file, &finishing) : rv;
-    if (rv != 0 || !may_finish(&finishing)) {
+    if (rv != 0) {
         return rv;
     }
+    rv = raft_files_visit(path, scan_file, &finishing);
+    if (rv != 0) {
+        return rv;
+    }
+    if (!may_finish(&finishing)) {
+        return 0;
+    }
+
     rv = raft_files_visit(path, remove_rest, &finishing);
     if (rv == 0 && finishing.removed > 0) {
         rv = raft_files_sync(path);

@@ -43,7 +43,7 @@ const char *write_fallback_reason(void)
 int __wrap_UvFsProbeCapabilities(const char *dir, size_t *direct_block, bool *is_async, char *error)
 {
     int rv = __real_UvFsProbeCapabilities(dir, direct_block, is_async, error);
-    /* File systems reject it in many ways. A broken disk still fails the first real write. */
+    /* File systems reject O_DIRECT in many ways. A broken disk still fails the first real write. */
     if (rv == 0 || strstr(error, "probe Direct I/O") == NULL) {
         return rv;
     }
@@ -67,7 +67,10 @@ int __wrap_UvOsIoSetup(unsigned count, aio_context_t *context)
 
 int __wrap_UvOsIoDestroy(aio_context_t context)
 {
-    return context == NO_AIO ? 0 : __real_UvOsIoDestroy(context);
+    if (context == NO_AIO) {
+        return 0;
+    }
+    return __real_UvOsIoDestroy(context);
 }
 
 int __wrap_UvOsIoSubmit(aio_context_t context, long count, struct iocb **requests)

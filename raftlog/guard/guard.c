@@ -48,8 +48,10 @@ static void on_tick(struct raft_io *io)
     struct guard *guard = guard_of(io);
     /* All that a follower's tick does is to start elections. A node that has lost data must not
      * campaign, since a candidate votes for itself: G8 (rejoin). */
-    if (!guard->is_rejoining && guard_epoch_tick(guard)) {
-        guard->tick(io);
+    if (!guard->is_rejoining) {
+        if (guard_epoch_tick(guard)) {
+            guard->tick(io);
+        }
     }
     guard_disk_tick(guard);
     guard_flush_writes(guard);
@@ -62,7 +64,10 @@ static int start(struct raft_io *io, unsigned msecs, raft_io_tick_cb tick, raft_
     guard->tick = tick;
     guard->recv = recv;
     int rv = guard_epoch_start(guard);
-    return rv != 0 ? rv : guard->original.start(io, msecs, on_tick, guard_network_receive);
+    if (rv != 0) {
+        return rv;
+    }
+    return guard->original.start(io, msecs, on_tick, guard_network_receive);
 }
 
 void guard_attach(struct guard *guard,

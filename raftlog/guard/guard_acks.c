@@ -7,6 +7,7 @@
  * completes. To libraft this looks like network delay. */
 #include "raftlog/guard/guard_rules.h"
 
+/* Keeps only the latest acknowledgement of each node. */
 static void hold(struct guard *guard, const struct raft_message *message)
 {
     unsigned i = 0;
@@ -29,9 +30,10 @@ bool guard_acks_admit(struct guard *guard, const struct raft_message *message)
     const struct raft_append_entries_result *ack = &message->append_entries_result;
     /* Rejections and responses of other terms commit nothing. libraft needs them to find where the
      * logs match, or to step down. */
-    if (!guard_has(guard, GUARD_OWN_TERM) || raft->state != RAFT_LEADER ||
-        ack->term != raft->current_term || ack->rejected != 0 ||
-        guard->ready_term == raft->current_term) {
+    if (!guard_leads_in(guard, ack->term) || ack->rejected != 0) {
+        return true;
+    }
+    if (!guard_has(guard, GUARD_OWN_TERM) || guard->ready_term == raft->current_term) {
         return true;
     }
     guard->counts[GUARD_EARLY_ACK]++;
@@ -47,20 +49,24 @@ void guard_acks_release(struct guard *guard)
     if (guard->held_count == 0) {
         return;
     }
-    bool is_ready = raft->state == RAFT_LEADER && guard->ready_term == raft->current_term;
-    for (unsigned i = 0; is_ready && i < guard->held_count; i++) {
+    if (raft->state != RAFT_LEADER) {
+        guard->held_count = 0;
+        return;
+    }
+    if (guard->ready_term != raft->current_term) {
+        return;
+    }
+
+    for (unsigned i = 0; i < guard->held_count; i++) {
         struct raft_message message = {.type = RAFT_IO_APPEND_ENTRIES_RESULT,
                                        .server_id = guard->held[i].from,
                                        .server_address = "",
                                        .append_entries_result = guard->held[i].ack};
-        if (raft->state == RAFT_LEADER &&
-            message.append_entries_result.term == raft->current_term) {
+        if (guard_leads_in(guard, message.append_entries_result.term)) {
             guard->handling = &message;
             guard->recv(guard->io, &message);
             guard->handling = NULL;
         }
     }
-    if (is_ready || raft->state != RAFT_LEADER) {
-        guard->held_count = 0;
-    }
+    guard->held_count = 0;
 }

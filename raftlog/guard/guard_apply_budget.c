@@ -12,21 +12,23 @@ static unsigned find_matching_voter(const struct raft *raft)
     unsigned at = 0;
     for (; at < raft->configuration.n; at++) {
         const struct raft_server *server = &raft->configuration.servers[at];
-        if (server->id != raft->id && server->role == RAFT_VOTER &&
-            raft->leader_state.progress[at].match_index == raft->last_stored) {
+        bool is_other_voter = server->id != raft->id && server->role == RAFT_VOTER;
+        if (is_other_voter && raft->leader_state.progress[at].match_index == raft->last_stored) {
             break;
         }
     }
     return at;
 }
 
-/* An active leader has no backlog. A single node has no acknowledgement to replay. */
+/* Whether a synthetic message could raise the commit index again. */
 static bool can_repeat(const struct guard *guard)
 {
     const struct raft *raft = guard->raft;
-    return raft->state == RAFT_FOLLOWER ||
-           (raft->state == RAFT_LEADER && !guard_is_serving(guard) &&
-            find_matching_voter(raft) < raft->configuration.n);
+    if (raft->state != RAFT_LEADER) {
+        return raft->state == RAFT_FOLLOWER;
+    }
+    /* An active leader has no backlog. A single node has no acknowledgement to replay. */
+    return !guard_is_serving(guard) && find_matching_voter(raft) < raft->configuration.n;
 }
 
 static size_t bytes_at(const struct raft *raft, raft_index index)
@@ -39,7 +41,7 @@ void guard_apply_budget_charge(struct guard *guard, size_t cost)
 {
     struct raft *raft = guard->raft;
     struct guard_apply_budget *apply_budget = &guard->apply_budget;
-    raft_index index = raft->last_applied + 1;
+    raft_index index = raft->last_applied + 1; /* of the entry that is being applied */
     if (index <= apply_budget->committed) {
         apply_budget->backlog_bytes -= bytes_at(raft, index);
     } else {
@@ -47,21 +49,27 @@ void guard_apply_budget_charge(struct guard *guard, size_t cost)
         apply_budget->backlog_bytes = 0;
     }
     apply_budget->spent += cost;
-    if (index >= raft->commit_index || apply_budget->spent < apply_budget->cost_max ||
-        !can_repeat(guard)) {
+
+    bool has_more = index < raft->commit_index;
+    bool is_spent = apply_budget->spent >= apply_budget->cost_max;
+    if (!has_more || !is_spent || !can_repeat(guard)) {
         return;
     }
+
+    /* Record the true commit index before libraft's is lowered. */
     while (apply_budget->committed < raft->commit_index) {
-        apply_budget->backlog_bytes += bytes_at(raft, ++apply_budget->committed);
+        apply_budget->committed++;
+        apply_budget->backlog_bytes += bytes_at(raft, apply_budget->committed);
     }
+    /* A larger backlog is applied regardless of the budget, which bounds its memory. */
     if (apply_budget->backlog_bytes <= apply_budget->backlog_bytes_max) {
         raft->commit_index = index;
         guard->counts[GUARD_APPLY_DEFERRED]++;
     }
 }
 
-/* Injects a heartbeat with the commit index. It must not reset the election timer or be
- * completed. */
+/* Injects a heartbeat with the commit index. It must not reset the election timer or get a
+ * response. */
 static void repeat_to_follower(struct guard *guard)
 {
     struct raft *raft = guard->raft;
@@ -103,16 +111,24 @@ static void repeat_to_leader(struct guard *guard)
 
 static bool has_backlog(const struct guard *guard)
 {
-    return guard->apply_budget.committed > guard->raft->last_applied && !guard->is_ending &&
-           !guard->is_closing && can_repeat(guard);
+    if (guard->is_ending || guard->is_closing) {
+        return false;
+    }
+    return guard->apply_budget.committed > guard->raft->last_applied && can_repeat(guard);
 }
 
 bool guard_apply_budget_poll(struct guard *guard)
 {
     if (guard->apply_budget.spent < guard->apply_budget.cost_max && has_backlog(guard)) {
-        (guard->raft->state == RAFT_LEADER ? repeat_to_leader : repeat_to_follower)(guard);
+        if (guard->raft->state == RAFT_LEADER) {
+            repeat_to_leader(guard);
+        } else {
+            repeat_to_follower(guard);
+        }
         guard_poll(guard);
     }
+
+    /* If nothing could be applied in this iteration, the loop must block instead of spinning. */
     bool has_moved = guard->apply_budget.spent > 0;
     guard->apply_budget.spent = 0;
     return has_moved && has_backlog(guard);

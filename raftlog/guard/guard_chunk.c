@@ -13,12 +13,18 @@ void guard_chunk_limit_commit(struct raft_append_entries *append)
     }
 }
 
+static bool is_full(const struct guard *guard, unsigned entries, size_t bytes)
+{
+    return entries >= guard->chunk_entries_max || bytes >= GUARD_CHUNK_BYTES_MAX;
+}
+
 void guard_chunk_cut(struct guard *guard, struct raft_append_entries *append)
 {
     size_t bytes = 0;
     unsigned n = 0;
-    while (n < append->n_entries && n < guard->chunk_entries_max && bytes < GUARD_CHUNK_BYTES_MAX) {
-        bytes += append->entries[n++].buf.len;
+    while (n < append->n_entries && !is_full(guard, n, bytes)) {
+        bytes += append->entries[n].buf.len;
+        n++;
     }
     if (n < append->n_entries) {
         guard->counts[GUARD_CHUNKED]++;
@@ -33,6 +39,5 @@ bool guard_chunk_may_be_cut(const struct guard *guard, const struct raft_append_
     for (unsigned i = 0; i < append->n_entries; i++) {
         bytes += append->entries[i].buf.len;
     }
-    return guard_has(guard, GUARD_CHUNK) &&
-           (append->n_entries >= guard->chunk_entries_max || bytes >= GUARD_CHUNK_BYTES_MAX);
+    return guard_has(guard, GUARD_CHUNK) && is_full(guard, append->n_entries, bytes);
 }

@@ -11,8 +11,9 @@ bool guard_compacted_skip(struct guard *guard, struct raft_append_entries *messa
 {
     const struct raft_log *log = &guard->raft->log;
     raft_index end = log->snapshot.last_index;
-    if (!guard_has(guard, GUARD_COMPACTED) || message->prev_log_index >= log->offset ||
-        message->term < guard->raft->current_term) {
+    bool begins_in_log = message->prev_log_index >= log->offset;
+    bool is_stale = message->term < guard->raft->current_term; /* libraft rejects it anyway */
+    if (!guard_has(guard, GUARD_COMPACTED) || begins_in_log || is_stale) {
         return true;
     }
     if (message->prev_log_index + message->n_entries < end) {
@@ -27,6 +28,7 @@ bool guard_compacted_skip(struct guard *guard, struct raft_append_entries *messa
         ensure(rest != NULL);
         memcpy(rest, message->entries + skip, left * sizeof *rest);
     } else if (message->n_entries > 0) {
+        /* The entries' bytes share one allocation, which libraft can free only through an entry. */
         raft_free(message->entries[0].batch);
     }
     raft_free(message->entries);

@@ -56,8 +56,10 @@ bool guard_is_rewriting(const struct guard *guard)
 static void persist_hard_state(struct guard *guard, raft_term term, raft_id vote)
 {
     guard->hard_state_term = term;
-    if (guard->events->hard_state != NULL &&
-        guard->events->hard_state(guard->ctx, term, vote) != 0) {
+    if (guard->events->hard_state == NULL) {
+        return;
+    }
+    if (guard->events->hard_state(guard->ctx, term, vote) != 0) {
         guard_stop(guard, "writing the hard state failed");
     }
 }
@@ -77,9 +79,11 @@ static int set_vote(struct raft_io *io, raft_id id)
 {
     struct guard *guard = guard_of(io);
     /* A candidate votes for itself before the library has put the new term into current_term. */
-    persist_hard_state(
-        guard, guard->hard_state_term != 0 ? guard->hard_state_term : guard->raft->current_term,
-        id);
+    raft_term term = guard->hard_state_term;
+    if (term == 0) {
+        term = guard->raft->current_term;
+    }
+    persist_hard_state(guard, term, id);
     int rv = guard->original.set_vote(io, id);
     if (rv != 0) {
         guard_stop(guard, "writing the vote failed");

@@ -26,20 +26,31 @@ static bool is_voter(const struct guard *guard)
 /* libraft would let a single voter lead, whatever disk it has. */
 static int role_of(const struct guard *guard, raft_id id)
 {
-    return id != guard->raft->id || is_voter(guard) ? RAFT_VOTER : RAFT_STANDBY;
+    if (id == guard->raft->id && !is_voter(guard)) {
+        return RAFT_STANDBY;
+    }
+    return RAFT_VOTER;
 }
 
+/* Whether [list] has the epoch's nodes in order, and after them only learners. */
 static bool has_voters(const struct guard *guard, const struct raft_configuration *list)
 {
     const struct config_epoch *epoch = guard->epoch;
-    bool has = list->n >= epoch->count;
-    for (unsigned i = 0; has && i < list->n; i++) {
-        const struct raft_server *server = &list->servers[i];
-        has = i < epoch->count
-                  ? server->role == role_of(guard, server->id) && server->id == epoch->nodes[i].id
-                  : server->role == RAFT_STANDBY;
+    if (list->n < epoch->count) {
+        return false;
     }
-    return has;
+    for (size_t i = 0; i < epoch->count; i++) {
+        const struct raft_server *server = &list->servers[i];
+        if (server->role != role_of(guard, server->id) || server->id != epoch->nodes[i].id) {
+            return false;
+        }
+    }
+    for (size_t i = epoch->count; i < list->n; i++) {
+        if (list->servers[i].role != RAFT_STANDBY) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void guard_epoch_restore_voters(struct guard *guard)
@@ -56,6 +67,7 @@ void guard_epoch_restore_voters(struct guard *guard)
     }
 }
 
+/* Returns configuration.n if the node is not listed. */
 static unsigned server_index(const struct raft *raft, raft_id id)
 {
     unsigned at = 0;
@@ -76,9 +88,12 @@ void guard_epoch_add_learner(struct guard *guard, raft_id id)
 {
     struct raft *raft = guard->raft;
     unsigned at = server_index(raft, id);
-    if (at < raft->configuration.n || guard->epoch == NULL || !guard_is_serving(guard)) {
+    bool is_listed = at < raft->configuration.n;
+    if (is_listed || guard->epoch == NULL || !guard_is_serving(guard)) {
         return;
     }
+
+    /* A leader's progress array is parallel to the configuration, so both must grow. */
     struct raft_progress *progress =
         raft_realloc(raft->leader_state.progress, (at + 1) * sizeof *progress);
     ensure(progress != NULL);
@@ -96,7 +111,8 @@ void guard_epoch_drop_learner(struct guard *guard, raft_id id)
         return;
     }
     raft_free(list->servers[at].address);
-    list->servers[at] = list->servers[--list->n];
+    list->n--;
+    list->servers[at] = list->servers[list->n];
     if (raft->state == RAFT_LEADER) {
         raft->leader_state.progress[at] = raft->leader_state.progress[list->n];
     }
@@ -125,45 +141,54 @@ static raft_term term_of(const struct raft_message *message)
 /* The base was committed in its own term. So every log that ends at it or later holds it. */
 static bool has_base(const struct config_epoch *epoch, const struct raft_request_vote *candidate)
 {
-    return candidate->last_log_term > epoch->base_term ||
-           (candidate->last_log_term == epoch->base_term &&
-            candidate->last_log_index >= epoch->base_index);
+    if (candidate->last_log_term == epoch->base_term) {
+        return candidate->last_log_index >= epoch->base_index;
+    }
+    return candidate->last_log_term > epoch->base_term;
 }
 
 bool guard_epoch_admit(const struct guard *guard, const struct raft_message *message)
 {
     const struct config_epoch *epoch = guard->epoch;
-    bool is_of_epoch =
-        config_epoch_of_term(term_of(message)) == (epoch == NULL ? 0 : epoch->number);
+    uint64_t number = epoch == NULL ? 0 : epoch->number;
+    bool is_of_epoch = config_epoch_of_term(term_of(message)) == number;
     /* A message of a later epoch has a higher term, which libraft would adopt while it still has
      * the old voters. Two different majorities could then elect leaders in one term. The node
      * learns of the epoch from a hello or status instead. */
     if (guard->is_ending || !is_of_epoch) {
         return false;
     }
-    if (epoch != NULL &&
-        config_epoch_find(epoch, message->server_id) == NULL) { /* learners only respond */
+    if (epoch == NULL) {
+        return true; /* epoch 0 has no learners, disk ids or base */
+    }
+
+    bool is_from_learner = config_epoch_find(epoch, message->server_id) == NULL;
+    if (is_from_learner) {
         return message->type == RAFT_IO_APPEND_ENTRIES_RESULT;
     }
     if (!is_voter(guard)) {
-        /* With a member's id, its responses would be attributed to the listed disk. */
+        /* This node may learn, unless the epoch lists its id with another disk. Its responses would
+         * then be attributed to that disk. */
         return config_epoch_find(epoch, guard->raft->id) == NULL;
     }
     /* Raft compares a candidate's log only with the voter's own (Raft thesis, section 3.6.1), and a
      * new voter may have none yet. This keeps it from voting for a log without the base. */
-    return epoch == NULL || message->type != RAFT_IO_REQUEST_VOTE ||
-           has_base(epoch, &message->request_vote);
+    if (message->type == RAFT_IO_REQUEST_VOTE) {
+        return has_base(epoch, &message->request_vote);
+    }
+    return true;
 }
 
 bool guard_epoch_tick(struct guard *guard)
 {
     struct raft *raft = guard->raft;
     if (is_voter(guard)) {
+        /* In an epoch that is ending, the leader still sends heartbeats, but nobody campaigns. */
         return !guard->is_ending || raft->state == RAFT_LEADER;
     }
     /* libraft forgets a silent leader only when it campaigns. */
-    if (raft->io->time(raft->io) - raft->election_timer_start >
-        raft->follower_state.randomized_election_timeout) {
+    raft_time silent_ms = raft->io->time(raft->io) - raft->election_timer_start;
+    if (silent_ms > raft->follower_state.randomized_election_timeout) {
         raft->follower_state.current_leader.id = 0;
     }
     return false;
@@ -171,7 +196,10 @@ bool guard_epoch_tick(struct guard *guard)
 
 void guard_epoch_campaign(struct guard *guard)
 {
-    if (guard->raft->state == RAFT_FOLLOWER && guard_epoch_tick(guard)) {
+    if (guard->raft->state != RAFT_FOLLOWER) {
+        return;
+    }
+    if (guard_epoch_tick(guard)) {
         guard->raft->follower_state.randomized_election_timeout = 0;
         guard->tick(guard->io);
         guard_poll(guard);
@@ -190,7 +218,8 @@ int guard_epoch_start(struct guard *guard)
     raft_term term = config_epoch_first_term(guard->epoch->number);
     /* libraft lets a single voter lead without a new term. But a learner may have entries of the
      * old term that never reached this disk. */
-    if (guard->epoch->count == 1 && is_voter(guard) && raft->current_term >= term) {
+    bool is_only_voter = guard->epoch->count == 1 && is_voter(guard);
+    if (is_only_voter && raft->current_term >= term) {
         term = raft->current_term + 1;
     }
     if (term <= raft->current_term) {
@@ -238,7 +267,12 @@ void guard_epoch_begin(struct guard *guard, const struct config_epoch *epoch, ui
 bool guard_epoch_has_base(const struct guard *guard, const struct config_epoch *epoch)
 {
     const struct raft *raft = guard->raft;
-    return raft->last_stored >= epoch->base_index &&
-           (raft->log.snapshot.last_index >= epoch->base_index ||
-            guard_verified_term_at(&raft->log, epoch->base_index) == epoch->base_term);
+    if (raft->last_stored < epoch->base_index) {
+        return false;
+    }
+    /* A snapshot holds only committed entries, so it needs no comparison of terms. */
+    if (raft->log.snapshot.last_index >= epoch->base_index) {
+        return true;
+    }
+    return guard_verified_term_at(&raft->log, epoch->base_index) == epoch->base_term;
 }

@@ -10,7 +10,8 @@ static raft_time delay_ms(const struct guard *guard, raft_id dead)
     raft_time rank = 0;
     for (unsigned i = 0; i < raft->configuration.n; i++) {
         const struct raft_server *server = &raft->configuration.servers[i];
-        if (server->role == RAFT_VOTER && server->id != dead && server->id < raft->id) {
+        bool may_campaign = server->role == RAFT_VOTER && server->id != dead;
+        if (may_campaign && server->id < raft->id) {
             rank++;
         }
     }
@@ -20,12 +21,16 @@ static raft_time delay_ms(const struct guard *guard, raft_id dead)
 void guard_leader_died(struct guard *guard, raft_id id)
 {
     struct raft *raft = guard->raft;
-    if (guard->is_closing || guard->is_rejoining || id == 0 || raft->state != RAFT_FOLLOWER ||
-        raft->follower_state.current_leader.id != id) {
+    if (guard->is_closing || guard->is_rejoining) {
+        return;
+    }
+    bool is_our_leader =
+        raft->state == RAFT_FOLLOWER && raft->follower_state.current_leader.id == id;
+    if (id == 0 || !is_our_leader) {
         return;
     }
     guard->counts[GUARD_EARLY_ELECTION]++;
-    /* A follower rejects its vote as long as it has a leader. (libraft frees the address.) */
+    /* A follower grants no vote as long as it has a leader. (libraft frees the address.) */
     raft->follower_state.current_leader.id = 0;
     raft_time left_ms = delay_ms(guard, id);
     unsigned timeout_ms = raft->follower_state.randomized_election_timeout;
@@ -47,8 +52,11 @@ void guard_leader_died(struct guard *guard, raft_id id)
 void guard_latency_probe(struct guard *guard, const struct raft_message *message)
 {
     struct raft *raft = guard->raft;
-    if (message->append_entries_result.rejected == 0 || !guard_has(guard, GUARD_QUICK_PROBE) ||
-        raft->state != RAFT_LEADER || guard_is_serving(guard)) {
+    if (message->append_entries_result.rejected == 0 || !guard_has(guard, GUARD_QUICK_PROBE)) {
+        return;
+    }
+    bool is_new_leader = raft->state == RAFT_LEADER && !guard_is_serving(guard);
+    if (!is_new_leader) {
         return;
     }
     for (unsigned i = 0; i < raft->configuration.n; i++) {
@@ -65,7 +73,7 @@ void guard_latency_probe(struct guard *guard, const struct raft_message *message
 void guard_broadcast_commit(struct guard *guard)
 {
     struct raft *raft = guard->raft;
-    uint32_t before = guard->commit_unsent;
+    uint32_t unsent = guard->commit_unsent;
     guard->commit_unsent = 0;
     if (guard->is_closing || !guard_is_serving(guard)) {
         return;
@@ -73,18 +81,24 @@ void guard_broadcast_commit(struct guard *guard)
     bool is_due = false;
     for (unsigned i = 0; i < raft->configuration.n && i < GUARD_HELD_ACKS_MAX; i++) {
         struct raft_progress *progress = &raft->leader_state.progress[i];
-        uint32_t bit = before & UINT32_C(1) << i;
-        if (bit == 0 || progress->state != GUARD_PROGRESS_PIPELINE ||
-            raft->configuration.servers[i].id == raft->id) {
+        uint32_t bit = UINT32_C(1) << i;
+        if ((unsent & bit) == 0 || raft->configuration.servers[i].id == raft->id) {
             continue;
-        } else if (progress->match_index < raft->commit_index) {
+        }
+        if (progress->state != GUARD_PROGRESS_PIPELINE) {
+            continue;
+        }
+        if (progress->match_index < raft->commit_index) {
             guard->commit_unsent |= bit; /* it could not apply the entry yet */
         } else {
             progress->last_send = 0;
             is_due = true;
         }
     }
-    if (is_due && guard_epoch_tick(guard)) {
+    if (!is_due) {
+        return;
+    }
+    if (guard_epoch_tick(guard)) {
         guard->tick(guard->io);
         guard_poll(guard);
     }

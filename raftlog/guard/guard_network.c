@@ -18,6 +18,9 @@ static void drop(struct raft_message *message)
 /* False: libraft must not see this message. */
 static bool admit(struct guard *guard, struct raft_message *message)
 {
+    if (!guard_epoch_admit(guard, message)) {
+        return false;
+    }
     switch (message->type) {
         case RAFT_IO_APPEND_ENTRIES_RESULT:
             guard_latency_probe(guard, message);
@@ -45,7 +48,7 @@ void guard_network_receive(struct raft_io *io, struct raft_message *message)
     bool is_append = message->type == RAFT_IO_APPEND_ENTRIES;
     /* This comes before admit(), since G9 (compacted entries) shortens the message, too. */
     guard->is_handling_cut = is_append && guard_chunk_may_be_cut(guard, &message->append_entries);
-    if (!guard_epoch_admit(guard, message) || !admit(guard, message)) {
+    if (!admit(guard, message)) {
         drop(message);
         return;
     }
@@ -56,6 +59,8 @@ void guard_network_receive(struct raft_io *io, struct raft_message *message)
          * makes a difference once messages are shortened. */
         guard_chunk_limit_commit(&message->append_entries);
     }
+
+    /* libraft responds and writes from within this call, and the rules need to know the cause. */
     struct raft_message copy = *message;
     guard->handling = &copy;
     guard->recv(io, message);
@@ -69,9 +74,10 @@ void guard_network_receive(struct raft_io *io, struct raft_message *message)
 static bool is_to_nobody(const struct guard *guard, const struct raft_message *message)
 {
     bool is_late = message->type == RAFT_IO_APPEND_ENTRIES_RESULT && guard->handling == NULL;
-    return guard_has(guard, GUARD_NOBODY) &&
-           ((is_late && guard->raft->state != RAFT_FOLLOWER) || message->server_id == 0 ||
-            message->server_address == NULL);
+    if (is_late && guard->raft->state != RAFT_FOLLOWER) {
+        return true;
+    }
+    return message->server_id == 0 || message->server_address == NULL;
 }
 
 static int send_message(struct raft_io *io,
@@ -84,7 +90,7 @@ static int send_message(struct raft_io *io,
     if (guard->apply_budget.drops_responses) {
         return RAFT_NOCONNECTION;
     }
-    if (is_to_nobody(guard, &copy)) {
+    if (guard_has(guard, GUARD_NOBODY) && is_to_nobody(guard, &copy)) {
         guard->counts[GUARD_TO_NOBODY]++;
         return RAFT_NOCONNECTION; /* libraft frees its request and continues */
     }

@@ -28,8 +28,8 @@ static bool may_write(const struct guard *guard, enum guard_write_kind kind)
 int guard_order(struct guard *guard, const struct guard_write *write)
 {
     /* Once a write waits, all later ones queue behind it, since libraft relies on their order. */
-    if (!guard_has(guard, GUARD_ONE_TRUNCATE) ||
-        (guard->waiting == NULL && may_write(guard, write->kind))) {
+    bool may_begin = guard->waiting == NULL && may_write(guard, write->kind);
+    if (may_begin || !guard_has(guard, GUARD_ONE_TRUNCATE)) {
         return guard_write(guard, write);
     }
     struct guard_write *copy = memory_alloc(sizeof *copy);
@@ -43,7 +43,8 @@ int guard_order(struct guard *guard, const struct guard_write *write)
     return 0;
 }
 
-static bool is_truncated(struct guard *guard)
+/* Checks whether a truncation has completed. Returns false while one is in progress. */
+static bool poll_truncation(struct guard *guard)
 {
     if (guard->truncating == 0) {
         return true;
@@ -63,9 +64,15 @@ static bool is_truncated(struct guard *guard)
 
 void guard_flush_writes(struct guard *guard)
 {
-    while (!guard->is_closing && is_truncated(guard) && guard->waiting != NULL &&
-           may_write(guard, guard->waiting->kind)) {
+    while (!guard->is_closing) {
+        /* Polled before each write, since the previous one may have been another truncation. */
+        if (!poll_truncation(guard)) {
+            return;
+        }
         struct guard_write *write = guard->waiting;
+        if (write == NULL || !may_write(guard, write->kind)) {
+            return;
+        }
         guard->waiting = write->next;
         guard_write(guard, write);
         free(write);

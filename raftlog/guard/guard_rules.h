@@ -19,10 +19,17 @@ static inline bool guard_has(const struct guard *guard, unsigned rule)
     return (guard->rules & rule) != 0;
 }
 
+static inline bool guard_leads_in(const struct guard *guard, raft_term term)
+{
+    return guard->raft->state == RAFT_LEADER && guard->raft->current_term == term;
+}
+
 /* The entry must be in the log. */
 static inline const struct raft_entry *guard_entry_at(const struct raft_log *log, raft_index index)
 {
-    return &log->entries[(log->front + (size_t)(index - log->offset - 1)) % log->size];
+    /* libraft's log is a ring buffer, whose front holds the entry after the index log->offset. */
+    size_t from_front = (size_t)(index - log->offset - 1);
+    return &log->entries[(log->front + from_front) % log->size];
 }
 
 /* ---- guard_transitions.c: G1 (barrier), G6 (fail-stop), the end of G8 (rejoin) ---- */

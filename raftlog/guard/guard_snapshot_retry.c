@@ -18,8 +18,11 @@ struct snapshot_send {
 /* Returns the follower's index in the configuration, or -1 if no snapshot is pending for it. */
 static int find_receiver(const struct raft *raft, raft_id id)
 {
+    if (raft->state != RAFT_LEADER) {
+        return -1;
+    }
     for (unsigned i = 0; i < raft->configuration.n && i < GUARD_HELD_ACKS_MAX; i++) {
-        if (raft->configuration.servers[i].id == id && raft->state == RAFT_LEADER &&
+        if (raft->configuration.servers[i].id == id &&
             raft->leader_state.progress[i].state == GUARD_PROGRESS_SNAPSHOT) {
             return (int)i;
         }
@@ -31,9 +34,11 @@ static void on_sent(struct raft_io_send *request, int status)
 {
     struct snapshot_send *send = (struct snapshot_send *)request;
     struct guard *guard = send->guard;
-    int at = status == 0 ? find_receiver(guard->raft, send->to) : -1;
-    if (at >= 0) {
-        guard->snapshot_sent_ms[at] = guard->io->time(guard->io);
+    if (status == 0) {
+        int at = find_receiver(guard->raft, send->to);
+        if (at >= 0) {
+            guard->snapshot_sent_ms[at] = guard->io->time(guard->io);
+        }
     }
     send->cb(send->inner, status);
     free(send);
@@ -59,8 +64,8 @@ void guard_snapshot_retry_on_response(struct guard *guard, struct raft_message *
     const struct raft *raft = guard->raft;
     struct raft_append_entries_result *result = &message->append_entries_result;
     /* A follower also rejects heartbeats during an installation, but then reports an empty log. */
-    if (!guard_has(guard, GUARD_SNAPSHOT_RETRY) || result->rejected == 0 ||
-        result->last_log_index == 0) {
+    bool is_installing = result->last_log_index == 0;
+    if (!guard_has(guard, GUARD_SNAPSHOT_RETRY) || result->rejected == 0 || is_installing) {
         return;
     }
     int at = find_receiver(raft, message->server_id);
@@ -71,8 +76,8 @@ void guard_snapshot_retry_on_response(struct guard *guard, struct raft_message *
     raft_time sent_ms = guard->snapshot_sent_ms[at];
     raft_time wait_ms = (raft_time)raft->heartbeat_timeout * GUARD_SNAPSHOT_RETRY_HEARTBEATS;
     /* libraft sets snapshot_last_send before it even reads the snapshot from the disk. */
-    if (sent_ms >= progress->snapshot_last_send &&
-        guard->io->time(guard->io) - sent_ms >= wait_ms) {
+    bool is_sent = sent_ms >= progress->snapshot_last_send;
+    if (is_sent && guard->io->time(guard->io) - sent_ms >= wait_ms) {
         result->rejected = progress->snapshot_index; /* libraft ignores any other rejection */
     }
 }

@@ -25,12 +25,21 @@ static bool has_yielded(const struct guard *guard)
            guard->yielded_round_ms == guard->raft->election_timer_start;
 }
 
+/* Whether this node campaigns for the same term, and is in the same phase. */
+static bool competes_with(const struct raft *raft, const struct raft_request_vote *request)
+{
+    if (raft->state != RAFT_CANDIDATE || request->pre_vote != raft->candidate_state.in_pre_vote) {
+        return false;
+    }
+    /* A pre-vote names the next term, which its candidate has not entered yet. */
+    raft_term term = request->pre_vote ? raft->current_term + 1 : raft->current_term;
+    return request->term == term;
+}
+
 void guard_split_vote_on_request(struct guard *guard, const struct raft_request_vote *request)
 {
     struct raft *raft = guard->raft;
-    if (!guard_has(guard, GUARD_SPLIT_VOTE) || raft->state != RAFT_CANDIDATE ||
-        request->pre_vote != raft->candidate_state.in_pre_vote ||
-        request->term != raft->current_term + (request->pre_vote ? 1 : 0)) {
+    if (!guard_has(guard, GUARD_SPLIT_VOTE) || !competes_with(raft, request)) {
         return;
     }
     if (goes_first(raft, request)) {
@@ -40,14 +49,17 @@ void guard_split_vote_on_request(struct guard *guard, const struct raft_request_
     /* A pre-vote changes no timer: a node that receives nothing retries forever, and must not delay
      * the others. */
     if (!request->pre_vote) {
-        raft->candidate_state.randomized_election_timeout =
-            raft->election_timeout * (has_yielded(guard) ? 2 : 1);
+        /* The node that yields waits longer, so that the other is alone in the next round. */
+        unsigned timeouts = has_yielded(guard) ? 2 : 1;
+        raft->candidate_state.randomized_election_timeout = raft->election_timeout * timeouts;
     }
 }
 
 bool guard_split_vote_admit(const struct guard *guard,
                             const struct raft_request_vote_result *result)
 {
-    return !result->vote_granted || !has_yielded(guard) ||
-           !guard->raft->candidate_state.in_pre_vote;
+    if (has_yielded(guard) && guard->raft->candidate_state.in_pre_vote) {
+        return !result->vote_granted;
+    }
+    return true;
 }

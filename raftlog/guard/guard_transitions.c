@@ -24,7 +24,8 @@ static void barrier_done(struct raft_barrier *request, int status)
     struct guard *guard = barrier->guard;
     /* A barrier fails when leadership is lost. libraft is between two states then, so nothing may
      * be done here. */
-    if (status == 0 && barrier->term == guard->leading_term && !guard->is_ending) {
+    bool still_leads = barrier->term == guard->leading_term && !guard->is_ending;
+    if (status == 0 && still_leads) {
         guard->serving_term = barrier->term;
         guard->events->serving(guard->ctx, barrier->term);
     }
@@ -49,10 +50,8 @@ static void submit_barrier(struct guard *guard)
 
 void guard_poll_step_down(struct guard *guard)
 {
-    const struct raft *raft = guard->raft;
     /* The term is compared too, since leadership may have been lost and won between two polls. */
-    if (guard->leading_term != 0 &&
-        (raft->state != RAFT_LEADER || raft->current_term != guard->leading_term)) {
+    if (guard->leading_term != 0 && !guard_leads_in(guard, guard->leading_term)) {
         guard->leading_term = 0;
         guard->events->stepped_down(guard->ctx);
     }
@@ -75,9 +74,11 @@ static void poll_leader(struct guard *guard)
 static void poll_rejoin(struct guard *guard)
 {
     const struct raft *raft = guard->raft;
-    if (guard->is_rejoining && guard->rejoin_target != 0 &&
-        guard->verified_term == raft->current_term && raft->last_stored >= guard->rejoin_target &&
-        raft->state == RAFT_FOLLOWER) {
+    if (!guard->is_rejoining || raft->state != RAFT_FOLLOWER) {
+        return;
+    }
+    bool has_target = guard->rejoin_target != 0 && guard->verified_term == raft->current_term;
+    if (has_target && raft->last_stored >= guard->rejoin_target) {
         guard->events->rejoined(guard->ctx);
         guard->is_rejoining = false;
     }
@@ -98,8 +99,8 @@ void guard_poll(struct guard *guard)
         guard->leading_term = raft->current_term;
         guard->events->stepped_up(guard->ctx, guard->leading_term);
     }
-    if (guard_has(guard, GUARD_BARRIER) && raft->state == RAFT_LEADER &&
-        guard->barrier_term != raft->current_term) {
+    bool needs_barrier = raft->state == RAFT_LEADER && guard->barrier_term != raft->current_term;
+    if (needs_barrier && guard_has(guard, GUARD_BARRIER)) {
         submit_barrier(guard);
     }
     poll_leader(guard);

@@ -23,8 +23,8 @@ void guard_verified_update(struct guard *guard, const struct raft_append_entries
     advance_verified(guard, upto);
     /* G8 (rejoin): how far is there to catch up? Only a message that was not shortened (G10, cut
      * messages) reaches to the end of the leader's log. */
-    if (guard->is_rejoining && upto > guard->rejoin_target && !guard->is_handling_cut) {
-        guard->rejoin_target = upto;
+    if (guard->is_rejoining && !guard->is_handling_cut) {
+        guard->rejoin_target = max(guard->rejoin_target, upto);
     }
 }
 
@@ -45,7 +45,10 @@ raft_term guard_verified_term_at(const struct raft_log *log, raft_index index)
     if (index == log->snapshot.last_index) {
         return log->snapshot.last_term;
     }
-    size_t count = (log->back + log->size - log->front) % (log->size == 0 ? 1 : log->size);
+    if (log->size == 0) {
+        return 0;
+    }
+    size_t count = (log->back + log->size - log->front) % log->size; /* in the ring buffer */
     if (index <= log->offset || index > log->offset + count) {
         return 0;
     }
@@ -67,6 +70,8 @@ static void record_snapshot(struct guard *guard, const struct raft_install_snaps
 
 void guard_verified_clamp(struct guard *guard, struct raft_append_entries_result *ack)
 {
+    /* Without a message as its cause, the acknowledgement is for a write that has completed. The
+     * three cases have separate flags and counters, so that tests can disable each. */
     const struct raft_message *cause = guard->handling;
     unsigned rule = GUARD_CLAMP_ASYNC;
     enum guard_count count = GUARD_CLAMPED_LATE;

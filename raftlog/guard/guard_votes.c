@@ -14,9 +14,9 @@ bool guard_votes_reject(struct guard *guard, const struct raft_request_vote *mes
     }
     /* G5 (one vote): libraft votes once more when it is asked by the node to which leadership is
      * being handed over (S5, second vote). */
-    if (guard_has(guard, GUARD_ONE_VOTE) && !message->pre_vote &&
-        message->term == raft->current_term && raft->voted_for != 0 &&
-        raft->voted_for != message->candidate_id) {
+    bool is_for_our_term = !message->pre_vote && message->term == raft->current_term;
+    bool has_voted_for_other = raft->voted_for != 0 && raft->voted_for != message->candidate_id;
+    if (guard_has(guard, GUARD_ONE_VOTE) && is_for_our_term && has_voted_for_other) {
         guard->counts[GUARD_SECOND_VOTE]++;
         return true;
     }
@@ -28,9 +28,12 @@ bool guard_votes_reject(struct guard *guard, const struct raft_request_vote *mes
 void guard_votes_set_real_term(struct guard *guard, struct raft_request_vote_result *result)
 {
     const struct raft_message *cause = guard->handling;
-    if (guard_has(guard, GUARD_REAL_TERM) && cause != NULL && cause->type == RAFT_IO_REQUEST_VOTE &&
-        cause->request_vote.pre_vote && !result->vote_granted &&
-        guard->raft->current_term > cause->request_vote.term) {
+    bool is_for_request = cause != NULL && cause->type == RAFT_IO_REQUEST_VOTE;
+    if (!guard_has(guard, GUARD_REAL_TERM) || !is_for_request) {
+        return;
+    }
+    bool rejects_pre_vote = cause->request_vote.pre_vote && !result->vote_granted;
+    if (rejects_pre_vote && guard->raft->current_term > cause->request_vote.term) {
         result->term = guard->raft->current_term;
         guard->counts[GUARD_SENT_REAL_TERM]++;
     }

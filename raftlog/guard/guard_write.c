@@ -20,7 +20,6 @@ static void append_done(struct raft_io_append *request, int status)
 {
     struct append *append = (struct append *)request;
     struct guard *guard = append->guard;
-    const struct raft *raft = guard->raft;
     /* libraft would continue, and store the next entries at the failed ones' indexes: S3
      * (follower's failed write). */
     if (status != 0) {
@@ -32,8 +31,10 @@ static void append_done(struct raft_io_append *request, int status)
         guard->events->written(guard->ctx, (int64_t)(uv_hrtime() - append->began_ns) / 1000);
     }
     guard->truncates_pending -= append->truncates;
-    if (status == 0 && append->term != 0 && raft->state == RAFT_LEADER &&
-        raft->current_term == append->term) {
+
+    /* G2 (own term first): from now on this leader may count acknowledgements. */
+    bool is_of_own_term = append->term != 0 && guard_leads_in(guard, append->term);
+    if (status == 0 && is_of_own_term) {
         guard->ready_term = append->term;
     }
     append->cb(append->inner, status);
@@ -73,12 +74,15 @@ static int write_truncation(struct guard *guard, raft_index index)
     const struct guard_events *events = guard->events;
     /* Recorded first, so that the next start can finish an interrupted truncation: L8 (torn
      * truncation). */
-    int rv = events->truncating != NULL ? events->truncating(guard->ctx, index) : 0;
-    if (rv != 0) {
-        guard_stop(guard, "recording a log truncation failed");
-        return rv;
+    if (events->truncating != NULL) {
+        int rv = events->truncating(guard->ctx, index);
+        if (rv != 0) {
+            guard_stop(guard, "recording a log truncation failed");
+            return rv;
+        }
     }
-    rv = guard->original.truncate(guard->io, index);
+
+    int rv = guard->original.truncate(guard->io, index);
     if (rv != 0) {
         guard_stop(guard, "truncating the log failed");
         return rv;

@@ -7,7 +7,9 @@ bool cluster_identity_is_disputed(const struct peers *peers, uint64_t identity)
         if (cluster_identity_differs(identity, theirs)) {
             return true;
         }
-        identity = theirs != 0 ? theirs : identity;
+        if (identity == 0) {
+            identity = theirs; /* the remaining peers are compared with this one */
+        }
     }
     return false;
 }
@@ -35,10 +37,16 @@ enum hello_status cluster_identity_check(const struct cluster_identity_node *us,
     if (cluster_identity_differs(us->epoch->identity, them->epoch->identity)) {
         return HELLO_OTHER_CLUSTER;
     }
-    /* In epoch 0 a node with an empty disk takes the voters from its own configuration. */
-    if (us->epoch->number > 0 || them->epoch->number > 0 ||
-        config_epoch_has_same_initial_voters(us->epoch, them->epoch) || asks_to_join(us, them) ||
-        asks_to_join(them, us)) {
+    if (us->epoch->number > 0 || them->epoch->number > 0) {
+        return HELLO_OK;
+    }
+
+    /* In epoch 0 a node with an empty disk takes the voters from its own configuration. So the two
+     * must agree on them, unless one only asks to be added. */
+    if (config_epoch_has_same_initial_voters(us->epoch, them->epoch)) {
+        return HELLO_OK;
+    }
+    if (asks_to_join(us, them) || asks_to_join(them, us)) {
         return HELLO_OK;
     }
     return config_epoch_find(us->epoch, them->id) == NULL ? HELLO_UNKNOWN_NODE : HELLO_WRONG_CONFIG;
