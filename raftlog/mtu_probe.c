@@ -21,7 +21,8 @@ static bool on_probe(void *ctx, struct span probe)
     if (probe.len > MTU_PROBE_BYTES_MAX) {
         return false;
     }
-    buf_append(raftlog_channel_begin(channel), probe.data, probe.len);
+    struct buf *echo = raftlog_channel_begin(channel);
+    buf_append(echo, probe.data, probe.len);
     raftlog_channel_send(channel);
     return true;
 }
@@ -77,7 +78,8 @@ static void send_probe(struct mtu_probe_path *path, uint64_t now_ms)
     }
     size_t len = min(segment_bytes, (size_t)MTU_PROBE_BYTES_MAX);
     struct buf *out = raftlog_channel_begin(path->channel);
-    memset(buf_reserve(out, len), 0, len);
+    uint8_t *probe = buf_reserve(out, len);
+    memset(probe, 0, len);
     out->len += len;
     raftlog_channel_send(path->channel);
     path->sent_ms = now_ms;

@@ -18,7 +18,8 @@ bool raftlog_network_find(void *ctx, uint64_t node_id, struct dial_target *targe
 {
     struct raftlog *log = ctx;
     const struct peer *peer = raftlog_members_find(log, node_id);
-    if (peer == NULL || peer->address.port == 0 || !raftlog_members_is_dialed(log, peer)) {
+    bool has_address = peer != NULL && peer->address.port != 0;
+    if (!has_address || !raftlog_members_is_dialed(log, peer)) {
         return false;
     }
     *target = (struct dial_target){.node_id = node_id,
@@ -41,8 +42,11 @@ static const char *reason_of(const struct handshake_result *result, struct reaso
     if (result->error != 0) {
         return uv_strerror(result->error);
     }
-    snprintf(reason->text, sizeof reason->text, "%s%s%s", hello_status_text(result->status),
-             result->detail != NULL ? ": " : "", result->detail != NULL ? result->detail : "");
+    const char *status = hello_status_text(result->status);
+    if (result->detail == NULL) {
+        return status;
+    }
+    snprintf(reason->text, sizeof reason->text, "%s: %s", status, result->detail);
     return reason->text;
 }
 
@@ -86,19 +90,56 @@ static void on_rejected(void *ctx, const char *from, const struct handshake_resu
 static void on_ended(void *ctx, uint64_t node_id, enum peer_message_error error, const char *reason)
 {
     struct raftlog *log = ctx;
-    struct peer *peer = raftlog_members_find(log, node_id);
-    enum raftlog_level level = error != PEER_MESSAGE_OK ? RAFTLOG_ERROR : RAFTLOG_DEBUG;
+    enum raftlog_level level = RAFTLOG_DEBUG;
     uint64_t suppressed = 0;
-    if (error == PEER_MESSAGE_OK ||
-        report_limit_allows(peer != NULL ? &peer->broken : &log->unknown_peer_logs,
-                            uv_now(log->loop), &suppressed)) {
-        report_log(&log->report, level,
-                   "raftlog_peer_ended node=%" PRIu64 " reason='%s' more_before=%" PRIu64, node_id,
-                   reason, suppressed);
+    if (error != PEER_MESSAGE_OK) {
+        /* The peer reconnects, and may send the same invalid message again and again. */
+        struct peer *peer = raftlog_members_find(log, node_id);
+        struct report_limit *limit = peer != NULL ? &peer->broken : &log->unknown_peer_logs;
+        if (!report_limit_allows(limit, uv_now(log->loop), &suppressed)) {
+            return;
+        }
+        level = RAFTLOG_ERROR;
     }
+    report_log(&log->report, level,
+               "raftlog_peer_ended node=%" PRIu64 " reason='%s' more_before=%" PRIu64, node_id,
+               reason, suppressed);
 }
 
 /* ---- Outbound connections ---- */
+
+static void log_unreachable(struct raftlog *log, struct peer *peer, int error)
+{
+    uint64_t suppressed = 0;
+    if (!report_limit_allows(&peer->unreachable, uv_now(log->loop), &suppressed)) {
+        return;
+    }
+    report_log(&log->report, RAFTLOG_WARN,
+               "raftlog_peer_unreachable node=%" PRIu64
+               " host=%s port=%u reason='%s' by=network more_before=%" PRIu64
+               ": the node is down, or cannot be reached at this address",
+               peer->id, peer->address.host, (unsigned)peer->address.port, uv_strerror(error),
+               suppressed);
+}
+
+static void log_incompatible(struct raftlog *log,
+                             struct peer *peer,
+                             const struct handshake_result *result)
+{
+    uint64_t suppressed = 0;
+    if (!report_limit_allows(&peer->rejected, uv_now(log->loop), &suppressed)) {
+        return;
+    }
+    enum raftlog_level level = result->status == HELLO_OTHER_CLUSTER ? RAFTLOG_ERROR : RAFTLOG_WARN;
+    const char *rejected_by = result->is_theirs ? "peer" : "us";
+    struct reason reason;
+    report_log(&log->report, level,
+               "raftlog_peer_incompatible node=%" PRIu64
+               " host=%s port=%u reason='%s' by=%s more_before=%" PRIu64 ": %s",
+               peer->id, peer->address.host, (unsigned)peer->address.port,
+               reason_of(result, &reason), rejected_by, suppressed,
+               hello_status_cause(result->status));
+}
 
 static void on_dialed(void *ctx, uint64_t node_id, const struct handshake_result *result)
 {
@@ -111,23 +152,14 @@ static void on_dialed(void *ctx, uint64_t node_id, const struct handshake_result
         return;
     }
     struct peer *peer = raftlog_members_find(log, node_id);
-    bool is_io = result->error != 0;
-    struct reason reason;
-    uint64_t suppressed = 0;
-    if (peer != NULL && (!is_io || config_epoch_find(&log->epoch, node_id) != NULL) &&
-        report_limit_allows(is_io ? &peer->unreachable : &peer->rejected, uv_now(log->loop),
-                            &suppressed)) {
-        report_log(
-            &log->report, result->status == HELLO_OTHER_CLUSTER ? RAFTLOG_ERROR : RAFTLOG_WARN,
-            "%s node=%" PRIu64 " host=%s port=%u reason='%s' by=%s more_before=%" PRIu64 ": %s",
-            is_io ? "raftlog_peer_unreachable" : "raftlog_peer_incompatible", node_id,
-            peer->address.host, (unsigned)peer->address.port, reason_of(result, &reason),
-            is_io               ? "network"
-            : result->is_theirs ? "peer"
-                                : "us",
-            suppressed,
-            is_io ? "the node is down, or cannot be reached at this address"
-                  : hello_status_cause(result->status));
+    if (peer == NULL) {
+        return;
+    }
+    bool is_member = config_epoch_find(&log->epoch, node_id) != NULL;
+    if (result->error == 0) {
+        log_incompatible(log, peer, result);
+    } else if (is_member) { /* a removed node is expected to disappear */
+        log_unreachable(log, peer, result->error);
     }
 }
 
@@ -145,11 +177,14 @@ static void on_control_dialed(void *ctx, uint64_t node_id, const struct handshak
     struct raftlog *log = ctx;
     on_dialed(log, node_id, result);
     struct peer *peer = raftlog_members_find(log, node_id);
-    if (result->socket == NULL && peer != NULL) {
+    if (peer == NULL) {
+        return;
+    }
+    if (result->socket == NULL) {
         /* In epoch 0 only its address tells a member from another process with its id. */
         bool may_move = log->epoch.number > 0 || config_epoch_find(&log->epoch, node_id) == NULL;
         peers_on_dial_failure(peer, may_move);
-    } else if (peer != NULL && peer->protection != peer->connected_params.protection) {
+    } else if (peer->protection != peer->connected_params.protection) {
         redial(peer); /* the peer has changed its offer, and closed the old connections */
     }
 }
@@ -160,7 +195,9 @@ static bool find_for_library(void *ctx, uint64_t node_id, struct dial_target *ta
     if (!raftlog_network_find(ctx, node_id, target)) {
         return false;
     }
-    raftlog_members_find(log, node_id)->connected_boot_id = 0;
+    /* libraft dials only when it has no connection to the peer. */
+    struct peer *peer = raftlog_members_find(log, node_id);
+    peer->connected_boot_id = 0;
     return true;
 }
 
@@ -222,13 +259,14 @@ static void preconnect(struct raftlog *log, uint64_t node_id)
  * out of the failover time. */
 void raftlog_network_tick(struct raftlog *log)
 {
-    if (!log->is_started || log->is_closing || log->raft.state != RAFT_FOLLOWER) {
+    bool is_running = log->is_started && !log->is_closing;
+    if (!is_running || log->raft.state != RAFT_FOLLOWER) {
         return;
     }
     for (size_t i = 0; i < log->peers.count; i++) {
         const struct peer *peer = &log->peers.items[i];
-        if (peer->id != log->guard.leader_id && peer->address.port != 0 &&
-            peers_is_active(peer, uv_now(log->loop))) {
+        bool is_reachable = peer->address.port != 0 && peers_is_active(peer, uv_now(log->loop));
+        if (is_reachable && peer->id != log->guard.leader_id) {
             preconnect(log, peer->id);
         }
     }
@@ -261,6 +299,7 @@ void raftlog_network_init(struct raftlog *log)
                                         .validate = raftlog_peer_exchange_validate,
                                         .host_of = raftlog_peer_exchange_host_of,
                                         .ctx = log};
+
     log->transport.loop = log->loop;
     log->transport.self = &log->self;
     log->transport.find = find_for_library;
@@ -268,10 +307,12 @@ void raftlog_network_init(struct raftlog *log)
     log->transport.ended = on_ended;
     log->transport.ctx = log;
     peer_transport_init(&log->transport);
+
     log->listener.self = &log->self;
     log->listener.accepted = on_accepted;
     log->listener.rejected = on_rejected;
     log->listener.ctx = log;
+
     log->control.loop = log->loop;
     log->control.self = &log->self;
     log->control.events = &control_events;
@@ -312,6 +353,7 @@ void raftlog_network_broadcast_status(struct raftlog *log)
     for (size_t i = 0; i < log->learners.count; i++) {
         peer_control_add(&log->control, log->learners.items[i].id);
     }
+    /* Setting the period, even to the same value, asks all nodes now. */
     peer_control_set_period(&log->control, log->control.period_ms);
 }
 
@@ -350,7 +392,7 @@ void raftlog_set_registration(struct raftlog *log, struct span registration)
 
 void raftlog_network_close(struct raftlog *log, void (*closed)(void *ctx))
 {
-    raftlog_channel_revalidate(log);
+    raftlog_channel_revalidate(log); /* closes all of them, since the log is closing */
     if (log->listener.is_open) {
         peer_listener_close(&log->listener, closed);
     }

@@ -17,7 +17,8 @@
 static void record_acked_indexes(struct raftlog *log)
 {
     const struct raft *raft = &log->raft;
-    if (!log->is_started || raft->state != RAFT_LEADER || log->guard.is_ending) {
+    bool is_leader = log->is_started && raft->state == RAFT_LEADER;
+    if (!is_leader || log->guard.is_ending) {
         return;
     }
     for (unsigned i = 0; i < raft->configuration.n; i++) {
@@ -55,15 +56,12 @@ static void check_acked_index(struct raftlog *log, uint64_t peer_id, uint64_t ac
  * timeout (start.c). */
 static void maybe_release_votes(struct raftlog *log)
 {
-    size_t known = 0;
     for (size_t i = 0; i < log->peers.count; i++) {
-        if (log->peers.items[i].has_sent_acked_index) {
-            known++;
+        if (!log->peers.items[i].has_sent_acked_index) {
+            return;
         }
     }
-    if (known == log->peers.count) {
-        log->guard.hold_votes = false;
-    }
+    log->guard.hold_votes = false;
 }
 
 static void update_peer(struct raftlog *log,
@@ -120,13 +118,18 @@ static const struct config_epoch *latest_epoch(const struct raftlog *log)
 
 static enum hello_status validate_nodes(const struct raftlog *log, const struct hello *hello)
 {
+    if (hello->node_id == 0 || hello->node_id > INT32_MAX) {
+        return HELLO_MALFORMED;
+    }
     struct config_epoch epoch;
+    if (!config_epoch_decode(hello->epoch, &epoch)) {
+        return HELLO_MALFORMED;
+    }
+
     const struct cluster_identity_node us = {log->options.node_id, log->startup.join_state,
                                              latest_epoch(log)};
     const struct cluster_identity_node them = {hello->node_id, hello->join_state, &epoch};
-    bool is_valid =
-        them.id > 0 && them.id <= INT32_MAX && config_epoch_decode(hello->epoch, &epoch);
-    return is_valid ? cluster_identity_check(&us, &them) : HELLO_MALFORMED;
+    return cluster_identity_check(&us, &them);
 }
 
 enum hello_status raftlog_peer_exchange_validate(void *ctx, const struct hello *hello)
@@ -136,7 +139,7 @@ enum hello_status raftlog_peer_exchange_validate(void *ctx, const struct hello *
         return HELLO_WRONG_CLUSTER;
     }
     if (hello->node_id == log->options.node_id) {
-        /* we dialed ourselves, or the id is a duplicate */
+        /* Either this process has dialed itself, or another one has the same id. */
         return hello->boot_id == log->boot_id ? HELLO_WRONG_NODE : HELLO_ID_TAKEN;
     }
     enum hello_status status = validate_nodes(log, hello);
@@ -148,8 +151,13 @@ enum hello_status raftlog_peer_exchange_validate(void *ctx, const struct hello *
     }
     /* The configuration says where each node is. So the process that responds there is the node,
      * and another one with its id is not. */
-    uint64_t boot_id = log->has_control ? peer_control_boot_id(&log->control, hello->node_id) : 0;
-    return boot_id == 0 || boot_id == hello->boot_id ? HELLO_OK : HELLO_ID_TAKEN;
+    if (log->has_control) {
+        uint64_t boot_id = peer_control_boot_id(&log->control, hello->node_id);
+        if (boot_id != 0 && boot_id != hello->boot_id) {
+            return HELLO_ID_TAKEN;
+        }
+    }
+    return HELLO_OK;
 }
 
 /* From epoch 1 on a node may move, or be replaced by one at another host, and tells so itself. */
@@ -157,8 +165,11 @@ struct span raftlog_peer_exchange_host_of(void *ctx, const struct hello *hello)
 {
     const struct raftlog *log = ctx;
     const struct peer *peer = peers_find(&log->peers, hello->node_id);
-    bool is_fixed = log->epoch.number == 0 && peer != NULL && peer->address.port != 0;
-    return is_fixed ? span_from_cstr(peer->address.host) : hello->host;
+    bool has_address = peer != NULL && peer->address.port != 0;
+    if (log->epoch.number == 0 && has_address) {
+        return span_from_cstr(peer->address.host);
+    }
+    return hello->host;
 }
 
 const char *raftlog_protection_text(enum raftlog_protection protection)
@@ -169,17 +180,12 @@ const char *raftlog_protection_text(enum raftlog_protection protection)
     return texts[protection];
 }
 
-static void record_protection(struct raftlog *log,
-                              struct peer *peer,
-                              const struct security_params *params,
-                              bool is_new)
+static void log_protection(struct raftlog *log, const struct peer *peer)
 {
-    bool should_report = is_new || peer->protection != params->protection;
-    peer->protection = params->protection;
-    if (should_report && params->protection != RAFTLOG_PLAIN) {
+    if (peer->protection != RAFTLOG_PLAIN) {
         report_log(&log->report, RAFTLOG_INFO, "raftlog_peer_encrypted node=%" PRIu64 " by=%s",
-                   peer->id, raftlog_protection_text(params->protection));
-    } else if (should_report && log->options.security.mode != RAFTLOG_TLS_NEVER) {
+                   peer->id, raftlog_protection_text(peer->protection));
+    } else if (log->options.security.mode != RAFTLOG_TLS_NEVER) {
         report_log(
             &log->report, RAFTLOG_WARN,
             "raftlog_peer_not_encrypted node=%" PRIu64
@@ -204,8 +210,8 @@ static void on_hello_epoch(struct raftlog *log, struct peer *peer, const struct 
 {
     struct config_epoch epoch;
     struct config_epoch_address address = config_epoch_address_of(hello->host, hello->port);
-    ensure(config_epoch_decode(
-        hello->epoch, &epoch)); /* else raftlog_peer_exchange_validate() would have rejected it */
+    bool is_valid = config_epoch_decode(hello->epoch, &epoch);
+    ensure(is_valid); /* else raftlog_peer_exchange_validate() would have rejected it */
     peer->identity = epoch.identity;
     peer->excludes_us = config_epoch_find(&epoch, log->options.node_id) == NULL;
     peers_learn_address(peer, &address);
@@ -216,7 +222,9 @@ void raftlog_peer_exchange_on_hello(struct raftlog *log, const struct handshake_
 {
     const struct hello *hello = &result->peer;
     struct peer *peer = raftlog_members_admit(log, hello->node_id);
-    if (peer->boot_id != hello->boot_id) {
+    bool is_new_process = peer->boot_id != hello->boot_id;
+    if (is_new_process) {
+        /* It may have lost its disk, so what its predecessor has reported no longer counts. */
         peer->epoch = 0;
         peer->alive_at_ms = 0;
         report_log(&log->report, RAFTLOG_INFO,
@@ -224,7 +232,12 @@ void raftlog_peer_exchange_on_hello(struct raftlog *log, const struct handshake_
                    " join_state=%d",
                    peer->id, hello->term, hello->last_index, (int)hello->join_state);
     }
-    record_protection(log, peer, &result->socket->params, peer->boot_id != hello->boot_id);
+    enum raftlog_protection protection = result->socket->params.protection;
+    if (is_new_process || peer->protection != protection) {
+        peer->protection = protection;
+        log_protection(log, peer);
+    }
+
     peer->boot_id = hello->boot_id;
     peer->disk = hello->disk;
     peer->is_down = false;
@@ -232,8 +245,9 @@ void raftlog_peer_exchange_on_hello(struct raftlog *log, const struct handshake_
     buf_append(&peer->registration, hello->registration.data, hello->registration.len);
     on_hello_epoch(log, peer, hello);
     raftlog_clocks_on_hello(log, peer, hello->wall_ms);
-    if (result->purpose == HELLO_CONTROL && log->is_started &&
-        config_epoch_find(&log->epoch, peer->id) != NULL) {
+
+    bool is_member = config_epoch_find(&log->epoch, peer->id) != NULL;
+    if (result->purpose == HELLO_CONTROL && log->is_started && is_member) {
         log->report.events->peer_registration(log->report.ctx, peer->id, hello->registration);
     }
     update_peer(log, peer, hello->join_state, hello->term, hello->last_index, hello->acked_index);
@@ -263,8 +277,9 @@ static void compare_hashes(struct raftlog *log, uint64_t peer_id, const struct p
 {
     for (uint8_t i = 0; i < status->checkpoints_count; i++) {
         const struct peer_status_checkpoint *theirs = &status->checkpoints[i];
-        switch (
-            divergence_record_other(&log->fsm.divergence, peer_id, theirs->index, theirs->hash)) {
+        enum divergence_result result =
+            divergence_record_other(&log->fsm.divergence, peer_id, theirs->index, theirs->hash);
+        switch (result) {
             case DIVERGENCE_NONE:
                 break;
             case DIVERGENCE_ALARM:
@@ -292,8 +307,10 @@ static bool on_status_epoch(struct raftlog *log,
                             const struct peer_status *status)
 {
     struct config_epoch epoch;
-    if (!config_epoch_decode(status->epoch, &epoch) ||
-        cluster_identity_differs(latest_epoch(log)->identity, epoch.identity)) {
+    if (!config_epoch_decode(status->epoch, &epoch)) {
+        return false;
+    }
+    if (cluster_identity_differs(latest_epoch(log)->identity, epoch.identity)) {
         return false;
     }
     peer->identity = epoch.identity;
@@ -309,7 +326,10 @@ void raftlog_peer_exchange_on_status(void *ctx,
 {
     struct raftlog *log = ctx;
     struct peer *peer = raftlog_members_find(log, peer_id);
-    if (peer == NULL || !on_status_epoch(log, peer, status)) {
+    if (peer == NULL) {
+        return;
+    }
+    if (!on_status_epoch(log, peer, status)) {
         return;
     }
     /* Only a response can be dated: it was written after our request was sent. A peer's own request

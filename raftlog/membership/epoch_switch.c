@@ -21,7 +21,8 @@ void raftlog_epoch_switch_apply(void *ctx, struct span record)
 {
     struct raftlog *log = ctx;
     struct config_epoch epoch;
-    ensure(config_epoch_decode(record, &epoch) && epoch.base_index == log->raft.last_applied);
+    bool is_valid = config_epoch_decode(record, &epoch);
+    ensure(is_valid && epoch.base_index == log->raft.last_applied);
     if (epoch.number > log->epoch.number) { /* else it has ended an earlier epoch */
         log->guard.closed_after = epoch.base_index;
         raftlog_epoch_switch_learn(log, &epoch);
@@ -38,7 +39,9 @@ void raftlog_epoch_switch_update_join_state(struct raftlog *log)
 static void save(struct raftlog *log, const struct config_epoch *epoch)
 {
     int rv = epoch_file_write(&log->data, log->disk, epoch);
-    if (rv == 0 && log->is_started && log->data.marker != DATA_DIR_MARKER_VOTER) {
+    /* From epoch 1 on, the listed disk id decides whether this node may vote. */
+    bool needs_marker = log->is_started && log->data.marker != DATA_DIR_MARKER_VOTER;
+    if (rv == 0 && needs_marker) {
         rv = data_dir_set_marker(&log->data, DATA_DIR_MARKER_VOTER);
     }
     if (rv != 0) {
@@ -56,7 +59,8 @@ static void begin(struct raftlog *log)
     bool is_listed = config_epoch_has_voter(next, id, log->disk);
     char ids[CONFIG_EPOCH_IDS_TEXT_BYTES];
     /* Nobody else would keep a single voter from leading. */
-    if (next->count == 1 && is_listed && !guard_epoch_has_base(&log->guard, next)) {
+    bool is_only_voter = next->count == 1 && is_listed;
+    if (is_only_voter && !guard_epoch_has_base(&log->guard, next)) {
         report_fatal(&log->report,
                      "raftlog_only_voter_lost config_epoch=%" PRIu64
                      " dir=%s: this is the cluster's only "
@@ -73,6 +77,9 @@ static void begin(struct raftlog *log)
                " listed=%d",
                log->epoch.number, config_epoch_format_ids(&log->epoch, ids), log->epoch.base_index,
                is_listed);
+
+    /* The join state depends on libraft's log, so it follows the start. The peers are told last,
+     * since a status carries the join state and the record that the rebuild encodes. */
     guard_epoch_begin(&log->guard, &log->epoch, log->disk);
     raftlog_members_rebuild(log);
     raftlog_start_if_possible(log);
@@ -84,7 +91,7 @@ static void begin(struct raftlog *log)
 /* A RequestVote is lost on a node that has not begun the epoch. */
 static void campaign_if_first(struct raftlog *log)
 {
-    size_t begun = 1;
+    size_t begun = 1; /* this node */
     for (size_t i = 0; i < log->peers.count; i++) {
         if (log->peers.items[i].epoch == log->epoch.number) {
             begun++;

@@ -16,8 +16,9 @@ struct membership_plan {
     size_t message_len;
 };
 
-/* Always returns false, which ends the chain of checks. */
-__attribute__((format(printf, 3, 4))) static bool set_outcome(struct membership_plan *plan,
+/* Each function below that can end the call, such as the checks, sets the outcome before it returns
+ * false. */
+__attribute__((format(printf, 3, 4))) static void set_outcome(struct membership_plan *plan,
                                                               enum raftlog_outcome outcome,
                                                               const char *format,
                                                               ...)
@@ -27,18 +28,24 @@ __attribute__((format(printf, 3, 4))) static bool set_outcome(struct membership_
     vsnprintf(plan->message, plan->message_len, format, args);
     va_end(args);
     plan->outcome = outcome;
-    return false;
 }
 
 static bool is_removed(const struct raftlog_change *change, uint64_t id)
 {
-    bool is = false;
     for (size_t i = 0; i < change->remove_count; i++) {
-        is = is || change->remove[i] == id;
+        if (change->remove[i] == id) {
+            return true;
+        }
     }
-    return is;
+    return false;
 }
 
+static bool is_member(const struct raftlog *log, uint64_t id)
+{
+    return config_epoch_find(&log->epoch, id) != NULL;
+}
+
+/* Fills plan->next with the nodes after the change, and checks their number. */
 static bool make_list(struct membership_plan *plan)
 {
     const struct raftlog_change *change = plan->change;
@@ -54,29 +61,47 @@ static bool make_list(struct membership_plan *plan)
             continue;
         }
         if (next->count >= change->nodes_max) {
-            return set_outcome(plan, RAFTLOG_REJECTED,
-                               "A cluster has at most %zu nodes; three or five are recommended.",
-                               change->nodes_max);
+            set_outcome(plan, RAFTLOG_REJECTED,
+                        "A cluster has at most %zu nodes; three or five are recommended.",
+                        change->nodes_max);
+            return false;
         }
         config_epoch_add(next, &(struct config_epoch_node){.id = change->add[i]});
     }
-    if (next->count == 2 && epoch->count != 2 && !change->is_forced) {
-        return set_outcome(
+
+    bool becomes_pair = next->count == 2 && epoch->count != 2;
+    if (becomes_pair && !change->is_forced) {
+        set_outcome(
             plan, RAFTLOG_REJECTED,
             "A cluster of two nodes stops when either of them fails. Go to three or five nodes in "
             "one change, replace a node, or force the change.");
+        return false;
     }
-    return next->count > 0 || set_outcome(plan, RAFTLOG_REJECTED,
-                                          "No node would be left. Keep one, or add others first.");
+    if (next->count == 0) {
+        set_outcome(plan, RAFTLOG_REJECTED,
+                    "No node would be left. Keep one, or add others first.");
+        return false;
+    }
+    return true;
 }
 
 static bool has_new_node(const struct membership_plan *plan)
 {
-    bool has = false;
     for (size_t i = 0; i < plan->change->add_count; i++) {
-        has = has || config_epoch_find(&plan->log->epoch, plan->change->add[i]) == NULL;
+        if (!is_member(plan->log, plan->change->add[i])) {
+            return true;
+        }
     }
-    return has;
+    return false;
+}
+
+static bool is_late(const struct membership_plan *plan, const struct peer *member)
+{
+    if (raftlog_members_is_up(plan->log, member)) {
+        return member->join_state != HELLO_VOTER;
+    }
+    /* A member that is down is awaited only if it is in both lists, to return with a new disk. */
+    return is_removed(plan->change, member->id);
 }
 
 /* Returns a member that was named and is expected to vote, but does not; 0: there is none. */
@@ -84,9 +109,7 @@ static uint64_t find_late(const struct membership_plan *plan)
 {
     for (size_t i = 0; i < plan->change->add_count; i++) {
         const struct peer *peer = peers_find(&plan->log->peers, plan->change->add[i]);
-        if (peer != NULL &&
-            (raftlog_members_is_up(plan->log, peer) ? peer->join_state != HELLO_VOTER
-                                                    : is_removed(plan->change, peer->id))) {
+        if (peer != NULL && is_late(plan, peer)) {
             return peer->id;
         }
     }
@@ -98,12 +121,15 @@ static bool check_replaced(struct membership_plan *plan)
 {
     const struct raftlog_change *change = plan->change;
     bool replaces = change->add_count == 1 && change->remove_count == 1 && has_new_node(plan);
-    return !replaces || config_epoch_find(&plan->log->epoch, change->remove[0]) != NULL ||
-           set_outcome(plan, RAFTLOG_REJECTED,
-                       "Node %" PRIu64
-                       " does not belong to the cluster, so no node can replace it. "
-                       "Check the id, or only add the new node.",
-                       change->remove[0]);
+    if (replaces && !is_member(plan->log, change->remove[0])) {
+        set_outcome(plan, RAFTLOG_REJECTED,
+                    "Node %" PRIu64
+                    " does not belong to the cluster, so no node can replace it. "
+                    "Check the id, or only add the new node.",
+                    change->remove[0]);
+        return false;
+    }
+    return true;
 }
 
 static bool check_majority(struct membership_plan *plan)
@@ -112,16 +138,22 @@ static bool check_majority(struct membership_plan *plan)
     char ids[CONFIG_EPOCH_IDS_TEXT_BYTES];
     for (size_t i = 0; i < plan->next.count; i++) {
         const struct peer *peer = peers_find(&plan->log->peers, plan->next.nodes[i].id);
-        if (peer != NULL && (peer->is_down || peer->is_disk_low)) {
+        if (peer == NULL) {
+            continue; /* this node, or a new one, which check_new_node() covers */
+        }
+        if (peer->is_down || peer->is_disk_low) {
             config_epoch_add(&down, &plan->next.nodes[i]);
         }
     }
-    return 2 * down.count < plan->next.count ||
-           set_outcome(
-               plan, RAFTLOG_REJECTED,
-               "The cluster would have no majority, because these nodes have a full disk or are "
-               "down: %s. Fix that, or remove them first.",
-               config_epoch_format_ids(&down, ids));
+    if (2 * down.count >= plan->next.count) {
+        set_outcome(
+            plan, RAFTLOG_REJECTED,
+            "The cluster would have no majority, because these nodes have a full disk or are "
+            "down: %s. Fix that, or remove them first.",
+            config_epoch_format_ids(&down, ids));
+        return false;
+    }
+    return true;
 }
 
 /* Epoch 1 cannot list a disk id that the leader does not know. That node could not vote until it
@@ -129,15 +161,18 @@ static bool check_majority(struct membership_plan *plan)
 static bool check_disks(struct membership_plan *plan)
 {
     const struct raftlog *log = plan->log;
-    for (size_t i = 0; log->epoch.number == 0 && i < log->peers.count; i++) {
+    if (log->epoch.number > 0 || plan->change->is_forced) {
+        return true;
+    }
+    for (size_t i = 0; i < log->peers.count; i++) {
         const struct peer *peer = &log->peers.items[i];
-        if (!peer->is_known && !is_removed(plan->change, peer->id) && !plan->change->is_forced) {
-            return set_outcome(
-                plan, peer->is_down ? RAFTLOG_REJECTED : RAFTLOG_PENDING,
-                "The leader has never been in contact with node %" PRIu64
-                ", which would lose its vote. Start, replace or remove it first, or force "
-                "the change.",
-                peer->id);
+        if (!peer->is_known && !is_removed(plan->change, peer->id)) {
+            set_outcome(plan, peer->is_down ? RAFTLOG_REJECTED : RAFTLOG_PENDING,
+                        "The leader has never been in contact with node %" PRIu64
+                        ", which would lose its vote. Start, replace or remove it first, or force "
+                        "the change.",
+                        peer->id);
+            return false;
         }
     }
     return true;
@@ -148,67 +183,125 @@ static bool check_new_node(struct membership_plan *plan, uint64_t id)
     const struct raftlog *log = plan->log;
     const struct peer *learner = peers_find(&log->learners, id);
     if (!log->has_control) {
-        return set_outcome(plan, RAFTLOG_REJECTED,
-                           "Node %" PRIu64
-                           " has no peer port. Restart it with all nodes in cluster.nodes, "
-                           "cluster.nodes.strict=false and a peer.secret.file.",
-                           log->options.node_id);
+        set_outcome(plan, RAFTLOG_REJECTED,
+                    "Node %" PRIu64
+                    " has no peer port. Restart it with all nodes in cluster.nodes, "
+                    "cluster.nodes.strict=false and a peer.secret.file.",
+                    log->options.node_id);
+        return false;
     }
     if (learner == NULL || !raftlog_members_is_up(log, learner)) {
-        return set_outcome(
+        set_outcome(
             plan, RAFTLOG_PENDING,
             "Node %" PRIu64
             " has not asked to join, or cannot be reached. Start it with this cluster's cluster.id "
             "and peer secret, and with itself and the current nodes in cluster.nodes.",
             id);
+        return false;
     }
     if (learner->is_disk_low) {
-        return set_outcome(plan, RAFTLOG_REJECTED,
-                           "The disk of node %" PRIu64 " is nearly full. Free up disk space.", id);
+        set_outcome(plan, RAFTLOG_REJECTED,
+                    "The disk of node %" PRIu64 " is nearly full. Free up disk space.", id);
+        return false;
     }
     /* A voter that is far behind cannot help to commit, so adding it would reduce the cluster's
      * fault tolerance (Raft thesis, section 4.2.1). */
-    return log->epoch.number == 0 || raftlog_members_keeps_up(log, id) ||
-           set_outcome(plan, RAFTLOG_PENDING, "Node %" PRIu64 " is copying the state.", id);
+    if (log->epoch.number > 0 && !raftlog_members_keeps_up(log, id)) {
+        set_outcome(plan, RAFTLOG_PENDING, "Node %" PRIu64 " is copying the state.", id);
+        return false;
+    }
+    return true;
 }
 
 static bool check_new_nodes(struct membership_plan *plan)
 {
     for (size_t i = 0; i < plan->change->add_count; i++) {
         uint64_t id = plan->change->add[i];
-        if (config_epoch_find(&plan->log->epoch, id) == NULL && !check_new_node(plan, id)) {
+        if (is_member(plan->log, id)) {
+            continue;
+        }
+        if (!check_new_node(plan, id)) {
             return false;
         }
     }
     return true;
 }
 
-/* Epoch 0 lists no disks and has no learners. So an epoch with the same nodes comes before the
- * first new node, and before the first node that moves with an empty disk. */
-static void decide(struct membership_plan *plan)
+/* Returns false if the current epoch will do, as when a call is repeated after the change. */
+static bool check_epoch_needed(struct membership_plan *plan)
 {
-    struct raftlog *log = plan->log;
-    char ids[CONFIG_EPOCH_IDS_TEXT_BYTES];
-    bool is_same = !has_new_node(plan) && plan->next.count == log->epoch.count;
+    const struct config_epoch *epoch = &plan->log->epoch;
+    if (has_new_node(plan) || plan->next.count != epoch->count) {
+        return true;
+    }
+
     uint64_t late = find_late(plan);
-    config_epoch_format_ids(&plan->next, ids);
-    if (is_same && late == 0 && plan->next.count == 1) {
-        set_outcome(plan, RAFTLOG_DONE,
-                    "Node %s is the only node. Its disk has the only current copy.", ids);
-    } else if (is_same && late == 0) {
-        set_outcome(plan, RAFTLOG_DONE, "The nodes are %s.", ids);
-    } else if (is_same && (log->epoch.number > 0 || !is_removed(plan->change, late))) {
+    if (late != 0) {
+        /* Epoch 0 lists no disks. So a node that moves with an empty disk needs a later epoch,
+         * although its nodes are the same. */
+        if (epoch->number == 0 && is_removed(plan->change, late)) {
+            return true;
+        }
         set_outcome(plan, RAFTLOG_PENDING,
                     "Node %" PRIu64
                     " has not caught up yet. It must be running and able to reach the others.",
                     late);
-    } else if (check_majority(plan) && check_disks(plan) && check_new_nodes(plan)) {
-        raftlog_epoch_close_begin(
-            log, log->epoch.number == 0 && has_new_node(plan) ? &log->epoch : &plan->next);
-        set_outcome(plan, RAFTLOG_PENDING,
-                    "The change takes effect when a majority of the nodes %s has the whole log.",
-                    ids);
+        return false;
     }
+
+    char ids[CONFIG_EPOCH_IDS_TEXT_BYTES];
+    config_epoch_format_ids(&plan->next, ids);
+    if (plan->next.count == 1) {
+        set_outcome(plan, RAFTLOG_DONE,
+                    "Node %s is the only node. Its disk has the only current copy.", ids);
+    } else {
+        set_outcome(plan, RAFTLOG_DONE, "The nodes are %s.", ids);
+    }
+    return false;
+}
+
+static void begin_change(struct membership_plan *plan)
+{
+    struct raftlog *log = plan->log;
+    /* Epoch 0 has no learners, so a new node could not catch up. An epoch with the same nodes comes
+     * first, and a later call adds the node. */
+    bool needs_learners = log->epoch.number == 0 && has_new_node(plan);
+    raftlog_epoch_close_begin(log, needs_learners ? &log->epoch : &plan->next);
+
+    char ids[CONFIG_EPOCH_IDS_TEXT_BYTES];
+    set_outcome(plan, RAFTLOG_PENDING,
+                "The change takes effect when a majority of the nodes %s has the whole log.",
+                config_epoch_format_ids(&plan->next, ids));
+}
+
+static void decide(struct membership_plan *plan)
+{
+    if (!raftlog_epoch_close_may_begin(plan->log)) {
+        set_outcome(plan, RAFTLOG_PENDING,
+                    "A membership change or leadership transfer is in progress.");
+        return;
+    }
+    if (!check_replaced(plan)) {
+        return;
+    }
+    if (!make_list(plan)) {
+        return;
+    }
+    /* This precedes the checks of the nodes, which must not reject a change that is already made.
+     */
+    if (!check_epoch_needed(plan)) {
+        return;
+    }
+    if (!check_majority(plan)) {
+        return;
+    }
+    if (!check_disks(plan)) {
+        return;
+    }
+    if (!check_new_nodes(plan)) {
+        return;
+    }
+    begin_change(plan);
 }
 
 enum raftlog_outcome raftlog_change(struct raftlog *log,
@@ -218,11 +311,6 @@ enum raftlog_outcome raftlog_change(struct raftlog *log,
 {
     struct membership_plan plan = {
         .log = log, .change = change, .message = message, .message_len = message_len};
-    if (!raftlog_epoch_close_may_begin(log)) {
-        set_outcome(&plan, RAFTLOG_PENDING,
-                    "A membership change or leadership transfer is in progress.");
-    } else if (check_replaced(&plan) && make_list(&plan)) {
-        decide(&plan);
-    }
+    decide(&plan);
     return plan.outcome;
 }

@@ -8,6 +8,9 @@
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
 
+/* In libraft's encoding: the version and the count; a server's id, NUL and role. */
+enum { LIST_HEADER_LEN = 9, SERVER_FIXED_LEN = 10 };
+
 static void list_configured(const struct raftlog_options *options, struct config_epoch *epoch)
 {
     *epoch = (struct config_epoch){.number = 0};
@@ -29,18 +32,40 @@ void raftlog_voters_from_options(struct raftlog *log)
 void raftlog_voters_encode(struct raftlog *log)
 {
     struct raft_buffer encoded;
-    size_t len = 9; /* without the padding that libraft adds */
+    size_t len = LIST_HEADER_LEN; /* without the padding that libraft adds */
     raft_configuration_close(&log->initial_voters);
     raft_configuration_init(&log->initial_voters);
     for (size_t i = 0; i < log->epoch.initial_voters_count; i++) {
         guard_epoch_add_server(&log->initial_voters, log->epoch.initial_voters[i], RAFT_VOTER);
-        len += 8 + strlen(log->initial_voters.servers[i].address) + 2;
+        len += SERVER_FIXED_LEN + strlen(log->initial_voters.servers[i].address);
     }
-    ensure(len <= VOTERS_BYTES_MAX &&
-           raft_configuration_encode(&log->initial_voters, &encoded) == 0);
+    ensure(len <= VOTERS_BYTES_MAX);
+
+    ensure(raft_configuration_encode(&log->initial_voters, &encoded) == 0);
     memcpy(log->configuration, encoded.base, len);
     raft_free(encoded.base);
     log->transport.configuration = span_of(log->configuration, len);
+}
+
+static bool omits_member(const struct config_epoch *configured, const struct config_epoch *epoch)
+{
+    for (size_t i = 0; i < epoch->count; i++) {
+        if (config_epoch_find(configured, epoch->nodes[i].id) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool names_unknown_node(const struct config_epoch *configured,
+                               const struct config_epoch *epoch)
+{
+    for (size_t i = 0; i < configured->count; i++) {
+        if (!config_epoch_knows(epoch, configured->nodes[i].id)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Returns what the operator must do, or NULL if the node may start. */
@@ -50,18 +75,17 @@ static const char *find_recovery_hint(const struct raftlog *log,
     const struct config_epoch *epoch = &log->epoch;
     bool is_strict = !log->options.allows_unknown_nodes &&
                      config_epoch_find(epoch, log->options.node_id) != NULL;
-    for (size_t i = 0; i < epoch->count; i++) {
-        /* A node that names only itself would form a new cluster if it lost its disk. */
-        if (config_epoch_find(configured, epoch->nodes[i].id) == NULL &&
-            ((epoch->number == 0 && is_strict) || configured->count == 1)) {
-            return "restore the previous list (use rosterctl cluster remove to remove a node)";
-        }
+
+    /* After a membership change the configuration may be out of date. But a node that names only
+     * itself would form a new cluster if it lost its disk. */
+    bool may_be_outdated = epoch->number > 0 || !is_strict;
+    bool must_name_all = !may_be_outdated || configured->count == 1;
+    if (must_name_all && omits_member(configured, epoch)) {
+        return "restore the previous list (use rosterctl cluster remove to remove a node)";
     }
-    for (size_t i = 0; is_strict && i < configured->count; i++) {
-        if (!config_epoch_knows(epoch, configured->nodes[i].id)) {
-            return "restore the previous list, or set cluster.nodes.strict=false and add the "
-                   "others with rosterctl cluster add";
-        }
+    if (is_strict && names_unknown_node(configured, epoch)) {
+        return "restore the previous list, or set cluster.nodes.strict=false and add the "
+               "others with rosterctl cluster add";
     }
     return NULL;
 }
@@ -81,12 +105,14 @@ bool raftlog_voters_check_options(const struct raftlog *log, char *message, size
                  "names the nodes %s; %s, and do not remove this directory, which may hold the "
                  "only copy of the data",
                  log->data.raft_dir, logged, named, recovery_hint);
-    } else if (strcmp(logged, named) != 0) {
+        return false;
+    }
+    if (strcmp(logged, named) != 0) {
         report_log(&log->report, RAFTLOG_WARN,
                    "raftlog_nodes_differ config_epoch=%" PRIu64
                    " nodes=%s configured=%s: the stored membership applies; correct cluster.nodes, "
                    "or change the nodes with rosterctl cluster add or remove",
                    log->epoch.number, logged, named);
     }
-    return recovery_hint == NULL;
+    return true;
 }

@@ -4,6 +4,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "rpc/base/minmax.h"
+
 /* The kernel spends 8 bytes on each descriptor below the highest, and the limit may be a
  * billion. */
 enum { DESCRIPTORS_MAX = 65536 };
@@ -15,7 +17,8 @@ int close_first_open(const uv_tcp_t *tcp, enum close_first_rank rank)
     if (uv_fileno((const uv_handle_t *)tcp, &fd) != 0 || getrlimit(RLIMIT_NOFILE, &limit) != 0) {
         return -1;
     }
-    int end = limit.rlim_cur < DESCRIPTORS_MAX ? (int)limit.rlim_cur : DESCRIPTORS_MAX;
+    /* F_DUPFD takes the lowest free descriptor from the given number on. */
+    int end = (int)min(limit.rlim_cur, DESCRIPTORS_MAX);
     return fcntl(fd, F_DUPFD_CLOEXEC, end - (int)rank);
 }
 

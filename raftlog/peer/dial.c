@@ -32,7 +32,8 @@ struct dial {
 /* Everything that libuv may still touch must have come back. */
 static void maybe_free(struct dial *dial)
 {
-    if (dial->timer_closed && !dial->is_resolving && !dial->is_connecting) {
+    bool has_request = dial->is_resolving || dial->is_connecting;
+    if (dial->timer_closed && !has_request) {
         if (dial->addresses != NULL) {
             uv_freeaddrinfo(dial->addresses);
         }
@@ -47,16 +48,21 @@ static void on_timer_closed(uv_handle_t *timer)
     maybe_free(dial);
 }
 
+static void close_socket(struct dial *dial)
+{
+    if (dial->socket != NULL) {
+        peer_socket_close(dial->socket);
+        dial->socket = NULL;
+    }
+}
+
 static void finish(struct dial *dial, const struct handshake_result *result)
 {
     if (dial->is_over) {
         return;
     }
     dial->is_over = true;
-    if (dial->socket != NULL) {
-        peer_socket_close(dial->socket);
-        dial->socket = NULL;
-    }
+    close_socket(dial);
     dial->done(dial->ctx, result);
     uv_close((uv_handle_t *)&dial->timer, on_timer_closed);
 }
@@ -86,10 +92,7 @@ static void on_connected(uv_connect_t *connect, int status)
     uv_timer_stop(&dial->timer);
     if (status != 0) {
         dial->error = status;
-        if (dial->socket != NULL) {
-            peer_socket_close(dial->socket);
-            dial->socket = NULL;
-        }
+        close_socket(dial);
         try_next(dial);
         return;
     }
@@ -104,10 +107,7 @@ static void on_connected(uv_connect_t *connect, int status)
 static void on_connect_timeout(uv_timer_t *timer)
 {
     struct dial *dial = timer->data;
-    if (dial->socket != NULL) {
-        peer_socket_close(dial->socket);
-        dial->socket = NULL;
-    }
+    close_socket(dial);
 }
 
 /* Binds to the configured local address, if it is of the same family. */
@@ -120,17 +120,19 @@ static int bind_local(const struct dial *dial, int family)
     struct sockaddr_in6 v6;
     if (uv_ip4_addr(dial->target.bind_host, 0, &v4) == 0) {
         bool is_any = v4.sin_addr.s_addr == INADDR_ANY;
-        return is_any || family != AF_INET
-                   ? 0
-                   : uv_tcp_bind(&dial->socket->tcp, (const struct sockaddr *)&v4, 0);
+        if (is_any || family != AF_INET) {
+            return 0;
+        }
+        return uv_tcp_bind(&dial->socket->tcp, (const struct sockaddr *)&v4, 0);
     }
     if (uv_ip6_addr(dial->target.bind_host, 0, &v6) == 0) {
         bool is_any = IN6_IS_ADDR_UNSPECIFIED(&v6.sin6_addr);
-        return is_any || family != AF_INET6
-                   ? 0
-                   : uv_tcp_bind(&dial->socket->tcp, (const struct sockaddr *)&v6, 0);
+        if (is_any || family != AF_INET6) {
+            return 0;
+        }
+        return uv_tcp_bind(&dial->socket->tcp, (const struct sockaddr *)&v6, 0);
     }
-    return 0; /* a host name: the listener resolves it, the way out is the kernel's choice */
+    return 0; /* it is a host name, so the kernel chooses the source address */
 }
 
 static void try_next(struct dial *dial)
@@ -149,8 +151,7 @@ static void try_next(struct dial *dial)
     }
     if (rv != 0) {
         dial->error = rv;
-        peer_socket_close(dial->socket);
-        dial->socket = NULL;
+        close_socket(dial);
         try_next(dial);
         return;
     }

@@ -130,10 +130,11 @@ static void send_message(struct handshake *handshake, uint64_t peer_id, enum hel
     hello_encode(handshake->role, buf_span(&handshake->secret), &handshake->transcript, status,
                  &hello, &bytes);
     if (handshake->role == HELLO_DIALER) {
+        /* The acceptor's proof will cover this message. */
         buf_append(&handshake->transcript.message, bytes.data + LENGTH_LEN, bytes.len - LENGTH_LEN);
     }
-    peer_socket_write(peer_socket_stream(handshake->socket),
-                      peer_socket_encrypt(handshake->socket, bytes), NULL, NULL);
+    struct buf encrypted = peer_socket_encrypt(handshake->socket, bytes);
+    peer_socket_write(peer_socket_stream(handshake->socket), encrypted, NULL, NULL);
 }
 
 /* ---- The messages ---- */
@@ -144,6 +145,7 @@ static void choose_secret(struct handshake *handshake, struct span secret)
     security_params_set_secret(&handshake->socket->params, secret);
 }
 
+/* Whether the peer's certificate names the host of the node that it claims to be. */
 static bool is_named(const struct handshake *handshake, const struct hello *hello)
 {
     const struct peer_socket *socket = handshake->socket;
@@ -164,7 +166,10 @@ static enum hello_status validate(const struct handshake *handshake, const struc
     /* TLS could not check the dialer's name, since only its hello says which node it claims to
      * be. */
     bool has_certificate = handshake->socket->params.protection == RAFTLOG_BY_CERTIFICATES;
-    return !has_certificate || is_named(handshake, hello) ? HELLO_OK : HELLO_WRONG_NAME;
+    if (has_certificate && !is_named(handshake, hello)) {
+        return HELLO_WRONG_NAME;
+    }
+    return HELLO_OK;
 }
 
 /* Without a preauth token, every secret must be tried on the dialer's message. */
@@ -202,6 +207,7 @@ static void take_message(struct handshake *handshake, size_t len)
         result.is_theirs = true;
     } else if (result.status == HELLO_OK) {
         result.status = validate(handshake, &result.peer);
+        /* The dialer has proved that it knows the secret, so it may learn why it is rejected. */
         if (handshake->role == HELLO_ACCEPTOR) {
             buf_append(&handshake->transcript.message, message.data, message.len);
             send_message(handshake, result.peer.node_id, result.status);
@@ -236,6 +242,7 @@ static void begin_messages(struct handshake *handshake)
     if (handshake->role == HELLO_DIALER) {
         send_message(handshake, handshake->peer_id, HELLO_OK);
     }
+    /* The peer's message may have arrived already, together with the previous stage's bytes. */
     receive_message(handshake, span_of(handshake->bytes, 0));
 }
 
@@ -263,6 +270,7 @@ static void on_stepped(void *ctx, enum raftlog_tls_step step, struct span wire)
     }
 }
 
+/* Runs one step of the TLS handshake. It is asynchronous, so reading pauses until on_stepped(). */
 static void shake(struct handshake *handshake, struct span wire)
 {
     uv_read_stop(peer_socket_stream(handshake->socket));
@@ -332,6 +340,7 @@ static enum hello_status take_opening(struct handshake *handshake)
     return security_params_negotiate(handshake->ours.offer, params->theirs, &params->protection);
 }
 
+/* Both openings are known: continues with the stage that they have negotiated. */
 static void follow_opening(struct handshake *handshake)
 {
     bool is_dialer = handshake->role == HELLO_DIALER;
@@ -416,9 +425,10 @@ static struct handshake *start(struct peer_socket *socket,
     socket->tcp.data = handshake;
     socket->params.role = role;
     uint64_t timeout_ms = max(self->timeout_ms, HANDSHAKE_TIMEOUT_MS_MIN);
-    /* If reading cannot begin, the handshake fails at the next iteration. */
-    uv_timer_start(&handshake->timer, on_timeout, start_reading(handshake) == 0 ? timeout_ms : 0,
-                   0);
+    if (start_reading(handshake) != 0) {
+        timeout_ms = 0; /* fail in the next iteration, since [done] must not be called from here */
+    }
+    uv_timer_start(&handshake->timer, on_timeout, timeout_ms, 0);
     return handshake;
 }
 

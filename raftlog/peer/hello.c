@@ -7,10 +7,13 @@
 
 #include "raftlog/bytes.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/reader.h"
 
 static const uint32_t magic = 0x524c5031; /* "RLP1" */
 
-enum { OFFER_MODE = 3, OFFER_CERTIFICATE = 4 }; /* the bits of an offer */
+enum { OFFER_MODE = 3, OFFER_CERTIFICATE = 4 };                      /* the bits of an offer */
+enum { VERSION_AT = 4, PURPOSE_AT = 6, OFFER_AT = 7, NONCE_AT = 8 }; /* in an opening */
+enum { LENGTH_LEN = 4, STATUS_LEN = 1 }; /* what a message begins with */
 
 _Static_assert((int)HELLO_PROOF_LEN == (int)RAFTLOG_KEY_LEN, "both are an HMAC-SHA256");
 
@@ -68,15 +71,18 @@ const char *hello_status_cause(enum hello_status status)
 
 void hello_encode_opening(const struct hello_opening *opening, uint8_t out[HELLO_OPENING_LEN])
 {
-    int offer = (int)opening->offer.mode | (opening->offer.has_certificate ? OFFER_CERTIFICATE : 0);
-    const uint8_t head[8] = {(uint8_t)(magic >> 24),
-                             (uint8_t)(magic >> 16),
-                             (uint8_t)(magic >> 8),
-                             (uint8_t)magic,
-                             (uint8_t)(opening->version >> 8),
-                             (uint8_t)opening->version,
-                             (uint8_t)opening->purpose,
-                             (uint8_t)offer};
+    int offer = (int)opening->offer.mode;
+    if (opening->offer.has_certificate) {
+        offer |= OFFER_CERTIFICATE;
+    }
+    const uint8_t head[NONCE_AT] = {(uint8_t)(magic >> 24),
+                                    (uint8_t)(magic >> 16),
+                                    (uint8_t)(magic >> 8),
+                                    (uint8_t)magic,
+                                    (uint8_t)(opening->version >> 8),
+                                    (uint8_t)opening->version,
+                                    (uint8_t)opening->purpose,
+                                    (uint8_t)offer};
     memcpy(out, head, sizeof head);
     memcpy(out + sizeof head, opening->nonce, HELLO_NONCE_LEN);
 }
@@ -87,17 +93,21 @@ enum hello_status hello_decode_opening(const uint8_t in[HELLO_OPENING_LEN],
     if (bytes_be32(in) != magic) {
         return HELLO_MALFORMED;
     }
-    opening->version = bytes_be16(in + 4);
+    opening->version = bytes_be16(in + VERSION_AT);
     if (opening->version != HELLO_VERSION) {
         return HELLO_BAD_VERSION;
     }
-    if (in[6] < HELLO_RAFT || in[6] > HELLO_PROBE || in[7] > (OFFER_MODE | OFFER_CERTIFICATE)) {
+
+    uint8_t purpose = in[PURPOSE_AT];
+    uint8_t offer = in[OFFER_AT];
+    bool is_purpose_known = purpose >= HELLO_RAFT && purpose <= HELLO_PROBE;
+    if (!is_purpose_known || offer > (OFFER_MODE | OFFER_CERTIFICATE)) {
         return HELLO_MALFORMED;
     }
-    opening->purpose = (enum hello_purpose)in[6];
-    opening->offer = (struct hello_offer){.mode = (enum raftlog_tls_mode)(in[7] & OFFER_MODE),
-                                          .has_certificate = (in[7] & OFFER_CERTIFICATE) != 0};
-    memcpy(opening->nonce, in + 8, HELLO_NONCE_LEN);
+    opening->purpose = (enum hello_purpose)purpose;
+    opening->offer = (struct hello_offer){.mode = (enum raftlog_tls_mode)(offer & OFFER_MODE),
+                                          .has_certificate = (offer & OFFER_CERTIFICATE) != 0};
+    memcpy(opening->nonce, in + NONCE_AT, HELLO_NONCE_LEN);
     return HELLO_OK;
 }
 
@@ -126,7 +136,8 @@ void hello_derive(enum hello_key which,
                   uint8_t key[RAFTLOG_KEY_LEN])
 {
     const char *label = which == HELLO_PREAUTH ? "roster peer knock\n" : "roster peer tls key\n";
-    sign(secret, begin_text(label, transcript), key);
+    struct buf text = begin_text(label, transcript);
+    sign(secret, text, key);
 }
 
 static void prove(enum hello_role role,
@@ -171,43 +182,40 @@ static void put_fields(const struct hello *hello, struct buf *out)
     put_span(out, hello->epoch);
 }
 
-enum { FIXED_LEN = 7 * 8 + 1 + 8 + 2 };
-
-static bool take_span(struct span *rest, size_t max, struct span *out)
+static struct span take_span(struct reader *reader, size_t len_max)
 {
-    if (rest->len < 2) {
-        return false;
+    size_t len = reader_be16(reader);
+    if (len > len_max) {
+        reader_fail(reader);
     }
-    size_t len = bytes_be16(rest->data);
-    if (len > max || rest->len - 2 < len) {
-        return false;
-    }
-    *out = span_of(rest->data + 2, len);
-    *rest = span_of(rest->data + 2 + len, rest->len - 2 - len);
-    return true;
+    const uint8_t *bytes = reader_take(reader, len);
+    return bytes == NULL ? SPAN_NULL : span_of(bytes, len);
 }
 
 static bool take_fields(struct span in, struct hello *hello)
 {
-    if (in.len < FIXED_LEN || in.data[56] >= HELLO_JOIN_STATES) {
+    struct reader reader = reader_of(in);
+    struct hello fixed = {0};
+    fixed.node_id = reader_be64(&reader);
+    fixed.peer_id = reader_be64(&reader);
+    fixed.boot_id = reader_be64(&reader);
+    fixed.term = reader_be64(&reader);
+    fixed.last_index = reader_be64(&reader);
+    fixed.acked_index = reader_be64(&reader);
+    fixed.wall_ms = (int64_t)reader_be64(&reader);
+    fixed.join_state = (enum hello_join_state)reader_u8(&reader);
+    fixed.disk = reader_be64(&reader);
+    fixed.port = reader_be16(&reader);
+    if (reader_is_failed(&reader) || fixed.join_state >= HELLO_JOIN_STATES) {
         return false;
     }
-    const uint8_t *at = in.data;
-    *hello = (struct hello){.node_id = bytes_be64(at),
-                            .peer_id = bytes_be64(at + 8),
-                            .boot_id = bytes_be64(at + 16),
-                            .term = bytes_be64(at + 24),
-                            .last_index = bytes_be64(at + 32),
-                            .acked_index = bytes_be64(at + 40),
-                            .wall_ms = (int64_t)bytes_be64(at + 48),
-                            .join_state = (enum hello_join_state)at[56],
-                            .disk = bytes_be64(at + 57),
-                            .port = bytes_be16(at + 65)};
-    struct span rest = span_of(at + FIXED_LEN, in.len - FIXED_LEN);
-    return take_span(&rest, HELLO_CLUSTER_ID_MAX, &hello->cluster_id) &&
-           take_span(&rest, HELLO_REGISTRATION_MAX, &hello->registration) &&
-           take_span(&rest, CONFIG_EPOCH_HOST_BYTES_MAX, &hello->host) &&
-           take_span(&rest, CONFIG_EPOCH_BYTES_MAX, &hello->epoch) && rest.len == 0;
+
+    *hello = fixed;
+    hello->cluster_id = take_span(&reader, HELLO_CLUSTER_ID_MAX);
+    hello->registration = take_span(&reader, HELLO_REGISTRATION_MAX);
+    hello->host = take_span(&reader, CONFIG_EPOCH_HOST_BYTES_MAX);
+    hello->epoch = take_span(&reader, CONFIG_EPOCH_BYTES_MAX);
+    return !reader_is_failed(&reader) && reader_left(&reader) == 0;
 }
 
 void hello_encode(enum hello_role role,
@@ -225,10 +233,12 @@ void hello_encode(enum hello_role role,
                hello->cluster_id.len <= HELLO_CLUSTER_ID_MAX);
         put_fields(hello, out);
     }
+
+    size_t body_at = start + LENGTH_LEN;
     uint8_t proof[HELLO_PROOF_LEN];
-    prove(role, secret, transcript, span_of(out->data + start + 4, out->len - start - 4), proof);
+    prove(role, secret, transcript, span_of(out->data + body_at, out->len - body_at), proof);
     buf_append(out, proof, sizeof proof);
-    buf_set_be32(out, start, (uint32_t)(out->len - start - 4));
+    buf_set_be32(out, start, (uint32_t)(out->len - body_at));
 }
 
 enum hello_status hello_decode(enum hello_role sender,
@@ -240,9 +250,11 @@ enum hello_status hello_decode(enum hello_role sender,
 {
     *peer_result = HELLO_OK;
     *hello = (struct hello){.node_id = 0};
-    if (message.len < 1 + HELLO_PROOF_LEN || message.len > HELLO_MESSAGE_MAX) {
+    if (message.len < STATUS_LEN + HELLO_PROOF_LEN || message.len > HELLO_MESSAGE_MAX) {
         return HELLO_MALFORMED;
     }
+
+    /* The proof is verified first, so that nothing unauthenticated is parsed. */
     size_t len = message.len - HELLO_PROOF_LEN;
     uint8_t proof[HELLO_PROOF_LEN];
     prove(sender, secret, transcript, span_of(message.data, len), proof);
@@ -253,8 +265,12 @@ enum hello_status hello_decode(enum hello_role sender,
         return HELLO_MALFORMED;
     }
     *peer_result = (enum hello_status)message.data[0];
-    if (*peer_result != HELLO_OK) {
-        return len == 1 ? HELLO_OK : HELLO_MALFORMED;
+    struct span fields = span_of(message.data + STATUS_LEN, len - STATUS_LEN);
+    if (*peer_result != HELLO_OK) { /* a rejection has no fields */
+        return fields.len == 0 ? HELLO_OK : HELLO_MALFORMED;
     }
-    return take_fields(span_of(message.data + 1, len - 1), hello) ? HELLO_OK : HELLO_MALFORMED;
+    if (!take_fields(fields, hello)) {
+        return HELLO_MALFORMED;
+    }
+    return HELLO_OK;
 }

@@ -28,7 +28,8 @@ static uint64_t now_ms(const struct peer_control *control)
 static void release_ref(struct peer_control *control)
 {
     ensure(control->open_count > 0);
-    if (--control->open_count == 0 && control->is_closing) {
+    control->open_count--;
+    if (control->open_count == 0 && control->is_closing) {
         while (control->outs != NULL) {
             struct peer_control_out *out = control->outs;
             control->outs = out->next;
@@ -98,7 +99,8 @@ static void request_status(struct peer_control_out *out)
 {
     out->asked_ms = now_ms(out->control);
     out->is_asking = true;
-    send_status(out->control, out->link, PEER_STATUS_REQUEST, ++out->number);
+    out->number++;
+    send_status(out->control, out->link, PEER_STATUS_REQUEST, out->number);
 }
 
 static void on_dialed(void *ctx, const struct handshake_result *result)
@@ -139,14 +141,16 @@ static void dial(struct peer_control_out *out)
 static void on_timer(uv_timer_t *timer)
 {
     struct peer_control_out *out = timer->data;
-    if (out->link == NULL && out->dial == NULL) {
-        dial(out);
-    } else if (out->link != NULL) {
-        if (now_ms(out->control) - out->responded_ms > PEER_CONTROL_SILENCE_MS) {
-            peer_link_stop(out->link);
-        } else {
-            request_status(out);
+    if (out->link == NULL) {
+        if (out->dial == NULL) {
+            dial(out);
         }
+        return;
+    }
+    if (now_ms(out->control) - out->responded_ms > PEER_CONTROL_SILENCE_MS) {
+        peer_link_stop(out->link); /* on_out_ended() then dials again */
+    } else {
+        request_status(out);
     }
 }
 
@@ -173,18 +177,22 @@ void peer_control_add(struct peer_control *control, uint64_t node_id)
     uv_timer_start(&out->timer, on_timer, 0, control->period_ms);
 }
 
+static bool is_connected(const struct peer_control_out *out)
+{
+    return out != NULL && out->link != NULL && !out->link->is_over;
+}
+
 void peer_control_request_status(struct peer_control *control, uint64_t node_id)
 {
     struct peer_control_out *out = find_out(control, node_id);
-    if (out != NULL && out->link != NULL && !out->link->is_over && !out->is_asking) {
+    if (is_connected(out) && !out->is_asking) {
         request_status(out);
     }
 }
 
 static bool is_fresh(const struct peer_control_out *out)
 {
-    return out != NULL && out->link != NULL && !out->link->is_over &&
-           now_ms(out->control) - out->responded_ms <= PEER_CONTROL_FRESH_MS;
+    return is_connected(out) && now_ms(out->control) - out->responded_ms <= PEER_CONTROL_FRESH_MS;
 }
 
 uint64_t peer_control_boot_id(const struct peer_control *control, uint64_t node_id)
@@ -240,6 +248,8 @@ void peer_control_accept(struct peer_control *control, const struct handshake_re
                                              on_in_received, on_in_ended, control);
     LIST_INSERT_HEAD(&control->inbound, link, entry);
     control->open_count++;
+
+    /* The peer is evidently up, so dial it now instead of in the next period. */
     peer_control_add(control, link->node_id);
     struct peer_control_out *out = find_out(control, link->node_id);
     if (out->link == NULL && out->dial == NULL) {

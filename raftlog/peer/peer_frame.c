@@ -68,7 +68,7 @@ static enum peer_message_error end_header(struct peer_frame_reader *reader, stru
     if (reader->message.type == RAFT_IO_INSTALL_SNAPSHOT) {
         reader->stage = PEER_FRAME_SNAPSHOT;
         reader->snapshot_left = reader->message.snapshot_len;
-        log_snapshot_check_close(&reader->snapshot);
+        log_snapshot_check_close(&reader->snapshot); /* resets it for this snapshot */
     } else if (reader->message.entries_len > 0) {
         reader->stage = PEER_FRAME_ENTRIES;
     } else {
@@ -93,16 +93,19 @@ static enum peer_message_error feed_snapshot(struct peer_frame_reader *reader,
                                              struct buf *out)
 {
     struct log_snapshot_check *check = &reader->snapshot;
-    size_t n = reader->snapshot_left < in->len ? (size_t)reader->snapshot_left : in->len;
+    size_t n = (size_t)min(reader->snapshot_left, in->len);
     if (!log_snapshot_check_add(check, span_of(in->data, n))) {
         return PEER_MESSAGE_BAD_SNAPSHOT;
     }
     hold(reader, n, in);
     reader->snapshot_left -= n;
-    if (check->has_header && check->header.len != check->seen + reader->snapshot_left) {
-        return PEER_MESSAGE_BAD_SNAPSHOT;
-    }
+
     if (check->has_header) {
+        /* libraft allocates by the length in the message's header. So that is held back until the
+         * snapshot's own header, which has a checksum, confirms it. */
+        if (check->header.len != check->seen + reader->snapshot_left) {
+            return PEER_MESSAGE_BAD_SNAPSHOT;
+        }
         size_t unchecked = check->pending.len;
         size_t good = reader->held.len - unchecked;
         buf_append(out, reader->held.data, good);
@@ -126,17 +129,26 @@ static enum peer_message_error feed_part(struct peer_frame_reader *reader,
     size_t len = PEER_MESSAGE_PREAMBLE_LEN;
     switch (reader->stage) {
         case PEER_FRAME_PREAMBLE:
-            return fill(reader, len, in) ? end_preamble(reader) : PEER_MESSAGE_OK;
+            if (fill(reader, len, in)) {
+                return end_preamble(reader);
+            }
+            break;
         case PEER_FRAME_HEADER:
             len += reader->message.header_len;
-            return fill(reader, len, in) ? end_header(reader, out) : PEER_MESSAGE_OK;
+            if (fill(reader, len, in)) {
+                return end_header(reader, out);
+            }
+            break;
         case PEER_FRAME_ENTRIES:
             len += reader->message.header_len + reader->message.entries_len;
-            return fill(reader, len, in) ? end_entries(reader, out) : PEER_MESSAGE_OK;
-        case PEER_FRAME_SNAPSHOT:
+            if (fill(reader, len, in)) {
+                return end_entries(reader, out);
+            }
             break;
+        case PEER_FRAME_SNAPSHOT:
+            return feed_snapshot(reader, in, out);
     }
-    return feed_snapshot(reader, in, out);
+    return PEER_MESSAGE_OK;
 }
 
 enum peer_message_error peer_frame_feed(struct peer_frame_reader *reader,

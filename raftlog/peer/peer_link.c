@@ -65,8 +65,12 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     if (link->is_over) {
         return;
     }
-    struct span received = span_of(buf->base, n < 0 ? 0 : (size_t)n);
-    if (n < 0 || !peer_socket_decrypt(link->socket, &received)) {
+    if (n < 0) {
+        peer_link_stop(link);
+        return;
+    }
+    struct span received = span_of(buf->base, (size_t)n);
+    if (!peer_socket_decrypt(link->socket, &received)) {
         peer_link_stop(link);
         return;
     }
@@ -93,8 +97,8 @@ void peer_link_send(struct peer_link *link, const struct peer_status *status)
     }
     struct buf bytes = BUF_EMPTY;
     peer_status_encode(status, &bytes);
-    peer_socket_write(peer_socket_stream(link->socket), peer_socket_encrypt(link->socket, bytes),
-                      on_written, link);
+    struct buf encrypted = peer_socket_encrypt(link->socket, bytes);
+    peer_socket_write(peer_socket_stream(link->socket), encrypted, on_written, link);
 }
 
 struct peer_link *peer_link_start(struct peer_socket *socket,
@@ -106,12 +110,12 @@ struct peer_link *peer_link_start(struct peer_socket *socket,
 {
     struct peer_link *link = memory_new(sizeof *link);
     *link = (struct peer_link){.socket = socket,
-                               .close_first = close_first_open(&socket->tcp, CLOSE_FIRST_LINK),
                                .node_id = node_id,
                                .received = received,
                                .ended = ended,
                                .owner = owner,
                                .in = BUF_EMPTY};
+    link->close_first = close_first_open(&socket->tcp, CLOSE_FIRST_LINK);
     socket->tcp.data = link;
     buf_append(&link->in, leftover.data, leftover.len); /* is taken with what is read next */
     if (uv_read_start(peer_socket_stream(socket), on_alloc, on_read) != 0) {

@@ -19,16 +19,18 @@ struct peer_listener_pending {
     size_t same_network; /* other handshakes from the same network */
 };
 
-/* Updates the per-network counts when [pending] is added or removed. */
-static void count_same_network(struct peer_listener_pending *pending, bool is_added)
+static void link_pending(struct peer_listener_pending *pending)
 {
+    struct peer_listener *listener = pending->listener;
     struct peer_listener_pending *other;
-    LIST_FOREACH (other, &pending->listener->pending, link) {
+    LIST_FOREACH (other, &listener->pending, link) {
         if (memcmp(other->network, pending->network, NETWORK_BYTES) == 0) {
-            other->same_network = is_added ? other->same_network + 1 : other->same_network - 1;
+            other->same_network++;
             pending->same_network++;
         }
     }
+    LIST_INSERT_HEAD(&listener->pending, pending, link);
+    listener->pending_count++;
 }
 
 static void unlink_pending(struct peer_listener_pending *pending)
@@ -36,7 +38,12 @@ static void unlink_pending(struct peer_listener_pending *pending)
     struct peer_listener *listener = pending->listener;
     LIST_REMOVE(pending, link);
     listener->pending_count--;
-    count_same_network(pending, false);
+    struct peer_listener_pending *other;
+    LIST_FOREACH (other, &listener->pending, link) {
+        if (memcmp(other->network, pending->network, NETWORK_BYTES) == 0) {
+            other->same_network--;
+        }
+    }
 }
 
 static void on_handshake_done(void *ctx, const struct handshake_result *result)
@@ -116,9 +123,7 @@ static void on_connection(uv_stream_t *server, int status)
     struct peer_listener_pending *pending = memory_new(sizeof *pending);
     pending->listener = listener;
     record_source(pending, &socket->tcp);
-    count_same_network(pending, true);
-    LIST_INSERT_HEAD(&listener->pending, pending, link);
-    listener->pending_count++;
+    link_pending(pending);
     pending->handshake = handshake_accept(socket, listener->self, on_handshake_done, pending);
 }
 
@@ -128,7 +133,7 @@ static int bind_any(uv_tcp_t *tcp, uint16_t port)
     struct sockaddr_in v4;
     uv_ip6_addr("::", port, &v6);
     int rv = uv_tcp_bind(tcp, (const struct sockaddr *)&v6, 0);
-    if (rv == UV_EAFNOSUPPORT || rv == UV_EADDRNOTAVAIL) {
+    if (rv == UV_EAFNOSUPPORT || rv == UV_EADDRNOTAVAIL) { /* the host has no IPv6 */
         uv_ip4_addr("0.0.0.0", port, &v4);
         rv = uv_tcp_bind(tcp, (const struct sockaddr *)&v4, 0);
     }
@@ -164,7 +169,12 @@ int peer_listener_open(struct peer_listener *listener,
 {
     ensure(uv_tcp_init(loop, &listener->tcp) == 0);
     listener->tcp.data = listener;
-    int rv = host == NULL ? bind_any(&listener->tcp, port) : bind_host(&listener->tcp, host, port);
+    int rv;
+    if (host == NULL) {
+        rv = bind_any(&listener->tcp, port);
+    } else {
+        rv = bind_host(&listener->tcp, host, port);
+    }
     if (rv == 0) {
         rv = uv_listen((uv_stream_t *)&listener->tcp, PEER_LISTENER_BACKLOG, on_connection);
     }

@@ -18,7 +18,9 @@ enum {
 /* What the header of an AppendEntries says of its entries. */
 enum { ENTRIES_AT = 40, ENTRY_LEN = 16, ENTRY_TYPE_AT = 8, ENTRY_BYTES_AT = 12 };
 
-enum { BARRIER_LEN = 8 }; /* of the entry itself */
+enum { BARRIER_LEN = 8 };       /* of the entry itself */
+enum { CONFIGURATION_AT = 40 }; /* in the header of an InstallSnapshot */
+enum { VOTE_FLAGS_ALL = 3 };    /* disrupt_leader and pre_vote */
 
 static const char *const error_texts[] = {
     "ok",        "bad-type",          "bad-length",   "bad-number",     "bad-sender",
@@ -31,15 +33,17 @@ const char *peer_message_error_text(enum peer_message_error error)
     return error < PEER_MESSAGE_ERRORS ? error_texts[error] : "unknown";
 }
 
-static bool is_number(const uint8_t *at)
+/* A header begins with fields of 64 bits. */
+static uint64_t field_at(const uint8_t *header, size_t position)
 {
-    return bytes_le64(at) <= PEER_MESSAGE_NUMBER_MAX;
+    return bytes_le64(header + position * sizeof(uint64_t));
 }
 
-static bool are_numbers(const uint8_t *at, size_t n)
+/* Whether the first [count] fields are in the range of terms and indexes. */
+static bool are_numbers(const uint8_t *header, size_t count)
 {
-    for (size_t i = 0; i < n; i++) {
-        if (!is_number(at + 8 * i)) {
+    for (size_t i = 0; i < count; i++) {
+        if (field_at(header, i) > PEER_MESSAGE_NUMBER_MAX) {
             return false;
         }
     }
@@ -59,6 +63,15 @@ static bool is_our_configuration(const struct peer_message_sender *sender, struc
            memcmp(received.data, ours.data, ours.len) == 0;
 }
 
+static bool is_append_len(uint64_t len)
+{
+    if (len < APPEND_LEN) {
+        return false;
+    }
+    uint64_t heads_len = len - APPEND_LEN;
+    return heads_len % ENTRY_LEN == 0 && heads_len / ENTRY_LEN <= PEER_MESSAGE_ENTRIES_MAX;
+}
+
 enum peer_message_error peer_message_check_preamble(const struct peer_message_sender *sender,
                                                     const uint8_t *bytes,
                                                     struct peer_message *message)
@@ -68,8 +81,7 @@ enum peer_message_error peer_message_check_preamble(const struct peer_message_se
     bool ok = false;
     switch (message->type) {
         case RAFT_IO_APPEND_ENTRIES:
-            ok = len >= APPEND_LEN && len <= APPEND_LEN + ENTRY_LEN * PEER_MESSAGE_ENTRIES_MAX &&
-                 (len - APPEND_LEN) % ENTRY_LEN == 0;
+            ok = is_append_len(len);
             break;
         case RAFT_IO_APPEND_ENTRIES_RESULT:
             ok = len == APPEND_RESULT_LEN;
@@ -92,36 +104,47 @@ enum peer_message_error peer_message_check_preamble(const struct peer_message_se
     return ok ? PEER_MESSAGE_OK : PEER_MESSAGE_BAD_LENGTH;
 }
 
+/* Terms never decrease along a log, and none is above the sender's. */
+static bool is_valid_entry_head(const uint8_t *head, uint64_t previous_term, uint64_t sender_term)
+{
+    uint64_t term = bytes_le64(head);
+    uint8_t type = head[ENTRY_TYPE_AT];
+    uint32_t len = bytes_le32(head + ENTRY_BYTES_AT);
+    bool is_term_valid = term > 0 && term >= previous_term && term <= sender_term;
+    bool is_type_valid = type >= RAFT_COMMAND && type <= RAFT_CHANGE;
+    bool is_len_valid = len > 0 && len % 8 == 0 && len <= PEER_MESSAGE_ENTRY_BYTES_MAX;
+    return is_term_valid && is_type_valid && is_len_valid;
+}
+
 /* u64 term, previous index, previous term, leader's commit index, count; then for each entry u64
  * term, u8 type, 3 bytes, u32 length. */
 static enum peer_message_error check_append(const uint8_t *header, struct peer_message *message)
 {
-    uint64_t term = bytes_le64(header);
-    uint64_t previous_index = bytes_le64(header + 8);
-    uint64_t previous_term = bytes_le64(header + 16);
-    uint64_t count = bytes_le64(header + 32);
-    if (!are_numbers(header, 4) || term == 0 || previous_term > term ||
-        (previous_index == 0) != (previous_term == 0)) {
+    uint64_t term = field_at(header, 0);
+    uint64_t previous_index = field_at(header, 1);
+    uint64_t previous_term = field_at(header, 2);
+    uint64_t count = field_at(header, 4);
+    bool are_terms_valid = term > 0 && previous_term <= term;
+    /* Only the position before the first entry has the term 0. */
+    bool is_previous_valid = (previous_index == 0) == (previous_term == 0);
+    if (!are_numbers(header, 4) || !are_terms_valid || !is_previous_valid) {
         return PEER_MESSAGE_BAD_NUMBER;
     }
     if (count > PEER_MESSAGE_ENTRIES_MAX || message->header_len != APPEND_LEN + ENTRY_LEN * count) {
         return PEER_MESSAGE_BAD_LENGTH;
     }
-    uint64_t last_term = previous_term;
+
     for (uint64_t i = 0; i < count; i++) {
-        const uint8_t *entry = header + ENTRIES_AT + ENTRY_LEN * i;
-        uint64_t entry_term = bytes_le64(entry);
-        uint8_t type = entry[ENTRY_TYPE_AT];
-        uint32_t len = bytes_le32(entry + ENTRY_BYTES_AT);
-        if (entry_term < last_term || entry_term == 0 || entry_term > term || type < RAFT_COMMAND ||
-            type > RAFT_CHANGE || len == 0 || len % 8 != 0 || len > PEER_MESSAGE_ENTRY_BYTES_MAX) {
+        const uint8_t *head = header + ENTRIES_AT + ENTRY_LEN * i;
+        if (!is_valid_entry_head(head, previous_term, term)) {
             return PEER_MESSAGE_BAD_ENTRY;
         }
+        /* Checked before this entry is added, since the last one may cross the limit. */
         if (message->entries_len >= PEER_MESSAGE_ENTRIES_BYTES_MAX) {
             return PEER_MESSAGE_BAD_LENGTH;
         }
-        last_term = entry_term;
-        message->entries_len += len;
+        message->entries_len += bytes_le32(head + ENTRY_BYTES_AT);
+        previous_term = bytes_le64(head);
     }
     return PEER_MESSAGE_OK;
 }
@@ -132,20 +155,25 @@ static enum peer_message_error check_install(const struct peer_message_sender *s
                                              const uint8_t *header,
                                              struct peer_message *message)
 {
-    size_t len = sent_configuration_len(sender);
-    if (!are_numbers(header, 4) || bytes_le64(header) == 0 || bytes_le64(header + 8) == 0 ||
-        bytes_le64(header + 16) == 0 || bytes_le64(header + 16) > bytes_le64(header)) {
+    uint64_t term = field_at(header, 0);
+    uint64_t last_index = field_at(header, 1);
+    uint64_t last_term = field_at(header, 2);
+    bool are_terms_valid = last_term > 0 && last_term <= term;
+    if (!are_numbers(header, 4) || !are_terms_valid || last_index == 0) {
         return PEER_MESSAGE_BAD_NUMBER;
     }
-    if (bytes_le64(header + 32) != len ||
-        !is_our_configuration(sender, span_of(header + 40, len))) {
+
+    struct span configuration = span_of(header + CONFIGURATION_AT, sent_configuration_len(sender));
+    if (field_at(header, 4) != configuration.len || !is_our_configuration(sender, configuration)) {
         return PEER_MESSAGE_BAD_CONFIGURATION;
     }
-    message->snapshot_len = bytes_le64(header + 40 + len);
-    return message->snapshot_len < LOG_SNAPSHOT_HEADER_LEN ||
-                   message->snapshot_len > LOG_SNAPSHOT_BYTES_MAX
-               ? PEER_MESSAGE_BAD_LENGTH
-               : PEER_MESSAGE_OK;
+
+    message->snapshot_len = bytes_le64(configuration.data + configuration.len);
+    if (message->snapshot_len < LOG_SNAPSHOT_HEADER_LEN ||
+        message->snapshot_len > LOG_SNAPSHOT_BYTES_MAX) {
+        return PEER_MESSAGE_BAD_LENGTH;
+    }
+    return PEER_MESSAGE_OK;
 }
 
 enum peer_message_error peer_message_check_header(const struct peer_message_sender *sender,
@@ -160,13 +188,13 @@ enum peer_message_error peer_message_check_header(const struct peer_message_send
         case RAFT_IO_INSTALL_SNAPSHOT:
             return check_install(sender, header, message);
         case RAFT_IO_REQUEST_VOTE: /* term, candidate, last index, last term, flags */
-            if (bytes_le64(header + 8) != sender->id) {
+            if (field_at(header, 1) != sender->id) {
                 return PEER_MESSAGE_BAD_SENDER;
             }
-            ok = are_numbers(header, 4) && bytes_le64(header + 32) <= 3;
+            ok = are_numbers(header, 4) && field_at(header, 4) <= VOTE_FLAGS_ALL;
             break;
-        case RAFT_IO_REQUEST_VOTE_RESULT: /* term, and two that are 0 or 1 */
-            ok = is_number(header) && bytes_le64(header + 8) <= 1 && bytes_le64(header + 16) <= 1;
+        case RAFT_IO_REQUEST_VOTE_RESULT: /* term, and two booleans */
+            ok = are_numbers(header, 1) && field_at(header, 1) <= 1 && field_at(header, 2) <= 1;
             break;
         default: /* AppendEntries result and TimeoutNow */
             ok = are_numbers(header, 3);

@@ -29,7 +29,8 @@ struct peer_pump {
 static void on_closed(uv_handle_t *handle)
 {
     struct peer_pump *pump = handle->data;
-    if (++pump->closed_count < 2) {
+    pump->closed_count++;
+    if (pump->closed_count < 2) {
         return;
     }
     peer_socket_free(pump->socket);
@@ -89,10 +90,12 @@ static void feed(struct peer_pump *pump, struct span in)
 
 static void take(struct peer_pump *pump, struct span bytes)
 {
-    if (pump->source == (uv_stream_t *)&pump->near) {
+    bool is_from_libraft = pump->source == (uv_stream_t *)&pump->near;
+    if (is_from_libraft) {
         struct buf plain = BUF_EMPTY;
         buf_append(&plain, bytes.data, bytes.len);
-        pass_on(pump, peer_socket_encrypt(pump->socket, plain));
+        struct buf encrypted = peer_socket_encrypt(pump->socket, plain);
+        pass_on(pump, encrypted);
     } else if (!peer_socket_decrypt(pump->socket, &bytes)) {
         pump->error = PEER_MESSAGE_BAD_RECORD;
         peer_pump_stop(pump, peer_message_error_text(pump->error));
@@ -176,9 +179,12 @@ struct peer_pump *peer_pump_start(struct peer_socket *socket,
     pump->near.data = pump;
     socket->tcp.data = pump;
     *far = open_far(socket->tcp.loop, fds[1]);
+
     uv_read_start(pump->sink, on_alloc, on_sink_read);
     start_reading(pump);
-    if (!is_outbound && leftover.len > 0 && !pump->is_over) {
+    /* The handshake has already decrypted [leftover], so it bypasses take(). */
+    bool has_input = !is_outbound && leftover.len > 0;
+    if (has_input && !pump->is_over) {
         feed(pump, leftover);
     }
     return pump;

@@ -89,11 +89,18 @@ void peer_socket_write(uv_stream_t *stream,
     struct write *write = memory_alloc(sizeof *write);
     *write = (struct write){.bytes = bytes, .written = written, .ctx = ctx};
     uv_buf_t buf = uv_buf_init((char *)bytes.data, (unsigned)bytes.len);
-    /* After each uv_write(), libuv registers a stream that it reads with epoll again. */
-    size_t sent = (size_t)max(uv_try_write(stream, &buf, 1), 0);
+    /* Trying first saves a system call: after each uv_write(), libuv registers a stream that it
+     * reads with epoll again. If the try fails, uv_write() reports the error. */
+    int tried = uv_try_write(stream, &buf, 1);
+    size_t sent = (size_t)max(tried, 0);
+    if (sent == buf.len) {
+        on_written(&write->request, 0);
+        return;
+    }
+
     buf = uv_buf_init(buf.base + sent, (unsigned)(buf.len - sent));
-    int rv = buf.len == 0 ? 0 : uv_write(&write->request, stream, &buf, 1, on_written);
-    if (rv != 0 || buf.len == 0) {
+    int rv = uv_write(&write->request, stream, &buf, 1, on_written);
+    if (rv != 0) {
         on_written(&write->request, rv);
     }
 }

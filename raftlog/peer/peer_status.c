@@ -1,16 +1,9 @@
 #include "raftlog/peer/peer_status.h"
 
-#include "raftlog/bytes.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/reader.h"
 
-enum {
-    CHECKPOINT_LEN = 16,
-    JOIN_STATE_AT = 49,
-    LOW_AT = 50,
-    MTU_AT = 51,
-    COUNT_AT = 52,
-    CONFIG_EPOCH_HEAD_LEN = 10
-};
+enum { LENGTH_LEN = 4 };
 
 void peer_status_encode(const struct peer_status *status, struct buf *out)
 {
@@ -35,41 +28,45 @@ void peer_status_encode(const struct peer_status *status, struct buf *out)
     buf_put_be64(out, status->disk);
     buf_put_be16(out, (uint16_t)status->epoch.len);
     buf_append(out, status->epoch.data, status->epoch.len);
-    buf_set_be32(out, start, (uint32_t)(out->len - start - 4));
+    buf_set_be32(out, start, (uint32_t)(out->len - start - LENGTH_LEN));
 }
 
 bool peer_status_decode(struct span message, struct peer_status *status)
 {
-    const uint8_t *at = message.data;
-    if (message.len < PEER_STATUS_FIXED_LEN ||
-        (at[0] != PEER_STATUS_REQUEST && at[0] != PEER_STATUS_RESPONSE) ||
-        at[JOIN_STATE_AT] >= HELLO_JOIN_STATES || at[LOW_AT] > 1 ||
-        at[MTU_AT] >= PEER_STATUS_MTU_VERDICTS || at[COUNT_AT] > PEER_STATUS_CHECKPOINTS_MAX ||
-        message.len < PEER_STATUS_FIXED_LEN + (size_t)at[COUNT_AT] * CHECKPOINT_LEN) {
+    struct reader reader = reader_of(message);
+    *status = (struct peer_status){0};
+    status->kind = (enum peer_status_kind)reader_u8(&reader);
+    if (status->kind != PEER_STATUS_REQUEST && status->kind != PEER_STATUS_RESPONSE) {
         return false;
     }
-    *status = (struct peer_status){.kind = (enum peer_status_kind)at[0],
-                                   .number = bytes_be64(at + 1),
-                                   .term = bytes_be64(at + 9),
-                                   .last_index = bytes_be64(at + 17),
-                                   .acked_index = bytes_be64(at + 25),
-                                   .applied_index = bytes_be64(at + 33),
-                                   .wall_ms = (int64_t)bytes_be64(at + 41),
-                                   .join_state = (enum hello_join_state)at[JOIN_STATE_AT],
-                                   .is_disk_low = at[LOW_AT] != 0,
-                                   .mtu = (enum peer_status_mtu)at[MTU_AT],
-                                   .checkpoints_count = at[COUNT_AT]};
+    status->number = reader_be64(&reader);
+    status->term = reader_be64(&reader);
+    status->last_index = reader_be64(&reader);
+    status->acked_index = reader_be64(&reader);
+    status->applied_index = reader_be64(&reader);
+    status->wall_ms = (int64_t)reader_be64(&reader);
+
+    uint8_t join_state = reader_u8(&reader);
+    uint8_t is_disk_low = reader_u8(&reader);
+    uint8_t mtu = reader_u8(&reader);
+    if (join_state >= HELLO_JOIN_STATES || is_disk_low > 1 || mtu >= PEER_STATUS_MTU_VERDICTS) {
+        return false;
+    }
+    status->join_state = (enum hello_join_state)join_state;
+    status->is_disk_low = is_disk_low != 0;
+    status->mtu = (enum peer_status_mtu)mtu;
+
+    status->checkpoints_count = reader_u8(&reader);
+    if (status->checkpoints_count > PEER_STATUS_CHECKPOINTS_MAX) {
+        return false;
+    }
     for (uint8_t i = 0; i < status->checkpoints_count; i++) {
-        const uint8_t *from = at + PEER_STATUS_FIXED_LEN + CHECKPOINT_LEN * (size_t)i;
-        status->checkpoints[i].index = bytes_be64(from);
-        status->checkpoints[i].hash = bytes_be64(from + 8);
+        status->checkpoints[i].index = reader_be64(&reader);
+        status->checkpoints[i].hash = reader_be64(&reader);
     }
-    size_t end = PEER_STATUS_FIXED_LEN + (size_t)at[COUNT_AT] * CHECKPOINT_LEN;
-    if (message.len < end + CONFIG_EPOCH_HEAD_LEN) {
-        return false;
-    }
-    status->disk = bytes_be64(at + end);
-    status->epoch =
-        span_of(at + end + CONFIG_EPOCH_HEAD_LEN, message.len - end - CONFIG_EPOCH_HEAD_LEN);
-    return bytes_be16(at + end + 8) == status->epoch.len;
+
+    status->disk = reader_be64(&reader);
+    size_t epoch_len = reader_be16(&reader);
+    status->epoch = span_of(reader.at, reader_left(&reader));
+    return !reader_is_failed(&reader) && status->epoch.len == epoch_len;
 }

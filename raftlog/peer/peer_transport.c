@@ -25,8 +25,9 @@ struct transport_pump {
 
 static void maybe_closed(struct peer_transport *transport)
 {
-    if (transport->is_closing && LIST_EMPTY(&transport->dials) && LIST_EMPTY(&transport->pumps) &&
-        transport->closed != NULL) {
+    bool awaits_close = transport->is_closing && transport->closed != NULL;
+    bool is_idle = LIST_EMPTY(&transport->dials) && LIST_EMPTY(&transport->pumps);
+    if (awaits_close && is_idle) {
         raft_uv_transport_close_cb closed = transport->closed;
         transport->closed = NULL;
         closed(&transport->raft);
@@ -96,15 +97,22 @@ static void on_dialed(void *ctx, const struct handshake_result *result)
     struct peer_transport *transport = dial->transport;
     LIST_REMOVE(dial, link);
     transport->dialed(transport->ctx, dial->node_id, result);
-    int status = result->error == UV_ECANCELED ? RAFT_CANCELED : RAFT_NOCONNECTION;
     uv_stream_t *stream = NULL;
     if (result->socket != NULL) {
         /* Inbound messages always need a pump, which validates them: N1 (trusted messages).
          * Outbound ones need it only for TLS. */
-        bool is_plain = result->socket->params.protection == RAFTLOG_PLAIN;
-        stream = is_plain ? peer_socket_stream(result->socket) : start_pump(transport, result);
+        if (result->socket->params.protection == RAFTLOG_PLAIN) {
+            stream = peer_socket_stream(result->socket);
+        } else {
+            stream = start_pump(transport, result);
+        }
     }
-    dial->request->cb(dial->request, stream, stream != NULL ? 0 : status);
+
+    int status = 0;
+    if (stream == NULL) {
+        status = result->error == UV_ECANCELED ? RAFT_CANCELED : RAFT_NOCONNECTION;
+    }
+    dial->request->cb(dial->request, stream, status);
     free(dial);
     maybe_closed(transport);
 }

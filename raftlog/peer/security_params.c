@@ -32,8 +32,10 @@ enum hello_status security_params_negotiate(struct hello_offer one,
         return HELLO_OK;
     }
     *protection = RAFTLOG_BY_SECRET;
-    return requires_certificate(one) || requires_certificate(other) ? HELLO_NO_CERTIFICATE
-                                                                    : HELLO_OK;
+    if (requires_certificate(one) || requires_certificate(other)) {
+        return HELLO_NO_CERTIFICATE;
+    }
+    return HELLO_OK;
 }
 
 void security_params_set_secret(struct security_params *params, struct span secret)
@@ -45,11 +47,13 @@ bool security_params_are_current(const struct security_params *params,
                                  const struct raftlog_security *security)
 {
     struct security_params now;
-    if (security_params_negotiate(security_params_offer(security), params->theirs,
-                                  &now.protection) != HELLO_OK ||
-        now.protection != params->protection) {
+    struct hello_offer ours = security_params_offer(security);
+    enum hello_status status = security_params_negotiate(ours, params->theirs, &now.protection);
+    if (status != HELLO_OK || now.protection != params->protection) {
         return false;
     }
+
+    /* A node dials with its first secret, and accepts any. */
     size_t count = params->role == HELLO_DIALER ? 1 : security->secrets_count;
     for (size_t i = 0; i < count; i++) {
         security_params_set_secret(&now, security->secrets[i]);
