@@ -204,7 +204,7 @@ const void *coordinator_build_response(struct coordinator *c,
                                        struct yield *yield)
 {
     req->yield = yield;
-    return req->build(c, req);
+    return req->deferred.build(c, req);
 }
 
 void coordinator_response_built(struct coordinator *c,

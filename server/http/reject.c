@@ -191,12 +191,12 @@ static void reject_timeout(struct exchange *exchange, int16_t code)
 
 void reject_with_error(struct exchange *exchange, int16_t code, struct span message)
 {
-    if (code == KAFKA_COORDINATOR_LOAD_IN_PROGRESS && exchange->req.has_waited_for_kafka) {
+    if (code == KAFKA_COORDINATOR_LOAD_IN_PROGRESS && exchange->req.import.has_waited) {
         exchange->retry_later = true;
         respond_error(exchange, 503, code, "%s", REJECT_ACTIVE_AT_KAFKA);
         return;
     }
-    if (code == KAFKA_INVALID_GROUP_ID && exchange->req.has_waited_for_kafka) {
+    if (code == KAFKA_INVALID_GROUP_ID && exchange->req.import.has_waited) {
         message = SPAN_LITERAL(REJECT_UPSTREAM_GROUP);
     }
     switch (code) {
@@ -213,7 +213,8 @@ void reject_with_error(struct exchange *exchange, int16_t code, struct span mess
             break;
         default:
             if (!span_is_null(reject_authz_message(code))) {
-                message = span_is_null(exchange->req.denial) ? message : exchange->req.denial;
+                message =
+                    span_is_null(exchange->req.auth.denial) ? message : exchange->req.auth.denial;
                 message = span_is_empty(message) ? reject_authz_message(code) : message;
             }
             if (span_is_empty(message)) {

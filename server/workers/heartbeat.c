@@ -45,8 +45,8 @@ static void write_response(struct exchange *exchange, const void *unused)
 
 static struct span error_message(const struct heartbeat *heartbeat)
 {
-    if (!span_is_null(heartbeat->req.denial)) {
-        return heartbeat->req.denial;
+    if (!span_is_null(heartbeat->req.auth.denial)) {
+        return heartbeat->req.auth.denial;
     }
     return heartbeat->response->error_message;
 }

@@ -61,7 +61,7 @@ void leave_respond(struct exchange *exchange, const void *response)
     if (left->error_code == KAFKA_NONE) {
         respond_no_content(exchange);
     } else {
-        struct span denial = exchange->req.denial;
+        struct span denial = exchange->req.auth.denial;
         heartbeat_encode_error(exchange, left->error_code,
                                span_is_null(denial) ? left->error_message : denial);
     }

@@ -56,8 +56,8 @@ static void begin(struct coordinator *c, struct request *req)
 void group_move_handle(struct coordinator *c, struct request *req)
 {
     const struct group_move_request *request = req->body;
-    if (req->moved > 0 || (req->api_key == REQUEST_GROUP_MARK &&
-                           group_routes_is_upstream(c->state, request->group_id))) {
+    if (req->import.checked_groups > 0 || (req->api_key == REQUEST_GROUP_MARK &&
+                                           group_routes_is_upstream(c->state, request->group_id))) {
         respond_ok(c, req);
     } else if (request->group_id.len == 0 || request->group_id.len > LIMIT_GROUP_ID_BYTES ||
                ledger_is_name(request->group_id)) {

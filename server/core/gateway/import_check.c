@@ -187,7 +187,7 @@ static void select_group(struct import_check *check, struct span name)
 static bool may_conflict(const struct import_check *check)
 {
     const struct group *group = check->slot->committed;
-    return !check->req->has_waited_for_kafka && import_waits_has_observer(check->c) &&
+    return !check->req->import.has_waited && import_waits_has_observer(check->c) &&
            group->members_count == 0 && group->pending_count == 0 && group->offsets.count > 0 &&
            !group_cutover_must_overwrite(group_cutover_of(group)) &&
            runtime_phase(check->slot) == GROUP_EMPTY;
@@ -206,7 +206,7 @@ static bool must_adopt(const struct import_check *check)
 {
     return check->stage == CUTOVER_TAKEN && import_waits_has_observer(check->c) &&
            group_cutover_is_stale(check->slot->committed, state_totals(check->c->state)) &&
-           check->req->adopted <= check->req->moved &&
+           check->req->import.adopted_groups <= check->req->import.checked_groups &&
            !import_waits_is_adoption_overdue(check->c, check->name);
 }
 
@@ -325,7 +325,7 @@ static bool wait_for_import(struct import_check *check, enum import_kind kind)
         check->name.len > LIMIT_GROUP_ID_BYTES) {
         return false;
     }
-    check->req->has_waited_for_kafka = true;
+    check->req->import.has_waited = true;
     import_waits_add(check->c, check->req, kind, check->name,
                      check->missing->len > 0 ? buf_span(check->missing) : SPAN_EMPTY);
     return true;
@@ -336,9 +336,9 @@ static bool intercept_groups(struct import_check *check)
 {
     struct request *req = check->req;
     enum acl_operation operation = req->api_key == API_DeleteGroups ? ACL_DELETE : ACL_DESCRIBE;
-    int32_t first = req->moved;
-    for (enum import_kind kind; import_for_item(check, req->moved, &kind);) {
-        if (check->lookups_left < 0 && req->moved > first) {
+    int32_t first = req->import.checked_groups;
+    for (enum import_kind kind; import_for_item(check, req->import.checked_groups, &kind);) {
+        if (check->lookups_left < 0 && req->import.checked_groups > first) {
             read_barrier_then(check->c, req, request_dispatch); /* continue in a later loop
                                                                  * iteration */
             return true;
@@ -354,7 +354,7 @@ static bool intercept_groups(struct import_check *check)
                    wait_for_import(check, kind)) {
             return true;
         }
-        req->moved++;
+        req->import.checked_groups++;
     }
     return false;
 }
@@ -372,7 +372,8 @@ static bool intercept_worker(struct import_check *check,
 {
     select_group(check, request->group_id);
     enum import_kind kind = import_for_read_write(check, true);
-    if (kind == IMPORT_ADOPT || check->stage != CUTOVER_TAKEN || check->req->moved > 0) {
+    if (kind == IMPORT_ADOPT || check->stage != CUTOVER_TAKEN ||
+        check->req->import.checked_groups > 0) {
         return wait_for_import(check, kind);
     }
     const struct group *group = check->slot->committed;
@@ -399,7 +400,7 @@ static bool intercept_deletion(struct import_check *check,
                                const struct offset_delete_request *request)
 {
     select_group(check, request->group_id);
-    bool is_first = check->req->moved == 0;
+    bool is_first = check->req->import.checked_groups == 0;
     if (check->slot == NULL && is_first) { /* imports only a group that exists in Kafka */
         return wait_for_import(check, import_for_read(check));
     }
@@ -456,7 +457,7 @@ static bool intercept_seek(struct import_check *check, const struct group_seek_r
     select_group(check, request->group_id);
     enum import_kind kind = import_for_read_write(check, false);
     if (kind == IMPORT_GROUP && request->validate_only) {
-        kind = check->req->moved == 0 ? import_for_read(check) : IMPORT_NONE;
+        kind = check->req->import.checked_groups == 0 ? import_for_read(check) : IMPORT_NONE;
     }
     return kind != IMPORT_NONE && seek_select(check->c, check->req, &seek).error == KAFKA_NONE &&
            wait_for_import(check, kind);

@@ -85,10 +85,10 @@ static int32_t count_groups(const struct request *req)
 
 static void set_result(struct request *req, enum import_result result)
 {
-    if (req->import_results == NULL) {
-        req->import_results = arena_alloc(req->arena, (size_t)count_groups(req));
+    if (req->import.results == NULL) {
+        req->import.results = arena_alloc(req->arena, (size_t)count_groups(req));
     }
-    req->import_results[req->moved] = (uint8_t)result;
+    req->import.results[req->import.checked_groups] = (uint8_t)result;
 }
 
 /* An HTTP client cannot reach Kafka's coordinator, so it gets an error that it does not retry. */
@@ -98,7 +98,7 @@ bool import_waits_redirect(struct coordinator *c, struct request *req)
         set_result(req, IMPORT_RESULT_UPSTREAM);
         return false;
     }
-    req->has_waited_for_kafka = true;
+    req->import.has_waited = true;
     request_reject(c, req, req->is_operator ? KAFKA_INVALID_GROUP_ID : KAFKA_NOT_COORDINATOR);
     return true;
 }
@@ -118,16 +118,19 @@ static void resume_request(struct coordinator *c,
                            enum import_kind kind,
                            bool has_failed)
 {
-    has_failed = has_failed && import_result_of(req, req->moved) != IMPORT_RESULT_FAILED;
+    has_failed =
+        has_failed && import_result_of(req, req->import.checked_groups) != IMPORT_RESULT_FAILED;
     if (c->role == ROLE_FOLLOWING || c->is_stopping) {
         respond_deposed(c, req);
     } else if (has_failed && kind != IMPORT_CONFLICT_CHECK) {
         response_send_error(c, req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     } else {
-        if (kind == IMPORT_ADOPT && import_result_of(req, req->moved) != IMPORT_RESULT_FAILED) {
-            req->adopted = max(req->adopted, req->moved + 1);
+        if (kind == IMPORT_ADOPT &&
+            import_result_of(req, req->import.checked_groups) != IMPORT_RESULT_FAILED) {
+            req->import.adopted_groups =
+                max(req->import.adopted_groups, req->import.checked_groups + 1);
         } else if (kind != IMPORT_CONFLICT_CHECK && kind != IMPORT_GROUP) {
-            req->moved++;
+            req->import.checked_groups++;
         }
         request_dispatch(c, req);
     }
@@ -168,7 +171,7 @@ static void skip_adoption(struct coordinator *c, struct import_wait *wait)
                 "see upstream_error\"",
                 effect_text(&c->effects, wait->spec.group));
     for (struct request *req = wait->requests.first; req != NULL; req = req->next) {
-        req->adopted = INT32_MAX;
+        req->import.adopted_groups = INT32_MAX;
     }
     wait->is_overdue = true;
     if (wait->is_started) {

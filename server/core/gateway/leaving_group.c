@@ -132,7 +132,7 @@ static void poll_joins(void *ctx, struct deadline *deadline)
         bool may_wait = !req->gone && c->now_ms < req->deadline_ms;
         if (!may_wait || !group_routes_is_moving(c->state, group_id_of(req))) {
             request_list_remove(&c->leaving_joins, req);
-            ready_response(c, req, req->response);
+            ready_response(c, req, req->deferred.response);
         }
     }
     schedule_poll(c);
@@ -140,7 +140,7 @@ static void poll_joins(void *ctx, struct deadline *deadline)
 
 static void delay_join(struct coordinator *c, struct request *req, struct leaving_step step)
 {
-    req->response = step.response;
+    req->deferred.response = step.response;
     req->deadline_ms = req->arrived_ms + step.delay_ms;
     request_list_push(&c->leaving_joins, req);
     schedule_poll(c);

@@ -51,7 +51,7 @@ bool authorize_rejects(struct coordinator *c,
     }
     if (!read_barrier_delays(c, req)) {
         struct request_error failure = authorize_item(c, req, operation, resource, name);
-        req->denial = failure.text;
+        req->auth.denial = failure.text;
         response_send_error(c, req, failure.error);
     }
     return true;
@@ -83,7 +83,7 @@ bool authorize_rejects_other_user(struct coordinator *c,
     if (!authorize_is_other_user(req, member)) {
         return false;
     }
-    req->denial =
+    req->auth.denial =
         response_text(req,
                       "This member does not belong to the user \"%.*s\". Log in as the user that "
                       "joined, or join with a new UUID.",
@@ -98,7 +98,7 @@ bool authorize_rejects_other_user(struct coordinator *c,
         .resource_type = SPAN_LITERAL("group"),
         .resource = name_of(req),
         .detail = member->member_id,
-        .why = req->denial,
+        .why = req->auth.denial,
         .error = KAFKA_GROUP_AUTHORIZATION_FAILED,
     };
     c->counters.access_denials++;

@@ -50,11 +50,11 @@ void read_barrier_end_linger(struct coordinator *c)
 
 static void begin_read(struct coordinator *c, struct request *req)
 {
-    response_build(c, req, req->build);
+    response_build(c, req, req->deferred.build);
 }
 
 void read_barrier_read(struct coordinator *c, struct request *req, response_builder_fn *build)
 {
-    req->build = build;
+    req->deferred.build = build;
     read_barrier_then(c, req, begin_read);
 }

@@ -71,23 +71,23 @@ static void respond(struct coordinator *c, struct request *req, request_fn *send
 
 static void send_response(struct coordinator *c, struct request *req)
 {
-    response_items(c, req, req->response);
+    response_items(c, req, req->deferred.response);
 }
 
 static void send_error(struct coordinator *c, struct request *req)
 {
-    response_send_error(c, req, req->error);
+    response_send_error(c, req, req->deferred.error);
 }
 
 void ready_response(struct coordinator *c, struct request *req, const void *response)
 {
-    req->response = response;
+    req->deferred.response = response;
     respond(c, req, send_response);
 }
 
 void ready_error(struct coordinator *c, struct request *req, int16_t error)
 {
-    req->error = error;
+    req->deferred.error = error;
     respond(c, req, send_error);
 }
 

@@ -9,9 +9,9 @@
 
 void request_unpin(struct coordinator *c, struct request *req)
 {
-    if (req->has_pin) {
+    if (req->deferred.has_pin) {
         state_unpin(c->state);
-        req->has_pin = false;
+        req->deferred.has_pin = false;
     }
 }
 
@@ -22,29 +22,26 @@ void request_begin(struct coordinator *c,
     ensure(handler != NULL);
     c->delayed++;
     req->handler = handler;
+    req->arrived_ms = c->now_ms;
+    req->sequence = c->next_sequence++;
+    req->first_proposal = c->next_number;
+
     req->next = NULL;
     req->link = NULL;
     req->session = NULL;
-    req->keys = NULL;
-    req->arrived_ms = c->now_ms;
     req->deadline_ms = INT64_MAX;
-    req->reserved = (struct reservation){0};
+
     req->done = 0;
-    req->is_permitted = req->is_authorized;
-    req->permitted_names = 0;
-    req->denial = SPAN_NULL;
-    req->drops_connection = false;
-    req->has_pin = false;
-    req->report = NULL;
-    req->long_poll = NULL;
-    req->moved = 0;
-    req->adopted = 0;
-    req->import_results = NULL;
-    req->has_waited_for_kafka = false;
     req->attempts = 0;
-    req->epoch = 0;
-    req->sequence = c->next_sequence++;
-    req->first_proposal = c->next_number;
+    req->reserved = (struct reservation){0};
+    req->drops_connection = false;
+
+    req->auth = (struct request_auth){.is_permitted = req->is_authorized, .denial = SPAN_NULL};
+    req->deferred.has_pin = false;
+    req->join = (struct request_join){0};
+    req->heartbeat.report = NULL;
+    req->heartbeat.long_poll = NULL;
+    req->import = (struct request_import){0};
 }
 
 /* After an election timeout the client should look for another leader. A single node has none, so
@@ -76,8 +73,8 @@ void request_dispatch(struct coordinator *c, struct request *req)
             break;
         case ROLE_LEADING:
             c->unconfirmed = c->applied < req->first_proposal && !req->gone ? req : NULL;
-            if (req->is_permitted || !authorize_rejects_api(c, req)) {
-                req->is_permitted = true;
+            if (req->auth.is_permitted || !authorize_rejects_api(c, req)) {
+                req->auth.is_permitted = true;
                 req->handler->handle(c, req);
             }
             c->unconfirmed = NULL;

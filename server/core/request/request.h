@@ -26,59 +26,95 @@ typedef const void *response_builder_fn(struct coordinator *c, struct request *r
 
 typedef void request_fn(struct coordinator *c, struct request *req);
 
+/* Authorization (authorize.h). A request that is dispatched again keeps what it was granted. */
+struct request_auth {
+    bool is_permitted;       /* the permission in handlers.def is granted */
+    int32_t permitted_names; /* how many of its topic names are authorized so far */
+    struct span denial;      /* for the server: the authorization error; null: none */
+};
+
+/* A response that is built or sent later (response.h, ready_queue.h). */
+struct request_deferred {
+    response_builder_fn *build; /* for EFFECT_BUILD_RESPONSE */
+    const void *response;       /* a response that awaits sending */
+    int16_t error;              /* an error that awaits sending */
+    bool has_pin;               /* [build] has called state_pin(), and may be cancelled */
+};
+
+/* For the handlers of a request that joins a group. */
+struct request_join {
+    uint64_t *protocol_hashes; /* JoinGroup: of its protocol names; NULL: not computed yet */
+    int32_t epoch;             /* consumer groups: the group epoch that the join produced */
+};
+
+/* For the heartbeats of consumers and workers (group/consumer/member/). */
+struct request_heartbeat {
+    struct range_set *report;    /* cache of consumer_report_of(); NULL: not computed yet */
+    struct long_poll *long_poll; /* of a worker heartbeat; else NULL */
+    bool skips_long_poll;        /* see coordinator_end_long_poll() */
+};
+
+/* For the gateway's import check (gateway/import_check.h), which takes the groups of a request in
+ * order, and may wait for Kafka at each. */
+struct request_import {
+    int32_t checked_groups; /* how many have passed the check; the index of the current one */
+    int32_t adopted_groups; /* how many wait for no further IMPORT_ADOPT */
+    uint8_t *results;       /* one per group (import_result.h), or NULL */
+    bool has_waited;        /* the request has waited for Kafka */
+};
+
+/* The server zeroes a request, and fills in the first two sections. */
 struct request {
+    /* What was sent, and by whom. */
     int16_t api_key;
     int16_t api_version;
-    const void *body;        /* the decoded struct <api>_request */
-    struct span client_id;   /* from the request header; empty if that has none */
-    struct span client_host; /* the address with a leading "/", as Kafka shows it */
-    uint8_t entropy[16];     /* random bytes, for a member id or a topic's uuid */
-    struct arena *arena;     /* for the response and the handler's temporary data */
-    bool gone;               /* set by coordinator_disconnected() */
-    /* NULL: the node itself. The server holds a reference for the lifetime of the request. */
-    struct principal *principal;
+    const void *body;            /* the decoded struct <api>_request */
+    struct span about;           /* the group that a REQUEST_READ is about; null: none */
+    struct span client_id;       /* from the request header; empty if that has none */
+    struct span client_host;     /* the address with a leading "/", as Kafka shows it */
+    struct principal *principal; /* the server holds a reference; NULL: the node itself */
+
+    /* How to serve it. */
+    struct arena *arena; /* for the response and the handler's temporary data */
+    uint8_t entropy[16]; /* random bytes, for a member id or a topic's uuid */
+    bool is_operator;    /* from the admin API: a leave is a removal */
+    bool is_authorized;  /* by the server, in place of the permission in handlers.def */
+    bool is_sliced;      /* use EFFECT_BUILD_RESPONSE; otherwise responses are built inline */
+    bool is_large;       /* even its error response takes long to build */
     /* The server's completion callback. NULL: the response goes to the connection. */
     void (*responded)(struct request *req, const void *response);
 
-    struct span about;  /* the group that a REQUEST_READ is about; null: none */
-    bool is_operator;   /* from the admin API: a leave is a removal */
-    bool is_authorized; /* by the server, in place of the permission in handlers.def */
-    bool is_sliced;     /* use EFFECT_BUILD_RESPONSE; otherwise responses are built inline */
-    bool is_large;      /* even its error response takes long to build */
-
-    /* For the coordinator. request_begin() sets them. */
+    /* Its arrival, as recorded by request_begin(). */
     const struct request_handler *handler; /* its row in handlers.def */
-    struct request *next;
-    struct request **link; /* back pointer in its list; NULL: in no list */
-    request_fn *resume;    /* what the ready queue does with it (ready_queue.h) */
     int64_t arrived_ms;
-    int64_t deadline_ms;            /* R11 (deadlines) */
-    uint64_t sequence;              /* order of arrival */
-    uint64_t first_proposal;        /* the number of the first proposal after its arrival */
+    uint64_t sequence;       /* order of arrival */
+    uint64_t first_proposal; /* the number of the first proposal after its arrival */
+
+    /* Where it waits while it is delayed. */
+    struct request *next;
+    struct request **link;          /* back pointer in its list; NULL: in no list */
     struct member_session *session; /* the session that delays it; NULL: none */
-    uint64_t *keys;                 /* JoinGroup: cached hashes of its protocol names, or NULL */
-    struct reservation reserved;    /* state_quota.h */
-    int32_t done;                   /* enum heartbeat_step: the completed steps */
-    bool is_permitted;              /* the permission in handlers.def is granted */
-    int32_t permitted_names;        /* how many of its topic names are authorized so far */
-    struct span denial;             /* for the server: the authorization error; null: none */
-    bool drops_connection;          /* for the server: close the connection without a response */
-    bool skips_long_poll;           /* set by coordinator_end_long_poll() */
-    struct range_set *report;       /* cache of consumer_report_of(); NULL: not computed yet */
-    struct long_poll *long_poll;    /* of a worker heartbeat; else NULL */
-    int32_t moved;                  /* gateway: its groups that have passed the import check */
-    int32_t adopted;                /* its groups that wait for no further IMPORT_ADOPT */
-    uint8_t *import_results;        /* one per group (import_result.h), or NULL */
-    bool has_waited_for_kafka;
-    bool is_audited;            /* audit.h logs its changes */
-    int32_t throttle_ms;        /* throttle time for the response (rate_quota.h) */
-    int32_t attempts;           /* how often records were proposed for it */
-    int32_t epoch;              /* the group epoch that its join produced */
-    response_builder_fn *build; /* for EFFECT_BUILD_RESPONSE */
-    bool has_pin;               /* [build] has called state_pin(), and may be cancelled */
-    const void *response;       /* a finished response that awaits sending */
-    int16_t error;              /* an error that awaits sending */
-    struct yield *yield;        /* set during [build]; NULL: do not yield */
+    request_fn *resume;             /* what the ready queue does with it (ready_queue.h) */
+    int64_t deadline_ms;            /* R11 (deadlines) */
+
+    /* For any handler, which starts from the top again after each delay. */
+    int32_t done;                /* its progress, such as the bits of enum heartbeat_step */
+    int32_t attempts;            /* how often records were proposed for it */
+    struct reservation reserved; /* state_quota.h */
+    struct yield *yield;         /* set while a response_builder_fn runs; NULL: do not yield */
+    bool gone;                   /* set by coordinator_disconnected() */
+
+    /* Results besides the response. */
+    bool drops_connection; /* the server closes the connection without a response */
+    bool is_audited;       /* audit.h logs its changes */
+    int32_t throttle_ms;   /* throttle time for the response (rate_quota.h) */
+
+    /* The data of single modules. */
+    struct request_auth auth;
+    struct request_deferred deferred;
+    struct request_join join;
+    struct request_heartbeat heartbeat;
+    struct request_import import;
 };
 
 /* ---- For the coordinator ---- */

@@ -75,7 +75,7 @@ void response_send(struct coordinator *c, struct request *req, const void *respo
 void response_build(struct coordinator *c, struct request *req, response_builder_fn *build)
 {
     if (req->is_sliced) {
-        req->build = build;
+        req->deferred.build = build;
         effects_build_response(&c->effects, req);
     } else {
         response_built(c, req, build(c, req));
@@ -92,13 +92,13 @@ void response_built(struct coordinator *c, struct request *req, const void *resp
 static const void *take_response(struct coordinator *c, struct request *req)
 {
     (void)c;
-    return req->response;
+    return req->deferred.response;
 }
 
 void response_items(struct coordinator *c, struct request *req, const void *response)
 {
     if (req->is_large) {
-        req->response = response;
+        req->deferred.response = response;
         response_build(c, req, take_response);
     } else {
         response_send(c, req, response);
@@ -109,7 +109,7 @@ void response_send_after_propagation(struct coordinator *c,
                                      struct request *req,
                                      const void *response)
 {
-    req->response = response;
+    req->deferred.response = response;
     req->deadline_ms = c->now_ms + c->limits.propagation_ms;
     request_list_push(&c->propagating, req);
 }
@@ -118,7 +118,7 @@ void response_send_propagated(struct coordinator *c, int64_t until_ms)
 {
     while (c->propagating.first != NULL && c->propagating.first->deadline_ms <= until_ms) {
         struct request *req = request_list_pop(&c->propagating);
-        ready_response(c, req, req->response);
+        ready_response(c, req, req->deferred.response);
     }
 }
 
@@ -130,7 +130,7 @@ void respond_ok(struct coordinator *c, struct request *req)
 static const void *make_error(struct coordinator *c, struct request *req)
 {
     (void)c;
-    return req->handler->error(req, req->error);
+    return req->handler->error(req, req->deferred.error);
 }
 
 void response_send_error(struct coordinator *c, struct request *req, int16_t error)
@@ -139,7 +139,7 @@ void response_send_error(struct coordinator *c, struct request *req, int16_t err
     req->drops_connection =
         req->handler->target == SENT_TO_ANY_NODE && error == KAFKA_NOT_CONTROLLER;
     if (req->is_large) {
-        req->error = error;
+        req->deferred.error = error;
         response_build(c, req, make_error);
     } else {
         response_send(c, req, req->handler->error(req, error));

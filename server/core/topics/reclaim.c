@@ -36,7 +36,7 @@ static void complete_waiting(struct coordinator *c, bool is_over)
     struct request_list *waiting = &c->reclaim->waiting;
     for (struct request *req = waiting->first, *next; req != NULL; req = next) {
         const struct shard_names_request *request = req->body;
-        struct shard_names_response *response = (void *)(uintptr_t)req->response;
+        struct shard_names_response *response = (void *)(uintptr_t)req->deferred.response;
         const struct topic *topic = state_topic(c->state, request->topic);
         next = req->next;
         response->ending = topic != NULL && response->partition < topic->partitions_count &&
@@ -53,7 +53,7 @@ void reclaim_await(struct coordinator *c, struct request *req)
     const struct shard_names_request *request = req->body;
     int32_t wait_ms = min(request->wait_ms, LIMIT_SHARD_WAIT_MS);
     if (wait_ms <= 0 || c->is_stopping || c->reclaim->waiting.count >= LIMIT_SHARD_WAITS) {
-        response_send(c, req, req->response);
+        response_send(c, req, req->deferred.response);
         return;
     }
     req->deadline_ms = req->arrived_ms + wait_ms;

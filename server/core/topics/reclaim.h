@@ -16,8 +16,8 @@ void reclaim_start(struct coordinator *c);
 /* Call on loss of leadership and at shutdown. Completes the delayed requests. */
 void reclaim_stop(struct coordinator *c);
 
-/* Delays a ShardNames request that deleted one shard. Sends req->response when the shard is freed
- * or wait_ms has elapsed. */
+/* Delays a ShardNames request that deleted one shard. Sends req->deferred.response when the shard
+ * is freed or wait_ms has elapsed. */
 void reclaim_await(struct coordinator *c, struct request *req);
 
 #endif

@@ -1,8 +1,8 @@
 /* ShardNames creates and deletes named shards (state/topic/shard_names.h).
  *
  * The creations are one atomic proposal. The deletions are a second one, made only after the first
- * has succeeded. req->done counts the applied names, and req->response accumulates the results. A
- * list that changes nothing proposes an empty entry as a read barrier. */
+ * has succeeded. req->done counts the applied names, and req->deferred.response accumulates the
+ * results. A list that changes nothing proposes an empty entry as a read barrier. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -320,9 +320,9 @@ void shard_naming_handle(struct coordinator *c, struct request *req)
         return;
     }
     if (req->attempts++ == 0) {
-        req->response = shard_requests_error(req, check_request(req));
+        req->deferred.response = shard_requests_error(req, check_request(req));
     }
-    const struct shard_names_response *response = req->response;
+    const struct shard_names_response *response = req->deferred.response;
     if (response->error_code == KAFKA_INVALID_REQUEST) {
         response_send(c, req, response);
         return;
@@ -331,7 +331,7 @@ void shard_naming_handle(struct coordinator *c, struct request *req)
         respond_timed_out(c, req);
         return;
     }
-    struct audit *audit = audit_new(c, req, (void *)(uintptr_t)req->response);
+    struct audit *audit = audit_new(c, req, (void *)(uintptr_t)req->deferred.response);
     struct request_error failure = decide(c, req, audit);
     if (failure.error == KAFKA_NONE) {
         audit_propose(c, audit, req, list_applied);

@@ -89,7 +89,7 @@ static void reject_item(struct request *req, void *response, int32_t item, int16
 
 static void log_rejected(struct coordinator *c, const struct request *req, int32_t item)
 {
-    const struct delete_groups_response *response = req->response;
+    const struct delete_groups_response *response = req->deferred.response;
     const struct group_slot *slot = state_group(c->state, response->results[item].group_id);
     if (response->results[item].error_code == KAFKA_NON_EMPTY_GROUP && slot != NULL) {
         runtime_log_in_use(c, slot, req);
@@ -106,7 +106,7 @@ void delete_groups_handle(struct coordinator *c, struct request *req)
     struct audit *audit = audit_new(c, req, response);
     audit->counter = &c->counters.groups_deleted;
     audit->log_rejected = log_rejected;
-    req->response = response;
+    req->deferred.response = response;
     for (int32_t i = 0; i < response->results_count; i++) {
         struct delete_groups_response_result *result = &response->results[i];
         struct request_error denial =

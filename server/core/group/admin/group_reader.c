@@ -44,8 +44,8 @@ static struct group_reader begin_again(struct coordinator *c,
         slot = state_group(c->state, name);
     }
     struct group_reader reader = begin(c, req, slot, bytes);
-    req->has_pin = must_pause && slot != NULL && state_pin(c->state);
-    if (req->has_pin) {
+    req->deferred.has_pin = must_pause && slot != NULL && state_pin(c->state);
+    if (req->deferred.has_pin) {
         reader.pinned = arena_alloc(req->arena, sizeof *reader.pinned);
         reader.pinned->committed = slot->committed;
     } else {

@@ -326,7 +326,7 @@ bool batch_add_join(struct coordinator *c,
         batch->joins++;
     }
     runtime->rejoin_batch = record->is_rejoin ? batch->number : runtime->rejoin_batch;
-    req->epoch = bumps_epoch ? record->epoch : 0;
+    req->join.epoch = bumps_epoch ? record->epoch : 0;
     return true;
 }
 

@@ -226,7 +226,7 @@ static bool decide_some(struct coordinator *c,
             return false;
         }
         struct request *req = list == &runtime->consumer->for_step
-                                  ? long_poll_end(c, list->first->long_poll)
+                                  ? long_poll_end(c, list->first->heartbeat.long_poll)
                                   : request_list_pop(list);
         --*left;
         ready_charge_request(c, req);

@@ -117,7 +117,7 @@ static void continue_join(struct coordinator *c,
     int16_t error = consumer_session_identify(c, runtime->slot, request->group_instance_id,
                                               joiner->member_id, true, &member);
     bool is_waiting =
-        group->consumer->assignment_epoch < req->epoch && (req->done & STEP_AWAITED) == 0;
+        group->consumer->assignment_epoch < req->join.epoch && (req->done & STEP_AWAITED) == 0;
     if (error != KAFKA_NONE) {
         request_reject(c, req, error); /* the member was removed or replaced meanwhile */
     } else if (is_superseded(session_of(runtime, member), req)) {

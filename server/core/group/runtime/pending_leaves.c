@@ -49,7 +49,7 @@ void pending_leaves_add(struct coordinator *c,
         ready_timed_out(c, req);
         return;
     }
-    req->response = response;
+    req->deferred.response = response;
     request_list_push(&leaves->scheduled, req);
     if (!deadline_is_set(&leaves->due) ||
         req->deadline_ms < deadline_at_ms(&c->deadlines, &leaves->due)) {
@@ -71,7 +71,7 @@ static void complete(struct coordinator *c, struct request_list *list, int16_t e
     while (list->count > 0) {
         struct request *req = request_list_pop(list);
         if (error == KAFKA_NONE) {
-            ready_response(c, req, req->response);
+            ready_response(c, req, req->deferred.response);
         } else {
             ready_error(c, req, error);
         }

@@ -6,13 +6,14 @@
 struct session_view session_view_of_join(struct request *join)
 {
     const struct join_group_request *request = join->body;
-    if (join->keys == NULL) {
-        join->keys = arena_alloc(join->arena, (size_t)request->protocols_count * sizeof(uint64_t));
+    if (join->join.protocol_hashes == NULL) {
+        join->join.protocol_hashes =
+            arena_alloc(join->arena, (size_t)request->protocols_count * sizeof(uint64_t));
         for (int32_t i = 0; i < request->protocols_count; i++) {
-            join->keys[i] = key_hash(request->protocols[i].name);
+            join->join.protocol_hashes[i] = key_hash(request->protocols[i].name);
         }
     }
-    return (struct session_view){.request = request, .keys = join->keys};
+    return (struct session_view){.request = request, .keys = join->join.protocol_hashes};
 }
 
 struct session_view session_view(struct member_session *session, const struct member *member)

@@ -29,8 +29,8 @@ void *worker_heartbeat_error(struct request *req, int16_t error)
 
 static struct worker_heartbeat *context_of(struct coordinator *c, struct request *req)
 {
-    if (req->long_poll != NULL) {
-        return container_of(req->long_poll, struct worker_heartbeat, long_poll);
+    if (req->heartbeat.long_poll != NULL) {
+        return container_of(req->heartbeat.long_poll, struct worker_heartbeat, long_poll);
     }
     const struct worker_heartbeat_request *request = req->body;
     struct span name = span_is_empty(request->name) ? SPAN_NULL : request->name;
@@ -45,7 +45,7 @@ static struct worker_heartbeat *context_of(struct coordinator *c, struct request
         .received_ms = req->arrived_ms,
         .scratch = &c->effects.arena,
     };
-    req->long_poll = &hb->long_poll;
+    req->heartbeat.long_poll = &hb->long_poll;
     return hb;
 }
 
@@ -139,7 +139,7 @@ static void renew_session(struct worker_heartbeat *hb)
         report_lags(hb);
     }
     if (hb->req->sequence < consumer->progress.last_request) {
-        hb->req->skips_long_poll = true;
+        hb->req->heartbeat.skips_long_poll = true;
     } else {
         consumer->progress.last_request = hb->req->sequence;
         long_poll_wake(hb->c, hb->session);
@@ -225,8 +225,8 @@ static bool propose_changes(struct worker_heartbeat *hb)
 /* The first response should have shards, so it waits for a target that includes the worker. */
 static bool awaits_target(const struct worker_heartbeat *hb)
 {
-    return hb->group->consumer->assignment_epoch < hb->req->epoch && !hb->req->skips_long_poll &&
-           hb->c->now_ms < worker_poll_deadline_ms(hb);
+    return hb->group->consumer->assignment_epoch < hb->req->join.epoch &&
+           !hb->req->heartbeat.skips_long_poll && hb->c->now_ms < worker_poll_deadline_ms(hb);
 }
 
 /* At LIMIT_DRAINS, a later heartbeat starts the drain. */

@@ -28,7 +28,7 @@ static int64_t due_of(const struct worker_heartbeat *hb, uint64_t version)
 {
     const struct worker_session *worker = hb->session->consumer->worker;
     bool is_newly_drained = !worker->sent_drained && placement_is_drained(hb->group, hb->member);
-    if (hb->req->skips_long_poll || is_newly_drained) {
+    if (hb->req->heartbeat.skips_long_poll || is_newly_drained) {
         return hb->received_ms;
     }
     /* This version was sent before, so either the response was lost or the worker ignores it. An
@@ -96,7 +96,7 @@ void worker_poll(struct worker_heartbeat *hb)
         return;
     }
     if (needs_read_barrier(hb, is_changed) && read_barrier_delays(c, hb->req)) {
-        hb->req->skips_long_poll = true;
+        hb->req->heartbeat.skips_long_poll = true;
         return;
     }
     if (!is_changed && !hb->has_written) {

@@ -128,7 +128,8 @@ static bool add_range(struct worker_heartbeat *hb, struct assigned_range range, 
 
 static const void *make_lists(struct coordinator *c, struct request *req)
 {
-    struct worker_heartbeat *hb = container_of(req->long_poll, struct worker_heartbeat, long_poll);
+    struct worker_heartbeat *hb =
+        container_of(req->heartbeat.long_poll, struct worker_heartbeat, long_poll);
     struct worker_heartbeat_response *response = hb->response;
     bool is_valid = is_current(hb);
     (void)c;

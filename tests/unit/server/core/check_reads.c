@@ -20,7 +20,7 @@ static int pauses;
 
 static void on_response(struct request *req, const void *response)
 {
-    ensure(req->build != NULL && response != NULL);
+    ensure(req->deferred.build != NULL && response != NULL);
 }
 
 static void apply(enum record_type type, const void *record)
@@ -360,7 +360,7 @@ static void check_abandoned_pin(void)
         coordinator_build_response(harness.core, &req, &(struct yield){.pause = churn});
     }
     give_up = NULL;
-    ensure(req.has_pin);
+    ensure(req.deferred.has_pin);
     coordinator_response_built(harness.core, &req, NULL, harness.now_ms);
     ensure(effects_next(coordinator_effects(harness.core))->req == &req);
 }

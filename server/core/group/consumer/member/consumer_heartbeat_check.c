@@ -90,12 +90,12 @@ static bool names_are_denied(struct coordinator *c, struct request *req)
     int32_t count = request->subscribed_topic_names_count;
     /* A delayed request passes here on every dispatch, but each name is authorized once: R27
      * (authorization). */
-    if (req->permitted_names >= count || access_is_super(&c->access, req->principal)) {
+    if (req->auth.permitted_names >= count || access_is_super(&c->access, req->principal)) {
         return false;
     }
-    for (; req->permitted_names < count; req->permitted_names++) {
+    for (; req->auth.permitted_names < count; req->auth.permitted_names++) {
         if (authorize_rejects(c, req, ACL_DESCRIBE, ACL_TOPIC,
-                              request->subscribed_topic_names[req->permitted_names])) {
+                              request->subscribed_topic_names[req->auth.permitted_names])) {
             return true;
         }
     }
@@ -134,7 +134,7 @@ bool consumer_heartbeat_check_rejects(struct coordinator *c, struct request *req
                           request->subscribed_topic_names_count, c->limits.member_topics_max));
         return true;
     }
-    if (req->permitted_names == 0 &&
+    if (req->auth.permitted_names == 0 &&
         subscription_bytes(request) > c->limits.member_metadata_bytes_max) {
         join_request_log_rejected(c, &c->counters.limit_member_metadata,
                                   "group.max.member.metadata.bytes", request->group_id, req);

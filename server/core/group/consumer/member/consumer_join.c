@@ -208,7 +208,8 @@ static void continue_join(struct coordinator *c, struct group_runtime *runtime, 
         consumer_respond_error(c, req, KAFKA_UNKNOWN_MEMBER_ID, SPAN_NULL);
     } else if (session->removal != CAUSE_NONE) {
         pending_write_wait(c, runtime, req); /* R6 (removal in flight) */
-    } else if (group->consumer->assignment_epoch < req->epoch && (req->done & STEP_AWAITED) == 0) {
+    } else if (group->consumer->assignment_epoch < req->join.epoch &&
+               (req->done & STEP_AWAITED) == 0) {
         wait_for_target(c, runtime, req);
     } else if (is_abandoned(session, req)) {
         abandon(c, session, req);
@@ -268,7 +269,7 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct reques
         /* A retry of a join that was committed but got no response. There is nothing to fence, and
          * a bump for each retry would make the target that it waits for stale again. */
         req->done |= STEP_JOINED;
-        req->epoch = slot->committed->generation;
+        req->join.epoch = slot->committed->generation;
         continue_join(c, runtime, req);
     } else {
         rejoin(c, runtime, req, old, &record);

@@ -44,8 +44,8 @@ size_t consumer_report_count(const struct consumer_group_heartbeat_request *requ
 struct range_set consumer_report_of(struct coordinator *c, struct request *req)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
-    if (req->report != NULL) {
-        return *req->report;
+    if (req->heartbeat.report != NULL) {
+        return *req->heartbeat.report;
     }
     struct consumer_report_list list;
     consumer_report_begin(&list, req->arena, consumer_report_count(request));
@@ -56,9 +56,9 @@ struct range_set consumer_report_of(struct coordinator *c, struct request *req)
                                 owned->partitions, owned->partitions_count);
         }
     }
-    req->report = arena_alloc_raw(req->arena, sizeof *req->report);
-    *req->report = range_set_of_unsorted(req->arena, list.ranges, list.count);
-    return *req->report;
+    req->heartbeat.report = arena_alloc_raw(req->arena, sizeof *req->heartbeat.report);
+    *req->heartbeat.report = range_set_of_unsorted(req->arena, list.ranges, list.count);
+    return *req->heartbeat.report;
 }
 
 /* ---- Acknowledgements ---- */

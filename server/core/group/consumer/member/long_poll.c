@@ -101,7 +101,7 @@ void long_poll_wake(struct coordinator *c, struct member_session *session)
 static struct long_poll *first_of(const struct consumer_runtime *cg)
 {
     const struct request *req = cg->for_step.count > 0 ? cg->for_step.first : cg->polling.first;
-    return req == NULL ? NULL : req->long_poll;
+    return req == NULL ? NULL : req->heartbeat.long_poll;
 }
 
 void long_poll_wake_all(struct coordinator *c, struct group_runtime *runtime)
@@ -120,10 +120,10 @@ void long_poll_redirect(struct coordinator *c, struct group_runtime *runtime)
 
 void long_poll_expedite(struct coordinator *c, struct request *req)
 {
-    req->skips_long_poll = true;
-    if (req->long_poll != NULL && req->long_poll->session != NULL) {
-        request_dispatch(c, long_poll_end(c, req->long_poll));
-    } else if (req->long_poll != NULL) {
+    req->heartbeat.skips_long_poll = true;
+    if (req->heartbeat.long_poll != NULL && req->heartbeat.long_poll->session != NULL) {
+        request_dispatch(c, long_poll_end(c, req->heartbeat.long_poll));
+    } else if (req->heartbeat.long_poll != NULL) {
         read_barrier_end_linger(c); /* it may be waiting for its offsets */
     }
 }
@@ -190,7 +190,7 @@ void long_poll_check_group(struct coordinator *c, struct group_runtime *runtime)
     cg->polled_deleted_topic = deleted_topic;
     for (struct request *req = cg->polling.first, *next; req != NULL; req = next) {
         next = req->next;
-        long_poll_check_member(c, req->long_poll->session);
+        long_poll_check_member(c, req->heartbeat.long_poll->session);
     }
 }
 

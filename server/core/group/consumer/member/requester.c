@@ -12,8 +12,8 @@ static void *failure(struct request *req, int16_t error, struct span text)
 
 struct requester requester_of(const struct request *req)
 {
-    if (req->long_poll != NULL) {
-        return req->long_poll->requester;
+    if (req->heartbeat.long_poll != NULL) {
+        return req->heartbeat.long_poll->requester;
     }
     const struct consumer_group_heartbeat_request *request = req->body;
     return (struct requester){request->group_id, request->member_id, request->instance_id, failure};
