@@ -95,10 +95,12 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     c->wall_ms = -1;
     c->frozen_ms = -1;
     c->contact_term = UINT64_MAX;
+
     c->state = state_new();
     state_set_events(c->state, &events, c);
     c->access = (struct access){
         .state = c->state, .policy = &c->limits.access, .denials = &c->counters.access_denials};
+
     effects_init(&c->effects);
     deadlines_init(&c->deadlines);
     proposals_init(&c->proposals);
@@ -107,6 +109,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     request_list_init(&c->propagating);
     request_list_init(&c->ready.requests);
     c->runtime.dirty_last = &c->runtime.dirty;
+
     c->offset_history = offset_history_new();
     expiry_init(c);
     retirement_init(c);
@@ -125,6 +128,7 @@ void coordinator_free(struct coordinator *c)
     }
     coordinator_deposed(c, c->now_ms); /* the resulting effects are discarded */
     coordinator_flush(c);
+
     offset_history_free(c->offset_history);
     expiry_close(c);
     retirement_close(c);
@@ -133,6 +137,7 @@ void coordinator_free(struct coordinator *c)
     long_poll_close(c);
     import_waits_close(c);
     free(c->departed);
+
     deadlines_close(&c->deadlines);
     token_buckets_close(&c->buckets);
     effects_close(&c->effects);
@@ -163,6 +168,21 @@ static bool is_first_join(const struct request *req)
     }
 }
 
+/* The checks that a request passes only on arrival, and not again after a delay. */
+static void admit_request(struct coordinator *c, struct request *req)
+{
+    if (c->role == ROLE_FOLLOWING || c->is_stopping) {
+        response_send_error(c, req, response_error_of_role(c, req));
+        return;
+    }
+    if (is_first_join(req)) {
+        if (rate_quota_rejects_join(c, req)) {
+            return;
+        }
+    }
+    ready_decide(c, req);
+}
+
 void coordinator_request(struct coordinator *c, struct request *req, int64_t now_ms)
 {
     c->now_ms = now_ms;
@@ -170,15 +190,12 @@ void coordinator_request(struct coordinator *c, struct request *req, int64_t now
     if (req->api_key == API_JoinGroup) {
         c->counters.joins++;
     }
+
     request_begin(c, req, handlers_find(req->api_key));
     if (c->limits.access.is_on) {
         member_principal_update(c, req);
     }
-    if (c->role == ROLE_FOLLOWING || c->is_stopping) {
-        response_send_error(c, req, response_error_of_role(c, req));
-    } else if (!is_first_join(req) || !rate_quota_rejects_join(c, req)) {
-        ready_decide(c, req);
-    }
+    admit_request(c, req);
     runtime_process_dirty(c);
 }
 
@@ -219,6 +236,8 @@ void coordinator_response_built(struct coordinator *c,
 
 /* ---- The log ---- */
 
+/* The records have not been parsed yet, so this makes room for as many as [bytes] could hold. Most
+ * of that memory is never touched. */
 static void reserve_apply_results(struct coordinator *c, size_t bytes)
 {
     size_t cap = bytes / RECORD_BYTES_MIN + 1;
@@ -226,29 +245,35 @@ static void reserve_apply_results(struct coordinator *c, size_t bytes)
         return;
     }
     free(c->apply_results);
-    c->apply_results =
-        memory_alloc(cap * sizeof *c->apply_results); /* most of it is never touched */
+    c->apply_results = memory_alloc(cap * sizeof *c->apply_results);
     c->apply_results_cap = cap;
 }
 
+/* Handles the requests of a deleted group again. That cannot be done in the middle of an apply. */
 static void retry_orphans(struct coordinator *c)
 {
     for (size_t n = c->orphans.count; n > 0; n--) {
-        request_dispatch(c, request_list_pop(&c->orphans));
+        struct request *req = request_list_pop(&c->orphans);
+        request_dispatch(c, req);
     }
 }
 
 void coordinator_apply(struct coordinator *c, const struct applied *applied, int64_t now_ms)
 {
     c->now_ms = now_ms;
+
+    /* R10 (matching responses): proposal numbers restart in each term, so the number of an older
+     * term's entry may belong to another request now. */
     bool is_ours = applied->own && c->role != ROLE_FOLLOWING && applied->term == c->term;
+    int results_cap = 0; /* only the proposer needs the results */
     if (is_ours) {
         reserve_apply_results(c, applied->records.len);
+        results_cap = (int)c->apply_results_cap;
     }
-    int count =
-        state_apply(c->state, applied->index, applied->term, applied->stamp_ms, applied->records,
-                    c->apply_results, is_ours ? (int)c->apply_results_cap : 0);
+    int count = state_apply(c->state, applied->index, applied->term, applied->stamp_ms,
+                            applied->records, c->apply_results, results_cap);
     ensure(count >= 0); /* negative: the entry has records of a newer release */
+
     if (is_ours) {
         ensure((size_t)count <= c->apply_results_cap);
         proposals_applied(c, applied->number, c->apply_results, count);
@@ -301,6 +326,8 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
 {
     c->now_ms = now_ms;
     c->wall_ms = wall_ms;
+
+    /* These run in every role: a deposed leader still owes responses. */
     ready_renew_budget(c);
     ready_run(c);
     expire_loading(c);
@@ -311,6 +338,7 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
     response_send_propagated(c, now_ms);
     proposals_expire(c);
     leadership_tick(c);
+
     /* R9 (frozen leader): group timers do not fire while heartbeats may still be queued. */
     if (c->role == ROLE_LEADING && !ready_has_undecided(c)) {
         run_deadlines(c);
@@ -336,10 +364,15 @@ int64_t coordinator_next_deadline(const struct coordinator *c)
     if (c->propagating.first != NULL) {
         next_ms = min(next_ms, c->propagating.first->deadline_ms);
     }
+
+    /* The remaining work is only done while this node serves. */
     if (c->role != ROLE_LEADING) {
         return next_ms;
     }
-    return min(next_ms, c->group_loading_pending ? c->now_ms : deadlines_next(&c->deadlines));
+    if (c->group_loading_pending) {
+        return min(next_ms, c->now_ms);
+    }
+    return min(next_ms, deadlines_next(&c->deadlines));
 }
 
 /* ---- Accessors ---- */
@@ -429,9 +462,12 @@ void coordinator_check(const struct coordinator *c)
     state_check(c->state);
     deadlines_check(&c->deadlines);
     runtime_check(c);
+
+    /* A reservation belongs to a request or a proposal, so without those it has leaked. */
     int64_t reserved = c->reservations.total.stored_size;
-    bool has_proposals = !TAILQ_EMPTY(&c->proposals.all);
-    ensure(reserved == 0 || (reserved > 0 && (c->delayed > 0 || has_proposals)));
+    bool has_holders = c->delayed > 0 || !TAILQ_EMPTY(&c->proposals.all);
+    ensure(reserved >= 0);
+    ensure(reserved == 0 || has_holders);
 }
 
 /* ---- Snapshots ---- */

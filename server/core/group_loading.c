@@ -13,13 +13,20 @@ void group_loading_start(struct coordinator *c)
 }
 
 /* If an operator has lowered group.max.size, a rebalance removes the members that joined last. */
-static void check_size(struct coordinator *c, struct group_slot *slot)
+static void check_size(struct coordinator *c,
+                       struct group_runtime *runtime,
+                       struct group_slot *slot)
 {
-    if (slot->committed->consumer == NULL &&
-        slot->committed->members_count > c->limits.group_size_max &&
-        !pending_write_blocks(slot, NULL)) {
-        rebalance_begin(c, runtime_of(c, slot), CAUSE_SIZE, SPAN_EMPTY, SPAN_EMPTY);
+    const struct group *group = slot->committed;
+    bool is_too_large = group->consumer == NULL && group->members_count > c->limits.group_size_max;
+    if (is_too_large && !pending_write_blocks(slot, NULL)) {
+        rebalance_begin(c, runtime, CAUSE_SIZE, SPAN_EMPTY, SPAN_EMPTY);
     }
+}
+
+static bool has_timers(const struct group *group)
+{
+    return group->members_count > 0 || group->pending_count > 0 || group_seek_is_waiting(group);
 }
 
 void group_loading_scan(struct coordinator *c)
@@ -33,11 +40,11 @@ void group_loading_scan(struct coordinator *c)
             return;
         }
         groups++;
-        if (slot->committed->members_count > 0 || slot->committed->pending_count > 0 ||
-            group_seek_is_waiting(slot->committed)) {
+        if (has_timers(slot->committed)) {
             sessions += GROUP_LOADING_COST + slot->committed->members_count;
-            runtime_mark_dirty(c, runtime_of(c, slot));
-            check_size(c, slot);
+            struct group_runtime *runtime = runtime_of(c, slot);
+            runtime_mark_dirty(c, runtime);
+            check_size(c, runtime, slot);
         }
     }
 }

@@ -66,6 +66,8 @@ static void serve(struct coordinator *c)
         deadlines_shift(&c->deadlines, c->now_ms - c->frozen_ms);
         c->frozen_ms = -1;
     }
+
+    /* After a pause within the term, these scans are running already. */
     if (!c->has_begun) {
         c->has_begun = true;
         c->counters.leader_terms++;
@@ -75,13 +77,19 @@ static void serve(struct coordinator *c)
         retirement_start(c);
         reclaim_start(c);
     }
+
     nodes_propose(c);
     ready_decide_first(c, &c->loading);
 }
 
+static bool is_elected_and_loading(const struct coordinator *c)
+{
+    return c->role == ROLE_LOADING && c->is_elected;
+}
+
 static void serve_if_ready(struct coordinator *c)
 {
-    if (c->role == ROLE_LOADING && c->is_elected && !c->barrier_needed) {
+    if (is_elected_and_loading(c) && !c->barrier_needed) {
         serve(c);
     }
 }
@@ -99,6 +107,7 @@ static void barrier_applied(struct coordinator *c,
 {
     (void)apply_results;
     (void)count;
+    /* Each pause proposes a new barrier. One from before the latest pause proves nothing. */
     if (proposal->number == c->barrier) {
         c->barrier = 0;
         c->barrier_needed = false;
@@ -112,6 +121,7 @@ static void barrier_failed(struct coordinator *c,
                            bool is_rejected)
 {
     (void)error;
+    /* A barrier that has only timed out may still be applied, so it is not repeated. */
     if (is_rejected && proposal->number == c->barrier) {
         c->barrier = 0;
         c->barrier_at_ms = c->now_ms + LIMIT_RETRY_MS;
@@ -135,7 +145,8 @@ static void propose_barrier(struct coordinator *c)
 
 static bool wants_barrier(const struct coordinator *c)
 {
-    return c->role == ROLE_LOADING && c->is_elected && c->barrier_needed && c->barrier == 0;
+    bool is_missing = c->barrier_needed && c->barrier == 0;
+    return is_elected_and_loading(c) && is_missing;
 }
 
 void leadership_tick(struct coordinator *c)
@@ -177,8 +188,12 @@ void coordinator_elected(struct coordinator *c, uint64_t term, int64_t now_ms)
     }
     c->now_ms = now_ms;
     c->is_elected = true;
-    /* If the process was paused after the election, another node may be the leader by now. */
-    c->barrier_needed = c->barrier_needed || nodes_first_level(c) >= 0 || follows_outage(c);
+
+    /* The barrier has records to write in these cases. It is also needed if the process was paused
+     * after the election, since another node may be the leader by now. */
+    if (nodes_first_level(c) >= 0 || follows_outage(c)) {
+        c->barrier_needed = true;
+    }
     if (c->barrier_needed) {
         propose_barrier(c);
     }
@@ -193,7 +208,9 @@ void coordinator_suspended(struct coordinator *c, int64_t now_ms)
     if (c->role == ROLE_FOLLOWING) {
         return;
     }
+
     c->counters.suspensions++;
+    /* The group timers stop as of the last input before the pause. */
     if (c->frozen_ms < 0) {
         c->frozen_ms = last_ms;
     }
@@ -210,19 +227,23 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     if (c->role == ROLE_FOLLOWING) {
         return;
     }
+
+    /* The role changes first, so that every request that is released below gets redirected. */
     c->role = ROLE_FOLLOWING;
     if (c->leader_id == c->node_id) {
         set_leader(c, 0);
     }
+
     c->group_loading_pending = false;
     expiry_stop(c);
     import_waits_fail_all(c);
     leaving_group_stop(c);
     retirement_stop(c);
     reclaim_stop(c);
+
     ready_cancel_undecided(c);
     ready_redirect_all(c, &c->loading);
-    response_send_propagated(c, INT64_MAX);
+    response_send_propagated(c, INT64_MAX); /* these have succeeded, and keep their responses */
     proposals_drop(c);
     runtime_drop_all(c);
     topic_names_close_all(c);
@@ -259,8 +280,10 @@ void coordinator_node(struct coordinator *c,
 void coordinator_stopping(struct coordinator *c, int64_t now_ms)
 {
     c->now_ms = now_ms;
+    /* Proposals in flight still complete, so none should linger in the log's queue. */
     read_barrier_end_linger(c);
     c->is_stopping = true;
+
     import_waits_fail_all(c);
     leaving_group_stop(c);
     reclaim_stop(c);

@@ -13,21 +13,46 @@ uint64_t access_version(const struct access *access)
     return access_is_on(access) ? acls_of(access->state)->version : 0;
 }
 
+static bool is_blank(uint8_t byte)
+{
+    return byte <= ' ';
+}
+
+static bool is_separator(uint8_t byte)
+{
+    return byte == ';' || is_blank(byte);
+}
+
 bool access_next_super(struct span *rest, struct span *principal)
 {
-    while (rest->len > 0 && (rest->data[0] == ';' || rest->data[0] <= ' ')) {
+    while (rest->len > 0 && is_separator(rest->data[0])) {
         *rest = span_of(rest->data + 1, rest->len - 1);
     }
     if (rest->len == 0) {
         return false;
     }
+
     const uint8_t *end = memchr(rest->data, ';', rest->len);
-    *principal = span_of(rest->data, end == NULL ? rest->len : (size_t)(end - rest->data));
-    *rest = span_of(rest->data + principal->len, rest->len - principal->len);
-    while (principal->data[principal->len - 1] <= ' ') {
+    size_t len = end == NULL ? rest->len : (size_t)(end - rest->data);
+    *principal = span_of(rest->data, len);
+    *rest = span_of(rest->data + len, rest->len - len);
+
+    /* The first byte is not blank, so this stops there at the latest. */
+    while (is_blank(principal->data[principal->len - 1])) {
         principal->len--;
     }
     return true;
+}
+
+/* Whether an entry of super.users is "User:" followed by [name]. */
+static bool names_user(struct span entry, struct span name)
+{
+    const struct span prefix = SPAN_LITERAL("User:");
+    if (entry.len != prefix.len + name.len) {
+        return false;
+    }
+    return span_equal(span_of(entry.data, prefix.len), prefix) &&
+           span_compare(span_of(entry.data + prefix.len, name.len), name) == 0;
 }
 
 static bool bypasses_acls(const struct access *access, const struct principal *principal)
@@ -35,12 +60,10 @@ static bool bypasses_acls(const struct access *access, const struct principal *p
     if (!access_is_on(access) || principal == NULL) {
         return true;
     }
-    const struct span kind = SPAN_LITERAL("User:");
     struct span rest = span_from_cstr(access->policy->super_users);
-    for (struct span one; access_next_super(&rest, &one);) {
-        if (one.len == kind.len + principal->name.len &&
-            span_equal(span_of(one.data, kind.len), kind) &&
-            span_compare(span_of(one.data + kind.len, principal->name.len), principal->name) == 0) {
+    struct span entry;
+    while (access_next_super(&rest, &entry)) {
+        if (names_user(entry, principal->name)) {
             return true;
         }
     }
@@ -49,20 +72,23 @@ static bool bypasses_acls(const struct access *access, const struct principal *p
 
 bool access_is_super(const struct access *access, const struct principal *principal)
 {
-    return principal == NULL || (!principal->is_relayed && bypasses_acls(access, principal));
+    if (principal == NULL) {
+        return true;
+    }
+    return !principal->is_relayed && bypasses_acls(access, principal);
 }
 
-static struct acl_query question_of(const struct principal *principal,
-                                    enum acl_resource resource,
-                                    struct span name)
+static struct acl_query query_of(const struct principal *principal,
+                                 enum acl_resource resource,
+                                 struct span name)
 {
     return (struct acl_query){principal->name, principal->address, resource, name};
 }
 
-static struct acl_permissions rights_of(const struct acls *acls,
-                                        struct principal *principal,
-                                        enum acl_resource resource,
-                                        struct span name)
+static struct acl_permissions permissions_of(const struct acls *acls,
+                                             struct principal *principal,
+                                             enum acl_resource resource,
+                                             struct span name)
 {
     struct principal_acl_cache *cache = &principal->cache;
     if (cache->version != acls->version) {
@@ -70,22 +96,23 @@ static struct acl_permissions rights_of(const struct acls *acls,
     }
     for (int i = 0; i < PRINCIPAL_CACHE_ENTRIES; i++) {
         const struct principal_acl_entry *known = &cache->entries[i];
-        if (known->resource == resource && known->name_len == name.len &&
-            span_compare(span_of(known->name, name.len), name) == 0) {
-            return known->rights;
+        bool may_match = known->resource == resource && known->name_len == name.len;
+        if (may_match && span_compare(span_of(known->name, name.len), name) == 0) {
+            return known->permissions;
         }
     }
-    struct acl_query question = question_of(principal, resource, name);
-    struct acl_permissions rights = acls_permissions(acls, &question);
+
+    struct acl_query query = query_of(principal, resource, name);
+    struct acl_permissions permissions = acls_permissions(acls, &query);
     if (name.len > 0 && name.len <= PRINCIPAL_CACHE_NAME_BYTES) {
-        struct principal_acl_entry *entry =
-            &cache->entries[cache->next++ % PRINCIPAL_CACHE_ENTRIES];
-        entry->rights = rights;
+        struct principal_acl_entry *entry = &cache->entries[cache->next % PRINCIPAL_CACHE_ENTRIES];
+        cache->next++;
+        entry->permissions = permissions;
         entry->resource = (uint8_t)resource;
         entry->name_len = (uint8_t)name.len;
         memcpy(entry->name, name.data, name.len);
     }
-    return rights;
+    return permissions;
 }
 
 /* Returns a mask with the bit 1 << operation for each allowed operation. */
@@ -97,27 +124,34 @@ static int32_t granted(const struct access *access,
     if (bypasses_acls(access, principal)) {
         return UINT16_MAX;
     }
-    struct acl_permissions rights = rights_of(acls_of(access->state), principal, resource, name);
-    if (!rights.is_covered && access->policy->allows_uncovered) {
+    struct acl_permissions permissions =
+        permissions_of(acls_of(access->state), principal, resource, name);
+    if (!permissions.is_covered && access->policy->allows_uncovered) {
         return UINT16_MAX;
     }
-    return rights.allowed & ~rights.denied;
+    return permissions.allowed & ~permissions.denied;
 }
 
+/* Whether Kafka decides on this operation. */
 static bool is_delegated(const struct access *access,
                          const struct principal *principal,
                          enum acl_operation operation,
                          enum acl_resource resource,
                          struct span name)
 {
-    if (access == NULL || principal == NULL || !principal->is_relayed) {
+    bool is_relayed = principal != NULL && principal->is_relayed;
+    if (access == NULL || !is_relayed) {
         return false;
     }
     if (resource == ACL_TOPIC) {
+        /* An unknown topic may be one of Kafka's that the gateway has not seen yet. */
         const struct topic *topic = state_topic(access->state, name);
         return topic == NULL || topic->is_upstream;
     }
-    return resource == ACL_GROUP || (resource == ACL_CLUSTER && operation == ACL_DESCRIBE);
+    if (resource == ACL_CLUSTER) {
+        return operation == ACL_DESCRIBE;
+    }
+    return resource == ACL_GROUP;
 }
 
 enum access_decision access_decide(const struct access *access,
@@ -128,16 +162,23 @@ enum access_decision access_decide(const struct access *access,
 {
     int32_t bit = 1 << operation;
     if (!is_delegated(access, principal, operation, resource, name)) {
-        return (granted(access, principal, resource, name) & bit) != 0 ? ACCESS_ALLOWED
-                                                                       : ACCESS_DENIED;
+        bool is_granted = (granted(access, principal, resource, name) & bit) != 0;
+        return is_granted ? ACCESS_ALLOWED : ACCESS_DENIED;
     }
-    if (!bypasses_acls(access, principal) &&
-        (rights_of(acls_of(access->state), principal, resource, name).denied & bit) != 0) {
-        return ACCESS_DENIED;
+
+    /* R33 (no wider access): Roster's ACLs can deny, but only Kafka can allow. */
+    if (!bypasses_acls(access, principal)) {
+        struct acl_permissions permissions =
+            permissions_of(acls_of(access->state), principal, resource, name);
+        if ((permissions.denied & bit) != 0) {
+            return ACCESS_DENIED;
+        }
     }
     struct principal_delegate *delegate = principal->delegate;
-    return delegate == NULL ? ACCESS_UNDECIDED
-                            : delegate->decide(delegate, operation, resource, name);
+    if (delegate == NULL) {
+        return ACCESS_UNDECIDED;
+    }
+    return delegate->decide(delegate, operation, resource, name);
 }
 
 bool access_allows(const struct access *access,
@@ -159,21 +200,25 @@ bool access_check(const struct access *access,
     if (decision != ACCESS_DENIED) {
         return decision == ACCESS_ALLOWED;
     }
-    ++*access->denials;
+
+    (*access->denials)++;
     if (access->denied != NULL) {
-        struct acl_query question = question_of(principal, resource, name);
-        const struct acl *rule = acls_find_deny(acls_of(access->state), &question, operation);
-        bool is_upstream = is_delegated(access, principal, operation, resource, name);
-        access->denied(access->ctx, &(struct access_denial){principal, operation, resource, name,
-                                                            rule, is_upstream});
+        struct acl_query query = query_of(principal, resource, name);
+        struct access_denial denial = {
+            .principal = principal,
+            .operation = operation,
+            .resource = resource,
+            .name = name,
+            .rule = acls_find_deny(acls_of(access->state), &query, operation),
+            .is_upstream = is_delegated(access, principal, operation, resource, name),
+        };
+        access->denied(access->ctx, &denial);
     }
     return false;
 }
 
-int32_t access_operations(const struct access *access,
-                          struct principal *principal,
-                          enum acl_resource resource,
-                          struct span name)
+/* The mask of the operations that apply to a type of resource. */
+static int32_t supported_operations(enum acl_resource resource)
 {
     enum {
         OF_ALL = 1 << ACL_DESCRIBE | 1 << ACL_DESCRIBE_CONFIGS | 1 << ACL_ALTER_CONFIGS,
@@ -182,9 +227,22 @@ int32_t access_operations(const struct access *access,
         OF_CLUSTER = OF_ALL | 1 << ACL_CREATE | 1 << ACL_ALTER | 1 << ACL_CLUSTER_ACTION |
                      1 << ACL_IDEMPOTENT_WRITE,
     };
-    int32_t supported = resource == ACL_TOPIC   ? OF_TOPIC
-                        : resource == ACL_GROUP ? OF_GROUP
-                                                : OF_CLUSTER;
+    switch (resource) {
+        case ACL_TOPIC:
+            return OF_TOPIC;
+        case ACL_GROUP:
+            return OF_GROUP;
+        default:
+            return OF_CLUSTER;
+    }
+}
+
+int32_t access_operations(const struct access *access,
+                          struct principal *principal,
+                          enum acl_resource resource,
+                          struct span name)
+{
+    int32_t supported = supported_operations(resource);
     if (!is_delegated(access, principal, ACL_DESCRIBE, resource, name)) {
         return supported & granted(access, principal, resource, name);
     }
@@ -198,7 +256,12 @@ int32_t access_operations(const struct access *access,
 
 int16_t access_error(enum acl_resource resource)
 {
-    return resource == ACL_TOPIC   ? KAFKA_TOPIC_AUTHORIZATION_FAILED
-           : resource == ACL_GROUP ? KAFKA_GROUP_AUTHORIZATION_FAILED
-                                   : KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    switch (resource) {
+        case ACL_TOPIC:
+            return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        case ACL_GROUP:
+            return KAFKA_GROUP_AUTHORIZATION_FAILED;
+        default:
+            return KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    }
 }

@@ -28,7 +28,9 @@ struct audit *audit_new(struct coordinator *c, const struct request *req, void *
 {
     struct audit *audit = memory_new(sizeof *audit);
     audit->effects = &c->effects;
-    audit->who = req->principal == NULL ? NULL : principal_hold(req->principal);
+    if (req->principal != NULL) {
+        audit->who = principal_hold(req->principal);
+    }
     buf_append(&audit->client_id, req->client_id.data, req->client_id.len);
     buf_append(&audit->client_host, req->client_host.data, req->client_host.len);
     audit->response = response;
@@ -70,20 +72,31 @@ void audit_add(struct audit *audit,
     char line[LINE_BYTES];
     va_list args;
     va_start(args, format);
-    ensure(vsnprintf(line, sizeof line, format, args) >= 0);
+    int len = vsnprintf(line, sizeof line, format, args);
     va_end(args);
+    ensure(len >= 0);
+
     add(audit, item, type, record);
     audit->changes[audit->count - 1].line = memory_strdup(line);
 }
 
+static bool ends_with(struct span text, struct span suffix)
+{
+    if (text.len < suffix.len) {
+        return false;
+    }
+    return span_equal(span_of(text.data + text.len - suffix.len, suffix.len), suffix);
+}
+
 static enum audit_kind kind_of(struct span action)
 {
-    enum { LEN = sizeof "_created" - 1 };
-    struct span end = action.len < LEN ? action : span_of(action.data + action.len - LEN, LEN);
-    if (span_equal(end, SPAN_LITERAL("_created"))) {
+    if (ends_with(action, SPAN_LITERAL("_created"))) {
         return AUDIT_CREATE;
     }
-    return span_equal(end, SPAN_LITERAL("_deleted")) ? AUDIT_DELETE : AUDIT_UPDATE;
+    if (ends_with(action, SPAN_LITERAL("_deleted"))) {
+        return AUDIT_DELETE;
+    }
+    return AUDIT_UPDATE;
 }
 
 static int digit_of(char hexadecimal)
@@ -94,12 +107,24 @@ static int digit_of(char hexadecimal)
 /* Undoes effect_text() for the value at the beginning of [text]. */
 static struct span value_of(const char *text, uint8_t value[LINE_BYTES])
 {
-    char end = *text == '"' ? *text++ : ' ';
+    enum { ESCAPE_BYTES = sizeof "\\xNN" - 1 };
+    char end = ' ';
+    if (*text == '"') {
+        end = '"';
+        text++;
+    }
+
     size_t len = 0;
     while (*text != end && *text != '\0') {
-        bool is_escape = text[0] == '\\' && text[1] != '\0' && text[2] != '\0' && text[3] != '\0';
-        value[len++] = (uint8_t)(is_escape ? digit_of(text[2]) << 4 | digit_of(text[3]) : *text);
-        text += is_escape ? 4 : 1;
+        /* A truncated line may end within an escape. */
+        bool is_escape = *text == '\\' && strnlen(text, ESCAPE_BYTES) == ESCAPE_BYTES;
+        if (is_escape) {
+            value[len++] = (uint8_t)(digit_of(text[2]) << 4 | digit_of(text[3]));
+            text += ESCAPE_BYTES;
+        } else {
+            value[len++] = (uint8_t)*text;
+            text++;
+        }
     }
     return span_of(value, len);
 }
@@ -112,6 +137,8 @@ static void log_change(const struct audit *audit, int32_t i, enum audit_outcome 
              effect_host(audit->effects, buf_span(&audit->client_host)));
     effects_log(audit->effects, EFFECT_INFO, "%s%s", line,
                 outcome == AUDIT_UNKNOWN ? " outcome=unknown" : "");
+
+    /* The line begins with "ACTION RESOURCE_TYPE=RESOURCE". */
     const char *key = strchr(line, ' ') + 1;
     const char *equals = strchr(key, '=');
     struct span action = span_of(line, (size_t)(key - 1 - line));
@@ -133,7 +160,10 @@ static void fail(struct coordinator *c, struct proposal *proposal, int16_t error
     struct audit *audit = proposal->data;
     (void)c;
     (void)error;
-    audit->is_settled = audit->is_settled || is_rejected;
+    /* A rejected proposal has certainly changed nothing, so audit_drop() must not log it. */
+    if (is_rejected) {
+        audit->is_settled = true;
+    }
 }
 
 void audit_settle(struct audit *audit, int16_t error)
@@ -173,6 +203,26 @@ void audit_propose(struct coordinator *c,
     proposal->drop = audit_drop;
 }
 
+/* Counts a change that took effect, or puts its error into the response. [req] is NULL if it has
+ * timed out, and the response is gone with it. */
+static void settle_item(struct coordinator *c,
+                        const struct audit *audit,
+                        struct request *req,
+                        int32_t item,
+                        int16_t error)
+{
+    if (error == KAFKA_NONE) {
+        if (audit->counter != NULL) {
+            (*audit->counter)++;
+        }
+    } else if (req != NULL) {
+        audit->reject_item(req, audit->response, item, error);
+        if (audit->log_rejected != NULL) {
+            audit->log_rejected(c, req, item);
+        }
+    }
+}
+
 static void items_done(struct coordinator *c,
                        struct proposal *proposal,
                        const struct apply_result *apply_results,
@@ -182,24 +232,18 @@ static void items_done(struct coordinator *c,
     struct request *req = proposal->req;
     ensure(count == audit->count);
     for (int i = 0; i < count; i++) {
-        if (audit->changes[i].item == AUDIT_NO_ITEM) {
-            continue;
-        }
-        if (apply_results[i].error != KAFKA_NONE && req != NULL) {
-            audit->reject_item(req, audit->response, audit->changes[i].item,
-                               apply_results[i].error);
-            if (audit->log_rejected != NULL) {
-                audit->log_rejected(c, req, audit->changes[i].item);
-            }
-        } else if (apply_results[i].error == KAFKA_NONE && audit->counter != NULL) {
-            ++*audit->counter;
+        if (audit->changes[i].item != AUDIT_NO_ITEM) {
+            settle_item(c, audit, req, audit->changes[i].item, apply_results[i].error);
         }
     }
     audit_log(audit, apply_results, count);
-    if (req != NULL && audit->awaits_propagation && count > 0) {
-        response_send_after_propagation(c, req, audit->response);
-    } else if (req != NULL) {
-        response_items(c, req, audit->response);
+
+    if (req != NULL) {
+        if (audit->awaits_propagation && count > 0) {
+            response_send_after_propagation(c, req, audit->response);
+        } else {
+            response_items(c, req, audit->response);
+        }
     }
     audit_free(audit);
 }

@@ -35,9 +35,10 @@ struct request_error authorize_topic_or_cluster(const struct coordinator *c,
                                                 enum acl_operation operation,
                                                 struct span name)
 {
-    return authorize_allows(c, req, operation, ACL_CLUSTER, ACL_CLUSTER_NAME)
-               ? REQUEST_ERROR_NONE
-               : authorize_item(c, req, operation, ACL_TOPIC, name);
+    if (authorize_allows(c, req, operation, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+        return REQUEST_ERROR_NONE;
+    }
+    return authorize_item(c, req, operation, ACL_TOPIC, name);
 }
 
 bool authorize_rejects(struct coordinator *c,
@@ -49,6 +50,7 @@ bool authorize_rejects(struct coordinator *c,
     if (authorize_allows(c, req, operation, resource, name)) {
         return false;
     }
+    /* R27 (authorization): a deposed leader may lack the ACL that allows this. */
     if (!read_barrier_delays(c, req)) {
         struct request_error failure = authorize_item(c, req, operation, resource, name);
         req->auth.denial = failure.text;
@@ -57,6 +59,7 @@ bool authorize_rejects(struct coordinator *c,
     return true;
 }
 
+/* The name of the resource on which the request needs its permission. */
 static struct span name_of(const struct request *req)
 {
     const struct request_permission *permission = &req->handler->permission;
@@ -69,7 +72,8 @@ static struct span name_of(const struct request *req)
 
 bool authorize_is_other_user(const struct request *req, const struct member *member)
 {
-    if (req->principal == NULL || member == NULL || !consumer_is_worker(member)) {
+    bool is_worker = member != NULL && consumer_is_worker(member);
+    if (req->principal == NULL || !is_worker) {
         return false;
     }
     struct span user = consumer_worker_of(member)->user;
@@ -117,7 +121,11 @@ bool authorize_allows_api(const struct coordinator *c, const struct request *req
 bool authorize_rejects_api(struct coordinator *c, struct request *req)
 {
     const struct request_permission *permission = &req->handler->permission;
+    /* Kafka's ACLs apply to a relayed login even while Roster's authorizer is disabled. */
     bool is_relayed = req->principal != NULL && req->principal->is_relayed;
-    return (is_relayed || access_is_on(&c->access)) && !permission->is_checked_by_handler &&
-           authorize_rejects(c, req, permission->operation, permission->resource, name_of(req));
+    bool has_acls = is_relayed || access_is_on(&c->access);
+    if (!has_acls || permission->is_checked_by_handler) {
+        return false;
+    }
+    return authorize_rejects(c, req, permission->operation, permission->resource, name_of(req));
 }

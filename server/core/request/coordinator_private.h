@@ -106,8 +106,8 @@ struct coordinator {
     uint64_t rewound_index; /* offsets/rewind.c: the entry and the group of its last line */
     uint64_t rewound_group;
     uint64_t last_commits[256]; /* offsets/offset_commit.c: their sequences, by the group's id */
-    struct topic_names
-        *topic_names[LIMIT_TOPIC_NAME_COPIES]; /* group/consumer/subscription/topic_names.c */
+    /* group/consumer/subscription/topic_names.c */
+    struct topic_names *topic_names[LIMIT_TOPIC_NAME_COPIES];
     struct scan_queue scan_queue;
     struct long_polls *long_polls; /* group/consumer/member/long_poll.c */
     struct departed *departed;     /* group/worker/departed.c; NULL: no worker has left */
@@ -118,7 +118,7 @@ struct coordinator {
     struct import_waits *import_waits; /* gateway/import_waits.c */
     struct request_list leaving_joins; /* gateway/leaving_group.c */
     struct deadline leaving_poll;
-    struct registrations *announced; /* nodes.c */
+    struct registrations *announced; /* cluster/nodes.c */
 };
 
 #endif

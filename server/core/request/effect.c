@@ -42,7 +42,8 @@ void effects_response(struct effects *effects, struct request *req, const void *
 
 void effects_build_response(struct effects *effects, struct request *req)
 {
-    push(effects, EFFECT_BUILD_RESPONSE)->req = req;
+    struct effect *effect = push(effects, EFFECT_BUILD_RESPONSE);
+    effect->req = req;
 }
 
 void effects_propose(struct effects *effects,
@@ -58,7 +59,8 @@ void effects_propose(struct effects *effects,
 
 void effects_compute(struct effects *effects, struct job *job)
 {
-    push(effects, EFFECT_COMPUTE)->job = job;
+    struct effect *effect = push(effects, EFFECT_COMPUTE);
+    effect->job = job;
 }
 
 void effects_log(struct effects *effects, enum effect_level level, const char *format, ...)
@@ -93,7 +95,8 @@ void effects_audit(struct effects *effects, const struct audit_event *event)
         memcpy(who->address, event->who->address, sizeof who->address);
         copy->who = who;
     }
-    push(effects, EFFECT_AUDIT)->event = copy;
+    struct effect *effect = push(effects, EFFECT_AUDIT);
+    effect->event = copy;
 }
 
 bool effects_cancel(struct effects *effects, uint64_t number)
@@ -128,46 +131,38 @@ void effects_reset(struct effects *effects)
     arena_reset(&effects->arena, KEPT_BYTES);
 }
 
+/* These two use & and |, because a branch would prevent the vectorization of is_plain(). */
 static bool is_printed(uint8_t byte)
 {
     return (byte >= ' ') & (byte <= '~') & (byte != '"') & (byte != '\\');
 }
 
-/* Whether the text needs neither quotes nor escapes. The fixed length lets the compiler vectorize
- * the loop. */
+static bool needs_quotes(uint8_t byte)
+{
+    return (byte == ' ') | (byte == '=');
+}
+
+/* Whether the text needs neither quotes nor escapes. It is padded with letters, since a fixed
+ * length lets the compiler vectorize the loop. */
 static bool is_plain(struct span text)
 {
     uint8_t bytes[TEXT_BYTES_MAX];
-    uint8_t others = 0;
-    memcpy(memset(bytes, 'a', sizeof bytes), text.data, text.len);
+    memset(bytes, 'a', sizeof bytes);
+    memcpy(bytes, text.data, text.len);
+
+    uint8_t has_special = 0;
     for (size_t i = 0; i < sizeof bytes; i++) {
-        others |= (uint8_t)(!is_printed(bytes[i]) | (bytes[i] == ' ') | (bytes[i] == '='));
+        has_special |= (uint8_t)!is_printed(bytes[i]);
+        has_special |= (uint8_t)needs_quotes(bytes[i]);
     }
-    return others == 0;
+    return has_special == 0;
 }
 
-const char *effect_text(struct effects *effects, struct span text)
+/* Returns the end of what it has written. */
+static char *write_escaped(char *at, struct span text)
 {
     static const char digits[] = "0123456789abcdef";
-    size_t len = min(text.len, TEXT_BYTES_MAX);
-    size_t escapes = 0;
-    bool is_quoted = len == 0;
-    bool needs_nothing = len > 0 && is_plain(span_of(text.data, len));
-    for (size_t i = 0; !needs_nothing && i < len; i++) {
-        is_quoted |= (text.data[i] == ' ') | (text.data[i] == '=');
-        if (!is_printed(text.data[i])) {
-            escapes++;
-        }
-    }
-    char *out = arena_alloc_raw(&effects->arena, len + 3 * escapes + 3);
-    char *at = out;
-    if (is_quoted) {
-        *at++ = '"';
-    }
-    if (escapes == 0 && len > 0) {
-        at = (char *)memcpy(at, text.data, len) + len;
-    }
-    for (size_t i = 0; escapes > 0 && i < len; i++) {
+    for (size_t i = 0; i < text.len; i++) {
         uint8_t byte = text.data[i];
         if (is_printed(byte)) {
             *at++ = (char)byte;
@@ -177,6 +172,35 @@ const char *effect_text(struct effects *effects, struct span text)
             *at++ = digits[byte >> 4];
             *at++ = digits[byte & 15];
         }
+    }
+    return at;
+}
+
+const char *effect_text(struct effects *effects, struct span text)
+{
+    text.len = min(text.len, TEXT_BYTES_MAX);
+    size_t escapes = 0;
+    bool is_quoted = text.len == 0;
+    if (text.len > 0 && !is_plain(text)) {
+        for (size_t i = 0; i < text.len; i++) {
+            is_quoted |= needs_quotes(text.data[i]);
+            if (!is_printed(text.data[i])) {
+                escapes++;
+            }
+        }
+    }
+
+    /* An escape adds three bytes. So do the quotes and the NUL. */
+    char *out = arena_alloc_raw(&effects->arena, text.len + 3 * escapes + 3);
+    char *at = out;
+    if (is_quoted) {
+        *at++ = '"';
+    }
+    if (escapes > 0) {
+        at = write_escaped(at, text);
+    } else if (text.len > 0) {
+        memcpy(at, text.data, text.len);
+        at += text.len;
     }
     if (is_quoted) {
         *at++ = '"';

@@ -15,8 +15,10 @@ enum import_result {
 /* [at] is the group's index in the request. */
 static inline enum import_result import_result_of(const struct request *req, int32_t at)
 {
-    return req->import.results == NULL ? IMPORT_RESULT_NONE
-                                       : (enum import_result)req->import.results[at];
+    if (req->import.results == NULL) {
+        return IMPORT_RESULT_NONE;
+    }
+    return (enum import_result)req->import.results[at];
 }
 
 /* The error with which to respond for the group, or KAFKA_NONE. */

@@ -51,7 +51,11 @@ struct principal *principal_hold(struct principal *principal)
 
 void principal_release(struct principal *principal)
 {
-    if (principal != NULL && --principal->refs == 0) {
+    if (principal == NULL) {
+        return;
+    }
+    principal->refs--;
+    if (principal->refs == 0) {
         free(principal);
     }
 }

@@ -23,7 +23,7 @@ struct principal_acl_cache {
     uint64_t version; /* of the ACLs */
     uint8_t next;     /* the entry to evict */
     struct principal_acl_entry {
-        struct acl_permissions rights;
+        struct acl_permissions permissions;
         uint8_t resource; /* 0: the entry is unused */
         uint8_t name_len;
         uint8_t name[PRINCIPAL_CACHE_NAME_BYTES];

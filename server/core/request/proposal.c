@@ -25,9 +25,11 @@ struct proposal *proposal_submit_lingering(struct coordinator *c,
     proposal->done = done;
     proposal->may_linger = linger_ms > 0;
     proposal->deadline_ms = c->now_ms + LIMIT_PROPOSAL_TIMEOUT_MS;
+    /* The request may time out while its records can still be applied, and need their quota. */
     if (req != NULL) {
         reservation_move(&proposal->reserved, &req->reserved);
     }
+
     TAILQ_INSERT_TAIL(&c->proposals.all, proposal, link);
     if (c->proposals.due == NULL) {
         c->proposals.due = proposal;
@@ -55,8 +57,7 @@ struct proposal *proposal_submit(struct coordinator *c,
     return proposal;
 }
 
-/* Takes the proposal out of the queue. */
-static struct proposal *take(struct coordinator *c, struct proposal *proposal)
+static void dequeue(struct coordinator *c, struct proposal *proposal)
 {
     struct proposals *proposals = &c->proposals;
     reservation_release(&c->reservations, &proposal->reserved);
@@ -64,7 +65,6 @@ static struct proposal *take(struct coordinator *c, struct proposal *proposal)
         proposals->due = TAILQ_NEXT(proposal, link);
     }
     TAILQ_REMOVE(&proposals->all, proposal, link);
-    return proposal;
 }
 
 static void fail(struct coordinator *c, struct proposal *proposal, int16_t error, bool is_rejected)
@@ -72,7 +72,9 @@ static void fail(struct coordinator *c, struct proposal *proposal, int16_t error
     struct request *req = proposal->req;
     proposal->req = NULL;
     if (req != NULL) {
-        req->is_audited = req->is_audited && !is_rejected;
+        if (is_rejected) {
+            req->is_audited = false; /* audit.h logs nothing for a rejected proposal */
+        }
         ready_error(c, req, error);
     }
     if (proposal->failed != NULL) {
@@ -93,24 +95,39 @@ void proposals_applied(struct coordinator *c,
                        const struct apply_result *apply_results,
                        int count)
 {
-    ensure(!TAILQ_EMPTY(&c->proposals.all) && TAILQ_FIRST(&c->proposals.all)->number == number);
-    struct proposal *proposal = take(c, TAILQ_FIRST(&c->proposals.all));
+    struct proposal *proposal = TAILQ_FIRST(&c->proposals.all);
+    ensure(proposal != NULL && proposal->number == number);
+    dequeue(c, proposal);
     c->applied = number;
     proposal->done(c, proposal, apply_results, count);
     free(proposal);
+}
+
+static void reject(struct coordinator *c, struct proposal *proposal, int16_t error)
+{
+    dequeue(c, proposal);
+    fail(c, proposal, error, /* is_rejected */ true);
+    dispose(proposal);
 }
 
 /* Fails [first] and the later parts of the same write, which are still in the effect queue. */
 static void reject_with_parts(struct coordinator *c, struct proposal *first, int16_t error)
 {
     uint64_t group = first->group;
-    for (struct proposal *proposal = first, *next; proposal != NULL; proposal = next) {
+    struct proposal *next = TAILQ_NEXT(first, link);
+    reject(c, first, error);
+    if (group == 0) {
+        return; /* only a group's write has parts */
+    }
+
+    while (next != NULL) {
+        struct proposal *proposal = next;
         next = TAILQ_NEXT(proposal, link);
-        bool is_behind = group != 0 && proposal->group == group;
-        if (proposal == first || (is_behind && effects_cancel(&c->effects, proposal->number))) {
-            take(c, proposal);
-            fail(c, proposal, error, true);
-            dispose(proposal);
+        if (proposal->group != group) {
+            continue;
+        }
+        if (effects_cancel(&c->effects, proposal->number)) {
+            reject(c, proposal, error);
         }
     }
 }
@@ -139,7 +156,8 @@ void proposals_expire(struct coordinator *c)
             c->counters.proposals_timed_out++;
             error = proposal->req->handler->timeout;
         }
-        fail(c, proposal, error, false);
+        /* It stays in the queue, because the log may still apply it. */
+        fail(c, proposal, error, /* is_rejected */ false);
     }
 }
 
@@ -151,8 +169,10 @@ int64_t proposals_next_deadline(const struct coordinator *c)
 void proposals_drop(struct coordinator *c)
 {
     while (!TAILQ_EMPTY(&c->proposals.all)) {
-        struct request *req = TAILQ_FIRST(&c->proposals.all)->req;
-        dispose(take(c, TAILQ_FIRST(&c->proposals.all)));
+        struct proposal *proposal = TAILQ_FIRST(&c->proposals.all);
+        struct request *req = proposal->req;
+        dequeue(c, proposal);
+        dispose(proposal);
         if (req != NULL) {
             ready_redirect(c, req);
         }

@@ -10,7 +10,10 @@ bool read_barrier_is_needed(const struct coordinator *c)
 
 bool read_barrier_delays_error(struct coordinator *c, struct request *req, int16_t error)
 {
-    return response_is_fencing_error(error) && read_barrier_delays(c, req);
+    if (!response_is_fencing_error(error)) {
+        return false;
+    }
+    return read_barrier_delays(c, req);
 }
 
 bool read_barrier_delays(struct coordinator *c, struct request *req)
@@ -37,7 +40,8 @@ static void confirmed(struct coordinator *c,
 void read_barrier_then(struct coordinator *c, struct request *req, request_fn *next)
 {
     struct buf nothing = BUF_EMPTY;
-    proposal_submit(c, req, &nothing, confirmed)->next_step = next;
+    struct proposal *proposal = proposal_submit(c, req, &nothing, confirmed);
+    proposal->next_step = next;
 }
 
 void read_barrier_end_linger(struct coordinator *c)

@@ -25,7 +25,9 @@ void ready_charge(struct coordinator *c, int64_t items, size_t bytes)
 
 void ready_charge_request(struct coordinator *c, const struct request *req)
 {
-    ready_charge(c, 0, req->is_large ? req->arena->used : 0);
+    if (req->is_large) {
+        ready_charge(c, 0, req->arena->used);
+    }
 }
 
 /* ---- The queue ---- */
@@ -104,7 +106,8 @@ void ready_redirect(struct coordinator *c, struct request *req)
 void ready_redirect_all(struct coordinator *c, struct request_list *list)
 {
     while (list->count > 0) {
-        ready_redirect(c, request_list_pop(list));
+        struct request *req = request_list_pop(list);
+        ready_redirect(c, req);
     }
 }
 
@@ -144,7 +147,8 @@ void ready_decide_first(struct coordinator *c, struct request_list *list)
     request_list_init(&later);
     request_list_move(&later, &c->ready.requests);
     while (list->count > 0) {
-        push(c, request_list_pop(list), request_dispatch);
+        struct request *req = request_list_pop(list);
+        push(c, req, request_dispatch);
     }
     request_list_move(&c->ready.requests, &later);
     ready_run(c);

@@ -21,7 +21,8 @@ static struct release *find(const struct released_groups *releases, struct span 
 
 static struct release *oldest(const struct released_groups *releases)
 {
-    return sorted_array_next(&releases->by_number, &(uint64_t){releases->forgotten});
+    uint64_t cursor = releases->forgotten;
+    return sorted_array_next(&releases->by_number, &cursor);
 }
 
 static void drop(struct released_groups *releases, struct release *release)
@@ -33,15 +34,16 @@ static void drop(struct released_groups *releases, struct release *release)
 
 void released_groups_add(struct released_groups *releases, struct span group, uint64_t number)
 {
-    struct release *release = find(releases, group);
-    if (release == NULL && releases->by_number.count == RELEASED_GROUPS_MAX) {
-        release = oldest(releases);
-        releases->forgotten = release->number;
+    struct release *previous = find(releases, group);
+    if (previous != NULL) {
+        drop(releases, previous);
+    } else if (releases->by_number.count == RELEASED_GROUPS_MAX) {
+        struct release *evicted = oldest(releases);
+        releases->forgotten = evicted->number;
+        drop(releases, evicted);
     }
-    if (release != NULL) {
-        drop(releases, release);
-    }
-    release = memory_new(sizeof *release + group.len);
+
+    struct release *release = memory_new(sizeof *release + group.len);
     if (group.len > 0) {
         memcpy(release + 1, group.data, group.len);
     }
@@ -54,15 +56,21 @@ bool released_groups_contains(const struct released_groups *releases,
                               struct span group,
                               uint64_t first)
 {
-    const struct release *release = releases->by_number.count == 0 ? NULL : find(releases, group);
-    return (release != NULL ? release->number : releases->forgotten) >= first;
+    if (releases->by_number.count > 0) {
+        const struct release *release = find(releases, group);
+        if (release != NULL) {
+            return release->number >= first;
+        }
+    }
+    /* Any evicted release may have been this group's. */
+    return releases->forgotten >= first;
 }
 
 void released_groups_clear(struct released_groups *releases)
 {
     uint64_t at = 0;
-    for (struct release *release;
-         (release = sorted_array_next(&releases->by_number, &at)) != NULL;) {
+    struct release *release;
+    while ((release = sorted_array_next(&releases->by_number, &at)) != NULL) {
         free(release);
     }
     sorted_array_close(&releases->by_number);

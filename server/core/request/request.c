@@ -61,8 +61,28 @@ static void wait_until_loaded(struct coordinator *c, struct request *req)
     request_list_push(&c->loading, req);
 }
 
+static void authorize_and_handle(struct coordinator *c, struct request *req)
+{
+    /* R27 (authorization): the ACLs count as of the first decision. */
+    if (!req->auth.is_permitted) {
+        if (authorize_rejects_api(c, req)) {
+            return;
+        }
+        req->auth.is_permitted = true;
+    }
+    req->handler->handle(c, req);
+}
+
+/* Any entry that was proposed after the request arrived confirms leadership once it is applied. A
+ * client that has gone cannot be misled by a stale response. */
+static bool needs_confirmation(const struct coordinator *c, const struct request *req)
+{
+    return c->applied < req->first_proposal && !req->gone;
+}
+
 void request_dispatch(struct coordinator *c, struct request *req)
 {
+    /* The handler starts over, and reserves what it needs now. */
     reservation_release(&c->reservations, &req->reserved);
     switch (c->role) {
         case ROLE_FOLLOWING:
@@ -72,11 +92,8 @@ void request_dispatch(struct coordinator *c, struct request *req)
             wait_until_loaded(c, req);
             break;
         case ROLE_LEADING:
-            c->unconfirmed = c->applied < req->first_proposal && !req->gone ? req : NULL;
-            if (req->auth.is_permitted || !authorize_rejects_api(c, req)) {
-                req->auth.is_permitted = true;
-                req->handler->handle(c, req);
-            }
+            c->unconfirmed = needs_confirmation(c, req) ? req : NULL;
+            authorize_and_handle(c, req);
             c->unconfirmed = NULL;
             break;
     }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/request/authorize.h"
@@ -40,7 +41,7 @@ static struct span print(struct request *req, const char *format, va_list args)
     char text[TEXT_BYTES + 1];
     int len = vsnprintf(text, sizeof text, format, args);
     ensure(len >= 0);
-    return arena_copy(req->arena, span_of(text, len < TEXT_BYTES ? (size_t)len : TEXT_BYTES));
+    return arena_copy(req->arena, span_of(text, (size_t)min(len, TEXT_BYTES)));
 }
 
 struct span response_text(struct request *req, const char *format, ...)
@@ -78,7 +79,8 @@ void response_build(struct coordinator *c, struct request *req, response_builder
         req->deferred.build = build;
         effects_build_response(&c->effects, req);
     } else {
-        response_built(c, req, build(c, req));
+        const void *response = build(c, req);
+        response_built(c, req, response);
     }
 }
 
@@ -98,6 +100,7 @@ static const void *take_response(struct coordinator *c, struct request *req)
 void response_items(struct coordinator *c, struct request *req, const void *response)
 {
     if (req->is_large) {
+        /* There is nothing left to build, but the server's coroutine also does the encoding. */
         req->deferred.response = response;
         response_build(c, req, take_response);
     } else {
@@ -136,6 +139,7 @@ static const void *make_error(struct coordinator *c, struct request *req)
 void response_send_error(struct coordinator *c, struct request *req, int16_t error)
 {
     ensure(req != c->unconfirmed || !response_is_fencing_error(error)); /* see request_reject() */
+    /* Such a client would not look for the leader after the error (handlers.def). */
     req->drops_connection =
         req->handler->target == SENT_TO_ANY_NODE && error == KAFKA_NOT_CONTROLLER;
     if (req->is_large) {
@@ -170,20 +174,24 @@ int16_t response_error_of_role(const struct coordinator *c, const struct request
     if (handler->target == SENT_TO_CONTROLLER || handler->target == SENT_TO_ANY_NODE) {
         return KAFKA_NOT_CONTROLLER;
     }
+
     if (c->role == ROLE_LOADING && !c->is_stopping) {
+        /* R27 (authorization): success needs the permission. But the ACLs may be stale, so a
+         * client without it is made to retry. */
         if (handler->loading == KAFKA_NONE && !authorize_allows_api(c, req)) {
             return KAFKA_NOT_COORDINATOR;
         }
         return handler->loading;
     }
+
     bool knows_other = c->leader_id != 0 && c->leader_id != c->node_id;
     if (handler->target == SENT_TO_EVERY_NODE) {
         /* The client merges the responses of all nodes, so a follower returns an empty list.
          * Without a leader, that would wrongly suggest that there are no groups. */
         return knows_other ? KAFKA_NONE : KAFKA_COORDINATOR_NOT_AVAILABLE;
     }
-    return c->role == ROLE_FOLLOWING && c->leader_id == 0 ? KAFKA_COORDINATOR_NOT_AVAILABLE
-                                                          : KAFKA_NOT_COORDINATOR;
+    bool is_leaderless = c->role == ROLE_FOLLOWING && c->leader_id == 0;
+    return is_leaderless ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NOT_COORDINATOR;
 }
 
 void respond_deposed(struct coordinator *c, struct request *req)

@@ -18,8 +18,25 @@ struct claim {
     struct usage more;
 };
 
+/* The client's id and host, as they are logged. */
+struct logged_client {
+    const char *id;
+    const char *host;
+};
+
+/* [req] is NULL for a write of the leader itself. */
+static struct logged_client logged_client_of(struct coordinator *c, const struct request *req)
+{
+    if (req == NULL) {
+        return (struct logged_client){"-", "-"};
+    }
+    return (struct logged_client){effect_text(&c->effects, req->client_id),
+                                  effect_host(&c->effects, req->client_host)};
+}
+
 /* ---- Bytes ---- */
 
+/* The limit plus the headroom of [use], which grows by one part with each value of the enum. */
 static int64_t ceiling_of(int64_t limit, enum state_quota_use use)
 {
     return limit + limit / LIMIT_STATE_RESERVE_PART * use;
@@ -29,8 +46,10 @@ static int64_t ceiling_of(int64_t limit, enum state_quota_use use)
  * members, or no group could rebalance any more. */
 static int64_t taken_from(int64_t limit, enum state_quota_use use, int64_t stored, int64_t members)
 {
-    int64_t max = use >= STATE_QUOTA_MEMBERS ? ceiling_of(limit, STATE_QUOTA_METADATA) : INT64_MAX;
-    return min(stored, max) + members;
+    if (use >= STATE_QUOTA_MEMBERS) {
+        stored = min(stored, ceiling_of(limit, STATE_QUOTA_METADATA));
+    }
+    return stored + members;
 }
 
 static struct request_error check_state(struct coordinator *c,
@@ -44,14 +63,15 @@ static struct request_error check_state(struct coordinator *c,
     if (taken + claim->more.stored_size <= ceiling_of(limit, claim->use)) {
         return REQUEST_ERROR_NONE;
     }
+
     c->counters.limit_state_bytes++;
+    struct logged_client client = logged_client_of(c, req);
     effects_log(&c->effects, EFFECT_WARN,
                 "state_full limit=coordinator.max.state.bytes rejected=%s name=%s wanted=%" PRId64
                 " taken=%" PRId64 " allowed=%" PRId64 " client_id=%s host=%s",
                 use_names[claim->use], effect_text(&c->effects, claim->name),
-                claim->more.stored_size, taken, ceiling_of(limit, claim->use),
-                req == NULL ? "-" : effect_text(&c->effects, req->client_id),
-                req == NULL ? "-" : effect_host(&c->effects, req->client_host));
+                claim->more.stored_size, taken, ceiling_of(limit, claim->use), client.id,
+                client.host);
     return (struct request_error){
         KAFKA_POLICY_VIOLATION,
         SPAN_LITERAL("The cluster's state is full: delete groups, offsets or "
@@ -60,14 +80,20 @@ static struct request_error check_state(struct coordinator *c,
 
 /* ---- Quotas ---- */
 
+/* A user's id is even, an address's id is odd, and neither is 0 (state/usage.h). */
 uint64_t state_quota_creator(const struct coordinator *c, const struct request *req)
 {
-    if (req != NULL && principal_is_user(req->principal)) {
+    if (req == NULL) {
+        return 0;
+    }
+    if (principal_is_user(req->principal)) {
         return hash_of_span(req->principal->name) << 2 | 2;
     }
-    bool is_counted =
-        req != NULL && (c->limits.percent_per_ip_max < 100 || c->limits.offsets_per_ip_max > 0);
-    return is_counted ? hash_of_span(req->client_host) | 1 : 0;
+    bool limits_addresses = c->limits.percent_per_ip_max < 100 || c->limits.offsets_per_ip_max > 0;
+    if (!limits_addresses) {
+        return 0;
+    }
+    return hash_of_span(req->client_host) | 1;
 }
 
 static bool is_user(uint64_t creator)
@@ -77,9 +103,13 @@ static bool is_user(uint64_t creator)
 
 struct usage state_quota_of(const struct coordinator_limits *limits, uint64_t creator)
 {
-    int64_t percent = is_user(creator) ? limits->percent_per_user_max : limits->percent_per_ip_max;
     struct usage quota = {0};
-    if (creator != 0 && percent < 100) {
+    if (creator == 0) {
+        return quota;
+    }
+
+    int64_t percent = is_user(creator) ? limits->percent_per_user_max : limits->percent_per_ip_max;
+    if (percent < 100) {
         quota.groups = (int32_t)limits_percent(limits->groups_max, percent);
         quota.topics = (int32_t)limits_percent(limits->topics_max, percent);
         quota.partitions = limits_percent(limits->partitions_max, percent);
@@ -88,80 +118,124 @@ struct usage state_quota_of(const struct coordinator_limits *limits, uint64_t cr
     if (is_user(creator) && limits->groups_per_user_max > 0) {
         quota.groups = limits->groups_per_user_max;
     }
-    if (creator != 0) {
-        quota.offsets =
-            is_user(creator) ? limits->offsets_per_user_max : limits->offsets_per_ip_max;
-    }
+    quota.offsets = is_user(creator) ? limits->offsets_per_user_max : limits->offsets_per_ip_max;
     return quota;
 }
 
-/* Returns the configuration key of the exceeded limit, or NULL. */
-static const char *find_excess(const struct coordinator *c, const struct claim *claim)
+/* The resource of which a creator wants too much. */
+enum excess {
+    EXCESS_NONE,
+    EXCESS_GROUPS,
+    EXCESS_TOPICS,
+    EXCESS_PARTITIONS,
+    EXCESS_OFFSETS,
+    EXCESS_BYTES,
+};
+
+/* The setting that limits each resource for the whole cluster. */
+static const char *const cluster_limits[] = {
+    [EXCESS_GROUPS] = "coordinator.max.groups",
+    [EXCESS_TOPICS] = "coordinator.max.topics",
+    [EXCESS_PARTITIONS] = "coordinator.max.partitions",
+    [EXCESS_OFFSETS] = "coordinator.max.offsets",
+    [EXCESS_BYTES] = "coordinator.max.state.bytes",
+};
+
+/* A quota of 0 is unlimited. */
+static bool exceeds(int64_t total, int64_t quota)
+{
+    return quota > 0 && total > quota;
+}
+
+static enum excess find_excess(const struct coordinator *c, const struct claim *claim)
 {
     const struct usage *more = &claim->more;
     struct usage quota = state_quota_of(&c->limits, claim->creator);
     struct usage used = state_usage(c->state, claim->creator);
+    /* The caller's writes in flight count too, so that they cannot exceed the quota together. */
     struct usage asked = usage_ledger_find(&c->reservations.by_creator, claim->caller);
     usage_add(&asked, *more, 1);
-    if (more->groups > 0 && quota.groups > 0 && used.groups + asked.groups > quota.groups) {
-        return "coordinator.max.groups";
+
+    /* A creator that is over one quota may still add resources of the other kinds. */
+    if (more->groups > 0 && exceeds(used.groups + asked.groups, quota.groups)) {
+        return EXCESS_GROUPS;
     }
-    if (more->topics > 0 && quota.topics > 0 && used.topics + asked.topics > quota.topics) {
-        return "coordinator.max.topics";
+    if (more->topics > 0 && exceeds(used.topics + asked.topics, quota.topics)) {
+        return EXCESS_TOPICS;
     }
-    if (more->partitions > 0 && quota.partitions > 0 &&
-        used.partitions + asked.partitions > quota.partitions) {
-        return "coordinator.max.partitions";
+    if (more->partitions > 0 && exceeds(used.partitions + asked.partitions, quota.partitions)) {
+        return EXCESS_PARTITIONS;
     }
-    if (more->offsets > 0 && quota.offsets > 0 && used.offsets + asked.offsets > quota.offsets) {
-        return "coordinator.max.offsets";
+    if (more->offsets > 0 && exceeds(used.offsets + asked.offsets, quota.offsets)) {
+        return EXCESS_OFFSETS;
     }
-    int64_t bytes = quota.stored_size;
-    int64_t taken = taken_from(bytes, claim->use, used.stored_size, used.members_size);
-    bool fits = bytes == 0 || taken + asked.stored_size <= ceiling_of(bytes, claim->use);
-    return fits ? NULL : "coordinator.max.state.bytes";
+    int64_t taken = taken_from(quota.stored_size, claim->use, used.stored_size, used.members_size);
+    if (exceeds(taken + asked.stored_size, ceiling_of(quota.stored_size, claim->use))) {
+        return EXCESS_BYTES;
+    }
+    return EXCESS_NONE;
 }
 
-#define EXCESS(creator, key)                                                 \
-    {                                                                        \
-        key, "The groups and topics that one " creator                       \
-             " has created exceed its quota: delete some, or raise " key "." \
+/* The setting that an operator would have to raise, and the error message that says so. */
+struct quota_setting {
+    const char *key;
+    const char *message;
+};
+
+#define QUOTA_SETTING(creator, key)                                        \
+    ((struct quota_setting){key, "The groups and topics that one " creator \
+                                 " has created exceed its quota: delete some, or raise " key "."})
+
+static struct quota_setting setting_of(const struct coordinator *c,
+                                       uint64_t creator,
+                                       enum excess excess)
+{
+    if (!is_user(creator)) {
+        if (excess == EXCESS_OFFSETS) {
+            return QUOTA_SETTING("address", "coordinator.max.offsets.per.ip");
+        }
+        return QUOTA_SETTING("address", "coordinator.max.percent.per.ip");
     }
+    if (excess == EXCESS_GROUPS && c->limits.groups_per_user_max > 0) {
+        return QUOTA_SETTING("user", "coordinator.max.groups.per.user");
+    }
+    if (excess == EXCESS_OFFSETS) {
+        return QUOTA_SETTING("user", "coordinator.max.offsets.per.user");
+    }
+    return QUOTA_SETTING("user", "coordinator.max.percent.per.user");
+}
 
 static struct request_error check_quota(struct coordinator *c,
                                         const struct request *req,
                                         const struct claim *claim)
 {
-    static const struct excess {
-        const char *key;
-        const char *text;
-    } of_address = EXCESS("address", "coordinator.max.percent.per.ip"),
-      of_address_offsets = EXCESS("address", "coordinator.max.offsets.per.ip"),
-      of_user = EXCESS("user", "coordinator.max.percent.per.user"),
-      of_groups = EXCESS("user", "coordinator.max.groups.per.user"),
-      of_offsets = EXCESS("user", "coordinator.max.offsets.per.user");
-    const char *limit = claim->creator != 0 ? find_excess(c, claim) : NULL;
-    if (limit == NULL) {
+    if (claim->creator == 0) {
         return REQUEST_ERROR_NONE;
     }
-    bool is_groups =
-        c->limits.groups_per_user_max > 0 && strcmp(limit, "coordinator.max.groups") == 0;
-    bool is_offsets = strcmp(limit, "coordinator.max.offsets") == 0;
-    const struct excess *excess = !is_user(claim->creator)
-                                      ? (is_offsets ? &of_address_offsets : &of_address)
-                                  : is_groups  ? &of_groups
-                                  : is_offsets ? &of_offsets
-                                               : &of_user;
-    ++*(is_user(claim->creator) ? &c->counters.limit_per_user : &c->counters.limit_per_ip);
-    bool has_user = req != NULL && principal_is_user(req->principal);
+    enum excess excess = find_excess(c, claim);
+    if (excess == EXCESS_NONE) {
+        return REQUEST_ERROR_NONE;
+    }
+
+    if (is_user(claim->creator)) {
+        c->counters.limit_per_user++;
+    } else {
+        c->counters.limit_per_ip++;
+    }
+
+    struct quota_setting setting = setting_of(c, claim->creator, excess);
+    struct logged_client client = logged_client_of(c, req);
+    const char *user_key = "";
+    const char *user = "";
+    if (req != NULL && principal_is_user(req->principal)) {
+        user_key = " user=";
+        user = effect_text(&c->effects, req->principal->name);
+    }
     effects_log(&c->effects, EFFECT_WARN,
-                "state_quota_exceeded limit=%s of=%s name=%s client_id=%s host=%s%s%s", excess->key,
-                limit, effect_text(&c->effects, claim->name),
-                req == NULL ? "-" : effect_text(&c->effects, req->client_id),
-                req == NULL ? "-" : effect_host(&c->effects, req->client_host),
-                has_user ? " user=" : "",
-                has_user ? effect_text(&c->effects, req->principal->name) : "");
-    return (struct request_error){KAFKA_POLICY_VIOLATION, span_from_cstr(excess->text)};
+                "state_quota_exceeded limit=%s of=%s name=%s client_id=%s host=%s%s%s", setting.key,
+                cluster_limits[excess], effect_text(&c->effects, claim->name), client.id,
+                client.host, user_key, user);
+    return (struct request_error){KAFKA_POLICY_VIOLATION, span_from_cstr(setting.message)};
 }
 
 /* ---- Reservations ---- */
@@ -190,11 +264,15 @@ static struct request_error reserve_for_group(struct coordinator *c,
     struct claim claim = {
         .use = use, .name = group, .caller = state_quota_creator(c, req), .more = more};
     claim.creator = slot == NULL ? claim.caller : slot->committed->creator;
+    /* A commit reserves once per offset, but its new group is counted only the first time. */
     if (slot == NULL && req->reserved.usage.groups == 0) {
         claim.more.groups = 1;
         claim.more.stored_size += state_size_of_group(group);
     }
-    return claim.more.stored_size <= 0 ? REQUEST_ERROR_NONE : reserve(c, req, &claim);
+    if (claim.more.stored_size <= 0) {
+        return REQUEST_ERROR_NONE;
+    }
+    return reserve(c, req, &claim);
 }
 
 struct request_error state_quota_reserve(struct coordinator *c,
@@ -212,7 +290,7 @@ struct request_error state_quota_reserve_offset(struct coordinator *c,
                                                 struct span group,
                                                 int64_t size)
 {
-    struct usage more = {.offsets = use == STATE_QUOTA_NEW, .stored_size = size};
+    struct usage more = {.offsets = use == STATE_QUOTA_NEW ? 1 : 0, .stored_size = size};
     return reserve_for_group(c, req, use, group, more);
 }
 
@@ -225,11 +303,15 @@ struct request_error state_quota_reserve_partitions(struct coordinator *c,
     const struct topic *topic = state_topic(c->state, name);
     struct claim claim = {
         .use = STATE_QUOTA_NEW, .name = name, .caller = state_quota_creator(c, req)};
-    claim.creator = topic == NULL ? claim.caller : topic->creator;
-    claim.more.topics = topic == NULL;
+    if (topic == NULL) {
+        claim.creator = claim.caller;
+        claim.more.topics = 1;
+        claim.more.stored_size = state_size_of_topic(name, partitions);
+    } else {
+        claim.creator = topic->creator;
+        claim.more.stored_size = partitions * STATE_SIZE_PARTITION;
+    }
     claim.more.partitions = partitions;
-    claim.more.stored_size =
-        topic == NULL ? state_size_of_topic(name, partitions) : partitions * STATE_SIZE_PARTITION;
     claim.more.stored_size += labels_size;
     return reserve(c, req, &claim);
 }
@@ -244,7 +326,8 @@ bool state_quota_fits_offsets(struct coordinator *c, struct span group, int64_t 
         return false;
     }
     struct usage more = {.offsets = count, .stored_size = count * state_size_of_offset(SPAN_EMPTY)};
-    return reserve_for_group(c, NULL, STATE_QUOTA_NEW, group, more).error == KAFKA_NONE;
+    struct request_error failure = reserve_for_group(c, NULL, STATE_QUOTA_NEW, group, more);
+    return failure.error == KAFKA_NONE;
 }
 
 void state_quota_force_reserve(struct coordinator *c, struct reservation *reservation, int64_t size)
