@@ -12,6 +12,7 @@
 #include "server/core/state/security/quotas.h"
 
 #define UNCHANGED (-1.0)
+#define REMOVED 0.0
 
 struct change {
     struct quota_entity entity;
@@ -28,8 +29,14 @@ static const char *read_op(const struct alter_client_quotas_request_op *op, stru
     if (change->values[key] >= 0) {
         return "Duplicate quota in one entry.";
     }
-    change->values[key] = op->remove ? 0 : op->value;
-    return quota_entity_validate_value(&change->entity, key, op->remove ? 1 : op->value);
+    if (op->remove) {
+        change->values[key] = REMOVED;
+        /* Its value is ignored, but the quota must still be one that this entity can have. */
+        const double any_valid_value = 1;
+        return quota_entity_validate_value(&change->entity, key, any_valid_value);
+    }
+    change->values[key] = op->value;
+    return quota_entity_validate_value(&change->entity, key, op->value);
 }
 
 /* Parses an entry into [change]. Returns an error message, or NULL if it is valid. */
@@ -43,13 +50,16 @@ static const char *read_entry(struct request *req,
         problem = quota_entity_add(&change->entity, entry->entity[i].entity_type,
                                    entry->entity[i].entity_name, req->arena);
     }
-    problem = problem != NULL ? problem : quota_entity_validate(&change->entity);
+    if (problem == NULL) {
+        problem = quota_entity_validate(&change->entity);
+    }
     for (int32_t i = 0; i < entry->ops_count && problem == NULL; i++) {
         problem = read_op(&entry->ops[i], change);
     }
     return problem;
 }
 
+/* Formats the change for the audit log. */
 static void describe(struct effects *effects,
                      const struct record_quota *change,
                      char line[AUDIT_MESSAGE_BYTES])
@@ -59,10 +69,12 @@ static void describe(struct effects *effects,
         quota_entity_parts(&QUOTA_ENTITY_OF(change), &effects->arena, &count);
     size_t len = (size_t)snprintf(line, AUDIT_MESSAGE_BYTES, "quota_changed");
     for (int32_t i = 0; i < count; i++) {
-        struct span name = parts[i].entity_name;
+        const char *name = "<default>";
+        if (!span_is_null(parts[i].entity_name)) {
+            name = effect_text(effects, parts[i].entity_name);
+        }
         len += (size_t)snprintf(line + len, AUDIT_MESSAGE_BYTES - len, " %.*s=%s",
-                                RESPONSE_SPAN(parts[i].entity_type),
-                                span_is_null(name) ? "<default>" : effect_text(effects, name));
+                                RESPONSE_SPAN(parts[i].entity_type), name);
     }
     for (int key = 0; key < QUOTA_KEYS; key++) {
         if (change->values[key] >= 0) {
@@ -101,6 +113,7 @@ void alter_client_quotas_handle(struct coordinator *c, struct request *req)
     if (audit_rejects_count(c, req, request->entries_count)) {
         return;
     }
+
     struct alter_client_quotas_response *response = alter_client_quotas_error(req, KAFKA_NONE);
     struct audit *audit = audit_new(c, req, response);
     for (int32_t i = 0; i < request->entries_count; i++) {
@@ -117,6 +130,7 @@ void alter_client_quotas_handle(struct coordinator *c, struct request *req)
             audit_add(audit, i, RECORD_QUOTA, &record, "%s", line);
         }
     }
+
     audit->awaits_propagation = true;
     audit_propose_items(c, audit, req, reject_item);
 }

@@ -36,6 +36,11 @@ static struct request_error explain(struct request *req, int16_t error)
     }
 }
 
+static bool has_credential(const struct coordinator *c, struct span name, int8_t mechanism)
+{
+    return user_credential(user_find(c->state, name), mechanism) != NULL;
+}
+
 static struct request_error check(const struct coordinator *c,
                                   struct request *req,
                                   const struct user_change *change)
@@ -54,8 +59,9 @@ static struct request_error check(const struct coordinator *c,
             KAFKA_UNSUPPORTED_SASL_MECHANISM,
             SPAN_LITERAL("The mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512.")};
     }
-    if (change->is_removal && !request->must_exist &&
-        user_credential(user_find(c->state, change->name), mechanism) == NULL) {
+
+    bool needs_credential = change->is_removal && !request->must_exist;
+    if (needs_credential && !has_credential(c, change->name, mechanism)) {
         return response_format_error(req, KAFKA_RESOURCE_NOT_FOUND,
                                      "This user has no credential for %s.",
                                      user_mechanism_name(mechanism));
@@ -73,7 +79,10 @@ static struct request_error check(const struct coordinator *c,
 /* Overlong names are compared by address, to bound the cost of the quadratic search. */
 static bool is_same_name(struct span a, struct span b)
 {
-    return a.len > LIMIT_USER_NAME_BYTES ? a.data == b.data : span_equal(a, b);
+    if (a.len > LIMIT_USER_NAME_BYTES) {
+        return a.data == b.data;
+    }
+    return span_equal(a, b);
 }
 
 static struct request_error add_change(struct change_users_plan *plan,
@@ -104,7 +113,9 @@ static struct request_error make_plan(const struct coordinator *c,
         const struct user_change *change = &request->changes[i];
         if (is_same_name(change->name, plan->record.name)) {
             failure = check(c, req, change);
-            failure = failure.error == KAFKA_NONE ? add_change(plan, change) : failure;
+            if (failure.error == KAFKA_NONE) {
+                failure = add_change(plan, change);
+            }
         }
     }
     return failure;
@@ -114,7 +125,7 @@ static const char *list_mechanisms(uint64_t bits)
 {
     static const char *const lists[] = {"-", "SCRAM-SHA-256", "SCRAM-SHA-512",
                                         "SCRAM-SHA-256,SCRAM-SHA-512"};
-    return lists[bits >> 1];
+    return lists[bits >> 1]; /* mechanisms are numbered from 1 */
 }
 
 static void set_error(struct alter_users_response_result *result, struct request_error failure)
@@ -125,7 +136,23 @@ static void set_error(struct alter_users_response_result *result, struct request
 
 static void reject_item(struct request *req, void *response, int32_t item, int16_t error)
 {
-    set_error(&((struct alter_users_response *)response)->results[item], explain(req, error));
+    struct alter_users_response *message = response;
+    set_error(&message->results[item], explain(req, error));
+}
+
+/* A user is deleted with its last credential. */
+static bool deletes_user(const struct coordinator *c, const struct record_user *record)
+{
+    if (record->credentials_count > 0) {
+        return false;
+    }
+    for (int8_t mechanism = 1; mechanism <= USER_MECHANISMS; mechanism++) {
+        bool is_removed = (record->removed & (1U << mechanism)) != 0;
+        if (!is_removed && has_credential(c, record->name, mechanism)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* Warns if a deleted user still has ACLs. As in Kafka, they would apply to the next user of that
@@ -135,15 +162,13 @@ static void warn_of_acls(struct coordinator *c,
                          const struct change_users_plan *plan,
                          int32_t *scan_budget)
 {
-    const struct acls *acls = acls_of(c->state);
-    bool is_deleted = plan->record.credentials_count == 0;
-    for (int8_t mechanism = 1; mechanism <= USER_MECHANISMS; mechanism++) {
-        is_deleted = is_deleted &&
-                     ((plan->record.removed & 1U << mechanism) != 0 ||
-                      user_credential(user_find(c->state, plan->record.name), mechanism) == NULL);
+    if (!deletes_user(c, &plan->record)) {
+        return;
     }
-    for (int32_t i = 0; is_deleted && i < acls->count; i++) {
-        if (--*scan_budget < 0 || span_equal(acls_row(acls, i)->user, plan->record.name)) {
+    const struct acls *acls = acls_of(c->state);
+    for (int32_t i = 0; i < acls->count; i++) {
+        (*scan_budget)--;
+        if (*scan_budget < 0 || span_equal(acls_row(acls, i)->user, plan->record.name)) {
             effects_log(&c->effects, EFFECT_WARN,
                         "orphaned_acls name=%s hint=\"rosterctl acl remove NAME deletes them\"",
                         effect_text(&c->effects, plan->record.name));
@@ -160,6 +185,8 @@ void change_users_handle(struct coordinator *c, struct request *req)
         request_reject(c, req, KAFKA_INVALID_REQUEST);
         return;
     }
+
+    /* The response has one result per user, so it also serves as the list of distinct users. */
     struct alter_users_response *response = change_users_error(req, KAFKA_NONE);
     struct audit *audit = audit_new(c, req, response);
     int32_t scan_budget = LIMIT_ACLS;
@@ -169,8 +196,9 @@ void change_users_handle(struct coordinator *c, struct request *req)
                                                     .must_be_new = request->must_be_new,
                                                     .must_exist = request->must_exist,
                                                     .credentials = plan.credentials}};
-        set_error(result, make_plan(c, req, &plan));
-        if (result->error_code == KAFKA_NONE) {
+        struct request_error failure = make_plan(c, req, &plan);
+        set_error(result, failure);
+        if (failure.error == KAFKA_NONE) {
             warn_of_acls(c, &plan, &scan_budget);
             audit_add(audit, i, RECORD_USER, &plan.record, "user_changed user=%s set=%s removed=%s",
                       effect_text(&c->effects, result->user),
@@ -203,8 +231,10 @@ void *change_users_error(struct request *req, int16_t error)
     for (int32_t i = 0; i < request->count; i++) {
         struct span name = request->changes[i].name;
         if (request->count > LIMIT_USER_CHANGES || !has_result(response, name)) {
-            response->results[response->results_count].user = name;
-            set_error(&response->results[response->results_count++], failure);
+            struct alter_users_response_result *result =
+                &response->results[response->results_count++];
+            result->user = name;
+            set_error(result, failure);
         }
         yield_steps(req->yield, 1);
     }

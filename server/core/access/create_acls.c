@@ -23,7 +23,7 @@ static void create(const struct coordinator *c, struct audit *audit, int32_t ite
         response->results[item] =
             (struct create_acls_response_result){KAFKA_INVALID_REQUEST, span_from_cstr(problem)};
     } else if (!acls_contains(acls_of(c->state), &acl)) {
-        acl_change_add(audit, item, &acl, false);
+        acl_change_add(audit, item, &acl, /* is_deleted */ false);
     }
 }
 
@@ -34,13 +34,18 @@ void create_acls_handle(struct coordinator *c, struct request *req)
         return;
     }
     struct audit *audit = audit_new(c, req, create_acls_error(req, KAFKA_NONE));
+
     /* Denials come first: if LIMIT_ACLS is reached, no grant is left without its exceptions. */
-    for (int allows = 0; allows <= 1; allows++) {
-        for (int32_t i = 0; i < request->creations_count; i++) {
-            struct acl acl = ACL_OF(&request->creations[i]);
-            if ((acl.permission == ACL_ALLOW) == allows) {
-                create(c, audit, i, acl);
-            }
+    for (int32_t i = 0; i < request->creations_count; i++) {
+        struct acl acl = ACL_OF(&request->creations[i]);
+        if (acl.permission != ACL_ALLOW) {
+            create(c, audit, i, acl);
+        }
+    }
+    for (int32_t i = 0; i < request->creations_count; i++) {
+        struct acl acl = ACL_OF(&request->creations[i]);
+        if (acl.permission == ACL_ALLOW) {
+            create(c, audit, i, acl);
         }
     }
     audit_propose_items(c, audit, req, reject_item);
@@ -55,6 +60,7 @@ void *create_acls_error(struct request *req, int16_t error)
         response_elements(req, create_acls_response_result_schema(), request->creations_count);
     for (int32_t i = 0; i < request->creations_count; i++) {
         response->results[i].error_code = error;
+        /* A message for every item of an oversized request would make its response huge. */
         response->results[i].error_message = i < LIMIT_CHANGES ? acl_change_text(error) : SPAN_NULL;
         yield_steps(req->yield, 1);
     }

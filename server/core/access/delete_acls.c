@@ -26,12 +26,14 @@ static const char *run_filter(const struct acls *acls,
     if (problem != NULL) {
         return problem;
     }
+
     struct acls_range part = acls_range(acls, filter);
     if (part.end - part.first > deletion->scan_budget) {
         return "The request has too many filters that can match several resources. Send this one "
                "in another request.";
     }
     deletion->scan_budget -= part.end - part.first;
+
     struct delete_acls_response_acl *matches = deletion->matches + deletion->count;
     int32_t count = 0;
     for (int32_t i = part.first; i < part.end; i++) {
@@ -45,6 +47,8 @@ static const char *run_filter(const struct acls *acls,
             matches[count++] = (struct delete_acls_response_acl){ACL_FIELDS(&copy)};
         }
     }
+
+    /* The matches count only now, so that a filter that failed above deletes nothing. */
     result->matching_acls = matches;
     result->matching_acls_count = count;
     deletion->count += count;
@@ -59,6 +63,7 @@ void delete_acls_handle(struct coordinator *c, struct request *req)
     if (acl_change_rejects(c, req, request->filters_count)) {
         return;
     }
+
     struct delete_acls_response *response = delete_acls_error(req, KAFKA_NONE);
     struct deletion *deletion = arena_alloc(req->arena, sizeof *deletion);
     deletion->scan_budget = LIMIT_ACL_LOOKS;
@@ -69,9 +74,10 @@ void delete_acls_handle(struct coordinator *c, struct request *req)
         result->error_code = problem == NULL ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
         result->error_message = span_from_cstr(problem);
     }
+
     struct audit *audit = audit_new(c, req, response);
     for (int32_t i = 0; i < deletion->count; i++) {
-        acl_change_add(audit, AUDIT_NO_ITEM, &ACL_OF(&deletion->matches[i]), true);
+        acl_change_add(audit, AUDIT_NO_ITEM, &ACL_OF(&deletion->matches[i]), /* is_deleted */ true);
     }
     audit_propose_items(c, audit, req, NULL);
 }
@@ -86,6 +92,7 @@ void *delete_acls_error(struct request *req, int16_t error)
     for (int32_t i = 0; i < request->filters_count; i++) {
         struct delete_acls_response_result *result = &response->filter_results[i];
         result->error_code = error;
+        /* A message for every item of an oversized request would make its response huge. */
         result->error_message = i < LIMIT_CHANGES ? acl_change_text(error) : SPAN_NULL;
         yield_steps(req->yield, 1);
     }

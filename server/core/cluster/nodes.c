@@ -25,11 +25,19 @@ struct registrations {
     struct deadline retry;
 };
 
+static bool has_left(const struct announced *node)
+{
+    return node->registration.len == 0;
+}
+
+/* Whether the registry reflects the node's latest announcement, even if that is its departure. */
 static bool is_in_registry(const struct coordinator *c, const struct announced *node)
 {
     const struct node *known = state_node(c->state, node->id);
-    return known == NULL ? node->registration.len == 0
-                         : span_equal(known->registration, buf_span(&node->registration));
+    if (known == NULL) {
+        return has_left(node);
+    }
+    return span_equal(known->registration, buf_span(&node->registration));
 }
 
 static void node_done(struct coordinator *c,
@@ -54,35 +62,46 @@ static void node_done(struct coordinator *c,
 
 static bool is_in_flight(const struct coordinator *c, const struct announced *node)
 {
-    const struct proposal *p;
-    TAILQ_FOREACH (p, &c->proposals.all, link) {
-        if (p->done == node_done && p->data == node) {
+    const struct proposal *proposal;
+    TAILQ_FOREACH (proposal, &c->proposals.all, link) {
+        if (proposal->done == node_done && proposal->data == node) {
             return true;
         }
     }
     return false;
 }
 
+static void propose_registration(struct coordinator *c, struct announced *node)
+{
+    struct record_node record = {.node = node->id, .registration = SPAN_EMPTY};
+    if (!has_left(node)) {
+        record.registration = buf_span(&node->registration);
+    }
+    struct buf records = BUF_EMPTY;
+    record_append(&records, RECORD_NODE, &record);
+    struct proposal *proposal = proposal_submit(c, NULL, &records, node_done);
+    proposal->data = node;
+}
+
 void nodes_propose(struct coordinator *c)
 {
-    bool any = false;
-    for (struct announced *node = c->announced->first; node != NULL; node = node->next) {
-        if (c->role != ROLE_LEADING || node->is_rejected || is_in_registry(c, node)) {
-            continue;
-        }
-        any = true;
-        if (is_in_flight(c, node)) {
-            continue;
-        }
-        struct record_node record = {.node = node->id,
-                                     .registration = node->registration.len > 0
-                                                         ? buf_span(&node->registration)
-                                                         : SPAN_EMPTY};
-        struct buf records = BUF_EMPTY;
-        record_append(&records, RECORD_NODE, &record);
-        proposal_submit(c, NULL, &records, node_done)->data = node;
+    if (c->role != ROLE_LEADING) {
+        return;
     }
-    if (any) {
+
+    bool is_outdated = false;
+    for (struct announced *node = c->announced->first; node != NULL; node = node->next) {
+        if (node->is_rejected || is_in_registry(c, node)) {
+            continue;
+        }
+        is_outdated = true;
+        if (!is_in_flight(c, node)) {
+            propose_registration(c, node);
+        }
+    }
+
+    /* node_done() is not called for a proposal that the log rejects. */
+    if (is_outdated) {
         deadline_set(&c->deadlines, &c->announced->retry, c->now_ms + RETRY_MS);
     }
 }
@@ -108,6 +127,8 @@ static struct announced *add(struct coordinator *c, uint64_t node_id)
     struct registrations *registrations = c->announced;
     struct announced *node = memory_new(sizeof *node);
     node->id = node_id;
+
+    /* This node goes to the front, and any other to the end. */
     struct announced **link = &registrations->first;
     while (node_id != c->node_id && *link != NULL) {
         link = &(*link)->next;
@@ -123,7 +144,9 @@ static void evict_departed(struct coordinator *c)
 {
     for (struct announced **link = &c->announced->first; *link != NULL; link = &(*link)->next) {
         struct announced *node = *link;
-        if (node->registration.len == 0 && is_in_registry(c, node) && !is_in_flight(c, node)) {
+        bool is_unregistered = has_left(node) && is_in_registry(c, node);
+        /* A proposal in flight points to its node. */
+        if (is_unregistered && !is_in_flight(c, node)) {
             *link = node->next;
             c->announced->count--;
             buf_close(&node->registration);
@@ -137,7 +160,7 @@ static int count_present(const struct coordinator *c)
 {
     int count = 0;
     for (const struct announced *node = c->announced->first; node != NULL; node = node->next) {
-        if (node->registration.len > 0) {
+        if (!has_left(node)) {
             count++;
         }
     }
@@ -150,13 +173,14 @@ void nodes_register(struct coordinator *c, uint64_t node_id, struct span registr
     if (node == NULL && c->announced->count >= LIMIT_NODES) {
         evict_departed(c);
     }
-    if (registration.len > NODE_REGISTRATION_BYTES_MAX ||
-        (node == NULL && c->announced->count >= LIMIT_NODES)) {
+    bool has_room = node != NULL || c->announced->count < LIMIT_NODES;
+    if (registration.len > NODE_REGISTRATION_BYTES_MAX || !has_room) {
         effects_log(&c->effects, EFFECT_WARN,
                     "node_ignored node=%llu registration_bytes=%zu nodes=%d",
                     (unsigned long long)node_id, registration.len, c->announced->count);
         return;
     }
+
     if (node == NULL) {
         node = add(c, node_id);
     } else if (span_equal(buf_span(&node->registration), registration)) {
@@ -164,10 +188,11 @@ void nodes_register(struct coordinator *c, uint64_t node_id, struct span registr
     }
     node->registration.len = 0;
     buf_append(&node->registration, registration.data, registration.len);
-    struct node *read = node_new(node_id, registration);
-    node->feature_level = read == NULL ? -1 : read->feature_level;
-    free(read);
+    struct node *decoded = node_new(node_id, registration);
+    node->feature_level = decoded == NULL ? -1 : decoded->feature_level;
+    free(decoded);
     node->is_rejected = false;
+
     c->is_alone = count_present(c) == 1;
     nodes_propose(c);
 }

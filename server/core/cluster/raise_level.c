@@ -14,10 +14,14 @@ static struct request_error check(struct coordinator *c, struct request *req, in
         return response_format_error(req, KAFKA_POLICY_VIOLATION,
                                      "The feature level is %d, and cannot be lowered.", present);
     }
-    for (size_t i = 0; i < request->nodes_count && request->level > present; i++) {
+    if (request->level == present) {
+        return REQUEST_ERROR_NONE;
+    }
+
+    for (size_t i = 0; i < request->nodes_count; i++) {
         unsigned long long id = request->nodes[i].id;
-        int32_t highest = request->nodes[i].is_up ? nodes_feature_level(c, id) : -1;
-        if (highest < 0) {
+        int32_t highest = nodes_feature_level(c, id);
+        if (!request->nodes[i].is_up || highest < 0) {
             return response_format_error(
                 req, KAFKA_POLICY_VIOLATION,
                 "The leader cannot reach node %llu, so its build is not known. Start it first.",
@@ -52,6 +56,7 @@ void raise_level_handle(struct coordinator *c, struct request *req)
         audit_add(audit, 0, RECORD_FEATURE_LEVEL, &record, "feature_level_raised from=%d to=%d",
                   present, request->level);
     }
+    /* Without a record this is a read barrier, so a rejection is not based on stale state. */
     audit_propose_items(c, audit, req, overtaken);
 }
 

@@ -27,14 +27,16 @@ static const char *find_rejection(const struct coordinator *c, const struct requ
 {
     const struct group_move_request *request = req->body;
     const struct group_slot *slot = state_group(c->state, request->group_id);
-    bool is_mark = req->api_key == REQUEST_GROUP_MARK;
     if (!import_waits_has_observer(c) || kafka_cluster_of(c->state) == NULL) {
         return "no-kafka: the leader is not a gateway, or has not reached Kafka yet";
     }
-    if (is_mark && slot != NULL && !deletable_group(slot)) {
+    if (req->api_key != REQUEST_GROUP_MARK) {
+        return NULL;
+    }
+    if (slot != NULL && !deletable_group(slot)) {
         return "members-in-roster: stop the group's members, or wait until their sessions expire";
     }
-    if (is_mark && !group_routes_has_room(c->state, request->group_id, GROUP_ROUTE_MARKED)) {
+    if (!group_routes_has_room(c->state, request->group_id, GROUP_ROUTE_MARKED)) {
         return "over-limit: too many share and streams groups; leave them out of gateway.groups";
     }
     return NULL;
@@ -56,15 +58,22 @@ static void begin(struct coordinator *c, struct request *req)
 void group_move_handle(struct coordinator *c, struct request *req)
 {
     const struct group_move_request *request = req->body;
-    if (req->import.checked_groups > 0 || (req->api_key == REQUEST_GROUP_MARK &&
-                                           group_routes_is_upstream(c->state, request->group_id))) {
+    /* import_waits.h dispatches the request again when its work has succeeded. */
+    bool is_done = req->import.checked_groups > 0;
+    bool is_needless_mark =
+        req->api_key == REQUEST_GROUP_MARK && group_routes_is_upstream(c->state, request->group_id);
+    if (is_done || is_needless_mark) {
         respond_ok(c, req);
-    } else if (request->group_id.len == 0 || request->group_id.len > LIMIT_GROUP_ID_BYTES ||
-               ledger_is_name(request->group_id)) {
-        request_reject(c, req, KAFKA_INVALID_GROUP_ID);
-    } else {
-        read_barrier_then(c, req, begin);
+        return;
     }
+
+    bool has_valid_length =
+        request->group_id.len > 0 && request->group_id.len <= LIMIT_GROUP_ID_BYTES;
+    if (!has_valid_length || ledger_is_name(request->group_id)) {
+        request_reject(c, req, KAFKA_INVALID_GROUP_ID);
+        return;
+    }
+    read_barrier_then(c, req, begin);
 }
 
 void *group_move_error(struct request *req, int16_t error)

@@ -14,15 +14,21 @@
 #include "server/core/request/response.h"
 #include "server/core/state/group_routes.h"
 
+enum import_outcome { IMPORT_SUCCEEDED, IMPORT_FAILED };
+
+/* An import, and the requests that wait for it. */
 struct import_wait {
     struct import_spec spec;
     enum import_queue queue;
     bool is_open; /* further requests may join */
     bool is_started;
-    bool is_overdue;
+    bool is_overdue;              /* see IMPORT_ADOPT */
     struct request_list requests; /* if empty, the import is only kept for a retry */
     struct deadline due;
-    bool has_result, has_failed; /* of a move that has ended between two requests */
+
+    /* The result of a move that has ended between two requests. */
+    bool has_result;
+    enum import_outcome outcome;
     struct buf message;
 };
 
@@ -31,13 +37,18 @@ struct import_waits {
     struct sorted_array by_number[IMPORT_QUEUES];
     uint64_t cursors[IMPORT_QUEUES]; /* for import_waits_next() */
     size_t requests[IMPORT_QUEUES];
-    struct table open;
+    struct table open; /* the imports that requests may join, by hash_of() */
     uint64_t last_number;
 };
 
 static bool is_move(const struct import_wait *wait)
 {
     return wait->spec.kind >= IMPORT_MOVE_IN;
+}
+
+static bool is_dry_run(const struct import_wait *wait)
+{
+    return wait->spec.kind >= IMPORT_CHECK_MOVE_IN;
 }
 
 static uint64_t hash_of(const struct import_spec *spec)
@@ -50,19 +61,22 @@ static bool is_same_import(const void *item, const void *key)
     const struct import_spec *a = item;
     const struct import_spec *b = key;
     bool is_same_work = a->kind == b->kind && a->start == b->start;
-    return is_same_work && span_equal(a->group, b->group) && span_equal(a->topics, b->topics);
+    if (!is_same_work) {
+        return false;
+    }
+    return span_equal(a->group, b->group) && span_equal(a->topics, b->topics);
 }
 
-static struct import_wait *find_open(const struct import_waits *w, struct import_spec key)
+static struct import_wait *find_open(const struct import_waits *waits, struct import_spec key)
 {
-    return table_find(&w->open, hash_of(&key), is_same_import, &key);
+    return table_find(&waits->open, hash_of(&key), is_same_import, &key);
 }
 
-static void close_to_joiners(struct import_waits *w, struct import_wait *wait)
+static void close_to_joiners(struct import_waits *waits, struct import_wait *wait)
 {
     if (wait->is_open) {
         wait->is_open = false;
-        table_remove(&w->open, hash_of(&wait->spec), wait);
+        table_remove(&waits->open, hash_of(&wait->spec), wait);
     }
 }
 
@@ -103,12 +117,12 @@ bool import_waits_redirect(struct coordinator *c, struct request *req)
     return true;
 }
 
-/* Records the group's result in each waiting request that names at least [items] groups. */
-static void set_results(struct import_wait *wait, enum import_result fate, int32_t items)
+/* Records the group's result in each waiting request that names at least [groups_min] groups. */
+static void set_results(struct import_wait *wait, enum import_result result, int32_t groups_min)
 {
     for (struct request *req = wait->requests.first; req != NULL; req = req->next) {
-        if (count_groups(req) >= items) {
-            set_result(req, fate);
+        if (count_groups(req) >= groups_min) {
+            set_result(req, result);
         }
     }
 }
@@ -116,31 +130,40 @@ static void set_results(struct import_wait *wait, enum import_result fate, int32
 static void resume_request(struct coordinator *c,
                            struct request *req,
                            enum import_kind kind,
-                           bool has_failed)
+                           enum import_outcome outcome)
 {
-    has_failed =
-        has_failed && import_result_of(req, req->import.checked_groups) != IMPORT_RESULT_FAILED;
+    struct request_import *progress = &req->import;
     if (c->role == ROLE_FOLLOWING || c->is_stopping) {
         respond_deposed(c, req);
-    } else if (has_failed && kind != IMPORT_CONFLICT_CHECK) {
-        response_send_error(c, req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
-    } else {
-        if (kind == IMPORT_ADOPT &&
-            import_result_of(req, req->import.checked_groups) != IMPORT_RESULT_FAILED) {
-            req->import.adopted_groups =
-                max(req->import.adopted_groups, req->import.checked_groups + 1);
-        } else if (kind != IMPORT_CONFLICT_CHECK && kind != IMPORT_GROUP) {
-            req->import.checked_groups++;
-        }
-        request_dispatch(c, req);
+        return;
     }
+
+    /* A failure that is recorded for one of several groups does not fail the others. */
+    bool is_group_failed = import_result_of(req, progress->checked_groups) == IMPORT_RESULT_FAILED;
+    bool survives_failure = is_group_failed || kind == IMPORT_CONFLICT_CHECK;
+    if (outcome == IMPORT_FAILED && !survives_failure) {
+        response_send_error(c, req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+        return;
+    }
+
+    /* After an adoption, a conflict check or an import, the same group is checked again, since it
+     * may need more from Kafka. After any other kind it is done. */
+    if (kind == IMPORT_ADOPT && !is_group_failed) {
+        progress->adopted_groups = max(progress->adopted_groups, progress->checked_groups + 1);
+    } else if (kind != IMPORT_CONFLICT_CHECK && kind != IMPORT_GROUP) {
+        progress->checked_groups++;
+    }
+    request_dispatch(c, req);
 }
 
-static void resume_requests(struct coordinator *c, struct import_wait *wait, bool has_failed)
+static void resume_requests(struct coordinator *c,
+                            struct import_wait *wait,
+                            enum import_outcome outcome)
 {
     c->import_waits->requests[wait->queue] -= wait->requests.count;
-    for (struct request *req; (req = request_list_pop(&wait->requests)) != NULL;) {
-        resume_request(c, req, wait->spec.kind, has_failed);
+    struct request *req;
+    while ((req = request_list_pop(&wait->requests)) != NULL) {
+        resume_request(c, req, wait->spec.kind, outcome);
     }
 }
 
@@ -150,13 +173,14 @@ static void restart_timeout(struct coordinator *c, struct import_wait *wait, int
     deadline_set(&c->deadlines, &wait->due, now_ms + ms);
 }
 
-static void end(struct coordinator *c, struct import_wait *wait, bool has_failed)
+static void end(struct coordinator *c, struct import_wait *wait, enum import_outcome outcome)
 {
-    struct import_waits *w = c->import_waits;
-    close_to_joiners(w, wait);
-    sorted_array_remove(&w->by_number[wait->queue], wait->spec.number);
+    struct import_waits *waits = c->import_waits;
+    /* Unlink it first, so that a resumed request cannot join it again. */
+    close_to_joiners(waits, wait);
+    sorted_array_remove(&waits->by_number[wait->queue], wait->spec.number);
     deadline_clear(&c->deadlines, &wait->due);
-    resume_requests(c, wait, has_failed);
+    resume_requests(c, wait, outcome);
     principal_release(wait->spec.principal);
     buf_close(&wait->message);
     free(wait);
@@ -175,9 +199,9 @@ static void skip_adoption(struct coordinator *c, struct import_wait *wait)
     }
     wait->is_overdue = true;
     if (wait->is_started) {
-        resume_requests(c, wait, false);
+        resume_requests(c, wait, IMPORT_SUCCEEDED);
     } else {
-        end(c, wait, false);
+        end(c, wait, IMPORT_SUCCEEDED);
     }
 }
 
@@ -200,12 +224,12 @@ static void expire(void *ctx, struct deadline *deadline)
     if (wait->spec.kind == IMPORT_ADOPT) {
         skip_adoption(c, wait);
     } else if (wait->is_started && !is_move(wait)) {
-        import_waits_finish(c, wait->spec.number, true, SPAN_EMPTY);
+        import_waits_finish(c, wait->spec.number, /* has_failed */ true, SPAN_EMPTY);
     } else if (wait->requests.count == 0 || wait->spec.kind == IMPORT_CONFLICT_CHECK) {
-        end(c, wait, true);
+        end(c, wait, IMPORT_FAILED);
     } else {
         restart_timeout(c, wait, c->now_ms);
-        resume_requests(c, wait, true);
+        resume_requests(c, wait, IMPORT_FAILED);
     }
 }
 
@@ -226,9 +250,10 @@ static struct import_wait *wait_new(struct coordinator *c,
                                     struct import_spec spec,
                                     enum import_queue queue)
 {
-    struct import_waits *w = c->import_waits;
+    struct import_waits *waits = c->import_waits;
     struct import_wait *wait =
         memory_new(sizeof *wait + spec.group.len + spec.client_host.len + spec.topics.len);
+    /* The import may outlive its first request, so it copies what it borrowed from that. */
     uint8_t *texts = (uint8_t *)(wait + 1);
     struct span *spans[] = {&spec.group, &spec.client_host, &spec.topics};
     for (size_t i = 0; i < sizeof spans / sizeof *spans; i++) {
@@ -238,24 +263,27 @@ static struct import_wait *wait_new(struct coordinator *c,
         spans[i]->data = texts;
         texts += spans[i]->len;
     }
-    spec.number = ++w->last_number;
-    spec.principal = spec.principal == NULL ? NULL : principal_hold(spec.principal);
+    if (spec.principal != NULL) {
+        principal_hold(spec.principal);
+    }
+
+    spec.number = ++waits->last_number;
     *wait = (struct import_wait){.spec = spec, .queue = queue, .is_open = true};
     request_list_init(&wait->requests);
     deadline_init(&wait->due, expire);
-    sorted_array_put(&w->by_number[queue], spec.number, wait);
-    table_put(&w->open, hash_of(&spec), wait);
+    sorted_array_put(&waits->by_number[queue], spec.number, wait);
+    table_put(&waits->open, hash_of(&spec), wait);
     return wait;
 }
 
 /* Called for an import's first request. Rewinds the cursor, which skips imports without any. */
 static void enqueue(struct coordinator *c, struct import_wait *wait)
 {
-    struct import_waits *w = c->import_waits;
-    uint64_t *cursors = &w->cursors[wait->queue];
-    *cursors = min(*cursors, wait->spec.number);
+    struct import_waits *waits = c->import_waits;
+    uint64_t *cursor = &waits->cursors[wait->queue];
+    *cursor = min(*cursor, wait->spec.number);
     restart_timeout(c, wait, c->now_ms);
-    w->observer.import_queued(w->observer.ctx);
+    waits->observer.import_queued(waits->observer.ctx);
 }
 
 void import_waits_add(struct coordinator *c,
@@ -264,7 +292,16 @@ void import_waits_add(struct coordinator *c,
                       struct span group,
                       struct span topics)
 {
-    struct import_waits *w = c->import_waits;
+    struct import_waits *waits = c->import_waits;
+    if (!import_waits_has_observer(c)) {
+        effects_log(&c->effects, EFFECT_WARN,
+                    "group_needs_gateway group=%s hint=\"set gateway.bootstrap.servers on every "
+                    "node, or run rosterctl gateway forget\"",
+                    effect_text(&c->effects, group));
+        resume_request(c, req, kind, IMPORT_FAILED);
+        return;
+    }
+
     struct import_spec spec = {.kind = kind,
                                .group = group,
                                .principal = req->principal,
@@ -274,28 +311,48 @@ void import_waits_add(struct coordinator *c,
         const struct group_move_request *move = req->body;
         spec.start = move->start;
     }
-    struct import_wait *wait = find_open(w, spec);
+    /* Requests that need the same work share one import. */
+    struct import_wait *wait = find_open(waits, spec);
     enum import_queue queue = wait != NULL ? wait->queue : queue_of(c, kind, group);
-    if (!import_waits_has_observer(c)) {
-        effects_log(&c->effects, EFFECT_WARN,
-                    "group_needs_gateway group=%s hint=\"set gateway.bootstrap.servers on every "
-                    "node, or run rosterctl gateway forget\"",
-                    effect_text(&c->effects, group));
-        resume_request(c, req, kind, true);
-    } else if (w->requests[queue] >= LIMIT_IMPORT_WAITERS ||
-               c->now_ms - req->arrived_ms >= LIMIT_IMPORT_TOTAL_MS) {
-        resume_request(c, req, kind, true);
-    } else {
-        wait = wait != NULL ? wait : wait_new(c, spec, queue);
-        if (wait->requests.count == 0) {
-            enqueue(c, wait);
-        }
-        w->requests[queue]++;
-        request_list_push(&wait->requests, req);
-        if (wait->has_result) {
-            import_waits_finish(c, wait->spec.number, wait->has_failed, buf_span(&wait->message));
+
+    bool is_queue_full = waits->requests[queue] >= LIMIT_IMPORT_WAITERS;
+    bool has_timed_out = c->now_ms - req->arrived_ms >= LIMIT_IMPORT_TOTAL_MS;
+    if (is_queue_full || has_timed_out) {
+        resume_request(c, req, kind, IMPORT_FAILED);
+        return;
+    }
+
+    if (wait == NULL) {
+        wait = wait_new(c, spec, queue);
+    }
+    if (wait->requests.count == 0) {
+        enqueue(c, wait);
+    }
+    waits->requests[queue]++;
+    request_list_push(&wait->requests, req);
+
+    /* This is the retry of a move that has ended since the previous request timed out. */
+    if (wait->has_result) {
+        import_waits_finish(c, wait->spec.number, wait->outcome == IMPORT_FAILED,
+                            buf_span(&wait->message));
+    }
+}
+
+static struct import_wait *next_waiting(struct import_waits *waits, enum import_queue queue)
+{
+    struct import_wait *wait;
+    while ((wait = sorted_array_next(&waits->by_number[queue], &waits->cursors[queue])) != NULL) {
+        if (!wait->is_started && wait->requests.count > 0) {
+            return wait;
         }
     }
+    return NULL;
+}
+
+/* Whether the result also holds for requests that arrive after the import has started. */
+static bool has_lasting_result(const struct import_wait *wait)
+{
+    return wait->spec.kind == IMPORT_GROUP || wait->spec.kind == IMPORT_ADOPT || is_move(wait);
 }
 
 bool import_waits_next(struct coordinator *c,
@@ -303,16 +360,13 @@ bool import_waits_next(struct coordinator *c,
                        int64_t now_ms,
                        struct import_spec *spec)
 {
-    struct import_waits *w = c->import_waits;
-    struct import_wait *wait;
-    do {
-        wait = sorted_array_next(&w->by_number[queue], &w->cursors[queue]);
-    } while (wait != NULL && (wait->is_started || wait->requests.count == 0));
+    struct import_waits *waits = c->import_waits;
+    struct import_wait *wait = next_waiting(waits, queue);
     if (wait == NULL) {
         return false;
     }
-    if (wait->spec.kind != IMPORT_GROUP && wait->spec.kind != IMPORT_ADOPT && !is_move(wait)) {
-        close_to_joiners(w, wait); /* the result would be stale for later requests */
+    if (!has_lasting_result(wait)) {
+        close_to_joiners(waits, wait);
     }
     wait->is_started = true;
     restart_timeout(c, wait, now_ms); /* queueing may have used up the timeout */
@@ -320,41 +374,78 @@ bool import_waits_next(struct coordinator *c,
     return true;
 }
 
-/* Responds to the requests of a move that has a message, or of a failed import that a retry would
- * not help. */
-static void respond_early(struct coordinator *c,
-                          struct import_wait *wait,
-                          bool has_failed,
-                          struct span message)
+/* Responds to the requests of a move with the reason for its rejection, or with a warning. */
+static void respond_with_message(struct coordinator *c,
+                                 struct import_wait *wait,
+                                 enum import_outcome outcome,
+                                 struct span message)
 {
-    if (is_move(wait) ? message.len == 0
-                      : !has_failed || !group_routes_is_upstream(c->state, wait->spec.group)) {
-        return;
-    }
+    int16_t error = outcome == IMPORT_FAILED ? KAFKA_POLICY_VIOLATION : KAFKA_NONE;
     c->import_waits->requests[wait->queue] -= wait->requests.count;
-    for (struct request *req; (req = request_list_pop(&wait->requests)) != NULL;) {
-        if (is_move(wait)) {
-            struct request_error *response =
-                req->handler->error(req, has_failed ? KAFKA_POLICY_VIOLATION : KAFKA_NONE);
-            response->text = arena_copy(req->arena, message);
-            response_send(c, req, response);
-        } else {
-            request_dispatch(c, req); /* redirects it */
-        }
+    struct request *req;
+    while ((req = request_list_pop(&wait->requests)) != NULL) {
+        struct request_error *response = req->handler->error(req, error);
+        response->text = arena_copy(req->arena, message);
+        response_send(c, req, response);
     }
 }
 
-/* Keeps a rejection, or the success of a dry run, for the client's next request. The success of a
- * move is not kept: another move could undo it, and repeating it needs no request to Kafka. */
-static bool keep_result(struct import_wait *wait, bool has_failed, struct span message)
+/* For a group that is Kafka's by now. The import check sees that, and redirects each request. */
+static void redirect_requests(struct coordinator *c, struct import_wait *wait)
 {
-    wait->has_result = is_move(wait) && wait->requests.count == 0 &&
-                       (has_failed ? message.len > 0 : wait->spec.kind >= IMPORT_CHECK_MOVE_IN);
-    wait->has_failed = has_failed;
-    if (wait->has_result && message.len > 0) {
-        buf_append(&wait->message, message.data, message.len);
+    c->import_waits->requests[wait->queue] -= wait->requests.count;
+    struct request *req;
+    while ((req = request_list_pop(&wait->requests)) != NULL) {
+        request_dispatch(c, req);
     }
-    return wait->has_result;
+}
+
+/* A rejection, or the success of a dry run, is kept for the client's next request. The success of a
+ * move is not kept: another move could undo it, and repeating it needs no request to Kafka. */
+static bool should_keep_result(const struct import_wait *wait,
+                               enum import_outcome outcome,
+                               struct span message)
+{
+    if (!is_move(wait) || wait->requests.count > 0) {
+        return false;
+    }
+    if (outcome == IMPORT_FAILED) {
+        return message.len > 0;
+    }
+    return is_dry_run(wait);
+}
+
+static void finish(struct coordinator *c,
+                   struct import_wait *wait,
+                   enum import_outcome outcome,
+                   struct span message)
+{
+    wait->outcome = outcome;
+    wait->has_result = should_keep_result(wait, outcome, message);
+    if (wait->has_result) {
+        if (message.len > 0) {
+            buf_append(&wait->message, message.data, message.len);
+        }
+        return;
+    }
+
+    /* end() has no message, and lets clients retry a failure. These requests need more. */
+    if (is_move(wait)) {
+        if (message.len > 0) {
+            respond_with_message(c, wait, outcome, message);
+        }
+    } else if (outcome == IMPORT_FAILED && group_routes_is_upstream(c->state, wait->spec.group)) {
+        redirect_requests(c, wait);
+    }
+
+    if (outcome == IMPORT_FAILED && wait->spec.kind != IMPORT_CONFLICT_CHECK) {
+        /* A request for a single group fails as a whole instead. */
+        set_results(wait, IMPORT_RESULT_FAILED, /* groups_min */ 2);
+    } else if (wait->spec.kind == IMPORT_DELETE &&
+               state_group(c->state, wait->spec.group) != NULL) {
+        set_results(wait, IMPORT_RESULT_DELETED, /* groups_min */ 1);
+    }
+    end(c, wait, outcome);
 }
 
 void import_waits_finish(struct coordinator *c,
@@ -362,19 +453,12 @@ void import_waits_finish(struct coordinator *c,
                          bool has_failed,
                          struct span message)
 {
+    /* An import that has timed out is in no queue any more. */
     for (int queue = 0; queue < IMPORT_QUEUES; queue++) {
         struct import_wait *wait = sorted_array_find(&c->import_waits->by_number[queue], number);
-        if (wait == NULL || keep_result(wait, has_failed, message)) {
-            continue;
+        if (wait != NULL) {
+            finish(c, wait, has_failed ? IMPORT_FAILED : IMPORT_SUCCEEDED, message);
         }
-        respond_early(c, wait, has_failed, message);
-        if (has_failed && wait->spec.kind != IMPORT_CONFLICT_CHECK) {
-            set_results(wait, IMPORT_RESULT_FAILED, 2);
-        } else if (wait->spec.kind == IMPORT_DELETE &&
-                   state_group(c->state, wait->spec.group) != NULL) {
-            set_results(wait, IMPORT_RESULT_DELETED, 1);
-        }
-        end(c, wait, has_failed);
     }
 }
 
@@ -384,7 +468,7 @@ void import_waits_imported(struct coordinator *c, const struct group *group)
         c->import_waits,
         (struct import_spec){.kind = IMPORT_GROUP, .group = group->name, .topics = SPAN_EMPTY});
     if (wait != NULL) {
-        end(c, wait, false);
+        end(c, wait, IMPORT_SUCCEEDED);
     }
 }
 
@@ -416,9 +500,9 @@ void import_waits_fail_all(struct coordinator *c)
 {
     for (int queue = 0; queue < IMPORT_QUEUES; queue++) {
         uint64_t at = 0;
-        for (struct import_wait *wait;
-             (wait = sorted_array_next(&c->import_waits->by_number[queue], &at)) != NULL;) {
-            end(c, wait, true);
+        struct import_wait *wait;
+        while ((wait = sorted_array_next(&c->import_waits->by_number[queue], &at)) != NULL) {
+            end(c, wait, IMPORT_FAILED);
         }
     }
     c->released_by = 0;

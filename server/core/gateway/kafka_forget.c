@@ -16,12 +16,17 @@ static void batch_done(struct coordinator *c,
     struct request *req = proposal->req;
     audit_log(proposal->data, apply_results, count);
     audit_free(proposal->data);
-    if (req != NULL && count == 0) {
+    if (req == NULL) {
+        return;
+    }
+
+    if (count == 0) {
+        /* The handler proposed no record, because the id is not that of the stored cluster. */
         response_send_error(c, req, KAFKA_INCONSISTENT_CLUSTER_ID);
-    } else if (req != NULL && kafka_cluster_of(c->state) == NULL) {
+    } else if (kafka_cluster_of(c->state) == NULL) {
         response_send(c, req, kafka_forget_error(req, KAFKA_NONE));
-    } else if (req != NULL) {
-        request_dispatch(c, req);
+    } else {
+        request_dispatch(c, req); /* for the next batch */
     }
 }
 

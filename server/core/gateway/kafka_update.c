@@ -16,18 +16,26 @@ static bool reserve_quota(struct coordinator *c,
     const struct state_totals *totals = state_totals(c->state);
     const struct usage *reserved = &c->reservations.total;
     const struct topic *topic = state_topic_by_uuid(c->state, &update->uuid);
-    struct usage more = {.topics = topic == NULL};
-    more.partitions = update->partitions - (topic == NULL ? 0 : topic->partitions_count);
-    more.stored_size = topic == NULL ? state_size_of_topic(update->name, more.partitions)
-                                     : more.partitions * STATE_SIZE_PARTITION;
+    struct usage more = {0};
+    if (topic == NULL) {
+        more.topics = 1;
+        more.partitions = update->partitions;
+        more.stored_size = state_size_of_topic(update->name, more.partitions);
+    } else {
+        more.partitions = update->partitions - topic->partitions_count;
+        more.stored_size = more.partitions * STATE_SIZE_PARTITION;
+    }
     if (more.partitions <= 0) {
         return true;
     }
-    if ((topic == NULL && (int64_t)totals->topics + reserved->topics >= c->limits.topics_max) ||
-        (int64_t)totals->partitions + reserved->partitions + more.partitions >
-            c->limits.partitions_max ||
-        (int64_t)state_size_total(totals) + reserved->stored_size + more.stored_size >
-            c->limits.state_bytes_max) {
+
+    int64_t topics = (int64_t)totals->topics + reserved->topics + more.topics;
+    int64_t partitions = (int64_t)totals->partitions + reserved->partitions + more.partitions;
+    int64_t bytes = (int64_t)state_size_total(totals) + reserved->stored_size + more.stored_size;
+    if (more.topics > 0 && topics > c->limits.topics_max) {
+        return false;
+    }
+    if (partitions > c->limits.partitions_max || bytes > c->limits.state_bytes_max) {
         return false;
     }
     reservation_add(&c->reservations, &req->reserved, 0, more);
@@ -48,6 +56,8 @@ static void update_done(struct coordinator *c,
     if (request->cluster != NULL) {
         response->failure.error = apply_results[0].error;
     }
+
+    /* The topics that fitted have the last records, so their results are matched from the end. */
     for (int32_t i = request->topics_count - 1; i >= 0; i--) {
         if (response->errors[i] == KAFKA_NONE) {
             response->errors[i] = apply_results[--count].error;
@@ -61,6 +71,7 @@ void kafka_update_handle(struct coordinator *c, struct request *req)
     const struct kafka_update_request *request = req->body;
     ensure(request->gone_count <= LIMIT_KAFKA_BATCH && request->topics_count <= LIMIT_KAFKA_BATCH);
     struct kafka_update_response *response = kafka_update_error(req, KAFKA_NONE);
+
     struct buf records = BUF_EMPTY;
     if (request->cluster != NULL) {
         record_append(&records, RECORD_KAFKA_CLUSTER, request->cluster);
@@ -80,10 +91,12 @@ void kafka_update_handle(struct coordinator *c, struct request *req)
             record_append(&records, RECORD_KAFKA_TOPIC, &request->topics[i]);
         }
     }
+
     if (records.len == 0) {
         response_send(c, req, response);
     } else {
-        proposal_submit(c, req, &records, update_done)->data = response;
+        struct proposal *proposal = proposal_submit(c, req, &records, update_done);
+        proposal->data = response;
     }
 }
 

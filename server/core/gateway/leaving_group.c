@@ -48,17 +48,23 @@ static int32_t join_delay_ms(const struct request *req, const struct join_group_
  * its present generation, so that it can still commit when its SyncGroup revokes them. */
 static struct leaving_step on_join(struct request *req, const struct join_group_request *request)
 {
-    struct consumer_protocol_subscription subscription;
     /* KafkaJS restarts its consumer after the other retriable errors. */
     struct join_group_response *response = req->handler->error(req, KAFKA_NOT_COORDINATOR);
     struct leaving_step redirect = {.response = response, .delay_ms = join_delay_ms(req, request)};
-    if (request->member_id.len == 0 || !read_subscription(req, &subscription)) {
+    if (request->member_id.len == 0) {
+        return redirect;
+    }
+
+    /* Only a member that is known to own nothing may be removed. */
+    struct consumer_protocol_subscription subscription;
+    if (!read_subscription(req, &subscription)) {
         return redirect;
     }
     if (!owns_partitions(&subscription)) {
         redirect.member_id = request->member_id;
         return redirect;
     }
+
     response->error_code = KAFKA_NONE;
     response->generation_id = max(subscription.generation_id, 0);
     response->protocol_type = request->protocol_type;
@@ -221,10 +227,16 @@ static enum removal remove_member(struct coordinator *c,
     if (pending_write_blocks(slot, NULL)) {
         return REMOVAL_BLOCKED;
     }
+
     bool is_settled = session->kind == SESSION_MEMBER && session->runtime->rejoin_batch == 0;
-    if (!is_settled || consumer_is_worker(member) || is_overtaken(session, req)) {
+    if (!is_settled || is_overtaken(session, req)) {
         return REMOVAL_SKIPPED;
     }
+    /* R24 (worker leases): a Kafka client's request must not free a worker's shards. */
+    if (consumer_is_worker(member)) {
+        return REMOVAL_SKIPPED;
+    }
+
     effects_log(&c->effects, EFFECT_INFO, "member_left group=%s member=%s reason=move",
                 effect_text(&c->effects, slot->committed->name),
                 effect_text(&c->effects, member_id));
@@ -242,10 +254,12 @@ bool leaving_group_intercept(struct coordinator *c, struct request *req, struct 
     if (step.response == NULL) {
         return false;
     }
+
     /* R9 (frozen leader): its successor may have cancelled the move. */
     if (read_barrier_delays(c, req)) {
         return true;
     }
+
     enum removal removal = remove_member(c, req, slot, step.member_id);
     bool may_wait = step.delay_ms > 0 && !c->is_stopping;
     if (may_wait && removal == REMOVAL_DONE) {

@@ -24,6 +24,7 @@ static void applied(struct coordinator *c,
 {
     const struct apply_result *last = &apply_results[count - 1];
     const struct group_slot *slot = state_group_by_id(c->state, last->group);
+    /* Only a copy has two records, of which the first creates the group. */
     if (count > 1 && apply_results[0].id != 0) {
         c->counters.groups_created++;
     }
@@ -47,51 +48,87 @@ static void propose(struct coordinator *c,
     proposal_submit(c, req, records, applied);
 }
 
+/* Reserves what one offset adds to the state, and counts it in [added] if it is new. Returns false
+ * beyond a quota. */
+static bool reserve_offset(struct coordinator *c,
+                           struct request *req,
+                           const struct offset_row *old,
+                           const struct record_offset *offset,
+                           int64_t *added)
+{
+    const struct offset_sync_request *request = req->body;
+    if (offset->offset < 0) {
+        return true; /* "no offset" */
+    }
+
+    int64_t growth = state_size_of_offset(offset->metadata);
+    if (old == NULL) {
+        (*added)++;
+    } else {
+        growth -= state_size_of_row(old);
+    }
+    if (growth <= 0) {
+        return true;
+    }
+    enum state_quota_use use = old == NULL ? STATE_QUOTA_NEW : STATE_QUOTA_METADATA;
+    struct request_error failure =
+        state_quota_reserve_offset(c, req, use, request->group_id, growth);
+    return failure.error == KAFKA_NONE;
+}
+
 /* Reserves state quota for the offsets. Returns false at a limit. [group] may be NULL. */
 static bool reserve_quota(struct coordinator *c, struct request *req, const struct group *group)
 {
     const struct offset_sync_request *request = req->body;
-    const struct state_totals *totals = state_totals(c->state);
     int64_t added = 0;
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct record_topic_offsets *topic = &request->topics[i];
         for (int32_t k = 0; k < topic->offsets_count; k++) {
-            const struct record_offset *from = &topic->offsets[k];
-            const struct offset_row *row =
-                group == NULL
-                    ? NULL
-                    : offsets_find(&group->offsets, topic->topic, (int32_t)from->partition);
-            int64_t more =
-                state_size_of_offset(from->metadata) - (row == NULL ? 0 : state_size_of_row(row));
-            enum state_quota_use use = row == NULL ? STATE_QUOTA_NEW : STATE_QUOTA_METADATA;
-            if (from->offset >= 0 && more > 0 &&
-                state_quota_reserve_offset(c, req, use, request->group_id, more).error !=
-                    KAFKA_NONE) {
-                return false;
+            const struct record_offset *offset = &topic->offsets[k];
+            const struct offset_row *old = NULL;
+            if (group != NULL) {
+                old = offsets_find(&group->offsets, topic->topic, (int32_t)offset->partition);
             }
-            if (row == NULL && from->offset >= 0) {
-                added++;
+            if (!reserve_offset(c, req, old, offset, &added)) {
+                return false;
             }
         }
     }
-    return (group != NULL || totals->groups < (uint64_t)c->limits.groups_max) &&
-           (added == 0 || (int64_t)totals->offsets + added <= c->limits.offsets_max) &&
-           state_quota_reserve(c, req, STATE_QUOTA_NEW, request->group_id, 0).error == KAFKA_NONE;
+
+    const struct state_totals *totals = state_totals(c->state);
+    if (group == NULL && totals->groups >= (uint64_t)c->limits.groups_max) {
+        return false;
+    }
+    if (added > 0 && (int64_t)totals->offsets + added > c->limits.offsets_max) {
+        return false;
+    }
+
+    /* A new group needs quota for itself, even if it has no offsets. */
+    struct request_error failure =
+        state_quota_reserve(c, req, STATE_QUOTA_NEW, request->group_id, 0);
+    return failure.error == KAFKA_NONE;
 }
 
 static void copy(struct coordinator *c, struct request *req, const struct group *group)
 {
     const struct offset_sync_request *request = req->body;
+    /* A later batch must not recreate a group that was deleted after the first one. */
+    uint64_t id = group == NULL ? 0 : group->id;
+    if (request->known_id != 0 && (uint64_t)request->known_id != id) {
+        response_send_error(c, req, KAFKA_RESOURCE_NOT_FOUND);
+        return;
+    }
     if (!reserve_quota(c, req, group)) {
         response_send_error(c, req, KAFKA_POLICY_VIOLATION);
         return;
     }
+
     struct buf records = BUF_EMPTY;
     if (group == NULL) {
         struct record_group_created created = {request->group_id, state_quota_creator(c, req)};
         record_append(&records, RECORD_GROUP_CREATED, &created);
     }
-    struct record_offsets_copied record = {.group = group == NULL ? 0 : group->id,
+    struct record_offsets_copied record = {.group = id,
                                            .takes = request->takes,
                                            .merges = request->merges,
                                            .topics = request->topics,
@@ -107,6 +144,7 @@ static void start(struct coordinator *c, struct request *req, const struct group
         response_send_error(c, req, KAFKA_POLICY_VIOLATION);
         return;
     }
+
     struct record_topic_start topic = {.topic = request->topics->topic,
                                        .first = (uint64_t)request->first,
                                        .is_latest = request->start == GROUP_START_LATEST,
@@ -121,11 +159,16 @@ static void start(struct coordinator *c, struct request *req, const struct group
  */
 static bool begin_release(struct coordinator *c, struct request *req, const struct group_slot *slot)
 {
-    if (!deletable_group(slot) || import_waits_releasing_group(c) != 0) {
-        response_send_error(
-            c, req, deletable_group(slot) ? KAFKA_CONCURRENT_TRANSACTIONS : KAFKA_NON_EMPTY_GROUP);
+    if (!deletable_group(slot)) {
+        response_send_error(c, req, KAFKA_NON_EMPTY_GROUP);
         return false;
     }
+    /* The coordinator tracks only one release in flight. */
+    if (import_waits_releasing_group(c) != 0) {
+        response_send_error(c, req, KAFKA_CONCURRENT_TRANSACTIONS);
+        return false;
+    }
+
     c->released = slot->committed->id;
     c->released_by = c->next_number;
     released_groups_add(&c->releases, slot->committed->name, c->released_by);
@@ -155,48 +198,82 @@ static void route(struct coordinator *c, struct request *req, const struct group
     const struct offset_sync_request *request = req->body;
     struct record_group_routed record = {request->group_id, (uint64_t)request->route,
                                          (uint64_t)request->index, request->starts};
-    if (slot != NULL && group_routes_leads_to_kafka((enum group_route_kind)request->route) &&
-        !begin_release(c, req, slot)) {
-        return;
+    enum group_route_kind kind = (enum group_route_kind)request->route;
+    /* R32 (moves): the entry that routes a group to Kafka also releases it. */
+    if (slot != NULL && group_routes_leads_to_kafka(kind)) {
+        if (!begin_release(c, req, slot)) {
+            return;
+        }
     }
+
     struct audit *audit = audit_new(c, req, offset_sync_error(req, KAFKA_NONE));
     audit_add(audit, 0, RECORD_GROUP_ROUTED, &record, "group_routed group=%s route=%s",
-              effect_text(&c->effects, request->group_id),
-              group_routes_kind_name((enum group_route_kind)request->route));
+              effect_text(&c->effects, request->group_id), group_routes_kind_name(kind));
     audit->awaits_propagation = true;
     audit_propose_items(c, audit, req, reject_route);
+}
+
+static void mark_mirrored(struct coordinator *c, struct request *req, const struct group *group)
+{
+    const struct offset_sync_request *request = req->body;
+    struct record_group_mirrored record = {group->id, (uint64_t)request->index};
+    struct buf records = BUF_EMPTY;
+    propose(c, req, &records, RECORD_GROUP_MIRRORED, &record);
+}
+
+static void resolve_transactions(struct coordinator *c,
+                                 struct request *req,
+                                 const struct group *group)
+{
+    const struct offset_sync_request *request = req->body;
+    struct record_offsets_resolved record = {group->id, (uint64_t)request->index,
+                                             request->is_stable, request->topics,
+                                             request->topics_count};
+    struct buf records = BUF_EMPTY;
+    propose(c, req, &records, RECORD_OFFSETS_RESOLVED, &record);
 }
 
 void offset_sync_handle(struct coordinator *c, struct request *req)
 {
     const struct offset_sync_request *request = req->body;
-    const struct group_slot *slot = state_group(c->state, request->group_id);
-    const struct group *group = slot == NULL ? NULL : slot->committed;
-    uint64_t id = group == NULL ? 0 : group->id;
-    struct buf records = BUF_EMPTY;
     if (req->api_key == REQUEST_OFFSET_SYNC_IMPORT_DONE) {
         respond_ok(c, req);
         import_waits_finish(c, (uint64_t)request->import_id, request->has_failed, request->message);
-    } else if (kafka_cluster_of(c->state) == NULL) {
+        return;
+    }
+    if (kafka_cluster_of(c->state) == NULL) {
         response_send_error(c, req, KAFKA_INCONSISTENT_CLUSTER_ID);
-    } else if (req->api_key == REQUEST_OFFSET_SYNC_ROUTE) {
-        route(c, req, slot);
-    } else if (req->api_key == REQUEST_OFFSET_SYNC_COPY &&
-               (request->known_id == 0 || (uint64_t)request->known_id == id)) {
-        copy(c, req, group);
-    } else if (req->api_key == REQUEST_OFFSET_SYNC_COPY || group == NULL) {
+        return;
+    }
+
+    const struct group_slot *slot = state_group(c->state, request->group_id);
+    const struct group *group = slot == NULL ? NULL : slot->committed;
+    bool needs_group =
+        req->api_key != REQUEST_OFFSET_SYNC_ROUTE && req->api_key != REQUEST_OFFSET_SYNC_COPY;
+    if (needs_group && group == NULL) {
         response_send_error(c, req, KAFKA_RESOURCE_NOT_FOUND);
-    } else if (req->api_key == REQUEST_OFFSET_SYNC_START) {
-        start(c, req, group);
-    } else if (req->api_key == REQUEST_OFFSET_SYNC_RELEASE) {
-        release(c, req, slot);
-    } else if (req->api_key == REQUEST_OFFSET_SYNC_MIRRORED) {
-        struct record_group_mirrored record = {id, (uint64_t)request->index};
-        propose(c, req, &records, RECORD_GROUP_MIRRORED, &record);
-    } else {
-        struct record_offsets_resolved record = {id, (uint64_t)request->index, request->is_stable,
-                                                 request->topics, request->topics_count};
-        propose(c, req, &records, RECORD_OFFSETS_RESOLVED, &record);
+        return;
+    }
+
+    switch (req->api_key) {
+        case REQUEST_OFFSET_SYNC_ROUTE:
+            route(c, req, slot);
+            break;
+        case REQUEST_OFFSET_SYNC_COPY:
+            copy(c, req, group);
+            break;
+        case REQUEST_OFFSET_SYNC_START:
+            start(c, req, group);
+            break;
+        case REQUEST_OFFSET_SYNC_RELEASE:
+            release(c, req, slot);
+            break;
+        case REQUEST_OFFSET_SYNC_MIRRORED:
+            mark_mirrored(c, req, group);
+            break;
+        default: /* REQUEST_OFFSET_SYNC_TXN_OUTCOME */
+            resolve_transactions(c, req, group);
+            break;
     }
 }
 

@@ -9,6 +9,48 @@
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/response.h"
 
+/* Validates one topic and fills in [out]. Reserves quota for its new offsets, and counts them in
+ * [added]. Returns the error code for the whole commit. */
+static int16_t fill_topic(struct coordinator *c,
+                          struct request *req,
+                          const struct group *group,
+                          const struct offset_commit_request_topic *requested,
+                          struct record_topic_offsets *out,
+                          int64_t *added)
+{
+    if (!access_check(&c->access, req->principal, ACL_READ, ACL_TOPIC, requested->name)) {
+        return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    }
+    const struct topic *topic = state_topic(c->state, requested->name);
+    if (topic == NULL) {
+        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+
+    out->topic = topic->id;
+    out->offsets_count = requested->partitions_count;
+    out->offsets = response_elements(req, record_offset_schema(), requested->partitions_count);
+    for (int32_t i = 0; i < requested->partitions_count; i++) {
+        int32_t partition = requested->partitions[i].partition_index;
+        bool exists = partition >= 0 && partition < topic->partitions_count;
+        /* The offsets go to Kafka first, which does not know Roster's own topics. */
+        if (!exists || !topic->is_upstream) {
+            return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        }
+        out->offsets[i].partition = (uint64_t)partition;
+        out->offsets[i].offset = requested->partitions[i].committed_offset;
+
+        if (offsets_find(&group->offsets, topic->id, partition) == NULL) {
+            struct request_error failure =
+                state_quota_reserve_offset(c, req, STATE_QUOTA_NEW, group->name, STATE_SIZE_OFFSET);
+            if (failure.error != KAFKA_NONE) {
+                return KAFKA_POLICY_VIOLATION;
+            }
+            (*added)++;
+        }
+    }
+    return KAFKA_NONE;
+}
+
 /* Fills in the record's topics. Returns the error code for the whole commit. */
 static int16_t fill_partitions(struct coordinator *c,
                                struct request *req,
@@ -20,36 +62,12 @@ static int16_t fill_partitions(struct coordinator *c,
     record->topics_count = request->topics_count;
     record->topics = response_elements(req, record_topic_offsets_schema(), request->topics_count);
     for (int32_t i = 0; i < request->topics_count; i++) {
-        const struct offset_commit_request_topic *requested = &request->topics[i];
-        const struct topic *topic = state_topic(c->state, requested->name);
-        struct record_topic_offsets *out = &record->topics[i];
-        if (!access_check(&c->access, req->principal, ACL_READ, ACL_TOPIC, requested->name)) {
-            return KAFKA_TOPIC_AUTHORIZATION_FAILED;
-        }
-        if (topic == NULL) {
-            return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-        }
-        out->topic = topic->id;
-        out->offsets_count = requested->partitions_count;
-        out->offsets = response_elements(req, record_offset_schema(), requested->partitions_count);
-        for (int32_t k = 0; k < requested->partitions_count; k++) {
-            int32_t partition = requested->partitions[k].partition_index;
-            if (!topic->is_upstream || partition < 0 || partition >= topic->partitions_count) {
-                return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-            }
-            out->offsets[k].partition = (uint64_t)partition;
-            out->offsets[k].offset = requested->partitions[k].committed_offset;
-            bool is_new = offsets_find(&group->offsets, topic->id, partition) == NULL;
-            if (is_new &&
-                state_quota_reserve_offset(c, req, STATE_QUOTA_NEW, group->name, STATE_SIZE_OFFSET)
-                        .error != KAFKA_NONE) {
-                return KAFKA_POLICY_VIOLATION;
-            }
-            if (is_new) {
-                added++;
-            }
+        int16_t error = fill_topic(c, req, group, &request->topics[i], &record->topics[i], &added);
+        if (error != KAFKA_NONE) {
+            return error;
         }
     }
+
     if (added > 0 && (int64_t)state_totals(c->state)->offsets + added > c->limits.offsets_max) {
         c->counters.limit_offsets++;
         commit_check_log_limit(c, req, "coordinator.max.offsets");
@@ -65,8 +83,8 @@ static int16_t check_member(struct coordinator *c,
                             const struct member **member)
 {
     const struct offset_commit_request *request = req->body;
-    if (request->generation_id_or_member_epoch < 0 && request->member_id.len == 0 &&
-        span_is_null(request->group_instance_id)) {
+    bool names_member = request->member_id.len > 0 || !span_is_null(request->group_instance_id);
+    if (request->generation_id_or_member_epoch < 0 && !names_member) {
         return KAFKA_NONE;
     }
     int16_t error = commit_check_group(c, req, slot, member);
@@ -101,13 +119,18 @@ void txn_commit_handle(struct coordinator *c, struct request *req)
         error = KAFKA_INVALID_GROUP_ID;
     } else if (slot == NULL) {
         error = commit_check_missing_group(c, req);
-        error = error == KAFKA_NONE ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : error;
+        if (error == KAFKA_NONE) {
+            error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS; /* the client's retry triggers an import */
+        }
     } else {
         error = check_member(c, req, slot, &member);
     }
-    if (member != NULL && runtime_waits_for_removal(c, slot, member, req)) {
-        return; /* R6 (removal in flight) */
+    if (member != NULL) {
+        if (runtime_waits_for_removal(c, slot, member, req)) {
+            return; /* R6 (removal in flight) */
+        }
     }
+
     if (error == KAFKA_NONE) {
         error = fill_partitions(c, req, slot->committed, &record);
     }
