@@ -21,7 +21,6 @@ enum {
     TERM_AT = 40,
     STAMP_AT = 48
 };
-enum { ITEM_LEN_AT = 8 }; /* in a proposal's header */
 /* LZ4's acceleration factor for large bodies. It skips short matches, which save little, and takes
  * a quarter of the time. */
 enum { LZ4_SPEED = 64 };
@@ -173,7 +172,7 @@ static bool is_whole(struct span body, uint32_t count)
         if (body.len - at < BATCH_ITEM_LEN) {
             return false;
         }
-        size_t len = bytes_be32(body.data + at + ITEM_LEN_AT);
+        size_t len = bytes_be32(body.data + at + BATCH_ITEM_LEN_AT);
         at += BATCH_ITEM_LEN;
         if (body.len - at < len) {
             return false;
@@ -215,7 +214,7 @@ bool batch_next(struct raftlog_batch *batch, uint64_t *number, struct span *data
     }
     const uint8_t *at = batch->body.data + batch->at;
     *number = bytes_be64(at);
-    *data = span_of(at + BATCH_ITEM_LEN, bytes_be32(at + ITEM_LEN_AT));
+    *data = span_of(at + BATCH_ITEM_LEN, bytes_be32(at + BATCH_ITEM_LEN_AT));
     batch->at += BATCH_ITEM_LEN + data->len;
     return true;
 }

@@ -94,11 +94,6 @@ bool raftlog_libraft_open(struct raftlog *log, char *message, size_t len)
     return true;
 }
 
-static struct raftlog *log_of(struct raft_io *io)
-{
-    return (struct raftlog *)((char *)io - offsetof(struct raftlog, io));
-}
-
 static void on_last_iteration(uv_handle_t *timer)
 {
     struct raftlog *log = timer->data;
@@ -117,7 +112,7 @@ static void on_next_iteration(uv_timer_t *timer)
  * and again when the handles have closed. They have by the end of the next iteration. */
 static void on_io_closed(struct raft_io *io)
 {
-    struct raftlog *log = log_of(io);
+    struct raftlog *log = raftlog_of_io(io);
     uv_timer_t *timer = &log->libraft_shutdown.next_iteration;
     if (timer->data == NULL) {
         ensure(uv_timer_init(log->loop, timer) == 0);
@@ -128,7 +123,7 @@ static void on_io_closed(struct raft_io *io)
 
 static void close_io(struct raft_io *io, raft_io_close_cb done)
 {
-    struct libraft_shutdown *end = &log_of(io)->libraft_shutdown;
+    struct libraft_shutdown *end = &raftlog_of_io(io)->libraft_shutdown;
     end->io_closed = done;
     end->close_io(io, on_io_closed);
 }

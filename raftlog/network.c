@@ -220,7 +220,7 @@ static int send_message(struct raft_io *io,
                         const struct raft_message *message,
                         raft_io_send_cb cb)
 {
-    struct raftlog *log = (struct raftlog *)(void *)((char *)io - offsetof(struct raftlog, io));
+    struct raftlog *log = raftlog_of_io(io);
     struct peer *peer = raftlog_members_find(log, message->server_id);
     if (peer == NULL) {
         return RAFT_NOCONNECTION;

@@ -130,4 +130,10 @@ struct raftlog {
     struct raftlog_times times;
 };
 
+/* For the wrappers of libraft's I/O functions, which get only [io]. */
+static inline struct raftlog *raftlog_of_io(struct raft_io *io)
+{
+    return (struct raftlog *)(void *)((char *)io - offsetof(struct raftlog, io));
+}
+
 #endif

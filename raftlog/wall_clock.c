@@ -9,7 +9,8 @@ void wall_clock_filter_init(struct wall_clock_filter *filter,
                             int64_t system_ms,
                             int64_t monotonic_ms)
 {
-    filter->offset_ms = filter->lowest_offset_ms = system_ms - monotonic_ms;
+    filter->offset_ms = system_ms - monotonic_ms;
+    filter->lowest_offset_ms = filter->offset_ms;
     filter->accepted_at_ms = monotonic_ms;
 }
 
@@ -18,7 +19,8 @@ int64_t wall_clock_filter_read_ms(const struct wall_clock_filter *filter,
                                   int64_t monotonic_ms)
 {
     int64_t expected_ms = monotonic_ms + filter->offset_ms;
-    return llabs(system_ms - expected_ms) <= WALL_CLOCK_STEP_MS_MAX ? system_ms : expected_ms;
+    bool has_jumped = llabs(system_ms - expected_ms) > WALL_CLOCK_STEP_MS_MAX;
+    return has_jumped ? expected_ms : system_ms;
 }
 
 int64_t wall_clock_filter_update(struct wall_clock_filter *filter,
@@ -73,13 +75,16 @@ int64_t wall_clock_median_ms(const struct wall_clock *clock)
 bool wall_clock_is_trusted(const struct wall_clock *clock)
 {
     int64_t median_ms = wall_clock_median_ms(clock);
-    if (!wall_clock_has_majority(clock) || median_ms > WALL_CLOCK_SPREAD_MS_MAX ||
-        median_ms < -WALL_CLOCK_SPREAD_MS_MAX) {
+    bool is_ours_off =
+        median_ms > WALL_CLOCK_SPREAD_MS_MAX || median_ms < -WALL_CLOCK_SPREAD_MS_MAX;
+    if (!wall_clock_has_majority(clock) || is_ours_off) {
         return false;
     }
-    for (size_t i = 0; i + majority(clock) <= clock->known_count; i++) {
-        if (clock->offsets_ms[i + majority(clock) - 1] - clock->offsets_ms[i] <=
-            WALL_CLOCK_SPREAD_MS_MAX) {
+
+    /* The offsets are sorted, so if any majority agrees, then one of neighbors does. */
+    for (size_t first = 0; first + majority(clock) <= clock->known_count; first++) {
+        size_t last = first + majority(clock) - 1;
+        if (clock->offsets_ms[last] - clock->offsets_ms[first] <= WALL_CLOCK_SPREAD_MS_MAX) {
             return true;
         }
     }

@@ -55,7 +55,10 @@ enum divergence_result divergence_record_other(struct divergence *divergence,
                                                uint64_t index,
                                                uint64_t hash)
 {
-    struct divergence_row *row = index == 0 ? NULL : find_row(divergence, index);
+    if (index == 0) {
+        return DIVERGENCE_NONE; /* it would match an empty row */
+    }
+    struct divergence_row *row = find_row(divergence, index);
     if (row == NULL) {
         return DIVERGENCE_NONE;
     }
@@ -70,9 +73,11 @@ enum divergence_result divergence_record_other(struct divergence *divergence,
     if (against_us >= 2 && against_us > with_us) {
         return DIVERGENCE_MINORITY;
     }
-    bool should_report = !row->is_alarmed;
+    if (row->is_alarmed) {
+        return DIVERGENCE_NONE;
+    }
     row->is_alarmed = true;
-    return should_report ? DIVERGENCE_ALARM : DIVERGENCE_NONE;
+    return DIVERGENCE_ALARM;
 }
 
 void divergence_fill(const struct divergence *divergence, struct peer_status *status)

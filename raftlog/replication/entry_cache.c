@@ -22,7 +22,7 @@ uint64_t entry_cache_fingerprint(const struct entry_cache *entry_cache, raft_ind
 }
 
 /* Forgets the entries that a snapshot has taken out of the log. */
-static void follow(struct entry_cache *entry_cache, const struct raft_log *log)
+static void forget_compacted(struct entry_cache *entry_cache, const struct raft_log *log)
 {
     entry_cache->last = max(entry_cache->last, log->offset);
     size_t len = (size_t)(entry_cache->last - log->offset) * sizeof(uint64_t);
@@ -43,7 +43,12 @@ static raft_index find_kept(const struct entry_cache *entry_cache, const struct 
             break;
         }
     }
-    for (unsigned i = 0; raft->state == RAFT_LEADER && i < raft->configuration.n; i++) {
+    if (raft->state != RAFT_LEADER) {
+        return kept;
+    }
+
+    /* What a follower still lacks would have to be read back from the disk. */
+    for (unsigned i = 0; i < raft->configuration.n; i++) {
         raft_index lacked = raft->leader_state.progress[i].match_index + 1;
         if (raft->configuration.servers[i].id != raft->id && lacked < kept) {
             kept = lacked;
@@ -60,13 +65,15 @@ static bool is_referenced(const struct raft_log *log, raft_index index)
     return ref->count != 1 || ref->next != NULL;
 }
 
-/* Counts the next entry as evicted, and returns whether its bytes can go. Those of entries that are
- * no commands stay. */
+/* Advances entry_cache->last over [entry], and returns whether its bytes can be freed. Only a
+ * command has a fingerprint by which it can be found on the disk again. */
 static bool mark_next_evicted(struct entry_cache *entry_cache, const struct raft_entry *entry)
 {
     bool is_command = entry->type == RAFT_COMMAND;
-    uint64_t fingerprint =
-        is_command ? batch_fingerprint(span_of(entry->buf.base, entry->buf.len)) : 0;
+    uint64_t fingerprint = 0;
+    if (is_command) {
+        fingerprint = batch_fingerprint(span_of(entry->buf.base, entry->buf.len));
+    }
     buf_append(&entry_cache->fingerprints, &fingerprint, sizeof fingerprint);
     entry_cache->last++;
     return is_command;
@@ -74,7 +81,7 @@ static bool mark_next_evicted(struct entry_cache *entry_cache, const struct raft
 
 static void *copy_of(const struct raft_buffer *bytes)
 {
-    void *copy = raft_malloc(bytes->len > 0 ? bytes->len : 1);
+    void *copy = raft_malloc(max(bytes->len, 1));
     ensure(copy != NULL);
     return memcpy(copy, bytes->base, bytes->len);
 }
@@ -82,17 +89,25 @@ static void *copy_of(const struct raft_buffer *bytes)
 void entry_cache_begin(struct entry_cache *entry_cache, struct raft *raft)
 {
     const struct raft_log *log = &raft->log;
-    follow(entry_cache, log);
+    forget_compacted(entry_cache, log);
     raft_index kept = find_kept(entry_cache, raft);
-    void *file = NULL;
+
+    void *file = NULL; /* the memory that the entries of one segment share */
     for (raft_index index = log->offset + 1; index <= raft->last_stored; index++) {
         struct raft_entry *entry = entry_cache_entry(log, index);
         if (entry->batch != file) {
             raft_free(file);
             file = entry->batch;
         }
-        entry->buf.base =
-            index < kept && mark_next_evicted(entry_cache, entry) ? NULL : copy_of(&entry->buf);
+        bool is_evicted = false;
+        if (index < kept) {
+            is_evicted = mark_next_evicted(entry_cache, entry);
+        }
+        if (is_evicted) {
+            entry->buf.base = NULL;
+        } else {
+            entry->buf.base = copy_of(&entry->buf);
+        }
         entry->batch = NULL;
     }
     raft_free(file);
@@ -101,18 +116,23 @@ void entry_cache_begin(struct entry_cache *entry_cache, struct raft *raft)
 void entry_cache_evict(struct entry_cache *entry_cache, struct raft *raft)
 {
     const struct raft_log *log = &raft->log;
-    follow(entry_cache, log);
+    forget_compacted(entry_cache, log);
     raft_index kept = find_kept(entry_cache, raft);
     raft_index end = entry_cache->last + ENTRY_CACHE_STEP_ENTRIES;
-    while (entry_cache->last < end && entry_cache->last + 1 < kept &&
-           !is_referenced(log, entry_cache->last + 1)) {
-        struct raft_entry *entry = entry_cache_entry(log, entry_cache->last + 1);
+    while (entry_cache->last < end) {
+        /* The evicted range has no gaps, so a pass ends at the first entry that is in use. */
+        raft_index index = entry_cache->last + 1;
+        if (index >= kept || is_referenced(log, index)) {
+            break;
+        }
+        struct raft_entry *entry = entry_cache_entry(log, index);
         ensure(entry->batch == NULL);
         if (mark_next_evicted(entry_cache, entry)) {
             raft_free(entry->buf.base);
             entry->buf.base = NULL;
         }
     }
+    /* A pass that has reached its limit continues in the next iteration. */
     entry_cache->is_due = entry_cache->last == end;
 }
 

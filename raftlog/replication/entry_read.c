@@ -35,7 +35,8 @@ struct entry_read {
 
 static void release(struct entry_read *entry_read)
 {
-    if (--entry_read->users == 0) {
+    entry_read->users--;
+    if (entry_read->users == 0) {
         free(entry_read->bytes);
         free(entry_read);
     }
@@ -94,6 +95,7 @@ static int pass_on(struct raftlog *log, struct sending *sending)
     return log->entry_reads.send(&log->io, &sending->request, &sending->message, on_sent);
 }
 
+/* Sends the messages that have waited for the read, or fails them. */
 static void end_waits(struct raftlog *log, struct entry_read *entry_read)
 {
     unsigned count = entry_read->waiting_count;
@@ -101,10 +103,12 @@ static void end_waits(struct raftlog *log, struct entry_read *entry_read)
     for (unsigned i = 0; i < count; i++) {
         struct sending *sending = entry_read->waiting[i];
         /* A leader that was deposed during the read must not send its old messages. */
-        bool is_current = entry_read->is_read && !log->is_closing &&
-                          log->raft.state == RAFT_LEADER &&
-                          log->raft.current_term == sending->message.append_entries.term;
-        int rv = is_current ? pass_on(log, sending) : RAFT_NOCONNECTION;
+        bool still_leads = log->raft.state == RAFT_LEADER &&
+                           log->raft.current_term == sending->message.append_entries.term;
+        int rv = RAFT_NOCONNECTION;
+        if (entry_read->is_read && still_leads && !log->is_closing) {
+            rv = pass_on(log, sending);
+        }
         if (rv != 0) {
             on_sent(&sending->request, rv);
         }
@@ -126,6 +130,21 @@ static bool is_disk_error(const struct entry_read *entry_read)
     return entry_read->result != -EMFILE && entry_read->result != -ENFILE;
 }
 
+static void on_failure(struct raftlog *log, const struct entry_read *entry_read)
+{
+    if (is_disk_error(entry_read)) {
+        log->entry_reads.failures++;
+    }
+    if (log->entry_reads.failures >= ENTRY_READ_FAILURES_MAX) {
+        report_fatal(&log->report,
+                     "raftlog_entry_read_failed dir=%s first=%llu error='%s': another node needs "
+                     "entries that cannot be read; check this disk, then restart the node",
+                     log->data.raft_dir, entry_read->first, strerror(-entry_read->result));
+    }
+    /* libraft repeats its message, which then starts a new search. */
+    forget(&log->entry_reads, entry_read);
+}
+
 static void on_searched(uv_work_t *work, int status)
 {
     struct entry_read *entry_read = work->data;
@@ -139,18 +158,13 @@ static void on_searched(uv_work_t *work, int status)
         log->entry_reads.closed(log);
         return;
     }
-    log->entry_reads.failures =
-        entry_read->is_read ? 0 : log->entry_reads.failures + is_disk_error(entry_read);
+
     if (entry_read->is_read) {
+        log->entry_reads.failures = 0;
         report_log(&log->report, RAFTLOG_INFO, "raftlog_entries_read first=%llu count=%zu",
                    entry_read->first, entry_read->count);
-    } else if (log->entry_reads.failures < ENTRY_READ_FAILURES_MAX) {
-        forget(&log->entry_reads, entry_read);
     } else {
-        report_fatal(&log->report,
-                     "raftlog_entry_read_failed dir=%s first=%llu error='%s': another node needs "
-                     "entries that cannot be read; check this disk, then restart the node",
-                     log->data.raft_dir, entry_read->first, strerror(-entry_read->result));
+        on_failure(log, entry_read);
     }
     release(entry_read);
 }
@@ -160,15 +174,21 @@ static struct entry_read *entry_read_new(struct raftlog *log, raft_index first, 
 {
     size_t count = 0;
     size_t bytes = 0;
-    while (first + count <= last ||
-           (first + count <= log->entry_cache.last && bytes < ENTRY_READ_BYTES)) {
-        bytes += entry_cache_entry(&log->raft.log, first + count++)->buf.len;
+    for (raft_index index = first;; index++) {
+        /* The follower will need the following entries next. */
+        bool may_read_ahead = index <= log->entry_cache.last && bytes < ENTRY_READ_BYTES;
+        if (index > last && !may_read_ahead) {
+            break;
+        }
+        bytes += entry_cache_entry(&log->raft.log, index)->buf.len;
+        count++;
     }
+
     struct entry_read *entry_read =
         memory_new(sizeof *entry_read + count * sizeof *entry_read->entries);
     uint8_t *at = memory_alloc(bytes + 1);
-    *entry_read =
-        (struct entry_read){.log = log, .users = 2, .bytes = at, .first = first, .count = count};
+    *entry_read = (struct entry_read){.log = log, .bytes = at, .first = first, .count = count};
+    entry_read->users = 2; /* its slot and the search */
     for (size_t i = 0; i < count; i++) {
         const struct raft_entry *entry = entry_cache_entry(&log->raft.log, first + i);
         if (entry_cache_is_evicted(entry)) {
@@ -185,38 +205,66 @@ static struct entry_read *entry_read_new(struct raftlog *log, raft_index first, 
 
 /* Returns a read that covers the range, or starts one; NULL if all slots are busy. Evicts the
  * lowest range, which a follower that is catching up has passed. */
-static struct entry_read *find(struct raftlog *log, raft_index first, raft_index last)
+static bool covers(const struct entry_read *entry_read, raft_index first, raft_index last)
 {
-    struct entry_read **place = NULL;
-    for (struct entry_read **at = log->entry_reads.at; at < log->entry_reads.at + ENTRY_READS_MAX;
-         at++) {
-        if (*at != NULL && (*at)->first <= first && last < (*at)->first + (*at)->count) {
-            return *at;
+    return entry_read->first <= first && last < entry_read->first + entry_read->count;
+}
+
+/* Returns an empty slot, or else that of the completed read with the lowest range, which a follower
+ * that is catching up has passed. NULL: all reads are still running. */
+static struct entry_read **choose_slot(struct entry_reads *entry_reads)
+{
+    struct entry_read **empty = NULL;
+    struct entry_read **lowest = NULL;
+    for (int i = 0; i < ENTRY_READS_MAX; i++) {
+        const struct entry_read *entry_read = entry_reads->at[i];
+        if (entry_read == NULL) {
+            empty = &entry_reads->at[i];
+            continue;
         }
-        bool is_better =
-            place == NULL || (*place != NULL && *at != NULL && (*at)->first < (*place)->first);
-        if (*at == NULL || ((*at)->is_read && is_better)) {
-            place = at;
+        bool is_lowest = lowest == NULL || entry_read->first < (*lowest)->first;
+        if (entry_read->is_read && is_lowest) {
+            lowest = &entry_reads->at[i];
         }
     }
-    if (place == NULL) {
+    return empty != NULL ? empty : lowest;
+}
+
+/* Returns a read that covers the range, or NULL if all slots are busy with others. */
+static struct entry_read *find_or_start(struct raftlog *log, raft_index first, raft_index last)
+{
+    for (int i = 0; i < ENTRY_READS_MAX; i++) {
+        struct entry_read *entry_read = log->entry_reads.at[i];
+        if (entry_read != NULL && covers(entry_read, first, last)) {
+            return entry_read;
+        }
+    }
+
+    struct entry_read **slot = choose_slot(&log->entry_reads);
+    if (slot == NULL) {
         return NULL;
     }
-    if (*place != NULL) {
-        release(*place);
+    if (*slot != NULL) {
+        release(*slot);
     }
-    *place = entry_read_new(log, first, last);
-    return *place;
+    *slot = entry_read_new(log, first, last);
+    return *slot;
 }
 
 /* The last entry of the message that is evicted; 0: none is. */
-static raft_index last_evicted(const struct raftlog *log, const struct raft_append_entries *append)
+static raft_index last_evicted(const struct raftlog *log, const struct raft_message *message)
 {
-    unsigned n = append->prev_log_index < log->entry_cache.last ? append->n_entries : 0;
-    while (n > 0 && !entry_cache_is_evicted(&append->entries[n - 1])) {
-        n--;
+    const struct raft_append_entries *append = &message->append_entries;
+    if (message->type != RAFT_IO_APPEND_ENTRIES ||
+        append->prev_log_index >= log->entry_cache.last) {
+        return 0;
     }
-    return n == 0 ? 0 : append->prev_log_index + n;
+    for (unsigned n = append->n_entries; n > 0; n--) {
+        if (entry_cache_is_evicted(&append->entries[n - 1])) {
+            return append->prev_log_index + n;
+        }
+    }
+    return 0;
 }
 
 static int send_message(struct raft_io *io,
@@ -224,14 +272,17 @@ static int send_message(struct raft_io *io,
                         const struct raft_message *message,
                         raft_io_send_cb cb)
 {
-    struct raftlog *log = (struct raftlog *)(void *)((char *)io - offsetof(struct raftlog, io));
-    const struct raft_append_entries *append = &message->append_entries;
-    raft_index last = message->type == RAFT_IO_APPEND_ENTRIES ? last_evicted(log, append) : 0;
+    struct raftlog *log = raftlog_of_io(io);
+    raft_index last = last_evicted(log, message);
     if (last == 0) {
         return log->entry_reads.send(io, request, message, cb);
     }
-    struct entry_read *entry_read =
-        log->is_closing ? NULL : find(log, append->prev_log_index + 1, last);
+    if (log->is_closing) {
+        return RAFT_NOCONNECTION;
+    }
+
+    raft_index first = message->append_entries.prev_log_index + 1;
+    struct entry_read *entry_read = find_or_start(log, first, last);
     if (entry_read == NULL || entry_read->waiting_count == ENTRY_READ_WAITING_MAX) {
         return RAFT_NOCONNECTION;
     }
@@ -259,9 +310,12 @@ void raftlog_entry_read_tick(struct raftlog *log)
 {
     for (int i = 0; i < ENTRY_READS_MAX; i++) {
         struct entry_read *entry_read = log->entry_reads.at[i];
-        if (entry_read != NULL && entry_read->is_read && !entry_read->was_used) {
+        if (entry_read == NULL) {
+            continue;
+        }
+        if (entry_read->is_read && !entry_read->was_used) {
             forget(&log->entry_reads, entry_read);
-        } else if (entry_read != NULL) {
+        } else {
             entry_read->was_used = false;
         }
     }

@@ -7,6 +7,7 @@
 
 #include "rpc/base/ensure.h"
 #include "rpc/base/memory.h"
+#include "rpc/base/minmax.h"
 
 enum {
     TRAIL_CAP_MIN = 1024,
@@ -22,12 +23,18 @@ static struct fsm *fsm_of(struct raft_fsm *raft)
 
 /* ---- Trailing entries ---- */
 
+/* Where the ring has the entry that is [position] after the oldest. */
+static size_t trail_slot(const struct fsm_trail *trail, size_t position)
+{
+    return (trail->first + position) & (trail->cap - 1);
+}
+
 static void trail_grow(struct fsm_trail *trail)
 {
     size_t cap = trail->cap == 0 ? TRAIL_CAP_MIN : trail->cap * 2;
     uint32_t *sizes = memory_alloc(cap * sizeof *sizes);
     for (size_t i = 0; i < trail->count; i++) {
-        sizes[i] = trail->sizes[(trail->first + i) & (trail->cap - 1)];
+        sizes[i] = trail->sizes[trail_slot(trail, i)];
     }
     free(trail->sizes);
     *trail = (struct fsm_trail){
@@ -39,16 +46,27 @@ static void trail_add(struct fsm_trail *trail, size_t size, size_t bytes_max)
     if (trail->count == trail->cap) {
         trail_grow(trail);
     }
-    trail->sizes[(trail->first + trail->count++) & (trail->cap - 1)] = (uint32_t)size;
+    trail->sizes[trail_slot(trail, trail->count)] = (uint32_t)size;
+    trail->count++;
     trail->bytes += size;
     while (trail->count > 1 && trail->bytes > bytes_max) {
         trail->bytes -= trail->sizes[trail->first];
-        trail->first = (trail->first + 1) & (trail->cap - 1);
+        trail->first = trail_slot(trail, 1);
         trail->count--;
     }
 }
 
 /* ---- Applying entries ---- */
+
+/* Proposal numbers are unique only within a leadership. Without the session, an entry from before a
+ * restart could complete an unrelated request with the same number: R10 (matching responses). */
+static bool is_own(const struct fsm *fsm, const struct batch_header *header)
+{
+    if (fsm->session == 0) {
+        return false;
+    }
+    return header->session == fsm->session && header->origin == fsm->node_id;
+}
 
 static void apply_batch(struct fsm *fsm, struct raftlog_batch *batch)
 {
@@ -57,19 +75,12 @@ static void apply_batch(struct fsm *fsm, struct raftlog_batch *batch)
     int64_t last_ms = fsm->stamp_ms;
     /* Time in the state never goes back, even if a new leader's clock is behind: R19 (wall
      * clock). */
-    if (batch->header.stamp_ms > fsm->stamp_ms) {
-        fsm->stamp_ms = batch->header.stamp_ms;
-    }
+    fsm->stamp_ms = max(fsm->stamp_ms, batch->header.stamp_ms);
     fsm->index++;
-    /* Proposal numbers are unique only within a leadership. Without the session, an entry from
-     * before a restart could complete an unrelated request with the same number: R10 (matching
-     * responses). */
     struct raftlog_entry entry = {.index = fsm->index,
                                   .term = batch->header.term,
                                   .stamp_ms = fsm->stamp_ms,
-                                  .own = fsm->session != 0 &&
-                                         batch->header.session == fsm->session &&
-                                         batch->header.origin == fsm->node_id};
+                                  .own = is_own(fsm, &batch->header)};
     while (batch_next(batch, &entry.number, &entry.data)) {
         events->apply(ctx, &entry);
     }
@@ -82,10 +93,24 @@ static void apply_batch(struct fsm *fsm, struct raftlog_batch *batch)
  * the snapshot. Unpacked bytes count for that, since entries may be compressed many times over. */
 static bool is_snapshot_due(const struct fsm *fsm)
 {
-    return fsm->log_bytes >= fsm->threshold_bytes ||
-           (fsm->replay_bytes >= FSM_REPLAY_BYTES_MIN &&
-            fsm->replay_bytes >= fsm->threshold_bytes / 8 &&
-            fsm->replay_bytes >= fsm->state_bytes / 3);
+    if (fsm->log_bytes >= fsm->threshold_bytes) {
+        return true;
+    }
+    uint64_t replay_bytes_min = max(fsm->threshold_bytes / 8, FSM_REPLAY_BYTES_MIN);
+    return fsm->replay_bytes >= replay_bytes_min && fsm->replay_bytes >= fsm->state_bytes / 3;
+}
+
+/* Counts an applied entry towards the next snapshot. */
+static void count_log_growth(struct fsm *fsm, size_t stored_len, size_t raw_len)
+{
+    size_t cost = stored_len + FSM_ENTRY_OVERHEAD;
+    fsm->log_bytes += cost;
+    fsm->all_bytes += stored_len;
+    fsm->replay_bytes += raw_len;
+    trail_add(&fsm->trail, cost, fsm->trailing_bytes);
+    if (is_snapshot_due(fsm)) {
+        raft_set_snapshot_threshold(fsm->library, 1); /* libraft takes one after on_apply() */
+    }
 }
 
 static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void **result)
@@ -112,20 +137,14 @@ static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void *
     if (batch.header.ends_epoch) {
         uint64_t number;
         struct span record;
-        ensure(batch_next(&batch, &number, &record));
+        bool has_record = batch_next(&batch, &number, &record);
+        ensure(has_record);
         fsm->apply_closing(fsm->closing_ctx, record);
         return 0;
     }
     ensure(fsm->guard->closed_after == 0); /* no leader serves after a closing entry */
     apply_batch(fsm, &batch);
-    size_t cost = buf->len + FSM_ENTRY_OVERHEAD;
-    fsm->log_bytes += cost;
-    fsm->all_bytes += buf->len;
-    fsm->replay_bytes += batch.body.len;
-    trail_add(&fsm->trail, cost, fsm->trailing_bytes);
-    if (is_snapshot_due(fsm)) {
-        raft_set_snapshot_threshold(fsm->library, 1); /* takes one when this call returns */
-    }
+    count_log_growth(fsm, buf->len, batch.body.len);
     return 0;
 }
 
@@ -240,8 +259,10 @@ void fsm_unpack_ahead(struct fsm *fsm, struct span stored)
 bool fsm_read_ahead(struct fsm *fsm, size_t bytes)
 {
     const struct raftlog_events *events = fsm->report->events;
-    return fsm->ahead.stored.len > 0 && events->read_ahead != NULL &&
-           events->read_ahead(fsm->report->ctx, buf_span(&fsm->ahead.state), bytes);
+    if (fsm->ahead.stored.len == 0 || events->read_ahead == NULL) {
+        return false;
+    }
+    return events->read_ahead(fsm->report->ctx, buf_span(&fsm->ahead.state), bytes);
 }
 
 void fsm_forget_ahead(struct fsm *fsm)
@@ -262,7 +283,9 @@ static const char *restore(struct fsm *fsm, struct span snapshot)
 {
     const struct raftlog_events *events = fsm->report->events;
     const struct fsm_ahead *ahead = &fsm->ahead;
-    if (ahead->stored.data != snapshot.data && !span_equal(ahead->stored, snapshot)) {
+    /* At startup libraft reads the file again, so the same bytes may have another address. */
+    bool is_unpacked = ahead->stored.data == snapshot.data || span_equal(ahead->stored, snapshot);
+    if (!is_unpacked) {
         fsm_forget_ahead(fsm);
         fsm_unpack_ahead(fsm, snapshot);
     }
@@ -294,14 +317,16 @@ static int on_restore(struct raft_fsm *raft, struct raft_buffer *buf)
     fsm_forget_ahead(fsm);
     if (why != NULL) {
         /* With correct checksums the disk is not at fault, and every node may fail alike. */
+        const char *hint = "keep the data directory, and run the release that wrote the snapshot";
+        if (why == damaged) {
+            hint = fsm->recovery_hint;
+        }
         snprintf(fsm->failure, sizeof fsm->failure, "the snapshot cannot be restored: %s; %s", why,
-                 why == damaged
-                     ? fsm->recovery_hint
-                     : "keep the data directory, and run the release that wrote the snapshot");
+                 hint);
         if (fsm->is_started) {
             report_fatal(fsm->report, "raftlog_restore_failed: %s", fsm->failure);
         }
-        return RAFT_CORRUPT;
+        return RAFT_CORRUPT; /* raft_start() fails, and its caller reports fsm->failure */
     }
     if (fsm->is_started) {
         fsm->snapshots_installed++;

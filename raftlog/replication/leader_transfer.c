@@ -131,6 +131,19 @@ static void ask_next(struct raftlog *log)
     }
 }
 
+static bool may_ask(const struct raftlog *log, uint64_t now_ms)
+{
+    /* libraft accepts no entries during a transfer. Accepted proposals are therefore committed
+     * first, or a planned restart would fail them. */
+    bool has_proposals = log->submission.is_in_flight || log->submission.queue.count > 0;
+    bool is_epoch_ending = log->epoch_close.is_active || log->guard.is_ending;
+    if (has_proposals || is_epoch_ending) {
+        return false;
+    }
+    bool is_asking = log->leader_transfer.is_requested || log->raft.transfer != NULL;
+    return !is_asking && now_ms >= log->leader_transfer.next_try_ms;
+}
+
 void raftlog_leader_transfer_poll(struct raftlog *log)
 {
     struct leader_transfer *leader_transfer = &log->leader_transfer;
@@ -150,12 +163,7 @@ void raftlog_leader_transfer_poll(struct raftlog *log)
         finish(log, false);
         return;
     }
-    /* libraft accepts no entries during a transfer. Accepted proposals are therefore committed
-     * first, or a planned restart would fail them. */
-    bool has_work = log->submission.is_in_flight || log->submission.queue.count > 0 ||
-                    log->epoch_close.is_active || log->guard.is_ending;
-    if (is_leader && !leader_transfer->is_requested && !has_work && log->raft.transfer == NULL &&
-        now_ms >= leader_transfer->next_try_ms) {
+    if (is_leader && may_ask(log, now_ms)) {
         ask_next(log);
     }
 }
@@ -177,7 +185,8 @@ static void begin(struct raftlog *log, uint64_t transferee_id, unsigned timeout_
 void raftlog_leader_transfer_tick(struct raftlog *log)
 {
     struct leader_transfer *leader_transfer = &log->leader_transfer;
-    if (!log->is_started || log->raft.state != RAFT_LEADER || leader_transfer->is_active) {
+    bool is_leader = log->is_started && log->raft.state == RAFT_LEADER;
+    if (!is_leader || leader_transfer->is_active) {
         return;
     }
     enum leader_fitness fitness = own_fitness(log);

@@ -76,7 +76,8 @@ static void on_stepped_down(void *ctx)
 {
     struct raftlog *log = ctx;
     log->fsm.session = 0;
-    /* They were decided on this leadership's state, and must not be submitted in a later term. */
+    /* Queued proposals were decided on this leadership's state, and must not be submitted in a
+     * later term. */
     raftlog_submission_drop(log);
     log->epoch_close.is_active = false;
     log->epoch_close.is_submitted = false;
@@ -101,15 +102,22 @@ static int on_truncating(void *ctx, raft_index index)
     /* libraft may have renamed and removed files without syncing the directory. A start that finds
      * the note must find these changes, too. */
     int rv = raft_files_sync(log->data.raft_dir);
-    return rv == 0 ? truncation_record(&log->truncation, index) : rv;
+    if (rv != 0) {
+        return rv;
+    }
+    return truncation_record(&log->truncation, index);
 }
 
 static int on_truncated(void *ctx, raft_index index)
 {
     struct raftlog *log = ctx;
-    int rv = truncation_is_done(log->data.raft_dir, index);
-    int noted = rv == 1 ? truncation_record(&log->truncation, 0) : 0;
-    return noted == 0 ? rv : noted;
+    int done = truncation_is_done(log->data.raft_dir, index);
+    if (done <= 0) {
+        return done;
+    }
+    /* Cleared before anything is appended, or the next start would remove the new entries. */
+    int rv = truncation_record(&log->truncation, 0);
+    return rv == 0 ? done : rv;
 }
 
 static int on_hard_state(void *ctx, raft_term term, raft_id vote)

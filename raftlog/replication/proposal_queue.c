@@ -50,13 +50,14 @@ struct span proposal_queue_take(struct proposal_queue *queue, size_t bytes_max, 
     const uint8_t *start = queue->bytes.data + queue->taken;
     size_t len = 0;
     while (*count < queue->count && *count < PROPOSAL_QUEUE_BATCH_MAX) {
-        struct span data = span_of(start + len + BATCH_ITEM_LEN, bytes_be32(start + len + 8));
+        const uint8_t *item = start + len;
+        struct span data = span_of(item + BATCH_ITEM_LEN, bytes_be32(item + BATCH_ITEM_LEN_AT));
         size_t cost = proposal_queue_cost(data);
         if (*count > 0 && len + cost > bytes_max) {
             break;
         }
         len += cost;
-        ++*count;
+        *count += 1;
     }
     queue->taken += len;
     queue->count -= *count;

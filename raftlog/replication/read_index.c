@@ -7,12 +7,18 @@
  * term. */
 #include "raftlog/raftlog_state.h"
 
+/* Whether [index] is applied, and also an entry of the current term. */
+static bool has_applied(const struct raft *raft, raft_index index)
+{
+    return raft->last_applied >= index &&
+           guard_verified_term_at(&raft->log, raft->last_applied) == raft->current_term;
+}
+
 static void complete_if_applied(struct raftlog *log)
 {
     const struct raft *raft = &log->raft;
     struct read_index *read_index = &log->read_index;
-    if (read_index->term == raft->current_term && raft->last_applied >= read_index->last_index &&
-        guard_verified_term_at(&raft->log, raft->last_applied) == raft->current_term) {
+    if (read_index->term == raft->current_term && has_applied(raft, read_index->last_index)) {
         read_index->current_ms = read_index->asked_ms;
     }
 }
@@ -30,6 +36,22 @@ static void set_target(struct raftlog *log, const struct peer *leader)
     }
 }
 
+static void advance_read_index(struct raftlog *log, const struct peer *leader, uint64_t since_ms)
+{
+    bool is_of_term = leader->reported_term == log->raft.current_term;
+    /* Completing the old target first makes room for the next, which may be applied already. */
+    complete_if_applied(log);
+    if (is_of_term) {
+        set_target(log, leader);
+        complete_if_applied(log);
+    }
+
+    /* Only the response to a later request covers all that was acknowledged by [since_ms]. */
+    if (leader->alive_at_ms <= since_ms || !is_of_term) {
+        peer_control_request_status(&log->control, leader->id);
+    }
+}
+
 bool raftlog_is_current(struct raftlog *log, uint64_t since_ms)
 {
     if (!log->is_started || log->is_closing) {
@@ -44,15 +66,7 @@ bool raftlog_is_current(struct raftlog *log, uint64_t since_ms)
     }
     const struct peer *leader = peers_find(&log->peers, log->guard.leader_id);
     if (log->raft.state == RAFT_FOLLOWER && leader != NULL) {
-        bool is_of_term = leader->reported_term == log->raft.current_term;
-        complete_if_applied(log);
-        if (is_of_term) {
-            set_target(log, leader);
-            complete_if_applied(log);
-        }
-        if (leader->alive_at_ms <= since_ms || !is_of_term) {
-            peer_control_request_status(&log->control, leader->id);
-        }
+        advance_read_index(log, leader, since_ms);
     }
     return log->read_index.current_ms > since_ms;
 }
@@ -61,27 +75,34 @@ bool raftlog_is_current(struct raftlog *log, uint64_t since_ms)
  * libraft may have queued it while this node was down. False: no target is known yet. */
 static bool find_target(struct raftlog *log)
 {
-    const struct peer *leader = peers_find(&log->peers, log->guard.leader_id);
-    if (log->reported_term != log->raft.current_term && leader != NULL && leader->is_known &&
-        leader->term == log->raft.current_term) {
-        log->reported_term = leader->term;
-        log->reported_last = leader->last_index;
+    if (log->reported_term == log->raft.current_term) {
+        return true;
     }
-    return log->reported_term == log->raft.current_term;
+    const struct peer *leader = peers_find(&log->peers, log->guard.leader_id);
+    bool has_reported = leader != NULL && leader->is_known;
+    if (!has_reported || leader->term != log->raft.current_term) {
+        return false;
+    }
+    log->reported_term = leader->term;
+    log->reported_last = leader->last_index;
+    return true;
 }
 
-static bool has_applied_all(struct raftlog *log)
+static bool check_caught_up(struct raftlog *log)
 {
-    const struct raft *raft = &log->raft;
-    return raft->state == RAFT_FOLLOWER && find_target(log) &&
-           raft->last_applied >= log->reported_last &&
-           guard_verified_term_at(&raft->log, raft->last_applied) == raft->current_term;
+    if (log->raft.state != RAFT_FOLLOWER) {
+        return guard_is_serving(&log->guard);
+    }
+    if (!find_target(log)) {
+        return false;
+    }
+    return has_applied(&log->raft, log->reported_last);
 }
 
 bool raftlog_has_caught_up(struct raftlog *log)
 {
     if (!log->has_caught_up && log->is_started) {
-        log->has_caught_up = guard_is_serving(&log->guard) || has_applied_all(log);
+        log->has_caught_up = check_caught_up(log);
     }
     return log->has_caught_up;
 }

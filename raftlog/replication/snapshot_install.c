@@ -35,7 +35,7 @@ static int put_snapshot(struct raft_io *io,
                         const struct raft_snapshot *snapshot,
                         raft_io_snapshot_put_cb done)
 {
-    struct raftlog *log = (struct raftlog *)((char *)io - offsetof(struct raftlog, io));
+    struct raftlog *log = raftlog_of_io(io);
     struct snapshot_install *install = &log->install;
     if (trailing != 0) { /* this node's own snapshot */
         return install->put(io, trailing, request, snapshot, done);
@@ -76,7 +76,11 @@ void raftlog_snapshot_install_attach(struct raftlog *log)
 bool raftlog_snapshot_install_poll(struct raftlog *log)
 {
     struct snapshot_install *install = &log->install;
-    if (install->is_unpacked && !fsm_read_ahead(&log->fsm, SNAPSHOT_INSTALL_STEP_BYTES)) {
+    if (!install->is_unpacked) {
+        return false;
+    }
+    bool has_more = fsm_read_ahead(&log->fsm, SNAPSHOT_INSTALL_STEP_BYTES);
+    if (!has_more) {
         install->is_unpacked = false;
         install->done(install->waiting, 0);
     }

@@ -12,8 +12,16 @@ enum { GATHER_MS = 1 }; /* a submission waits no longer than this for more propo
 
 static bool is_accepting(const struct raftlog *log)
 {
-    return log->is_started && !log->is_closing && log->fsm.session != 0 &&
-           guard_is_serving(&log->guard);
+    if (!log->is_started || log->is_closing) {
+        return false;
+    }
+    return log->fsm.session != 0 && guard_is_serving(&log->guard);
+}
+
+/* A leadership transfer and a membership change both wait for the queue to drain. */
+static bool is_draining(const struct raftlog *log)
+{
+    return log->leader_transfer.is_active || log->epoch_close.is_active;
 }
 
 static enum raftlog_error enqueue(struct raftlog *log,
@@ -32,11 +40,15 @@ static enum raftlog_error enqueue(struct raftlog *log,
     if (log->is_disk_low || proposal_queue_bytes(queue) + proposal_queue_cost(data) > bytes_max) {
         return RAFTLOG_FULL;
     }
-    /* Both wait for the queue to drain, which it might never do under load. */
-    if (log->leader_transfer.is_active || log->epoch_close.is_active) {
+    /* Under load, the queue would otherwise never drain. */
+    if (is_draining(log)) {
         return RAFTLOG_NOT_LEADER;
     }
-    log->submission.due_ms = queue->count == 0 ? due_ms : min(log->submission.due_ms, due_ms);
+
+    /* Proposals keep their order, so the whole queue is due when any of them is. */
+    if (queue->count == 0 || due_ms < log->submission.due_ms) {
+        log->submission.due_ms = due_ms;
+    }
     proposal_queue_push(queue, number, data);
     return RAFTLOG_OK;
 }
@@ -77,10 +89,11 @@ static void on_applied(struct raft_apply *request, int status, void *result)
 static struct raft_buffer pack(struct raftlog *log)
 {
     struct submission *submission = &log->submission;
+    int64_t stamp_ms = raftlog_clocks_stamp(log);
     struct batch_header header = {.origin = log->options.node_id,
                                   .session = log->fsm.session,
                                   .term = log->raft.current_term,
-                                  .stamp_ms = raftlog_clocks_stamp(log),
+                                  .stamp_ms = stamp_ms,
                                   .ends_epoch = log->epoch_close.is_submitted};
     struct span body =
         proposal_queue_take(&submission->queue, log->options.batch_bytes_max, &header.count);
@@ -88,6 +101,8 @@ static struct raft_buffer pack(struct raftlog *log)
     batch_seal(&header, body, &submission->scratch);
     submission->batches++;
     submission->proposals += header.count;
+
+    /* libraft takes ownership of the entry. */
     struct raft_buffer buffer = {.base = raft_malloc(submission->scratch.len),
                                  .len = submission->scratch.len};
     ensure(buffer.base != NULL);
@@ -144,14 +159,15 @@ static void on_linger_end(uv_timer_t *linger)
     (void)linger;
 }
 
-/* A leadership transfer and a membership change both wait for the queue to drain. */
+/* Whether the queue may wait for more proposals: none in it is due, and it has room. */
 static bool may_linger(const struct raftlog *log)
 {
+    if (uv_now(log->loop) >= log->submission.due_ms || is_draining(log)) {
+        return false;
+    }
     const struct proposal_queue *queue = &log->submission.queue;
     size_t bytes_max = min(log->options.batch_bytes_max, RAFTLOG_LINGER_BYTES);
-    return uv_now(log->loop) < log->submission.due_ms && queue->count < PROPOSAL_QUEUE_BATCH_MAX &&
-           proposal_queue_bytes(queue) < bytes_max && !log->leader_transfer.is_active &&
-           !log->epoch_close.is_active;
+    return queue->count < PROPOSAL_QUEUE_BATCH_MAX && proposal_queue_bytes(queue) < bytes_max;
 }
 
 /* Whether proposals are still arriving and there is time to wait for more. The first check always
@@ -162,36 +178,49 @@ static bool is_worth_waiting(const struct raftlog *log)
     if (submission->gathered == 0) {
         return true;
     }
-    return submission->queue.count > submission->gathered &&
-           proposal_queue_bytes(&submission->queue) < log->options.batch_bytes_max &&
-           uv_now(log->loop) - submission->gather_ms <= GATHER_MS;
+    if (submission->queue.count <= submission->gathered) {
+        return false;
+    }
+    bool has_room = proposal_queue_bytes(&submission->queue) < log->options.batch_bytes_max;
+    return has_room && uv_now(log->loop) - submission->gather_ms <= GATHER_MS;
+}
+
+/* Lets the loop run one more iteration without blocking, to read requests that have arrived. */
+static void gather(struct raftlog *log)
+{
+    struct submission *submission = &log->submission;
+    if (submission->gathered == 0) {
+        submission->gather_ms = uv_now(log->loop);
+    }
+    submission->gathered = submission->queue.count;
+    uv_idle_start(&submission->gatherer, on_idle);
 }
 
 void raftlog_submission_check(struct raftlog *log)
 {
     struct submission *submission = &log->submission;
-    bool is_open = !submission->is_in_flight && submission->queue.count > 0;
-    if (is_open && may_linger(log)) {
-        is_open = false;
-        uv_timer_start(&submission->linger, on_linger_end, submission->due_ms - uv_now(log->loop),
-                       0);
+    bool can_submit = !submission->is_in_flight && submission->queue.count > 0;
+    bool lingers = can_submit && may_linger(log);
+    if (lingers) {
+        uint64_t left_ms = submission->due_ms - uv_now(log->loop);
+        uv_timer_start(&submission->linger, on_linger_end, left_ms, 0);
     } else {
         uv_timer_stop(&submission->linger);
     }
-    if (is_open && submission->gathered == 0) {
-        submission->gather_ms = uv_now(log->loop);
-    }
-    if (is_open && is_worth_waiting(log)) {
-        submission->gathered = submission->queue.count;
-        uv_idle_start(&submission->gatherer, on_idle);
+
+    bool is_due = can_submit && !lingers;
+    if (is_due && is_worth_waiting(log)) {
+        gather(log);
         return;
     }
     submission->gathered = 0;
     uv_idle_stop(&submission->gatherer);
-    if (is_open) {
+
+    if (is_due) {
         submit(log);
     } else if (log->guard.commit_unsent != 0 && !submission->is_in_flight) {
-        guard_broadcast_commit(&log->guard); /* otherwise the next entry tells it */
+        /* There is no entry that would carry the commit index to the followers. */
+        guard_broadcast_commit(&log->guard);
     }
 }
 

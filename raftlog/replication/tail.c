@@ -6,17 +6,24 @@
 
 static raft_index last_of(const struct raft_log *log)
 {
-    size_t count = log->size == 0 ? 0 : (log->back + log->size - log->front) % log->size;
-    return count == 0 ? log->snapshot.last_index : log->offset + count;
+    bool is_empty = log->size == 0 || log->back == log->front;
+    if (is_empty) {
+        return log->snapshot.last_index;
+    }
+    size_t count = (log->back + log->size - log->front) % log->size; /* in the ring buffer */
+    return log->offset + count;
 }
 
-/* While a snapshot is installed, the log begins after the state. */
 bool raftlog_tail_end(const struct raftlog *log, uint64_t *term, uint64_t *index)
 {
     const struct raft_log *entries = &log->raft.log;
     *index = last_of(entries);
     *term = guard_verified_term_at(entries, *index);
-    return log->is_started && *index > 0 && log->raft.last_applied >= entries->offset;
+    if (!log->is_started || *index == 0) {
+        return false;
+    }
+    /* While a snapshot is installed, there is a gap between the state and the log. */
+    return log->raft.last_applied >= entries->offset;
 }
 
 bool raftlog_tail_visit(const struct raftlog *log,
@@ -39,6 +46,7 @@ bool raftlog_tail_visit(const struct raftlog *log,
         if (batch.header.ends_epoch) {
             continue;
         }
+        /* The index and the timestamp advance as they would if the batch were applied (fsm.c). */
         entry.index++;
         entry.term = batch.header.term;
         entry.stamp_ms = max(entry.stamp_ms, batch.header.stamp_ms);

@@ -18,6 +18,7 @@
 #include "rpc/base/memory.h"
 
 enum { SECOND_MS = 1000 };
+enum { HANDLES_COUNT = 7 }; /* start_handles() opens them, and begin_close() closes them */
 
 /* ---- The loop's handles ---- */
 
@@ -31,13 +32,20 @@ static void on_busy_poll(uv_idle_t *busy_poll)
 /* Runs one step of a snapshot installation or of an apply backlog. */
 static void catch_up(struct raftlog *log)
 {
-    if (raftlog_snapshot_install_poll(log) || guard_apply_budget_poll(&log->guard)) {
+    bool has_more = raftlog_snapshot_install_poll(log);
+    if (!has_more) {
+        has_more = guard_apply_budget_poll(&log->guard);
+    }
+
+    /* The loop does not block while an idle handle is active. */
+    if (has_more) {
         uv_idle_start(&log->busy_poll, on_busy_poll);
     } else {
         uv_idle_stop(&log->busy_poll);
     }
 }
 
+/* Runs after the I/O of each loop iteration, and so outside of any call from libraft. */
 static void on_check(uv_check_t *check)
 {
     struct raftlog *log = check->data;
@@ -53,6 +61,7 @@ static void on_check(uv_check_t *check)
     }
 }
 
+/* Runs after the timers, before the loop blocks. */
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct raftlog *log = prepare->data;
@@ -91,7 +100,7 @@ static void start_handles(struct raftlog *log)
     log->busy_poll.data = log;
     log->seconds.data = log;
     log->votes_release.data = log;
-    log->open_parts += 7;
+    log->open_parts += HANDLES_COUNT;
     uv_check_start(&log->check, on_check);
     uv_prepare_start(&log->prepare, on_prepare);
     uv_timer_start(&log->seconds, on_second, 0, SECOND_MS);
@@ -104,7 +113,8 @@ static void release_ref(void *ctx)
 {
     struct raftlog *log = ctx;
     ensure(log->open_parts > 0);
-    if (--log->open_parts > 0) {
+    log->open_parts--;
+    if (log->open_parts > 0) {
         return;
     }
     void (*closed)(void *) = log->closed;
@@ -138,7 +148,8 @@ static void begin_close(struct raftlog *log, void (*closed)(void *ctx))
     log->guard.is_closing = true;
     log->closed = closed;
     log->open_parts++; /* for this function, so that nothing is freed before it ends */
-    if (log->check.data != NULL) {
+    bool has_handles = log->check.data != NULL; /* raftlog_open() may have failed before that */
+    if (has_handles) {
         uv_close((uv_handle_t *)&log->check, on_handle_closed);
         uv_close((uv_handle_t *)&log->prepare, on_handle_closed);
         uv_close((uv_handle_t *)&log->busy_poll, on_handle_closed);
@@ -157,7 +168,11 @@ static void begin_close(struct raftlog *log, void (*closed)(void *ctx))
 
 static void close_if_asked(struct raftlog *log)
 {
-    if (log->is_close_asked && !log->is_closing && !guard_is_rewriting(&log->guard)) {
+    if (!log->is_close_asked || log->is_closing) {
+        return;
+    }
+    /* During a rewrite, libraft would free memory that the thread pool still uses. */
+    if (!guard_is_rewriting(&log->guard)) {
         begin_close(log, log->closed);
     }
 }
@@ -197,20 +212,40 @@ static struct raftlog *new_log(const struct raftlog_options *options,
 
 static bool open_parts(struct raftlog *log, char *message, size_t len)
 {
-    if (!raftlog_recover(log, message, len) || !raftlog_libraft_open(log, message, len)) {
+    if (!raftlog_recover(log, message, len)) {
         return false;
     }
+    if (!raftlog_libraft_open(log, message, len)) {
+        return false;
+    }
+
+    /* Each of these wraps the I/O functions that it finds, so libraft calls the last one first. The
+     * guard thus shortens a message before its evicted entries are read back. */
     raftlog_network_attach(log);
     raftlog_entry_read_attach(log);
     raftlog_snapshot_install_attach(log);
-    guard_attach(&log->guard, &log->raft, &log->io, GUARD_ALL, false, &raftlog_leadership_events,
-                 log);
+    guard_attach(&log->guard, &log->raft, &log->io, GUARD_ALL, /* is_rejoining */ false,
+                 &raftlog_leadership_events, log);
     log->guard.initial_voters = &log->initial_voters;
     if (log->epoch.number > 0) {
         guard_epoch_begin(&log->guard, &log->epoch, log->disk);
     }
     start_handles(log);
     return raftlog_network_open(log, message, len);
+}
+
+static bool open_and_start(struct raftlog *log, char *message, size_t len)
+{
+    const struct raftlog_options *options = &log->options;
+    const char *hint = raftlog_recovery_hint(log->epoch.count);
+    if (!data_dir_open(&log->data, options->dir, options->cluster_id, options->node_id, hint,
+                       message, len)) {
+        return false;
+    }
+    if (!raftlog_preload(log, open_parts, message, len)) {
+        return false;
+    }
+    return raftlog_start_advance(log, message, len);
 }
 
 enum raftlog_error raftlog_open(struct raftlog **out,
@@ -231,10 +266,7 @@ enum raftlog_error raftlog_open(struct raftlog **out,
     *out = log; /* the owner's callbacks may need it before this function returns */
     raftlog_clocks_init(log);
     raftlog_network_init(log);
-    bool ok = data_dir_open(&log->data, options->dir, options->cluster_id, options->node_id,
-                            raftlog_recovery_hint(log->epoch.count), message, message_len) &&
-              raftlog_preload(log, open_parts, message, message_len) &&
-              raftlog_start_advance(log, message, message_len);
+    bool ok = open_and_start(log, message, message_len);
     raftlog_preload_close(log);
     if (!ok) {
         *out = NULL;

@@ -15,6 +15,15 @@ const struct raftlog_peer *options_self(const struct raftlog_options *options)
     return NULL;
 }
 
+/* Whether [text] has 1 to [len_max] bytes. */
+static bool has_valid_length(const char *text, size_t len_max)
+{
+    if (text == NULL || text[0] == '\0') {
+        return false;
+    }
+    return strlen(text) <= len_max;
+}
+
 static const char *check_peers(const struct raftlog_options *options)
 {
     if (options->peers_count == 0 || options->peers_count > OPTIONS_PEERS_MAX) {
@@ -25,8 +34,7 @@ static const char *check_peers(const struct raftlog_options *options)
         if (peer->id == 0 || peer->id > INT32_MAX) {
             return "node ids must be 1 to 2147483647";
         }
-        if (peer->host == NULL || peer->host[0] == '\0' || peer->port == 0 ||
-            strlen(peer->host) > CONFIG_EPOCH_HOST_BYTES_MAX) {
+        if (!has_valid_length(peer->host, CONFIG_EPOCH_HOST_BYTES_MAX) || peer->port == 0) {
             return "each node needs a host and a port";
         }
         for (size_t k = 0; k < i; k++) {
@@ -35,14 +43,18 @@ static const char *check_peers(const struct raftlog_options *options)
             }
         }
     }
-    return options_self(options) == NULL ? "this node's id is not among the nodes" : NULL;
+    if (options_self(options) == NULL) {
+        return "this node's id is not among the nodes";
+    }
+    return NULL;
 }
 
 static const char *check_sizes(const struct raftlog_options *options)
 {
-    if (options->proposal_bytes_max == 0 || options->batch_bytes_max == 0 ||
-        options->proposal_bytes_max > BATCH_RAW_BYTES_MAX - BATCH_ITEM_LEN ||
-        options->batch_bytes_max > BATCH_RAW_BYTES_MAX) {
+    bool is_zero = options->proposal_bytes_max == 0 || options->batch_bytes_max == 0;
+    bool is_too_large = options->proposal_bytes_max > BATCH_RAW_BYTES_MAX - BATCH_ITEM_LEN ||
+                        options->batch_bytes_max > BATCH_RAW_BYTES_MAX;
+    if (is_zero || is_too_large) {
         return "a proposal and a batch must be 1 byte to 16 MiB";
     }
     if (options->queue_bytes_max < options->proposal_bytes_max + BATCH_ITEM_LEN) {
@@ -64,7 +76,10 @@ static const char *check_security(const struct raftlog_security *security)
             return "a peer secret must have at least 16 bytes";
         }
     }
-    return security->mode != RAFTLOG_TLS_NEVER && security->tls == NULL ? "TLS is missing" : NULL;
+    if (security->mode != RAFTLOG_TLS_NEVER && security->tls == NULL) {
+        return "TLS is missing";
+    }
+    return NULL;
 }
 
 const char *options_check(const struct raftlog_options *options)
@@ -73,14 +88,15 @@ const char *options_check(const struct raftlog_options *options)
     if (error != NULL) {
         return error;
     }
-    if (options->cluster_id == NULL || options->cluster_id[0] == '\0' ||
-        strlen(options->cluster_id) > HELLO_CLUSTER_ID_MAX ||
+    if (!has_valid_length(options->cluster_id, HELLO_CLUSTER_ID_MAX) ||
         strpbrk(options->cluster_id, "\r\n") != NULL) {
         return "the cluster id must be one line of 1 to 255 bytes";
     }
-    error = options->peers_count > 1 ? check_security(&options->security) : NULL;
-    if (error != NULL) {
-        return error;
+    if (options->peers_count > 1) { /* a single node has no peer connections */
+        error = check_security(&options->security);
+        if (error != NULL) {
+            return error;
+        }
     }
     if (options->registration.len > HELLO_REGISTRATION_MAX) {
         return "this node's addresses and rack are too long";
@@ -93,7 +109,9 @@ const char *options_check(const struct raftlog_options *options)
 
 const char *raftlog_recovery_hint(size_t peers_count)
 {
-    return peers_count > 1 ? "remove this node's data directory so that it rejoins (but keep it if "
-                             "the cluster has no other member)"
-                           : "no other node has a copy of the lost data: restore a backup";
+    if (peers_count > 1) {
+        return "remove this node's data directory so that it rejoins (but keep it if "
+               "the cluster has no other member)";
+    }
+    return "no other node has a copy of the lost data: restore a backup";
 }

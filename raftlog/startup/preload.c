@@ -21,7 +21,7 @@ static int return_preloaded(struct raft_io *io,
                             struct raft_entry **entries,
                             size_t *count)
 {
-    struct raftlog *log = (struct raftlog *)((char *)io - offsetof(struct raftlog, io));
+    struct raftlog *log = raftlog_of_io(io);
     const struct preload_log *from = &log->preload.log;
     io->load = log->preload.load;
     *term = from->term;
@@ -66,10 +66,17 @@ bool raftlog_preload(struct raftlog *log, preload_open_fn *open, char *message, 
 {
     struct opening opening = {.log = log, .open = open, .message = message, .len = len};
     struct raft_files files;
+    int rv = raft_files_list(log->data.raft_dir, &files);
+    bool has_snapshot = rv == 0 && files.snapshot_index > 0;
+
+    /* Any other node than a voter may have to wait for its peers before it starts libraft. */
     uv_thread_t thread;
-    if (raft_files_list(log->data.raft_dir, &files) == 0 && files.snapshot_index > 0 &&
-        log->data.marker == DATA_DIR_MARKER_VOTER &&
-        uv_thread_create(&thread, open_and_load, &opening) == 0) {
+    bool has_thread = false;
+    if (has_snapshot && log->data.marker == DATA_DIR_MARKER_VOTER) {
+        has_thread = uv_thread_create(&thread, open_and_load, &opening) == 0;
+    }
+
+    if (has_thread) {
         read_snapshot(log, files.snapshot);
         ensure(uv_thread_join(&thread) == 0);
     } else {

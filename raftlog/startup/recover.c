@@ -51,6 +51,19 @@ static bool mark_rejoining(struct raftlog *log, char *message, size_t len)
     return true;
 }
 
+/* The only voter of a cluster has no peer from which it could catch up. */
+static bool has_lost_only_copy(const struct raftlog *log)
+{
+    if (log->epoch.count != 1) {
+        return false;
+    }
+    if (log->epoch.number == 0) {
+        return log->startup.join_state == HELLO_REJOINING;
+    }
+    bool is_listed = config_epoch_has_voter(&log->epoch, log->options.node_id, log->disk);
+    return is_listed && log->startup.join_state != HELLO_VOTER;
+}
+
 static bool determine_join_state(struct raftlog *log,
                                  const struct raft_dir *found,
                                  char *message,
@@ -78,12 +91,7 @@ static bool determine_join_state(struct raftlog *log,
             log->startup.needs_term = true;
             break;
     }
-    bool is_only_copy_lost =
-        log->epoch.number == 0
-            ? log->startup.join_state == HELLO_REJOINING
-            : log->startup.join_state != HELLO_VOTER &&
-                  config_epoch_has_voter(&log->epoch, log->options.node_id, log->disk);
-    if (ok && log->epoch.count == 1 && is_only_copy_lost) {
+    if (ok && has_lost_only_copy(log)) {
         snprintf(message, len, "%s has lost entries (%s): %s", log->data.raft_dir, found->file,
                  raftlog_recovery_hint(log->epoch.count));
         return false;
@@ -107,10 +115,11 @@ static bool read_epoch(struct raftlog *log, char *message, size_t len)
 static bool assign_disk_id(struct raftlog *log, char *message, size_t len)
 {
     bool is_empty = log->startup.join_state == HELLO_EMPTY;
-    /* An epoch is saved before any of its terms, and an identity before any log. So the file was
-     * lost, and the configured nodes may not be the voters. */
-    if (config_epoch_of_term(log->startup.term) > log->epoch.number ||
-        (!is_empty && log->epoch.identity == 0)) {
+    /* An epoch is saved before any of its terms, and an identity before any log. If either is
+     * missing, the file was lost, and the configured nodes may not be the voters. */
+    bool lacks_epoch = config_epoch_of_term(log->startup.term) > log->epoch.number;
+    bool lacks_identity = !is_empty && log->epoch.identity == 0;
+    if (lacks_epoch || lacks_identity) {
         snprintf(message, len, "%s/config_epoch is damaged or missing: %s", log->data.dir,
                  raftlog_recovery_hint(log->epoch.count));
         return false;
@@ -128,8 +137,10 @@ static bool assign_disk_id(struct raftlog *log, char *message, size_t len)
         ensure(getrandom(&log->disk, sizeof log->disk, 0) == sizeof log->disk);
     }
     int rv = epoch_file_write(&log->data, log->disk, &log->epoch);
-    return rv == 0 ||
-           disk_error_format(message, len, rv, "cannot write %s/config_epoch", log->data.dir);
+    if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot write %s/config_epoch", log->data.dir);
+    }
+    return true;
 }
 
 /* ---- Crash recovery ---- */
@@ -186,26 +197,42 @@ static bool reconcile_hard_state(struct raftlog *log,
                 return false;
         }
     }
-    return rv == 0 || disk_error_format(message, len, rv,
-                                        "cannot write the term to the files in %s", log->data.dir);
+    if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot write the term to the files in %s",
+                                 log->data.dir);
+    }
+    return true;
 }
 
-static bool finish_truncation(struct raftlog *log, char *message, size_t len)
+static int finish_truncation_at(struct raftlog *log, uint64_t index)
 {
-    int rv = truncation_open(&log->truncation, log->data.dir);
-    uint64_t index = log->truncation.index;
-    int removed = rv == 0 && index != 0 ? truncation_finish(log->data.raft_dir, index) : 0;
+    int removed = truncation_finish(log->data.raft_dir, index);
+    if (removed < 0) {
+        return removed;
+    }
     if (removed > 0) {
         report_log(&log->report, RAFTLOG_WARN,
                    "raftlog_truncation_finished dir=%s index=%" PRIu64
                    " files=%d: this node stopped while removing entries that were never committed",
                    log->data.raft_dir, index, removed);
     }
-    rv = removed < 0 ? removed : rv;
-    rv = rv == 0 && index != 0 ? truncation_record(&log->truncation, 0) : rv;
-    return rv == 0 || disk_error_format(message, len, rv,
-                                        "cannot finish the truncation recorded in %s/truncation",
-                                        log->data.dir);
+    /* Cleared last, so that the next start continues after a crash in between. */
+    return truncation_record(&log->truncation, 0);
+}
+
+static bool finish_truncation(struct raftlog *log, char *message, size_t len)
+{
+    int rv = truncation_open(&log->truncation, log->data.dir);
+    uint64_t index = log->truncation.index;
+    if (rv == 0 && index != 0) {
+        rv = finish_truncation_at(log, index);
+    }
+    if (rv != 0) {
+        return disk_error_format(message, len, rv,
+                                 "cannot finish the truncation recorded in %s/truncation",
+                                 log->data.dir);
+    }
+    return true;
 }
 
 static bool finish_install(struct raftlog *log, char *message, size_t len)
@@ -217,38 +244,66 @@ static bool finish_install(struct raftlog *log, char *message, size_t len)
                    "segments that a peer's snapshot has replaced",
                    log->data.raft_dir, removed);
     }
-    return removed >= 0 || disk_error_format(message, len, removed, "cannot check or repair %s",
-                                             log->data.raft_dir);
+    if (removed < 0) {
+        return disk_error_format(message, len, removed, "cannot check or repair %s",
+                                 log->data.raft_dir);
+    }
+    return true;
+}
+
+/* Fills in [found]. Returns false if libraft must not load the log. */
+static bool inspect_log(struct raftlog *log, struct raft_dir *found, char *message, size_t len)
+{
+    int rv = raft_dir_inspect(log->data.raft_dir, found);
+    if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot read %s/%s", log->data.raft_dir,
+                                 found->file);
+    }
+    if (found->health == RAFT_DIR_CORRUPT) {
+        snprintf(message, len, "%s/%s is damaged: %s", log->data.raft_dir, found->file,
+                 raftlog_recovery_hint(log->epoch.count));
+        return false;
+    }
+    if (found->health == RAFT_DIR_LOST_TAIL) {
+        report_log(&log->report, RAFTLOG_ERROR,
+                   "raftlog_entries_damaged dir=%s file=%s: entries after a damaged one are "
+                   "dropped; this node catches up before it votes again",
+                   log->data.raft_dir, found->file);
+    }
+    return true;
 }
 
 bool raftlog_recover(struct raftlog *log, char *message, size_t len)
 {
-    /* The order matters: a truncation is finished before anything else looks at the log, and a torn
-     * file is removed when it is recorded that this node may have lost entries. */
-    if (!read_epoch(log, message, len) || !finish_truncation(log, message, len) ||
-        !finish_install(log, message, len)) {
+    if (!read_epoch(log, message, len)) {
+        return false;
+    }
+
+    /* Interrupted operations are finished first, or what they have left could count as damage. */
+    if (!finish_truncation(log, message, len)) {
+        return false;
+    }
+    if (!finish_install(log, message, len)) {
         return false;
     }
     struct raft_dir found;
-    int rv = raft_dir_inspect(log->data.raft_dir, &found);
-    if (rv != 0) {
-        return disk_error_format(message, len, rv, "cannot read %s/%s", log->data.raft_dir,
-                                 found.file);
-    }
-    if (found.health == RAFT_DIR_CORRUPT) {
-        snprintf(message, len, "%s/%s is damaged: %s", log->data.raft_dir, found.file,
-                 raftlog_recovery_hint(log->epoch.count));
+    if (!inspect_log(log, &found, message, len)) {
         return false;
     }
-    if (found.health == RAFT_DIR_LOST_TAIL) {
-        report_log(&log->report, RAFTLOG_ERROR,
-                   "raftlog_entries_damaged dir=%s file=%s: entries after a damaged one are "
-                   "dropped; this node catches up before it votes again",
-                   log->data.raft_dir, found.file);
+
+    /* The join state depends on the corrected term, and the disk id on the join state. */
+    if (!reconcile_hard_state(log, &found, message, len)) {
+        return false;
     }
-    if (!reconcile_hard_state(log, &found, message, len) ||
-        !determine_join_state(log, &found, message, len) || !assign_disk_id(log, message, len) ||
-        !remove_torn(log, &found, message, len)) {
+    if (!determine_join_state(log, &found, message, len)) {
+        return false;
+    }
+    if (!assign_disk_id(log, message, len)) {
+        return false;
+    }
+
+    /* A torn file may be the only evidence of lost entries, so it stays until that is recorded. */
+    if (!remove_torn(log, &found, message, len)) {
         return false;
     }
     raft_dir_remove_unused(log->data.raft_dir, &found);

@@ -19,11 +19,12 @@
 #include "raftlog/raftlog.h"
 #include "raftlog/raftlog_state.h"
 #include "rpc/base/ensure.h"
+#include "rpc/base/minmax.h"
 
 bool raftlog_awaits_initial_snapshot(const struct raftlog *log)
 {
-    return log->options.has_initial_snapshot && log->startup.join_state == HELLO_EMPTY &&
-           log->initial_snapshot.len == 0;
+    bool is_needed = log->options.has_initial_snapshot && log->startup.join_state == HELLO_EMPTY;
+    return is_needed && log->initial_snapshot.len == 0;
 }
 
 void raftlog_set_initial_snapshot(struct raftlog *log,
@@ -35,6 +36,21 @@ void raftlog_set_initial_snapshot(struct raftlog *log,
     log_snapshot_encode(&header, snapshot->state, &log->initial_snapshot);
 }
 
+static int write_and_sync(int fd, struct span bytes)
+{
+    for (size_t at = 0; at < bytes.len;) {
+        ssize_t n = write(fd, bytes.data + at, bytes.len - at);
+        if (n < 0) {
+            return -errno;
+        }
+        at += (size_t)n;
+    }
+    if (fsync(fd) != 0) {
+        return -errno;
+    }
+    return 0;
+}
+
 static int write_file(const char *dir, const char *name, struct span bytes)
 {
     char path[DATA_DIR_PATH_MAX + RAFT_FILES_NAME_LEN];
@@ -43,11 +59,7 @@ static int write_file(const char *dir, const char *name, struct span bytes)
     if (fd < 0) {
         return -errno;
     }
-    ssize_t n = 0;
-    for (size_t at = 0; n >= 0 && at < bytes.len; at += (size_t)n) {
-        n = write(fd, bytes.data + at, bytes.len - at);
-    }
-    int rv = n >= 0 && fsync(fd) == 0 ? 0 : -errno;
+    int rv = write_and_sync(fd, bytes);
     close(fd);
     return rv;
 }
@@ -59,7 +71,8 @@ static void encode_meta(struct span voters, struct buf *out)
     uint64_t head[] = {htole64(1), 0, htole64(1), htole64(voters.len)};
     buf_append(out, head, sizeof head);
     buf_append(out, voters.data, voters.len);
-    head[1] = htole64(raft_crc(0, out->data + 16, out->len - 16));
+    size_t summed_at = 2 * sizeof *head;
+    head[1] = htole64(raft_crc(0, out->data + summed_at, out->len - summed_at));
     memcpy(out->data, head, sizeof head);
 }
 
@@ -75,14 +88,34 @@ static bool write_initial_snapshot(struct raftlog *log, char *message, size_t le
     raft_files_name_closed(&(struct raft_files_range){1, 1}, first_entry);
     encode_meta(log->transport.configuration, &meta);
     int rv = write_file(dir, RAFT_FILES_INITIAL_SNAPSHOT, buf_span(&log->initial_snapshot));
-    rv = rv == 0 ? write_file(dir, RAFT_FILES_INITIAL_SNAPSHOT ".meta", buf_span(&meta)) : rv;
-    rv = rv == 0 ? raft_files_remove(dir, first_entry) : rv;
+    if (rv == 0) {
+        rv = write_file(dir, RAFT_FILES_INITIAL_SNAPSHOT ".meta", buf_span(&meta));
+    }
+    if (rv == 0) {
+        rv = raft_files_remove(dir, first_entry); /* this also syncs the directory */
+    }
     buf_close(&meta);
-    return rv == 0 ||
-           disk_error_format(message, len, rv, "cannot write the first snapshot to %s", dir);
+    if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot write the first snapshot to %s", dir);
+    }
+    return true;
 }
 
 static const char *const join_state_texts[] = {"empty", "bootstrapped", "voter", "rejoining"};
+
+/* Writes, for example, "2:voter,3:unknown". */
+static void format_join_states(const struct peers *peers, char *text, size_t size)
+{
+    size_t at = 0;
+    text[0] = '\0';
+    for (size_t i = 0; i < peers->count && at < size; i++) {
+        const struct peer *peer = &peers->items[i];
+        const char *separator = i == 0 ? "" : ",";
+        const char *state = peer->is_known ? join_state_texts[peer->join_state] : "unknown";
+        int n = snprintf(text + at, size - at, "%s%" PRIu64 ":%s", separator, peer->id, state);
+        at += (size_t)max(n, 0);
+    }
+}
 
 /* Logs the join states of this node and its peers. */
 static void log_wait(struct raftlog *log)
@@ -104,26 +137,29 @@ static void log_wait(struct raftlog *log)
                    log->options.node_id);
         return;
     }
-    char others[REPORT_LINE_MAX / 2] = "";
-    size_t at = 0;
-    for (size_t i = 0; i < log->peers.count && at < sizeof others; i++) {
-        const struct peer *peer = &log->peers.items[i];
-        int n = snprintf(others + at, sizeof others - at, "%s%" PRIu64 ":%s", i == 0 ? "" : ",",
-                         peer->id, peer->is_known ? join_state_texts[peer->join_state] : "unknown");
-        at += n > 0 ? (size_t)n : 0;
+
+    char others[REPORT_LINE_MAX / 2];
+    format_join_states(&log->peers, others, sizeof others);
+    const char *hint = "";
+    if (raftlog_awaits_initial_snapshot(log)) {
+        hint = ": cluster.id names a backup; upload it with rosterctl backup restore";
     }
     report_log(&log->report, RAFTLOG_INFO, "raftlog_waiting join_state=%s peers=%s%s",
-               join_state_texts[log->startup.join_state], others,
-               raftlog_awaits_initial_snapshot(log)
-                   ? ": cluster.id names a backup; upload it with rosterctl backup restore"
-                   : "");
+               join_state_texts[log->startup.join_state], others, hint);
 }
 
 static bool set_marker(struct raftlog *log, enum data_dir_marker marker, char *message, size_t len)
 {
-    int rv = marker == DATA_DIR_MARKER_NONE ? data_dir_clear_marker(&log->data)
-                                            : data_dir_set_marker(&log->data, marker);
-    return rv == 0 || disk_error_format(message, len, rv, "cannot write %s/voter", log->data.dir);
+    int rv;
+    if (marker == DATA_DIR_MARKER_NONE) {
+        rv = data_dir_clear_marker(&log->data);
+    } else {
+        rv = data_dir_set_marker(&log->data, marker);
+    }
+    if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot write %s/voter", log->data.dir);
+    }
+    return true;
 }
 
 uint64_t raftlog_cluster_identity(const struct raftlog *log)
@@ -144,8 +180,10 @@ static bool save_identity(struct raftlog *log, uint64_t identity, char *message,
     log->record.len = 0;
     config_epoch_encode(&log->epoch, &log->record);
     int rv = epoch_file_write(&log->data, log->disk, &log->epoch);
-    return rv == 0 ||
-           disk_error_format(message, len, rv, "cannot write %s/config_epoch", log->data.dir);
+    if (rv != 0) {
+        return disk_error_format(message, len, rv, "cannot write %s/config_epoch", log->data.dir);
+    }
+    return true;
 }
 
 /* Writes the first entry of a new cluster's log: the list of its voters. */
@@ -159,8 +197,10 @@ static bool bootstrap(struct raftlog *log, char *message, size_t len)
             log->data.raft_dir, raft_strerror(rv), log->io.errmsg);
         return false;
     }
-    if (log->options.has_initial_snapshot && !write_initial_snapshot(log, message, len)) {
-        return false;
+    if (log->options.has_initial_snapshot) {
+        if (!write_initial_snapshot(log, message, len)) {
+            return false;
+        }
     }
     log->startup.join_state = HELLO_BOOTSTRAPPED;
     log->startup.term = 1;
@@ -169,17 +209,33 @@ static bool bootstrap(struct raftlog *log, char *message, size_t len)
     return set_marker(log, DATA_DIR_MARKER_FRESH, message, len);
 }
 
+static bool has_restore_failed(const struct raftlog *log)
+{
+    return log->fsm.failure[0] != '\0';
+}
+
 /* When libraft loads its files it first completes what a crash has interrupted. If it fails after
  * that, a second load may succeed. */
 static int start_library(struct raftlog *log)
 {
     int rv = raft_start(&log->raft);
-    if (rv != 0 && log->fsm.failure[0] == '\0' && log->raft.state == RAFT_UNAVAILABLE) {
+    bool may_retry = !has_restore_failed(log) && log->raft.state == RAFT_UNAVAILABLE;
+    if (rv != 0 && may_retry) {
         report_log(&log->report, RAFTLOG_WARN, "raftlog_load_retried dir=%s error='%s' detail='%s'",
                    log->data.raft_dir, raft_strerror(rv), log->io.errmsg);
         rv = raft_start(&log->raft);
     }
     return rv;
+}
+
+static void format_load_error(const struct raftlog *log, int rv, char *message, size_t len)
+{
+    if (has_restore_failed(log)) {
+        snprintf(message, len, "cannot load %s: %s", log->data.raft_dir, log->fsm.failure);
+    } else {
+        snprintf(message, len, "cannot load %s: %s (%s); %s", log->data.raft_dir, raft_strerror(rv),
+                 log->io.errmsg, raftlog_libraft_advice(log, rv, log->io.errmsg));
+    }
 }
 
 static void on_votes_release(uv_timer_t *timer)
@@ -193,8 +249,10 @@ static void on_votes_release(uv_timer_t *timer)
 static bool enter_epoch(struct raftlog *log, char *message, size_t len)
 {
     raftlog_epoch_switch_update_join_state(log);
-    return log->data.marker == DATA_DIR_MARKER_VOTER ||
-           set_marker(log, DATA_DIR_MARKER_VOTER, message, len);
+    if (log->data.marker == DATA_DIR_MARKER_VOTER) {
+        return true;
+    }
+    return set_marker(log, DATA_DIR_MARKER_VOTER, message, len);
 }
 
 static bool start(struct raftlog *log, char *message, size_t len)
@@ -206,19 +264,16 @@ static bool start(struct raftlog *log, char *message, size_t len)
     buf_close(&log->initial_snapshot);
     int rv = start_library(log);
     if (rv != 0) {
-        snprintf(message, len, "cannot load %s: %s", log->data.raft_dir,
-                 log->fsm.failure[0] != '\0' ? log->fsm.failure : raft_strerror(rv));
-        if (log->fsm.failure[0] == '\0') {
-            size_t at = strlen(message);
-            snprintf(message + at, len - at, " (%s); %s", log->io.errmsg,
-                     raftlog_libraft_advice(log, rv, log->io.errmsg));
-        }
+        format_load_error(log, rv, message, len);
         return false;
     }
     entry_cache_begin(&log->entry_cache, &log->raft);
-    if (log->epoch.number > 0 && !enter_epoch(log, message, len)) {
-        return false;
+    if (log->epoch.number > 0) {
+        if (!enter_epoch(log, message, len)) {
+            return false;
+        }
     }
+
     log->is_started = true;
     log->fsm.is_started = true;
     report_log(&log->report, RAFTLOG_INFO,
@@ -256,8 +311,51 @@ static bool take_term(struct raftlog *log, uint64_t term, char *message, size_t 
     log->startup.term = term;
     /* No marker with a term above 1 means "rejoining, term taken" (recover.c), so a restart does
      * not depose the leader again. */
-    return log->data.marker == DATA_DIR_MARKER_NONE ||
-           set_marker(log, DATA_DIR_MARKER_NONE, message, len);
+    if (log->data.marker == DATA_DIR_MARKER_NONE) {
+        return true;
+    }
+    return set_marker(log, DATA_DIR_MARKER_NONE, message, len);
+}
+
+static enum startup_step next_step(const struct raftlog *log, struct startup_values *values)
+{
+    /* Later epochs list the disks that may vote, so the peers need not be asked. */
+    if (log->epoch.number > 0) {
+        return STARTUP_START;
+    }
+    enum startup_step step =
+        startup_decide(&log->startup, log->options.node_id, &log->peers, values);
+    if (step == STARTUP_BOOTSTRAP && raftlog_awaits_initial_snapshot(log)) {
+        return STARTUP_WAIT;
+    }
+    return step;
+}
+
+/* The cluster's identity is saved before any entry or term (cluster_identity.h). */
+static bool run_step(struct raftlog *log,
+                     enum startup_step step,
+                     const struct startup_values *values,
+                     char *message,
+                     size_t len)
+{
+    switch (step) {
+        case STARTUP_BOOTSTRAP:
+            if (!save_identity(log, values->identity, message, len)) {
+                return false;
+            }
+            return bootstrap(log, message, len);
+        case STARTUP_VOTE:
+            log->startup.join_state = HELLO_VOTER;
+            return set_marker(log, DATA_DIR_MARKER_VOTER, message, len);
+        case STARTUP_TAKE_TERM:
+            if (!save_identity(log, values->identity, message, len)) {
+                return false;
+            }
+            return take_term(log, values->term, message, len);
+        default:
+            ensure(step == STARTUP_START);
+            return start(log, message, len);
+    }
 }
 
 bool raftlog_start_advance(struct raftlog *log, char *message, size_t len)
@@ -265,36 +363,16 @@ bool raftlog_start_advance(struct raftlog *log, char *message, size_t len)
     if (log->startup.join_state == HELLO_EMPTY || log->startup.join_state == HELLO_BOOTSTRAPPED) {
         raftlog_clocks_init(log); /* a cluster forms with the clock as it is set now */
     }
+
+    /* If the epoch is ending, epoch_switch.c calls this again once the next one has begun. */
     while (!log->is_started && !log->is_closing && !log->guard.is_ending) {
         struct startup_values values = {0};
-        bool ok = true;
-        enum startup_step step =
-            log->epoch.number > 0
-                ? STARTUP_START
-                : startup_decide(&log->startup, log->options.node_id, &log->peers, &values);
-        switch (step == STARTUP_BOOTSTRAP && raftlog_awaits_initial_snapshot(log) ? STARTUP_WAIT
-                                                                                  : step) {
-            case STARTUP_WAIT:
-                log_wait(log);
-                return true;
-            case STARTUP_BOOTSTRAP:
-                ok = save_identity(log, values.identity, message, len) &&
-                     bootstrap(log, message, len);
-                break;
-            case STARTUP_VOTE:
-                log->startup.join_state = HELLO_VOTER;
-                ok = set_marker(log, DATA_DIR_MARKER_VOTER, message, len);
-                break;
-            case STARTUP_TAKE_TERM:
-                ok = save_identity(log, values.identity, message, len) &&
-                     take_term(log, values.term, message, len);
-                break;
-            case STARTUP_START:
-            case STARTUP_STEPS:
-                ok = start(log, message, len);
-                break;
+        enum startup_step step = next_step(log, &values);
+        if (step == STARTUP_WAIT) {
+            log_wait(log);
+            return true;
         }
-        if (!ok) {
+        if (!run_step(log, step, &values, message, len)) {
             return false;
         }
     }

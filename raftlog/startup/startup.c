@@ -18,16 +18,23 @@ static struct peer_summary summarize_peers(uint64_t node_id, const struct peers 
     struct peer_summary peer_summary = {.count = peers->count};
     for (size_t i = 0; i < peers->count; i++) {
         const struct peer *peer = &peers->items[i];
-        peer_summary.has_lower_id |= peer->id < node_id;
-        if (peer->is_known && !peer->excludes_us && peer->epoch == 0) {
-            peer_summary.has_two_identities |=
-                cluster_identity_differs(peer_summary.identity, peer->identity);
-            peer_summary.identity = peer->identity != 0 ? peer->identity : peer_summary.identity;
-            peer_summary.by_join_state[peer->join_state]++;
-            if (peer->term > peer_summary.term_max) {
-                peer_summary.term_max = peer->term;
-            }
+        if (peer->id < node_id) {
+            peer_summary.has_lower_id = true;
         }
+        /* Any other peer is counted under no join state, so that this node waits for it. */
+        bool shares_epoch = peer->epoch == 0 && !peer->excludes_us;
+        if (!peer->is_known || !shares_epoch) {
+            continue;
+        }
+
+        if (cluster_identity_differs(peer_summary.identity, peer->identity)) {
+            peer_summary.has_two_identities = true;
+        }
+        if (peer->identity != 0) {
+            peer_summary.identity = peer->identity;
+        }
+        peer_summary.by_join_state[peer->join_state]++;
+        peer_summary.term_max = max(peer_summary.term_max, peer->term);
     }
     return peer_summary;
 }
@@ -36,37 +43,38 @@ static struct peer_summary summarize_peers(uint64_t node_id, const struct peers 
  * got such a vote is one of the others, and knows the term unless it has lost its log, too. So the
  * terms of all others must be known, and none of them may have lost its log. */
 static enum startup_step take_term(const struct peer_summary *peer_summary,
-                                   uint64_t own,
+                                   uint64_t own_term,
                                    uint64_t *term)
 {
-    if (peer_summary->by_join_state[HELLO_BOOTSTRAPPED] + peer_summary->by_join_state[HELLO_VOTER] <
-        peer_summary->count) {
+    size_t with_log =
+        peer_summary->by_join_state[HELLO_BOOTSTRAPPED] + peer_summary->by_join_state[HELLO_VOTER];
+    if (with_log < peer_summary->count) {
         return STARTUP_WAIT;
     }
-    *term = max(peer_summary->term_max, own) + 1;
+    *term = max(peer_summary->term_max, own_term) + 1;
     return STARTUP_TAKE_TERM;
 }
 
 /* An empty disk is either new or wiped, and only the peers can tell which. A wiped node that
  * bootstrapped would vote with an empty log: R18 (lost disks). */
 static enum startup_step decide_empty(const struct peer_summary *peer_summary,
-                                      uint64_t own,
+                                      uint64_t own_term,
                                       uint64_t *term)
 {
     /* Only the lowest id generates an identity, or nodes that start together would each form their
      * own cluster. */
-    if (peer_summary->has_two_identities ||
-        (peer_summary->identity == 0 && peer_summary->has_lower_id)) {
+    bool awaits_identity = peer_summary->identity == 0 && peer_summary->has_lower_id;
+    if (awaits_identity || peer_summary->has_two_identities) {
         return STARTUP_WAIT;
     }
     bool is_emptied = peer_summary->by_join_state[HELLO_VOTER] > 0;
     if (is_emptied) {
-        return take_term(peer_summary, own, term);
+        return take_term(peer_summary, own_term, term);
     }
-    size_t bare =
+    size_t never_started =
         peer_summary->by_join_state[HELLO_EMPTY] + peer_summary->by_join_state[HELLO_BOOTSTRAPPED];
     /* A majority is not enough: an unreachable peer may be the one that has the cluster's data. */
-    return bare == peer_summary->count ? STARTUP_BOOTSTRAP : STARTUP_WAIT;
+    return never_started == peer_summary->count ? STARTUP_BOOTSTRAP : STARTUP_WAIT;
 }
 
 /* Nobody votes until all have bootstrapped. That is what lets decide_empty() conclude from a single
@@ -94,7 +102,10 @@ enum startup_step startup_decide(const struct startup_state *state,
         case HELLO_BOOTSTRAPPED:
             return decide_bootstrapped(&peer_summary);
         case HELLO_REJOINING:
-            return state->needs_term ? take_term(&peer_summary, state->term, term) : STARTUP_START;
+            if (state->needs_term) {
+                return take_term(&peer_summary, state->term, term);
+            }
+            break;
         case HELLO_VOTER:
         case HELLO_JOIN_STATES:
             break;
